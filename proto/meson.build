@@ -28,12 +28,14 @@ proto_lib = static_library('proto',
   'encoding.cc',
   'frame.cc',
   'jute.cc',
+  'local_socket.cc',
   'receive_buffer.cc',
   'records.cc',
   'subjects.cc',
   'text.cc',
   implicit_include_directories : false,
   include_directories : root_include,
+  dependencies : expected_dep,
   # Where their number is a multiple of it, Meson wants one object too many for the client's archive.
   override_options : 'unity_size=16')
 proto_dep = declare_dependency(

@@ -66,6 +66,9 @@ Result<std::vector<config::HostPort>> places_of(std::vector<config::HostPort> ad
 Result<> MemberLinks::open(std::vector<config::HostPort> addresses) {
   net::PeerOptions options = peer_options(config_, identity_);
   options.listen = std::move(addresses);
+  options.door = [this](net::PeerLink& link, std::string_view knock) {
+    door_.knocked(link.shared_from_this(), knock, mesh_->secrets().own);
+  };
   auto mesh = std::make_unique<net::PeerMesh>(io_, std::move(options), entropy_);
   TRY(mesh->listen());
   mesh_ = std::move(mesh);
@@ -207,6 +210,7 @@ void MemberLinks::stop() {
   mesh_->flush();
   snapshots_->stop();  // before the links end: it lets go of the trees that it reads for them
   mesh_->stop();
+  door_.stop();
 }
 
 // ---- keys --------------------------------------------------------------------------------------

@@ -20,6 +20,7 @@
 
 #include "proto/error.h"
 #include "server/config/config.h"
+#include "server/door.h"
 #include "server/loop/event_loop.h"
 #include "server/loop/log_adapter.h"
 #include "server/loop/snapshot_adapter.h"
@@ -76,6 +77,7 @@ class MemberLinks {
   storage::DirectoryIdentity identity_;
   std::optional<Parts> parts_;
   std::unique_ptr<net::PeerMesh> mesh_;  // null: nobody can reach this server
+  Door door_{io_, config_};
   std::unique_ptr<loop::SnapshotAdapter> snapshots_;
   bool has_started_ = false;
   uint64_t followed_ = 0;                                      // Membership::revision

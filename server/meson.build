@@ -3,6 +3,7 @@ subdir('system')
 subdir('state')
 subdir('tls')
 subdir('config')
+subdir('join')
 subdir('sasl')
 subdir('http')
 subdir('zab')
@@ -15,7 +16,10 @@ subdir('net')
 
 topod = executable('topod',
   'certificate_ends.cc',
+  'client_access.cc',
   'config_reader.cc',
+  'door.cc',
+  'ensemble_log.cc',
   'key_watch.cc',
   'main.cc',
   'member_links.cc',
@@ -23,6 +27,7 @@ topod = executable('topod',
   'named_files.cc',
   'named_hosts.cc',
   'options.cc',
+  'own_session.cc',
   'server.cc',
   include_directories : root_include,
   implicit_include_directories : false,

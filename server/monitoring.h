@@ -46,7 +46,7 @@ class Monitoring {
   // The configuration has other four-letter words.
   void words_changed() { status_.set_words(config_.four_letter_words); }
   // Of the ports that speak TLS, which keep them up to date: the port's name and its keys.
-  using NamedKeys = std::pair<std::string, std::shared_ptr<const tls::PortKeys>>;
+  using NamedKeys = std::pair<std::string, std::shared_ptr<tls::PortKeys>>;
   [[nodiscard]] const std::vector<NamedKeys>& keys() const { return keys_; }
 
  private:

@@ -104,14 +104,4 @@ config::TlsOptions status_tls(const config::Config& config) {
   return tls;
 }
 
-Zxid founding_zxid(int64_t wall_ms) {
-  constexpr int64_t kBeginMs = 1'767'225'600'000;  // 2026-01-01
-  constexpr int64_t kDayMs = 86'400'000;
-  constexpr int64_t kDaysMax = kEpochMax / 8;  // for a clock that is far off
-  constexpr int64_t kZxidsPerMs = 2'048;       // more than any server can write
-  static_assert(kDayMs * kZxidsPerMs < kZxidCounterMax / 3, "the first epoch must last, too");
-  const int64_t time_ms = std::clamp(wall_ms - kBeginMs, kDayMs, kDaysMax * kDayMs);
-  return make_zxid(Epoch(static_cast<uint32_t>(time_ms / kDayMs)), time_ms % kDayMs * kZxidsPerMs);
-}
-
 }  // namespace topod::server

@@ -29,11 +29,4 @@ namespace topod::server {
 [[nodiscard]] config::TlsOptions metrics_tls(const config::Config& config);
 [[nodiscard]] config::TlsOptions status_tls(const config::Config& config);
 
-// After which an ensemble begins that is founded at this time: above all transactions of any that
-// was founded here earlier, so that clients which live on find no server behind what they have
-// seen. The epoch is the number of days since 2026, the counter begins with the time of the day.
-// That leaves room for millions of elections, and until 2048 floating-point numbers hold zxids
-// exactly.
-[[nodiscard]] Zxid founding_zxid(int64_t wall_ms);
-
 }  // namespace topod::server

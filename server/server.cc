@@ -9,6 +9,7 @@
 #include <fstream>
 #include <system_error>
 
+#include "proto/local_socket.h"
 #include "server/config/changes.h"
 #include "server/config/logging.h"
 #include "server/config/operator_key.h"
@@ -16,6 +17,7 @@
 #include "server/config/version.h"
 #include "server/options.h"
 #include "server/recovery/feature_level.h"
+#include "server/recovery/founding_zxid.h"
 #include "server/recovery/listed_members.h"
 #include "server/recovery/replica_config.h"
 #include "server/state/etcd_requests.h"
@@ -68,6 +70,7 @@ Result<> Server::start() {
   data.feature_level = config_.feature_level_max;
   TRY(load(data));
   TRY(prepare_logins());
+  follow_clients();
   TRY(links_.listen(data.identity));
   join(std::move(data));
   serve();
@@ -82,9 +85,9 @@ Result<> Server::listen() {
   if (clients.secure || clients.takes_tls_on_plain_port) {
     config::TlsOptions tls = config_.client_tls;
     tls.with_http2 = true;
-    std::shared_ptr<tls::PortKeys> keys = TRY(tls::PortKeys::load(tls, "ssl."));
-    clients.tls.keys = keys;
-    keys_.add("client", std::move(keys), [this] { listener_->check_certificates(); });
+    client_keys_ = TRY(tls::PortKeys::load(tls, "ssl."));
+    clients.tls.keys = client_keys_;
+    keys_.add("client", client_keys_, [this] { listener_->check_certificates(); });
   }
   listener_ = std::make_unique<net::ClientListener>(io_, std::move(clients));
   TRY(listener_->listen());
@@ -97,7 +100,7 @@ Result<> Server::load(recovery::OpenedData& data) {
   replica.client_port_is_secure = listener_->port() == 0;
   replica.client_port =
       replica.client_port_is_secure ? listener_->secure_port() : listener_->port();
-  replica.first_zxid = founding_zxid(clock_.now().wall_ms);
+  replica.first_zxid = recovery::founding_zxid(clock_.now().wall_ms);
   if (config::members_may_change(config_)) {
     replica.newly_listed = TRY(recovery::newly_listed(config_));
     awaits_listed_ = !replica.newly_listed.empty();
@@ -112,7 +115,6 @@ Result<> Server::load(recovery::OpenedData& data) {
       data, *replica_, [this](const state::State& state, const state::Changes& changes) {
         tree_->collect(state, changes);
       }));
-  logged_level_ = replica_->state().feature_level;
   loaded_ = {data.load_ms, replayed.milliseconds, replayed.transactions};
   log_summary(data, replayed);
   // A founder that lost its disk has a file that names it alone.
@@ -135,7 +137,10 @@ Result<> Server::prepare_logins() {
           .answered =
               [this](replica::LoginAnswer answer) { loop_->login_answered(std::move(answer)); },
           .digest_users_read =
-              [this](const state::DigestUsers& users) { replica_->set_digest_users(users); }});
+              [this](const state::DigestUsers& users) {
+                access_.set_users_of_file(users);
+                replica_->set_digest_users(*access_.digest_users());
+              }});
   return logins_->start();
 }
 
@@ -149,6 +154,7 @@ void Server::serve() {
   while (founds() && !replica_->serving() && !stopping_) turn();
   if (stopping_) return;
   listener_->start(*loop_);
+  serve_operator();
   if (founds()) {
     config::log_info("start", "serving clients",
                      {{"port", listener_->port()},
@@ -162,6 +168,15 @@ void Server::serve() {
                     {"securePort", listener_->secure_port()},
                     {"members", replica_->zab().membership().members().size()}});
   warn_of_what_keeps_it_from_voting();
+}
+
+// Only a server with secrets has anything to do there.
+void Server::serve_operator() {
+  if (config_.peer_secret_file.empty() && config_.client_tls.authority_file.empty()) return;
+  const auto served = listener_->serve_operator(config_.data_dir + "/" + kOperatorSocketName);
+  if (served) return;
+  config::log_warn("start", "there is no socket for topoctl, and nobody can join here",
+                   {{"why", served.error().what}});
 }
 
 void Server::warn_of_what_keeps_it_from_voting() const {
@@ -227,6 +242,7 @@ void Server::join(recovery::OpenedData data) {
                                      .started = clock_.now(),
                                      .start = loaded_},
       *replica_, *listener_, *log_, *tree_, clock_);
+  ensemble_log_.emplace(*replica_, *administration_, service_manager_);
   administration_->set_certificates(certificate_ends_.figures());
   loop_->set_administrator(*administration_);
   // Before etcd's clients can write, they are served only where they are asked for.
@@ -301,6 +317,7 @@ void Server::turn() {
   }
   more_to_do_ = loop_->end_turn();
   links_.end_turn(*replica_);
+  follow_clients();
   tree_->set_position(log_->restart_position(replica_->state().applied));
   const int64_t now_ms = clock_.now().monotonic_ms();
   tree_->checkpoint_if_due(*replica_, now_ms);
@@ -325,9 +342,7 @@ void Server::schedule_tick() {
     loop_->tick();
     if (logins_) logins_->tick(clock_.now().monotonic_ms());
     links_.tick(*replica_);
-    log_role();
-    log_mismatch();
-    log_feature_level();
+    ensemble_log_->tick();
     note_listed();
     note_certificates();
     follow_secrets();
@@ -336,50 +351,6 @@ void Server::schedule_tick() {
     heap_trimmer_.tick(replica_->state().tree, port.secure_connections + port.shaking_hands);
     schedule_tick();
   });
-}
-
-// Logs every change of this server's role or leader once.
-void Server::log_role() {
-  if (is_alone() && !has_told_role_) return;
-  has_told_role_ = true;
-  const bool serving = replica_->serving();
-  const std::optional<ServerId> leader = replica_->zab().leader();
-  if (replica_->zab().role() == logged_role_ && serving == logged_serving_ &&
-      leader == logged_leader_) {
-    return;
-  }
-  logged_role_ = replica_->zab().role();
-  logged_leader_ = leader;
-  logged_serving_ = serving;
-  const char* role = logged_role_ == zab::Role::kLeading     ? "leading"
-                     : logged_role_ == zab::Role::kFollowing ? "following"
-                                                             : "looking for a leader";
-  config::log_info("ensemble", role,
-                   {{"serving", serving},
-                    {"leader", administration_->figures().leader},
-                    {"epoch", replica_->zab().promises().current_epoch.value()},
-                    {"zxid", config::hex(replica_->state().applied.value())},
-                    {"votes", replica_->zab().membership().votes()},
-                    {"why", replica_->zab().last_change()}});
-  service_manager_.tell(std::string("STATUS=") + role + (serving ? "" : ", not serving"));
-}
-
-// Needs an operator: replicas can only differ because of broken hardware or a bug.
-void Server::log_mismatch() {
-  const replica::StateComparison::Mismatches& mismatches = replica_->comparison().mismatches();
-  if (mismatches.count == logged_mismatches_) return;
-  logged_mismatches_ = mismatches.count;
-  config::log_error("ensemble", "servers are not in the same state",
-                    {{"what", mismatches.last}, {"mismatches", mismatches.count}});
-}
-
-// Until then an upgrade can be taken back.
-void Server::log_feature_level() {
-  const uint32_t level = replica_->state().feature_level;
-  if (level == logged_level_) return;
-  logged_level_ = level;
-  config::log_info("ensemble", "feature level raised: older versions of topod refuse these data",
-                   {{"level", level}});
 }
 
 // Whoever is removed from now on stays so, though the file still names it.
@@ -399,9 +370,18 @@ void Server::follow_secrets() {
   replica_->set_operator_keys(config::operator_keys(secrets->own, secrets->next));
 }
 
+void Server::follow_clients() {
+  if (!access_.follow(replica_->state())) return;
+  if (auto users = access_.digest_users()) replica_->set_digest_users(std::move(*users));
+  for (const auto& [port, keys] : monitoring_.keys()) keys->withdraw(access_.withdrawn());
+  if (client_keys_) client_keys_->withdraw(access_.withdrawn());
+  listener_->check_certificates();
+}
+
 // Of the ports that look after their keys themselves.
 void Server::note_certificates() {
   const int64_t now_s = clock_.now().wall_ms / 1'000;
+  access_.tick(now_s);
   const auto peers = links_.keys_expiry();
   if (peers) certificate_ends_.note("quorum", *peers, now_s);
   for (const auto& [port, keys] : monitoring_.keys()) {

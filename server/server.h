@@ -14,8 +14,10 @@
 
 #include "proto/error.h"
 #include "server/audit/audit_log.h"
+#include "server/client_access.h"
 #include "server/config/config.h"
 #include "server/config_reader.h"
+#include "server/ensemble_log.h"
 #include "server/key_watch.h"
 #include "server/loop/disk_watch.h"
 #include "server/loop/event_loop.h"
@@ -59,6 +61,7 @@ class Server {
   [[nodiscard]] Result<> load(recovery::OpenedData& data);
   void join(recovery::OpenedData data);
   void serve();
+  void serve_operator();
   void warn_of_what_keeps_it_from_voting() const;
   void serve_monitoring();
   void turn();
@@ -68,12 +71,10 @@ class Server {
   void begin_stop(int signal);
   [[nodiscard]] bool stopped() const;
   [[nodiscard]] bool is_alone() const { return replica_->zab().membership().is_alone(); }
-  void log_role();
-  void log_mismatch();
-  void log_feature_level();
   void note_listed();
   void note_certificates();
   void follow_secrets();
+  void follow_clients();
   void finish();
   void log_summary(const recovery::OpenedData& data, const recovery::Replayed& replayed) const;
 
@@ -88,6 +89,8 @@ class Server {
   ConfigReader config_reader_;
   CertificateEnds certificate_ends_;
   KeyWatch keys_{io_, certificate_ends_};
+  std::shared_ptr<tls::PortKeys> client_keys_;  // null: no client speaks TLS
+  ClientAccess access_{config_};
   std::unique_ptr<net::ClientListener> listener_;
   std::optional<storage::DataDir> dir_;  // holds the lock
   std::optional<replica::Replica> replica_;
@@ -97,6 +100,7 @@ class Server {
   std::unique_ptr<loop::LoginAdapter> logins_;  // null: everybody is believed
   std::optional<loop::EventLoop> loop_;
   std::optional<monitor::Administration> administration_;
+  std::optional<EnsembleLog> ensemble_log_;
   MemberLinks links_{io_, config_, entropy_};
   std::unique_ptr<audit::AuditLog> audit_log_;
 
@@ -104,13 +108,7 @@ class Server {
   asio::steady_timer stop_timer_{io_};
   asio::signal_set signals_{io_};
   bool more_to_do_ = false;  // without waiting for anything
-  zab::Role logged_role_ = zab::Role::kLooking;
-  bool logged_serving_ = false;
-  std::optional<ServerId> logged_leader_;
-  bool has_told_role_ = false;  // it was not always alone
-  uint64_t logged_mismatches_ = 0;
   admin::StartFigures loaded_;
-  uint32_t logged_level_ = 0;
   bool awaits_listed_ = false;  // servers of the edited file have not joined yet
   monitor::QuotaWarning quota_warning_;
   loop::HeapTrimmer heap_trimmer_;

@@ -29,6 +29,22 @@ void settle(std::string_view key, const std::optional<HostPort>& listed, int32_t
   if (address.empty()) address = listed->host;
 }
 
+// Wherever the file says that this server is, clients may look for it.
+void settle_certificate_names(Config& config) {
+  std::vector<std::string> names;
+  if (const Member* self = find_self(config)) {
+    for (const PeerAddress& address : self->addresses) names.push_back(address.host);
+  }
+  if (config.advertised_client) names.push_back(config.advertised_client->host);
+  names.insert(names.end(), {config.secure_client_address, config.client_address});
+  std::erase_if(names,
+                [](const std::string& name) { return name.empty() || is_any_address(name); });
+  TlsOptions& tls = config.client_tls;
+  tls.names.insert(tls.names.begin(), names.begin(), names.end());
+  config.metrics_tls.names = tls.names;
+  config.metrics_tls.authority_file = tls.authority_file;
+}
+
 }  // namespace
 
 std::vector<Fault> settle_client_ports(Config& config, const Overrides& overrides,
@@ -41,6 +57,7 @@ std::vector<Fault> settle_client_ports(Config& config, const Overrides& override
     settle("secureClientPort", self->secure_client, config.secure_client_port,
            config.secure_client_address, faults);
   }
+  settle_certificate_names(config);
   if (!options.requires_client_port) return faults;
   const bool has_secure_port = config.secure_client_port >= 0;
   if (config.client_port < 0 && !has_secure_port) {
@@ -50,7 +67,7 @@ std::vector<Fault> settle_client_ports(Config& config, const Overrides& override
                       true});
   }
   const bool has_tls = has_secure_port || config.client_port_takes_tls;
-  if (!has_tls || !config.client_tls.keys.path.empty()) return faults;
+  if (!has_tls || config.client_tls.has_keys()) return faults;
   const char* key = has_secure_port ? "secureClientPort" : "client.portUnification";
   if (config.client_port >= 0 && !config.value_hashes.contains("ssl.keyStore.location")) {
     // As before TLS was served.

@@ -42,6 +42,7 @@ class Loader {
       remark(LogLevel::kError, file_, 0, "", decoded.error());
       return tl::unexpected(std::move(errors_));
     }
+    config_.file = file_;
     read_properties(*decoded, file_);
     read_dynamic_file();
     apply_overrides();

@@ -62,6 +62,7 @@ struct ConnectionLimits {
 
 struct Config : ConnectionLimits {
   // ---- where -------------------------------------------------------------------------------
+  std::string file;  // that this was read from; empty: none
   std::string data_dir;
   std::string log_dir;          // of the log; empty: inside data_dir
   bool create_data_dir = true;  // data_dir need not exist

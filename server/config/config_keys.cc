@@ -70,6 +70,8 @@ constexpr AppliedKey kAppliedKeys[] = {
     {"secureClientPort", number<&Config::secure_client_port, 0, 65535>},
     {"secureClientPortAddress", address<&Config::secure_client_address>},
     {"client.portUnification", truth<&Config::client_port_takes_tls>},
+    {"authorityFile", text<&Config::client_tls, &TlsOptions::authority_file>, doubt_about_path},
+    {"certificateNames", list<&Config::client_tls, &TlsOptions::names>},
     {"sslQuorum", truth<&Config::dials_peers_by_tls>},
     {"portUnification", truth<&Config::peer_port_takes_both>},
     {"peerSecretNextFile", text<&Config::peer_secret_next_file>, doubt_about_path},

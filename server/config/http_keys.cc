@@ -34,7 +34,7 @@ void settle_http(Config& config) {
 
 std::vector<Fault> find_http_faults(Config& config) {
   std::vector<Fault> faults;
-  if (config.metrics_https_port >= 0 && config.metrics_tls.keys.path.empty()) {
+  if (config.metrics_https_port >= 0 && !config.metrics_tls.has_keys()) {
     config.metrics_https_port = -1;
     if (config.wants_metrics.value_or(false) && config.metrics_port < 0) {
       config.metrics_port = kMetricsPort;

@@ -23,6 +23,10 @@ enum class PeerCertificate : uint8_t { kNone, kWanted, kNeeded };
 struct TlsOptions {
   StoreFile keys;
   StoreFile trusted;
+  // The ensemble's own CA stands in for each of the two that is not named. The certificate that it
+  // signs has these names besides those of the machine.
+  std::string authority_file;
+  std::vector<std::string> names;
   // As the file has them, and what a loaded configuration makes of both and of the ciphers.
   std::vector<std::string> enabled_protocols;
   std::vector<std::string> protocol;
@@ -39,6 +43,8 @@ struct TlsOptions {
   // The certificate of whom we connect to must name the host that we asked for.
   bool checks_server_name = true;
   int32_t first_bytes_max_ms = 5'000;  // a connection that has said nothing by then is closed
+
+  [[nodiscard]] bool has_keys() const { return !keys.path.empty() || !authority_file.empty(); }
 };
 
 }  // namespace topod::config

@@ -36,6 +36,7 @@ ClientListener::ClientListener(asio::io_context& io, ClientOptions options)
       plain_(io),
       secure_(io),
       beside_(io),
+      operator_(io),
       sweep_timer_(io),
       check_timer_(io),
       rate_timer_(io),
@@ -68,6 +69,17 @@ void ClientListener::start(loop::ClientHandler& handler) {
   start_port(secure_, true);
   start_port(beside_, plain_.port() == 0);
   sweep();
+}
+
+Result<> ClientListener::serve_operator(const std::string& path) {
+  return operator_.start(path, [this](tcp::socket socket) {
+    const std::string address(config::kLoopbackIpv4Address);
+    ++figures_.accepted;
+    ++per_address_[address];
+    asio::error_code ignored;
+    socket.non_blocking(true, ignored);
+    open(std::move(socket), address, 0, {{std::string(state::kSchemeSuper), ""}}, {});
+  });
 }
 
 void ClientListener::accepted(tcp::socket socket, const tcp::endpoint& peer, bool by_tls) {
@@ -247,6 +259,7 @@ void ClientListener::stop_reading() {
   plain_.stop();
   secure_.stop();
   beside_.stop();
+  operator_.stop();
   for (const auto& socket : all()) socket->stop_reading();
 }
 

@@ -24,6 +24,7 @@
 #include "server/net/client_options.h"
 #include "server/net/client_socket.h"
 #include "server/net/etcd_port.h"
+#include "server/net/operator_socket.h"
 #include "server/net/request_rates.h"
 
 namespace topod::net {
@@ -36,6 +37,8 @@ class ClientListener final : public loop::ClientNet {
   // `start` on.
   [[nodiscard]] Result<> listen();
   void start(loop::ClientHandler& handler);
+  // After `start`. Whoever connects there is super, and no limit on connections keeps him out.
+  [[nodiscard]] Result<> serve_operator(const std::string& path);
   // Takes over the limits alone; who is connected stays.
   void set_limits(const ClientOptions& options);
   // Whom to trust may have changed: closes, one after the other, connections whose certificates no
@@ -123,6 +126,7 @@ class ClientListener final : public loop::ClientNet {
   ClientAcceptor plain_;
   ClientAcceptor secure_;
   ClientAcceptor beside_;  // for etcd's clients
+  OperatorSocket operator_;
   asio::steady_timer sweep_timer_;
   asio::steady_timer check_timer_;
   asio::steady_timer rate_timer_;

@@ -22,7 +22,11 @@ constexpr size_t kKeptOutputBytes = 2 * 1024;
 }  // namespace
 
 std::string ClientWire::distrust(const tls::PortKeys& keys) const {
-  return session_ == nullptr ? std::string{} : session_->distrust(*keys.context());
+  const tls::CertificatePtr shown = certificate();
+  if (shown == nullptr) return {};
+  const int objection = keys.objection(*shown);
+  return objection == X509_V_OK ? session_->distrust(*keys.context())
+                                : X509_verify_cert_error_string(objection);
 }
 
 std::string ClientWire::received(std::string_view bytes, FrameReader& reader) {

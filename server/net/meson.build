@@ -12,9 +12,9 @@ net_lib = static_library('net',
   'etcd_port.cc',
   'failed_handshakes.cc',
   'listening_socket.cc',
+  'operator_socket.cc',
   'peer_acceptor.cc',
   'peer_dialer.cc',
-  'peer_frame.cc',
   'peer_handshake.cc',
   'peer_hello.cc',
   'peer_keys.cc',
@@ -28,8 +28,8 @@ net_lib = static_library('net',
   'request_rates.cc',
   include_directories : root_include,
   implicit_include_directories : false,
-  dependencies : [loop_dep, grpc_dep, peer_dep, xxhash_dep, crypto_dep, asio_dep])
+  dependencies : [loop_dep, grpc_dep, join_dep, peer_dep, xxhash_dep, crypto_dep, asio_dep])
 net_dep = declare_dependency(
   link_with : net_lib,
   include_directories : root_include,
-  dependencies : [loop_dep, grpc_dep, peer_dep, xxhash_dep, crypto_dep, asio_dep])
+  dependencies : [loop_dep, grpc_dep, join_dep, peer_dep, xxhash_dep, crypto_dep, asio_dep])

@@ -1,34 +1,20 @@
 #include "server/net/peer_handshake.h"
 
 #include <algorithm>
-#include <array>
 
-#include <openssl/crypto.h>
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
 #include <xxhash.h>
 
 #include "proto/check.h"
 #include "server/config/text_file.h"
 #include "server/net/peer_frame.h"
+#include "server/tls/secrets.h"
 
 namespace topod::net {
 
 namespace {
 
+// The next number begins what newcomers say (server/join/knock.h).
 enum MessageType : uint8_t { kHello = 1, kProof = 2, kAccept = 3, kRefuse = 4 };
-
-constexpr size_t kProofBytes = 32;
-
-std::string hmac_sha256(const std::string& key, std::string_view text) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> result;
-  unsigned int size = 0;
-  CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-             reinterpret_cast<const unsigned char*>(text.data()), text.size(), result.data(),
-             &size) != nullptr);
-  CHECK(size == kProofBytes);
-  return {reinterpret_cast<const char*>(result.data()), size};
-}
 
 // Whether an editor has put a byte-order mark before the secret makes no difference of meaning.
 config::Secret with_other_mark(const config::Secret& secret) {
@@ -115,7 +101,9 @@ Refusal PeerHandshake::judge_hello() const {
 
 PeerHandshake::Progress PeerHandshake::receive_proof(std::string_view body) {
   const Side other = side_ == Side::kDialer ? Side::kAcceptor : Side::kDialer;
-  if (!is_proof_of(other, body, secret_) && !is_next_proof_of(other, body)) {
+  const bool is_by_next = is_next_proof_of(other, body);
+  shown_secret_ = is_by_next ? next_secret_ : secret_;
+  if (!is_by_next && !is_proof_of(other, body, secret_)) {
     // Only an acceptor adapts, so that a dialer can be of a version that never does.
     if (side_ == Side::kDialer || secret_.empty()) return fail(Refusal::kWrongSecret);
     secret_ = with_other_mark(secret_);
@@ -172,9 +160,7 @@ std::string PeerHandshake::transcript() const {
 
 bool PeerHandshake::is_proof_of(Side side, std::string_view proof,
                                 const config::Secret& secret) const {
-  const std::string expected = proof_of(side, secret);
-  return proof.size() == expected.size() &&
-         CRYPTO_memcmp(proof.data(), expected.data(), expected.size()) == 0;
+  return tls::are_equal(proof, proof_of(side, secret));
 }
 
 bool PeerHandshake::is_next_proof_of(Side side, std::string_view proof) const {
@@ -184,7 +170,7 @@ bool PeerHandshake::is_next_proof_of(Side side, std::string_view proof) const {
 
 std::string PeerHandshake::proof_of(Side side, const config::Secret& secret) const {
   const std::string label = side == Side::kDialer ? "topod dialer" : "topod acceptor";
-  return hmac_sha256(secret.reveal(), label + transcript() + session_);
+  return tls::hmac_sha256(secret.reveal(), label + transcript() + session_);
 }
 
 uint64_t PeerHandshake::link_name() const {

@@ -76,6 +76,8 @@ class PeerHandshake {
   [[nodiscard]] const Hello& own() const { return own_; }
   // The other end's hello; empty until it has arrived.
   [[nodiscard]] const Hello& peer() const { return peer_; }
+  // The one that the other end has proved to know.
+  [[nodiscard]] const config::Secret& shown_secret() const { return shown_secret_; }
   // This end is the one that opens the link. Known once `peer` is.
   [[nodiscard]] bool has_last_word() const { return own_.server > peer_.server; }
   // Identifies this connection at both ends, once both hellos are known.
@@ -105,6 +107,7 @@ class PeerHandshake {
   std::vector<ServerId> members_;
   config::Secret secret_;
   config::Secret next_secret_;  // empty: none
+  config::Secret shown_secret_;
   bool accepts_guests_ = false;
   bool requires_tls_ = false;
   std::string session_;  // empty: without TLS

@@ -8,6 +8,7 @@
 
 #include "server/config/logging.h"
 #include "server/config/peer_trust.h"
+#include "server/join/knock.h"
 #include "server/tls/context.h"
 #include "server/tls/self_signed.h"
 
@@ -125,6 +126,7 @@ void PeerKeys::refresh() {
 
 PeerKeys::News PeerKeys::read(PeerSecrets known) {
   News news{.secrets = std::move(known)};
+  news.is_rekeyed = config::mark_of(join::rekey_file(secret_file_)) != config::FileMark{};
   follow(secret_file_, false, secret_mark_, news.secrets.own, news.errors);
   follow(next_secret_file_, true, next_secret_mark_, news.secrets.next, news.errors);
   if (stores_ == nullptr) return news;
@@ -144,10 +146,12 @@ void PeerKeys::take(const News& news) {
     config::log_error("peer", "a file cannot be used: what it held before stays in force",
                       {{"why", why}});
   }
+  was_rekeyed_ |= news.is_rekeyed && context() != nullptr;
   if (news.secrets != secrets_) {
     secrets_ = news.secrets;
     config::log_info("peer", "new secrets are in force for new links",
                      {{"file", secret_file_}, {"acceptsNext", !secrets_.next.empty()}});
+    if (was_rekeyed_) trust_changed_();
   }
   expiry_ = news.expiry;
   if (news.has_new_keys) {

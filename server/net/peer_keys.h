@@ -31,14 +31,22 @@ class PeerKeys {
 
   // Makes or reads the keys of TLS, if links are to have it.
   [[nodiscard]] Result<> load();
-  // From now on the files are followed. `trust_changed`: certificates that were accepted may no
-  // longer be.
+  // From now on the files are followed. `trust_changed`: certificates or secrets that were accepted
+  // may no longer be.
   void start(std::function<void()> trust_changed);
   // Looks at the files now.
   void refresh();
   void stop();
 
   [[nodiscard]] const PeerSecrets& secrets() const { return secrets_; }
+  // `topoctl rekey` has taken it away. Links outlast secrets that are changed by hand.
+  [[nodiscard]] bool is_retired(const config::Secret& secret) const {
+    return was_rekeyed_ && secret != secrets_.own && secret != secrets_.next;
+  }
+  // Null where its certificates say nothing.
+  [[nodiscard]] const tls::Session* certifying(const tls::Session* session) const {
+    return stores_ == nullptr ? nullptr : session;
+  }
   // For sessions of either end. Null: links have no TLS.
   [[nodiscard]] tls::ContextPtr context() const;
   // Whoever connects may ask for it.
@@ -54,6 +62,7 @@ class PeerKeys {
   // What the thread has found.
   struct News {
     PeerSecrets secrets;
+    bool is_rekeyed = false;
     bool has_new_keys = false;
     std::optional<tls::Expiry> expiry = {};
     std::vector<std::string> errors = {};
@@ -76,6 +85,7 @@ class PeerKeys {
   std::optional<tls::Expiry> expiry_;
   std::function<void()> trust_changed_;
   asio::steady_timer timer_;
+  bool was_rekeyed_ = false;
   bool is_reading_ = false;
   bool is_asked_again_ = false;  // while it was reading
 

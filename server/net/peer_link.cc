@@ -7,6 +7,7 @@
 
 #include "proto/check.h"
 #include "proto/limits.h"
+#include "server/join/knock.h"
 #include "server/tls/subject.h"
 
 namespace topod::net {
@@ -29,6 +30,8 @@ std::string failure_of(const tls::Session& session) {
                                          : "");
 }
 }  // namespace
+
+void PeerLinkOwner::link_knocked(PeerLink& link, std::string_view) { link.answer_knock({}); }
 
 PeerLink::PeerLink(PeerLinkOwner& owner, asio::ip::tcp::socket socket, std::string address,
                    PeerHandshake::Side side, PeerHandshake handshake)
@@ -114,7 +117,13 @@ void PeerLink::process_frames() {
     const PeerFrameReader::Next next = wire_.next();
     switch (next.verdict) {
       case PeerFrameReader::Verdict::kFrame:
-        if (!open_) {
+        if (knocked_) {
+          fail("it has knocked already");
+        } else if (!open_ && bound_ && side_ == PeerHandshake::Side::kAcceptor &&
+                   next.payload.starts_with(join::kKnockType)) {
+          knocked_ = true;
+          owner_.link_knocked(*this, next.payload);
+        } else if (!open_) {
           follow(handshake_.receive(next.payload));
         } else if (!next.payload.empty() && !owner_.link_frame(*this, next.payload)) {
           fail("a message made no sense");
@@ -159,6 +168,17 @@ void PeerLink::proceed() { follow(handshake_.proceed()); }
 void PeerLink::refuse(Refusal refusal) {
   handshake_.refuse(refusal);
   follow(PeerHandshake::Progress::kRefused);
+}
+
+void PeerLink::answer_knock(std::string_view payload) {
+  if (payload.empty()) {
+    refused_by_tls_ = true;
+    return fail("it wants to join, and has no token of this ensemble");
+  }
+  if (closed_) return;
+  verified_ = true;
+  append_peer_frame(wire_.said(), payload);
+  flush();
 }
 
 // The handshake's few bytes always fit into the kernel's buffer of a new connection.

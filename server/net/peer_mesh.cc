@@ -449,12 +449,18 @@ void PeerMesh::renew_distrusted_link(int64_t now_ms) {
   if (!renewal_.is_due(now_ms)) return;
   std::vector<PeerRenewal::Link> links;
   for (const auto& member : members_) {
-    if (member->link) links.push_back({member->config.id, member->link->session()});
+    if (!member->link) continue;
+    const bool is_retired = keys_.is_retired(member->link->handshake().shown_secret());
+    if (is_retired && !is_member(member->config.id)) {
+      close(member->link->id(), PeerRenewal::kOldSecret);  // nobody waits for a guest
+    } else {
+      links.push_back({member->config.id, keys_.certifying(member->link->session()), is_retired});
+    }
   }
   const auto next = renewal_.next(links, *keys_.context(), leader_, now_ms);
   if (!next) return;
   Member& member = *find(next->member);
-  lose(member, "its certificate no longer holds: " + next->why);
+  lose(member, next->why);
   report_lost(member);
 }
 

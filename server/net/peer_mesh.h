@@ -122,6 +122,9 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
                                        const Member* dialed);
   tl::expected<tls::ContextPtr, std::string> link_asks_for_tls(PeerLink& link) override;
   [[nodiscard]] std::vector<ServerId> link_certifies(const PeerLink& link) const override;
+  void link_knocked(PeerLink& link, std::string_view knock) override {
+    options_.door ? options_.door(link, knock) : link.answer_knock({});
+  }
   void link_verified(PeerLink& link) override;
   void link_open(PeerLink& link) override;
   bool link_frame(PeerLink& link, std::string_view payload) override;

@@ -4,7 +4,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "proto/ids.h"
@@ -14,6 +16,8 @@
 #include "server/config/tls_options.h"
 
 namespace topod::net {
+
+class PeerLink;
 
 struct PeerMember {
   ServerId id;
@@ -50,6 +54,8 @@ struct PeerOptions {
   std::string secret_file;  // read again when it changes; empty: never
   std::string next_secret_file;
   PeerTls tls;
+  // Answers who knocks with a token; none: all are sent away.
+  std::function<void(PeerLink& link, std::string_view knock)> door;
   InstanceId instance{};
   uint32_t feature_level = 0;
   uint64_t voters_hash = 0;  // of voters, weights and groups; 0: do not compare
@@ -70,6 +76,8 @@ inline constexpr int64_t kPeerAnswersMs = 4 * kPeerPingMs;
 inline constexpr int64_t kPeerConnectMs = 1'000;
 // A link that lasted this long is dialed again at once when it breaks.
 inline constexpr int64_t kPeerWorkedMs = 1'000;
+// Who knocks waits for a write of the ensemble, too.
+inline constexpr int64_t kPeerKnockMs = 60'000;
 // Accepted connections in their handshake; beyond this the oldest is closed, since members need
 // only milliseconds.
 inline constexpr size_t kPeerStrangersMax = 64;

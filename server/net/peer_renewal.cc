@@ -15,10 +15,10 @@ std::optional<PeerRenewal::Distrusted> PeerRenewal::next(const std::vector<Link>
   if (!is_back) return std::nullopt;
   std::optional<Distrusted> found;
   for (const Link& link : links) {
-    if (link.session == nullptr || (found && link.member == leader)) continue;
-    std::string why = link.session->distrust(context);
-    if (why.empty()) continue;
-    found = {link.member, std::move(why)};
+    if (found && link.member == leader) continue;
+    const std::string why = link.session == nullptr ? "" : link.session->distrust(context);
+    if (why.empty() && !link.has_old_secret) continue;
+    found = {link.member, why.empty() ? kOldSecret : "its certificate no longer holds: " + why};
     if (link.member != leader) break;
   }
   if (found) {

@@ -1,7 +1,8 @@
-// After a change of whom to trust: which links are to be made anew, because the certificate of
-// their other end no longer holds. One at a time and the leader's last, so that the others are a
-// quorum meanwhile; and none before the last one is back. So a mistake, such as removing a CA too
-// early, cuts off one member and not all. Loop thread only; times in milliseconds.
+// After a change of whom to trust: which links are to be made anew, because the certificate or
+// secret of their other end no longer holds. One at a time and the leader's last, so that the
+// others are a quorum meanwhile; and none before the last one is back. So a mistake, such as
+// removing a CA too early, cuts off one member and not all. Loop thread only; times in
+// milliseconds.
 #pragma once
 
 #include <cstdint>
@@ -16,10 +17,13 @@ namespace topod::net {
 
 class PeerRenewal {
  public:
+  static constexpr const char* kOldSecret = "it was made with the old secret";
+
   // One that is open.
   struct Link {
     ServerId member;
-    const tls::Session* session = nullptr;  // null: without TLS
+    const tls::Session* session = nullptr;  // null: it has no certificate that counts
+    bool has_old_secret = false;
   };
   struct Distrusted {
     ServerId member;

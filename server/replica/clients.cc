@@ -41,6 +41,8 @@ void Clients::open(ConnectionId id, std::string_view address, uint16_t port,
 void Clients::proved(ConnectionId id, std::vector<state::AuthId> ids) {
   Connection* connection = connections_.find(id);
   if (connection == nullptr) return;
+  // Who is super and nothing else has come by the operator's socket.
+  connection->is_authenticated_enough |= ids.size() == 1 && ids[0].scheme == state::kSchemeSuper;
   if (!connection->add_ids(std::move(ids), config_.required_schemes)) {
     replies_.close(*connection, CloseReason::kAuthenticationFailed);
   }

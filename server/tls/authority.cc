@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "proto/check.h"
+#include "server/tls/secrets.h"
 
 namespace topod::tls {
 
@@ -38,10 +39,10 @@ bool is_root(const CertificatePtr& certificate) {
 }
 
 bool set_common_name(X509* certificate, const std::string& name) {
-  const bool is_set = X509_NAME_add_entry_by_txt(
-                          X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
-                          reinterpret_cast<const unsigned char*>(name.data()),
-                          static_cast<int>(name.size()), -1, 0) == 1;
+  const bool is_set =
+      X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
+                                 reinterpret_cast<const unsigned char*>(name.data()),
+                                 static_cast<int>(name.size()), -1, 0) == 1;
   ERR_clear_error();
   return is_set;
 }
@@ -56,13 +57,21 @@ void set_serial(X509* certificate) {
   CHECK(BN_to_ASN1_INTEGER(number.get(), X509_get_serialNumber(certificate)) != nullptr);
 }
 
-CertificatePtr begin_certificate(const KeyPtr& key, int days) {
+std::string common_name(const X509& certificate) {
+  std::array<char, kCommonNameMax * 4 + 1> name{};
+  X509_NAME_get_text_by_NID(X509_get_subject_name(&certificate), NID_commonName, name.data(),
+                            name.size());
+  return name.data();
+}
+
+CertificatePtr begin_certificate(const KeyPtr& key, int days,
+                                 std::time_t made_s = std::time(nullptr)) {
   CertificatePtr made(X509_new());
   CHECK(made != nullptr && key != nullptr);
   X509_set_version(made.get(), X509_VERSION_3);
   set_serial(made.get());
-  CHECK(X509_time_adj_ex(X509_getm_notBefore(made.get()), -kDaysBefore, 0, nullptr) != nullptr);
-  CHECK(X509_time_adj_ex(X509_getm_notAfter(made.get()), days, 0, nullptr) != nullptr);
+  CHECK(X509_time_adj_ex(X509_getm_notBefore(made.get()), -kDaysBefore, 0, &made_s) != nullptr);
+  CHECK(X509_time_adj_ex(X509_getm_notAfter(made.get()), days, 0, &made_s) != nullptr);
   X509_set_pubkey(made.get(), key.get());
   return made;
 }
@@ -94,16 +103,7 @@ CertificatePtr certify_authority(const KeyPtr& key, const std::string& name, con
 }
 
 // Two CAs of one name would be taken for one another.
-std::string fresh_name() {
-  std::array<unsigned char, 4> bytes{};
-  CHECK(RAND_bytes(bytes.data(), bytes.size()) == 1);
-  std::string name = "topod ";
-  for (const unsigned char byte : bytes) {
-    name += "0123456789abcdef"[byte >> 4];
-    name += "0123456789abcdef"[byte & 15];
-  }
-  return name;
-}
+std::string fresh_name() { return "topod " + hex_of(random_bytes(4)); }
 
 // Null: no certificate can hold it.
 GENERAL_NAME* alternative_name(const std::string& name) {
@@ -163,6 +163,8 @@ tl::expected<Authority, std::string> Authority::parse(std::string_view pem) {
 
 std::string Authority::pem() const { return to_pem(own_); }
 
+std::string Authority::name() const { return common_name(*own_.certificate); }
+
 TrustStore Authority::trusted() const {
   TrustStore store;
   store.certificates.push_back(shared(own_.certificate));
@@ -196,14 +198,13 @@ KeyStore Authority::sign_server(const std::vector<std::string>& names, int days)
   return made;
 }
 
-tl::expected<KeyStore, std::string> Authority::sign_client(const std::string& name,
-                                                           int days) const {
-  const bool is_visible = std::none_of(name.begin(), name.end(), [](unsigned char one) {
-    return one < ' ' || one == 0x7f;
-  });
+tl::expected<KeyStore, std::string> Authority::sign_client(const std::string& name, int days,
+                                                           std::time_t made_s) const {
+  const bool is_visible = std::none_of(name.begin(), name.end(),
+                                       [](unsigned char one) { return one < ' ' || one == 0x7f; });
   KeyStore made;
   made.key.reset(EVP_EC_gen("P-256"));
-  made.certificate = begin_certificate(made.key, days);
+  made.certificate = begin_certificate(made.key, days, made_s);
   if (name.empty() || !is_visible || !set_common_name(made.certificate.get(), name)) {
     return tl::unexpected("a certificate's name has 1 to " + std::to_string(kCommonNameMax) +
                           " characters that can be seen");
@@ -213,6 +214,19 @@ tl::expected<KeyStore, std::string> Authority::sign_client(const std::string& na
   sign(made.certificate.get(), own_.certificate.get(), own_.key);
   made.chain = bridges();
   return made;
+}
+
+int Authority::objection(X509& certificate, const Withdrawn& withdrawn) const {
+  // By the signature: who has stolen the predecessor can write any issuer and any date.
+  if (withdrawn.sole_authority == name() && X509_verify(&certificate, own_.key.get()) != 1) {
+    ERR_clear_error();
+    return X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
+  }
+  const auto revoked = withdrawn.made_until_s.find(common_name(certificate));
+  if (revoked == withdrawn.made_until_s.end()) return X509_V_OK;
+  const std::time_t begin_s = std::max<int64_t>(revoked->second, 0) - kDaysBefore * 86'400;
+  const bool is_later = ASN1_TIME_cmp_time_t(X509_get0_notBefore(&certificate), begin_s) > 0;
+  return is_later ? X509_V_OK : X509_V_ERR_CERT_REVOKED;
 }
 
 Authority Authority::successor() const {

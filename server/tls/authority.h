@@ -2,6 +2,7 @@
 // servers and clients show to each other, so nobody needs openssl for that. Any thread.
 #pragma once
 
+#include <ctime>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,6 +10,7 @@
 #include <tl/expected.hpp>
 
 #include "server/tls/stores.h"
+#include "server/tls/withdrawn.h"
 
 namespace topod::tls {
 
@@ -20,6 +22,8 @@ class Authority {
   [[nodiscard]] static tl::expected<Authority, std::string> parse(std::string_view pem);
   [[nodiscard]] std::string pem() const;
 
+  // No other CA has it.
+  [[nodiscard]] std::string name() const;
   // Itself, and its predecessor as long as that one's certificates count.
   [[nodiscard]] TrustStore trusted() const;
 
@@ -27,9 +31,11 @@ class Authority {
   // certificate can hold are left out.
   [[nodiscard]] KeyStore sign_server(const std::vector<std::string>& names, int days) const;
   // `name`: its common name, which is its id in ACLs. Refused: an empty one, one of more than 64
-  // characters or with characters that cannot be seen.
-  [[nodiscard]] tl::expected<KeyStore, std::string> sign_client(const std::string& name,
-                                                                int days) const;
+  // characters or with characters that cannot be seen. `made_s`: since 1970.
+  [[nodiscard]] tl::expected<KeyStore, std::string> sign_client(
+      const std::string& name, int days, std::time_t made_s = std::time(nullptr)) const;
+  // Why a certificate that `trusted` lets pass does not count, as OpenSSL's number; or X509_V_OK.
+  [[nodiscard]] int objection(X509& certificate, const Withdrawn& withdrawn) const;
 
   // A new CA that vouches for itself and is vouched for by this one. So who trusts only one of the
   // two accepts what it signs, and clients get their new files one by one.

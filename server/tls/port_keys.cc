@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "server/config/machine.h"
 #include "server/config/text.h"
 #include "server/config/text_file.h"
 #include "server/tls/context.h"
@@ -13,6 +14,16 @@ namespace {
 
 constexpr const char* kKeyStore = "keyStore.location";
 constexpr const char* kTrustStore = "trustStore.location";
+// A server's certificate is made anew before anybody warns of its end.
+constexpr int kServerDays = 90;
+constexpr int64_t kRenewalS = int64_t{59} * 86'400;
+
+std::vector<std::string> with_names_of_machine(std::vector<std::string> names) {
+  names.push_back(config::machine_name());
+  for (std::string& address : config::machine_addresses()) names.push_back(std::move(address));
+  names.insert(names.end(), {"localhost", "127.0.0.1", "::1"});
+  return names;
+}
 
 }  // namespace
 
@@ -38,7 +49,8 @@ Expiry PortKeys::expiry() const {
 Result<bool> PortKeys::refresh() {
   // Noted before the files are read: what changes meanwhile is another change.
   std::vector<config::FileMark> now = marks();
-  if (now == marks_) return false;
+  const bool is_due = renewal_s_ && std::time(nullptr) >= *renewal_s_;
+  if (now == marks_ && !is_due) return false;
   marks_ = std::move(now);
   TRY(read());
   return true;
@@ -46,9 +58,9 @@ Result<bool> PortKeys::refresh() {
 
 std::vector<config::FileMark> PortKeys::marks() const {
   using config::mark_of;
-  return {mark_of(options_.keys.path), mark_of(options_.keys.password_path),
-          mark_of(options_.trusted.path), mark_of(options_.trusted.password_path),
-          mark_of(options_.revocation_file)};
+  return {mark_of(options_.keys.path),       mark_of(options_.keys.password_path),
+          mark_of(options_.trusted.path),    mark_of(options_.trusted.password_path),
+          mark_of(options_.revocation_file), mark_of(options_.authority_file)};
 }
 
 Error PortKeys::error_of(const std::string& key, const std::string& path,
@@ -71,14 +83,23 @@ Result<std::string> PortKeys::read_store(const config::StoreFile& file,
   return tl::unexpected(error_of(key, file.path, "cannot be read: " + bytes.error()));
 }
 
-Result<> PortKeys::read() {
-  ContextOptions options;
-  options.peer = options_.peer_certificate;
-  options.with_tls_1_2 = options_.with_tls_1_2;
-  options.with_tls_1_3 = options_.with_tls_1_3;
-  options.ciphers = options_.ciphers;
-  options.with_http2 = options_.with_http2;
-  options.with_weak_certificates = options_.takes_weak_certificates;
+Result<std::optional<Authority>> PortKeys::read_authority() const {
+  const std::string& path = options_.authority_file;
+  if (path.empty()) return std::nullopt;
+  const auto refused = [&](const std::string& why) {
+    return failure("authorityFile: " + path + " " + why);
+  };
+  const auto bytes = config::read_small_file(path).and_then(config::decoded_if_marked);
+  if (!bytes) return refused("cannot be read: " + bytes.error());
+  if (config::is_open_to_others(path)) {
+    return refused(std::string("holds a private key that others can read: ") + config::kHowToClose);
+  }
+  auto authority = Authority::parse(*bytes);
+  if (!authority) return refused(authority.error());
+  return std::move(*authority);
+}
+
+Result<KeyStore> PortKeys::read_keys() const {
   if (options_.keys.path.empty()) {
     return failure(prefix_ + kKeyStore +
                    ": expected: the file with this server's key and "
@@ -86,7 +107,7 @@ Result<> PortKeys::read() {
   }
   const auto key_bytes = TRY(read_store(options_.keys, kKeyStore));
   const auto key_password = TRY(password_of(options_.keys, "keyStore.passwordPath"));
-  const auto keys = parse_key_store(key_bytes, key_password);
+  auto keys = parse_key_store(key_bytes, key_password);
   if (!keys) return tl::unexpected(error_of(kKeyStore, options_.keys.path, keys.error()));
   // A password protects the key as well, if others cannot read that, too.
   const auto is_locked = [&] {
@@ -98,7 +119,23 @@ Result<> PortKeys::read() {
         error_of(kKeyStore, options_.keys.path,
                  std::string("holds a private key that others can read: ") + config::kHowToClose));
   }
-  options.keys = &*keys;
+  return std::move(*keys);
+}
+
+Result<> PortKeys::read() {
+  ContextOptions options;
+  options.peer = options_.peer_certificate;
+  options.with_tls_1_2 = options_.with_tls_1_2;
+  options.with_tls_1_3 = options_.with_tls_1_3;
+  options.ciphers = options_.ciphers;
+  options.with_http2 = options_.with_http2;
+  options.with_weak_certificates = options_.takes_weak_certificates;
+  auto authority = TRY(read_authority());
+  const bool signs = authority && options_.keys.path.empty();
+  const KeyStore keys =
+      TRY(signs ? authority->sign_server(with_names_of_machine(options_.names), kServerDays)
+                : read_keys());
+  options.keys = &keys;
 
   TrustStore trusted;
   if (!options_.trusted.path.empty()) {
@@ -108,6 +145,10 @@ Result<> PortKeys::read() {
     if (!parsed)
       return tl::unexpected(error_of(kTrustStore, options_.trusted.path, parsed.error()));
     trusted = std::move(*parsed);
+    options.trusted = &trusted;
+    authority.reset();
+  } else if (authority) {
+    trusted = authority->trusted();
     options.trusted = &trusted;
   } else if (options_.peer_certificate != config::PeerCertificate::kNone) {
     return failure(prefix_ + kTrustStore +
@@ -137,11 +178,33 @@ Result<> PortKeys::read() {
                    (is_too_weak ? "; " + prefix_ + "weakCertificates=true takes it for now" : ""));
   }
   const bool asks_others = options_.peer_certificate != config::PeerCertificate::kNone;
-  const Expiry expiry = expiry_of(*keys, asks_others ? &trusted : nullptr, revoked);
+  const Expiry expiry = expiry_of(keys, asks_others ? &trusted : nullptr, revoked);
+  if (authority) SSL_CTX_set_cert_verify_callback(context->get(), verify, this);
+  if (signs) renewal_s_ = std::time(nullptr) + kRenewalS;
   const std::lock_guard lock(mutex_);
   context_ = std::move(*context);
   expiry_ = expiry;
+  trusted_authority_ = std::move(authority);
   return {};
+}
+
+void PortKeys::withdraw(Withdrawn withdrawn) {
+  const std::lock_guard lock(mutex_);
+  withdrawn_ = std::move(withdrawn);
+}
+
+int PortKeys::objection(X509& certificate) const {
+  const std::lock_guard lock(mutex_);
+  return trusted_authority_ ? trusted_authority_->objection(certificate, withdrawn_) : X509_V_OK;
+}
+
+// Within the handshake, so that the client is told why.
+int PortKeys::verify(X509_STORE_CTX* check, void* self) {
+  if (X509_verify_cert(check) != 1) return 0;
+  const int why = static_cast<const PortKeys*>(self)->objection(*X509_STORE_CTX_get0_cert(check));
+  if (why == X509_V_OK) return 1;
+  X509_STORE_CTX_set_error(check, why);
+  return X509_STORE_CTX_get_verify_cb(check)(0, check);
 }
 
 }  // namespace topod::tls

@@ -15,6 +15,7 @@ fuzzed = {
   'four_letter_fuzz.cc' : admin_dep,
   'grpc_session_fuzz.cc' : grpc_dep,
   'http_request_fuzz.cc' : http_server_dep,
+  'join_fuzz.cc' : join_dep,
   'json_session_fuzz.cc' : grpc_dep,
   'lmdb_pages_fuzz.cc' : storage_dep,
   'lmdb_row_fuzz.cc' : storage_dep,

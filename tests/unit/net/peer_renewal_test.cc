@@ -63,6 +63,12 @@ TEST_F(PeerRenewalTest, LinksThatAreStillBelievedStay) {
   EXPECT_FALSE(renewal_.is_due(kBeginMs + 1'000'000));
 }
 
+TEST_F(PeerRenewalTest, ALinkOfTheOldSecretIsMadeAnew) {
+  links_[1].has_old_secret = true;
+  renewal_.begin(0);
+  EXPECT_EQ(next(0, *context_), 3u);
+}
+
 TEST_F(PeerRenewalTest, TheOthersFollowOneByOneAndTheLeaderIsLast) {
   int64_t now_ms = kBeginMs;
   renewal_.begin(now_ms);

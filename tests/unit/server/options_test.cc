@@ -7,6 +7,8 @@
 #include <functional>
 #include <string>
 
+#include "server/recovery/founding_zxid.h"
+
 namespace topod::server {
 namespace {
 
@@ -71,16 +73,16 @@ TEST(Options, AnEnsembleThatIsFoundedLaterBeginsAboveAnEarlierOne) {
   constexpr int64_t kNowMs = 1'800'000'000'000;  // in 2027
   constexpr int64_t kWritesPerMs = 1'000;
   for (const int64_t later_ms : {int64_t{1}, int64_t{60'000}, kDayMs, 10'000 * kDayMs}) {
-    const Zxid before = founding_zxid(kNowMs);
-    const Zxid after = founding_zxid(kNowMs + later_ms);
+    const Zxid before = recovery::founding_zxid(kNowMs);
+    const Zxid after = recovery::founding_zxid(kNowMs + later_ms);
     EXPECT_GT(after.value(), before.value() + std::min(later_ms, kDayMs) * kWritesPerMs)
         << later_ms;
   }
   // Whatever a clock says, there are epochs left, and time until the first one ends.
   for (const int64_t wrong_ms : {int64_t{0}, int64_t{1} << 60}) {
-    EXPECT_GE(epoch_of(founding_zxid(wrong_ms)), Epoch(1));
-    EXPECT_LT(epoch_of(founding_zxid(wrong_ms)).value(), kEpochMax / 4);
-    EXPECT_LT(counter_of(founding_zxid(wrong_ms)), kZxidCounterMax / 3);
+    EXPECT_GE(epoch_of(recovery::founding_zxid(wrong_ms)), Epoch(1));
+    EXPECT_LT(epoch_of(recovery::founding_zxid(wrong_ms)).value(), kEpochMax / 4);
+    EXPECT_LT(counter_of(recovery::founding_zxid(wrong_ms)), kZxidCounterMax / 3);
   }
 }
 

@@ -95,5 +95,25 @@ TEST(Authority, IsReplacedWhileBothCount) {
   EXPECT_NE(refusal(last_server, last.trusted(), new_client, first.trusted()), "");
 }
 
+TEST(Authority, ObjectsToWhatWasWithdrawn) {
+  const Authority first = Authority::make();
+  const Authority second = first.successor();
+  const std::time_t now_s = std::time(nullptr);
+  const KeyStore stolen = first.sign_client("vtctld", 365, now_s).value();
+  const KeyStore later = second.sign_client("vtctld", 365, now_s + 1).value();
+  EXPECT_EQ(second.objection(*stolen.certificate, {}), X509_V_OK);
+
+  const Withdrawn revoked{.made_until_s = {{"vtctld", now_s}}};
+  EXPECT_EQ(second.objection(*stolen.certificate, revoked), X509_V_ERR_CERT_REVOKED);
+  EXPECT_EQ(second.objection(*later.certificate, revoked), X509_V_OK);
+  EXPECT_EQ(second.objection(*first.sign_client("other", 1)->certificate, revoked), X509_V_OK);
+
+  const Withdrawn finished{.sole_authority = second.name()};
+  EXPECT_NE(second.objection(*stolen.certificate, finished), X509_V_OK);
+  EXPECT_EQ(second.objection(*later.certificate, finished), X509_V_OK);
+  EXPECT_EQ(second.successor().objection(*later.certificate, finished), X509_V_OK)
+      << "the next round began with both";
+}
+
 }  // namespace
 }  // namespace topod::tls

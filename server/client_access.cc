@@ -1,0 +1,43 @@
+#include "server/client_access.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/config/logging.h"
+
+namespace topod::server {
+
+bool ClientAccess::follow(const state::State& state) {
+  if (config_.client_tls.authority_file.empty()) return false;
+  if (std::exchange(applied_, state.applied) == state.applied) return false;
+  const state::NodeSlot slot = state.tree.find(join::kClientsPath);
+  const bool is_there = slot != state::kNoNode;
+  const Zxid written = is_there ? state.tree.fields(slot).mzxid : Zxid();
+  if (std::exchange(written_, written) == written) return false;
+  list_ = join::ClientList::parse(is_there ? state.tree.data(slot).value_or("") : "");
+  return true;
+}
+
+void ClientAccess::tick(int64_t now_s) {
+  constexpr int64_t kDayS = 86'400;
+  if (now_s < warning_due_s_) return;
+  warning_due_s_ = now_s + kDayS;
+  for (const auto& [name, client] : list_.clients) {
+    if (!client.ends_soon(now_s)) continue;
+    config::log_warn("tls", "a client's certificate ends soon: topoctl client makes a new one",
+                     {{"client", name}, {"days", (client.until_s - now_s) / kDayS}});
+  }
+}
+
+std::optional<state::DigestUsers> ClientAccess::digest_users() const {
+  const auto& schemes = config_.enforce_auth_schemes;
+  const bool passwords_let_in = config_.enforce_auth &&
+                                !config_.client_tls.authority_file.empty() &&
+                                std::ranges::find(schemes, state::kSchemeDigest) != schemes.end();
+  if (!passwords_let_in && !users_of_file_) return std::nullopt;
+  state::DigestUsers users = list_.digest_users();
+  if (users_of_file_) users.insert(users_of_file_->begin(), users_of_file_->end());
+  return users;
+}
+
+}  // namespace topod::server

@@ -1,0 +1,39 @@
+// Carries out what the tree says of clients (server/join/client_list.h): whose certificates no
+// longer count, and who has a password. Only where the ensemble has a CA of its own, for elsewhere
+// anybody may have written that znode. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "server/config/config.h"
+#include "server/join/client_list.h"
+#include "server/state/state.h"
+
+namespace topod::server {
+
+class ClientAccess {
+ public:
+  explicit ClientAccess(const config::Config& config) : config_(config) {}
+
+  // Whether the list is another one than at the last call.
+  [[nodiscard]] bool follow(const state::State& state);
+  // Of the file that `digestUsersFile` names.
+  void set_users_of_file(state::DigestUsers users) { users_of_file_ = std::move(users); }
+  // Warns, once a day, of certificates that end soon.
+  void tick(int64_t now_s);
+
+  [[nodiscard]] tls::Withdrawn withdrawn() const { return list_.withdrawn(); }
+  // Who may log in by digest. Nothing: whoever says so.
+  [[nodiscard]] std::optional<state::DigestUsers> digest_users() const;
+
+ private:
+  const config::Config& config_;
+  std::optional<Zxid> applied_;  // when the list was looked at
+  std::optional<Zxid> written_;  // the list that is known
+  join::ClientList list_;
+  std::optional<state::DigestUsers> users_of_file_;
+  int64_t warning_due_s_ = 0;
+};
+
+}  // namespace topod::server

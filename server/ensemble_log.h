@@ -1,0 +1,45 @@
+// Tells the log, once, of each change in this server's part in its ensemble. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "server/monitor/administration.h"
+#include "server/replica/replica.h"
+#include "server/system/service_manager.h"
+
+namespace topod::server {
+
+class EnsembleLog {
+ public:
+  // All of them outlive it. What the replica has loaded is no news.
+  EnsembleLog(const replica::Replica& replica, monitor::Administration& administration,
+              system::ServiceManager& service_manager)
+      : replica_(replica),
+        administration_(administration),
+        service_manager_(service_manager),
+        logged_level_(replica.state().feature_level) {}
+
+  void tick() {
+    log_role();
+    log_mismatch();
+    log_feature_level();
+  }
+
+ private:
+  void log_role();
+  void log_mismatch();
+  void log_feature_level();
+
+  const replica::Replica& replica_;
+  monitor::Administration& administration_;
+  system::ServiceManager& service_manager_;
+  zab::Role logged_role_ = zab::Role::kLooking;
+  bool logged_serving_ = false;
+  std::optional<ServerId> logged_leader_;
+  bool has_told_role_ = false;  // it was not always alone
+  uint64_t logged_mismatches_ = 0;
+  uint32_t logged_level_;
+};
+
+}  // namespace topod::server

@@ -1,0 +1,54 @@
+#include "server/join/client_list.h"
+
+#include <sstream>
+
+#include <fmt/format.h>
+
+namespace topod::join {
+
+ClientList ClientList::parse(std::string_view text) {
+  ClientList list;
+  std::istringstream lines{std::string(text)};
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream words(line);
+    std::string kind;
+    words >> kind >> std::ws;
+    if (kind == "authority") std::getline(words, list.sole_authority);
+    std::string name;
+    ListedClient client;
+    words >> name >> client.made_s >> client.until_s >> client.revoked_s >> client.digest;
+    if (kind != "client" || !words) continue;
+    if (client.digest == "-") client.digest.clear();
+    std::getline(words >> std::ws, client.authority);
+    list.clients[name] = std::move(client);
+  }
+  return list;
+}
+
+std::string ClientList::text() const {
+  std::string lines;
+  for (const auto& [name, client] : clients) {
+    lines += fmt::format("client {} {} {} {} {} {}\n", name, client.made_s, client.until_s,
+                         client.revoked_s, client.digest.empty() ? "-" : client.digest,
+                         client.authority);
+  }
+  return sole_authority.empty() ? lines : lines + "authority " + sole_authority + "\n";
+}
+
+tls::Withdrawn ClientList::withdrawn() const {
+  tls::Withdrawn result{.sole_authority = sole_authority};
+  for (const auto& [name, client] : clients) {
+    if (client.revoked_s != 0) result.made_until_s[name] = client.revoked_s;
+  }
+  return result;
+}
+
+state::DigestUsers ClientList::digest_users() const {
+  state::DigestUsers users;
+  for (const auto& [name, client] : clients) {
+    if (!client.digest.empty()) users.insert(client.digest);
+  }
+  return users;
+}
+
+}  // namespace topod::join

@@ -1,0 +1,50 @@
+// The clients that `topoctl client` has let in, as they stand in one znode that only super can read
+// or write. Pure; times in seconds since 1970.
+//
+//   client vtctld 1798000000 1829536000 0 - topod 1a2b3c4d
+//   authority topod 1a2b3c4d
+//
+// For each its name, when its last certificate was made and ends, when it was revoked, the hash of
+// its password, and the CA that has signed. The last line names a CA whose predecessor no longer
+// counts.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "server/state/acl.h"
+#include "server/tls/withdrawn.h"
+
+namespace topod::join {
+
+inline constexpr std::string_view kClientsPath = "/zookeeper/clients";
+// So long before a client's certificate ends, the log and the doctor say it.
+inline constexpr int64_t kClientWarningS = int64_t{30} * 86'400;
+
+struct ListedClient {
+  int64_t made_s = 0;
+  int64_t until_s = 0;    // 0: it has no certificate that counts
+  int64_t revoked_s = 0;  // those that were made until then do not; 0: never
+  std::string digest;     // "name:hash"; empty: it has no password
+  std::string authority;
+
+  [[nodiscard]] bool ends_soon(int64_t now_s) const {
+    return until_s > now_s && until_s - kClientWarningS <= now_s;
+  }
+};
+
+struct ClientList {
+  std::map<std::string, ListedClient> clients;
+  std::string sole_authority;
+
+  // Without lines that make no sense.
+  [[nodiscard]] static ClientList parse(std::string_view text);
+  [[nodiscard]] std::string text() const;
+
+  [[nodiscard]] tls::Withdrawn withdrawn() const;
+  [[nodiscard]] state::DigestUsers digest_users() const;
+};
+
+}  // namespace topod::join

@@ -1,0 +1,66 @@
+#include "server/join/invitations.h"
+
+#include <algorithm>
+#include <limits>
+#include <sstream>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "server/tls/secrets.h"
+
+namespace topod::join {
+
+Invitations Invitations::parse(std::string_view text, int64_t now_ms) {
+  Invitations all;
+  std::istringstream lines{std::string(text)};
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream words(line);
+    std::string kind;
+    words >> kind;
+    if (kind == "last") words >> all.last_server;
+    Invitation one;
+    int64_t replaces = -1;
+    words >> one.id >> one.until_ms >> one.machines >> replaces;
+    if (kind != "invitation" || !words || one.until_ms <= now_ms) continue;
+    if (replaces >= 0) one.replaces = static_cast<uint32_t>(replaces);
+    for (std::string address; words >> address;) one.used_by.push_back(address);
+    all.open.push_back(std::move(one));
+  }
+  return all;
+}
+
+std::string Invitations::text() const {
+  std::string lines = fmt::format("last {}\n", last_server);
+  for (const Invitation& one : open) {
+    lines += fmt::format("invitation {} {} {} {} {}\n", one.id, one.until_ms, one.machines,
+                         one.replaces ? int64_t{*one.replaces} : -1, fmt::join(one.used_by, " "));
+  }
+  return lines;
+}
+
+Welcome Invitations::use(const Knock& knock, const std::string& address,
+                         const std::vector<uint32_t>& members) {
+  using enum Welcome::Verdict;
+  constexpr std::string_view kAnother = ". A new one: topoctl invite, on a member";
+  const auto found = std::ranges::find(open, tls::hex_of(knock.token_id), &Invitation::id);
+  if (found == open.end()) return {kNotInvited, fmt::format("this token is too old{}", kAnother)};
+  if (found->used_by.size() >= found->machines) {
+    return {kNotInvited,
+            fmt::format("this token was used by {}{}", fmt::join(found->used_by, ", "), kAnother)};
+  }
+  uint32_t last = last_server;
+  for (const uint32_t member : members) last = std::max(last, member);
+  if (!knock.server && last == std::numeric_limits<uint32_t>::max()) {
+    return {kAskOtherwise, "there is no next number for a server: name one with --number"};
+  }
+  const uint32_t server = knock.server.value_or(last + 1);
+  if (std::ranges::find(members, server) != members.end()) {
+    return {kAskOtherwise, fmt::format("server {} is a member: name another --number", server)};
+  }
+  found->used_by.push_back(address);
+  last_server = std::max(last, server);
+  return {.server = server, .replaces = found->replaces};
+}
+
+}  // namespace topod::join

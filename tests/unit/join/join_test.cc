@@ -1,0 +1,92 @@
+#include <gtest/gtest.h>
+
+#include "server/join/client_list.h"
+#include "server/join/invitations.h"
+#include "server/join/knock.h"
+#include "server/join/token.h"
+
+namespace topod::join {
+namespace {
+
+using config::Secret;
+using enum Welcome::Verdict;
+
+TEST(Token, EachMemberFindsItsKeyAndNoOtherEnsembleDoes) {
+  const Token made = new_token(Secret("ours"));
+  const Token read = parse_token(text_of(made)).value();
+  EXPECT_TRUE(looks_like_token(text_of(made)));
+  EXPECT_EQ(read.key, token_of(read.id, Secret("ours")).key);
+  EXPECT_NE(read.key, token_of(read.id, Secret("theirs")).key);
+  EXPECT_NE(read.key, new_token(Secret("ours")).key);
+}
+
+TEST(Token, EveryWrongCharacterIsNoticed) {
+  const std::string text = text_of(token_of("12345", Secret("ours")));
+  ASSERT_EQ(text.size(), 44U);
+  for (size_t place = 0; place < text.size(); ++place) {
+    for (int letter = 0; letter < 256; ++letter) {
+      std::string typed = text;
+      typed[place] = static_cast<char>(letter);
+      ASSERT_EQ(parse_token(typed).has_value(), typed == text) << place << " " << letter;
+    }
+  }
+}
+
+TEST(Knock, AProofIsGoodForOneSessionOneSideAndOneMessage) {
+  const Secret key("key");
+  const std::string knock = encode(Knock{"12345", false, 7, true}, key, "session");
+  EXPECT_EQ(decode_knock(knock)->server, 7U);
+  EXPECT_TRUE(is_proved(knock, key, "session"));
+  EXPECT_FALSE(is_proved(knock, key, "another"));
+  EXPECT_FALSE(is_proved(knock, Secret("guess"), "session"));
+  EXPECT_FALSE(decode_welcome(knock, key, "session")) << "sent back";
+
+  const std::string welcome = encode(Welcome{.secret = Secret("s"), .server = 7}, key, "session");
+  EXPECT_EQ(decode_welcome(welcome, key, "session")->secret, Secret("s"));
+  EXPECT_FALSE(decode_welcome(welcome, key, "another"));
+  EXPECT_FALSE(is_proved(welcome, key, "session"));
+  for (size_t place = 0; place < welcome.size(); ++place) {
+    std::string changed = welcome;
+    changed[place] ^= 1;
+    EXPECT_FALSE(decode_welcome(changed, key, "session")) << place;
+    EXPECT_FALSE(decode_welcome(welcome.substr(0, place), key, "session")) << place;
+  }
+}
+
+TEST(Invitations, EndWithTheirLastUseOrTheirTime) {
+  const Invitations made{0, {{"3132", 1'000, 2, 1}}};
+  Invitations all = Invitations::parse(made.text(), 999);
+  const Knock knock{"12"};
+  EXPECT_EQ(all.use(knock, "192.0.2.2", {1}).replaces, 1U);
+  EXPECT_EQ(all.use(knock, "[2001:db8::3]", {1}).verdict, kLetIn);
+  all = Invitations::parse(all.text(), 999);
+  EXPECT_EQ(
+      all.use(knock, "192.0.2.4", {1}).why,
+      "this token was used by 192.0.2.2, [2001:db8::3]. A new one: topoctl invite, on a member");
+  EXPECT_EQ(Invitations::parse(made.text(), 1'000).use(knock, "192.0.2.2", {1}).verdict,
+            kNotInvited);
+}
+
+TEST(Invitations, GiveNoNumberTwice) {
+  Invitations all{3, {{"3132", 1, 9}}};
+  EXPECT_EQ(all.use({"12"}, "a", {1, 2}).server, 4U) << "3 has been removed";
+  EXPECT_EQ(all.use({"12"}, "b", {1, 2}).server, 5U) << "4 is no member yet";
+  EXPECT_EQ(all.use({"12"}, "c", {1, 20}).server, 21U);
+  EXPECT_EQ(all.use({"12", false, 1}, "d", {1}).verdict, kAskOtherwise);
+  EXPECT_EQ(all.use({"12"}, "d", {UINT32_MAX}).verdict, kAskOtherwise);
+  EXPECT_EQ(all.open[0].used_by.size(), 3U);
+}
+
+TEST(ClientList, SaysWhatIsWithdrawnAndWhoHasAPassword) {
+  const ClientList list = ClientList::parse(
+      ClientList{{{"a", {1, 2, 0, "a:hash", "topod 1"}}, {"b", {3, 0, 4, "", ""}}}, "topod 2"}
+          .text() +
+      "nonsense\nclient c x\n");
+  EXPECT_EQ(list.clients.size(), 2U);
+  EXPECT_EQ(list.clients.at("a").authority, "topod 1");
+  EXPECT_EQ(list.withdrawn(), (tls::Withdrawn{{{"b", 4}}, "topod 2"}));
+  EXPECT_EQ(list.digest_users(), state::DigestUsers{"a:hash"});
+}
+
+}  // namespace
+}  // namespace topod::join
