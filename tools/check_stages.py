@@ -305,6 +305,7 @@ STAGES = [
     ('page', page, ['tools/ctl/ui', 'server/http', 'clients/ui']),
     ('tls', suites('tls'), ['tls', 'server/sasl', 'server/net']),
     ('identity', suites('identity'), ['tls', 'server/sasl', 'server/net', 'clients/identity']),
+    ('joining', suites('joining'), ['join', 'tools/ctl/setup', 'server/door', 'server/tls']),
     ('etcd', etcd, ['etcd', 'server/grpc']),
     ('monitoring', suites('monitoring'),
      ['server/monitor', 'server/admin', 'server/http', 'conf/', 'clients/monitoring']),

@@ -16,6 +16,7 @@ bool is_port(std::string_view text) {
 }
 
 std::optional<Address> parse(std::string_view text) {
+  if (text.starts_with('/')) return Address{std::string(text), ""};
   Address address;
   std::string_view rest;
   if (text.starts_with('[')) {
@@ -40,6 +41,7 @@ std::optional<Address> parse(std::string_view text) {
 }  // namespace
 
 std::string Address::text() const {
+  if (is_local()) return host;
   const bool is_ipv6 = host.find(':') != std::string::npos;
   return (is_ipv6 ? "[" + host + "]" : host) + ":" + port;
 }

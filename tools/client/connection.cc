@@ -14,6 +14,7 @@
 
 #include "proto/frame.h"
 #include "tools/client/core/tls_end.h"
+#include "tools/client/local_link.h"
 
 namespace topod::client {
 
@@ -170,6 +171,10 @@ void Connection::tell_observers(const std::function<void(const Observer&)>& tell
 void Connection::connect(const Address& server) {
   auto link = std::make_shared<Link>(io_);
   link_ = link;
+  if (server.is_local()) {
+    const asio::error_code error = open_local_link(link->socket, server.host);
+    return asio::post(io_, [this, link, error] { connected(link, error, {}); });
+  }
   // Resolved at every attempt: addresses change where servers are replaced.
   link->resolver.async_resolve(
       server.host, server.port,
@@ -190,21 +195,26 @@ void Connection::connect(const Address& server) {
 void Connection::resolved(const std::shared_ptr<Link>& link, const std::string& host) {
   asio::async_connect(link->socket, link->endpoints,
                       [this, link, host](asio::error_code error, const asio::ip::tcp::endpoint&) {
-                        if (link != link_) return;
-                        if (error)
-                          return broken(link, "connect: " + error.message() + "; is it running?");
-                        asio::error_code ignored;
-                        link->socket.set_option(asio::ip::tcp::no_delay(true), ignored);
-                        // Not for what the program starts: it would hold the connection open.
-                        fcntl(link->socket.native_handle(), F_SETFD, FD_CLOEXEC);
-                        link->is_open = true;
-                        if (tls_) {
-                          tls_->refresh();
-                          link->tls = tls_->begin(host);
-                        }
-                        read(link);
-                        step(Session::Opened{});
+                        connected(link, error, host);
                       });
+}
+
+// `host`: empty for a socket of this machine.
+void Connection::connected(const std::shared_ptr<Link>& link, asio::error_code error,
+                           const std::string& host) {
+  if (link != link_) return;
+  if (error) return broken(link, "connect: " + error.message() + "; is it running?");
+  asio::error_code ignored;
+  link->socket.set_option(asio::ip::tcp::no_delay(true), ignored);
+  // Not for what the program starts: it would hold the connection open.
+  fcntl(link->socket.native_handle(), F_SETFD, FD_CLOEXEC);
+  link->is_open = true;
+  if (tls_ && !host.empty()) {
+    tls_->refresh();
+    link->tls = tls_->begin(host);
+  }
+  read(link);
+  step(Session::Opened{});
 }
 
 void Connection::read(const std::shared_ptr<Link>& link) {

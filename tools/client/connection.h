@@ -67,6 +67,8 @@ class Connection {
   void wake_at(int64_t moment_ms);
   void connect(const Address& server);
   void resolved(const std::shared_ptr<Link>& link, const std::string& host);
+  void connected(const std::shared_ptr<Link>& link, asio::error_code error,
+                 const std::string& host);
   void read(const std::shared_ptr<Link>& link);
   void received(const std::shared_ptr<Link>& link);
   void write(const std::shared_ptr<Link>& link);

@@ -12,6 +12,7 @@
 #include <asio/write.hpp>
 
 #include "tools/client/core/tls_end.h"
+#include "tools/client/local_link.h"
 
 namespace topod::client {
 
@@ -24,10 +25,14 @@ class Inquiry {
       : server_(server), tls_(tls), unsent_(word), resolver_(io_), socket_(io_) {}
 
   tl::expected<std::string, std::string> run(std::chrono::milliseconds timeout) {
-    resolver_.async_resolve(server_.host, server_.port,
-                            [this](asio::error_code error, auto endpoints) {
-                              if (!fails("resolve", error)) connect(endpoints);
-                            });
+    if (server_.is_local()) {
+      if (!fails("connect", open_local_link(socket_, server_.host))) send();
+    } else {
+      resolver_.async_resolve(server_.host, server_.port,
+                              [this](asio::error_code error, auto endpoints) {
+                                if (!fails("resolve", error)) connect(endpoints);
+                              });
+    }
     io_.run_for(timeout);
     if (!trouble_) trouble_ = "no answer in time";
     if (!trouble_->empty()) return tl::unexpected(server_.text() + ": " + *trouble_);

@@ -43,8 +43,8 @@ Text read_own(const TlsFiles& files) {
   return read_whole(files.key).map([&](std::string&& key) { return key + "\n" + *certificate; });
 }
 
-tl::expected<tls::ContextPtr, std::string> read_context(const TlsFiles& files) {
-  const auto ca = read_whole(files.ca);
+tl::expected<tls::ContextPtr, std::string> context_of(const TlsFiles& files, const Text& ca,
+                                                      const Text& bytes) {
   if (!ca) return tl::unexpected(ca.error());
   const auto trusted = tls::parse_trust_store(*ca, {});
   if (!trusted) return tl::unexpected(files.ca + " " + trusted.error());
@@ -52,7 +52,6 @@ tl::expected<tls::ContextPtr, std::string> read_context(const TlsFiles& files) {
   options.trusted = &*trusted;
   tls::KeyStore own;
   if (!files.certificate.empty()) {
-    const auto bytes = read_own(files);
     if (!bytes) return tl::unexpected(bytes.error());
     auto parsed = tls::parse_key_store(*bytes, {});
     if (!parsed) {
@@ -65,6 +64,11 @@ tl::expected<tls::ContextPtr, std::string> read_context(const TlsFiles& files) {
   return tls::make_context(options);
 }
 
+tl::expected<tls::ContextPtr, std::string> read_context(const TlsFiles& files) {
+  const Text ca = read_whole(files.ca);
+  return context_of(files, ca, files.certificate.empty() ? Text() : read_own(files));
+}
+
 bool can_be_read_again(const std::string& path) {
   std::error_code error;
   return path.empty() || std::filesystem::is_regular_file(path, error);
@@ -75,6 +79,7 @@ bool can_be_read_again(const std::string& path) {
 struct Tls::Keys {
   mutable std::mutex mutex;
   tls::ContextPtr context;
+  bool has_files = true;
 };
 
 Tls::Tls(TlsFiles files) : files_(std::move(files)), keys_(std::make_unique<Keys>()) {}
@@ -92,7 +97,18 @@ tl::expected<std::shared_ptr<Tls>, std::string> Tls::load(TlsFiles files) {
   return loaded;
 }
 
+tl::expected<std::shared_ptr<Tls>, std::string> Tls::of(TlsFiles files, const std::string& ca,
+                                                        const std::string& key_and_certificate) {
+  auto context = context_of(files, ca, key_and_certificate);
+  if (!context) return tl::unexpected(std::move(context.error()));
+  std::shared_ptr<Tls> made(new Tls(std::move(files)));
+  made->keys_->context = std::move(*context);
+  made->keys_->has_files = false;
+  return made;
+}
+
 void Tls::refresh() {
+  if (!keys_->has_files) return;
   for (const std::string& path : {files_.ca, files_.certificate, files_.key}) {
     if (!can_be_read_again(path)) return;
   }

@@ -27,6 +27,9 @@ struct TlsFiles {
 class Tls {
  public:
   [[nodiscard]] static tl::expected<std::shared_ptr<Tls>, std::string> load(TlsFiles files);
+  // The same with what is in memory, in PEM. `files` are for errors to name, and never read.
+  [[nodiscard]] static tl::expected<std::shared_ptr<Tls>, std::string> of(
+      TlsFiles files, const std::string& ca, const std::string& key_and_certificate);
   ~Tls();
   Tls(const Tls&) = delete;
   Tls& operator=(const Tls&) = delete;

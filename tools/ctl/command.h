@@ -27,6 +27,7 @@ inline constexpr const char* kTopology = "Topology";
 inline constexpr const char* kLocks = "Locks";
 inline constexpr const char* kData = "Data";
 inline constexpr const char* kCopies = "Copies";
+inline constexpr const char* kSetup = "Setting up";
 inline constexpr const char* kServers = "Servers";
 }  // namespace group
 
@@ -106,6 +107,7 @@ CLI::Option* add_path(CLI::App& app, std::string& path);
 [[nodiscard]] std::vector<Command> topology_commands();
 [[nodiscard]] std::vector<Command> ui_commands();
 [[nodiscard]] std::vector<Command> lock_commands();
+[[nodiscard]] std::vector<Command> setup_commands();
 [[nodiscard]] std::vector<Command> ensemble_commands();
 [[nodiscard]] std::vector<Command> member_commands();
 [[nodiscard]] Command recover_command();

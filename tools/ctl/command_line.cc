@@ -23,7 +23,8 @@ constexpr const char* kFooter =
     "Which servers: --servers, else those of the toposphere that --sphere or TOPOCTL_SPHERE "
     "names,\n"
     "else TOPOCTL_SERVERS, else the default toposphere of the configuration file, else\n"
-    "127.0.0.1:2181.\n"
+    "127.0.0.1:2181. A server of this machine that does not serve there in plain text is asked\n"
+    "by the socket in its data directory, where root is super.\n"
     "\n"
     "The configuration file, ~/.config/topoctl/config or TOPOCTL_CONFIG:\n"
     "  default = production\n"
@@ -46,9 +47,10 @@ constexpr const char* kFooter =
 
 // They ask the global topology, or no server at all. What describes a toposphere (--servers, --root
 // and the like) may stand before every command, as in an alias; --cell says what is asked.
-constexpr std::array<std::string_view, 13> kWithoutCell = {
-    "cells",    "cell add", "cell update", "cell delete", "keyspaces", "shards",    "show",
-    "validate", "ui",       "backup",      "restore",     "help",      "completion"};
+constexpr std::array<std::string_view, 19> kWithoutCell = {
+    "cells",    "cell add", "cell update", "cell delete", "keyspaces", "shards",     "show",
+    "validate", "ui",       "backup",      "restore",     "help",      "completion", "init",
+    "join",     "invite",   "client",      "leave",       "rekey"};
 
 bool ignores_cell(const std::string& command) {
   return std::find(kWithoutCell.begin(), kWithoutCell.end(), command) != kWithoutCell.end();
@@ -116,6 +118,7 @@ std::vector<Command> all_commands() {
   add_group(all, topology_commands());
   add_group(all, ui_commands());
   add_group(all, lock_commands());
+  add_group(all, setup_commands());
   add_group(all, ensemble_commands());
   add_group(all, member_commands());
   add_group(all, backup_commands());
@@ -146,6 +149,9 @@ void CommandLine::add_global_options(CLI::App& app) {
   takes_paths(
       app.add_option("--root", options_.root, "where the global topology lies: /vitess/global"));
   app.add_option("--config", options_.config_file, "configuration file")->type_name(kFileType);
+  app.add_option("--topod-config", options_.topod_config,
+                 "speak with this machine's server that has this file")
+      ->type_name(kFileType);
   app.add_option("--auth-file", options_.auth_file, "credentials, also TOPOCTL_AUTH_FILE")
       ->type_name(kFileType);
   app.add_option("--tls-ca", options_.tls.ca, "speak TLS with servers whose CA is in this file")

@@ -68,12 +68,12 @@ std::function<std::unique_ptr<client::Login>(const std::string&)> login_of(const
              const std::string&) { return password_login(user, password); };
 }
 
+}  // namespace
+
 std::string usual_config_file() {
   const std::string base = environment("XDG_CONFIG_HOME");
   return (base.empty() ? home() + "/.config" : base) + "/topoctl/config";
 }
-
-}  // namespace
 
 Result<std::string> read_file(const std::string& path) {
   if (path == "-") {
@@ -163,10 +163,18 @@ Result<Sphere> Context::sphere() {
     sphere = found->second;
   }
   if (!options_.servers.empty() || sphere.servers.empty()) sphere.servers = servers;
-  if (sphere.servers.empty()) sphere.servers = kDefaultServers;
+  if (sphere.servers.empty()) sphere.servers = usual_servers();
   if (!options_.root.empty()) sphere.root = options_.root;
   if (sphere.root.empty()) sphere.root = kDefaultRoot;
   return sphere;
+}
+
+std::string Context::usual_servers() {
+  // Who says who he is wants to be taken for that one, and not for super.
+  const bool has_credentials = !options_.tls.ca.empty() || !options_.auth_file.empty() ||
+                               !environment("TOPOCTL_AUTH_FILE").empty();
+  if (!local_) local_ = has_credentials ? LocalAccess{} : local_access(options_.topod_config);
+  return local_->socket.empty() ? kDefaultServers : local_->socket;
 }
 
 Result<Sphere> Context::sphere_of_cell(const std::string& name) {
@@ -200,7 +208,9 @@ Result<std::shared_ptr<client::Tls>> Context::tls(const client::TlsFiles& usual_
   const client::TlsFiles files = {.ca = with_home(named.ca.empty() ? usual_files.ca : named.ca),
                                   .certificate = with_home(own.certificate),
                                   .key = with_home(own.key)};
-  if (files.ca.empty() && files.certificate.empty() && files.key.empty()) return nullptr;
+  if (files.ca.empty() && files.certificate.empty() && files.key.empty()) {
+    return local_ ? local_->tls : nullptr;
+  }
   if (files.ca.empty()) {
     return failure(ExitCode::kUsage,
                    "a certificate is for TLS: name the CA of the servers, too (--tls-ca)");
@@ -359,8 +369,8 @@ void Context::drop(const Znodes& znodes) {
 Result<void> Context::check_named_files() const {
   const client::TlsFiles& tls = options_.tls;
   for (const std::string& file :
-       {options_.config_file, with_home(options_.auth_file), with_home(tls.ca),
-        with_home(tls.certificate), with_home(tls.key)}) {
+       {options_.config_file, options_.topod_config, with_home(options_.auth_file),
+        with_home(tls.ca), with_home(tls.certificate), with_home(tls.key)}) {
     std::error_code error;
     if (file.empty() || file == "-" || std::filesystem::exists(file, error)) continue;
     return failure(ExitCode::kUsage, "there is no file " + file);

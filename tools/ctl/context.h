@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tools/ctl/config_file.h"
+#include "tools/ctl/local_server.h"
 #include "tools/ctl/output.h"
 #include "tools/ctl/result.h"
 #include "tools/ctl/znodes.h"
@@ -23,6 +24,7 @@ struct GlobalOptions {
   std::string cell;
   std::string root;
   std::string config_file;
+  std::string topod_config;
   std::string auth_file;
   client::TlsFiles tls;
   double timeout_s = 10;
@@ -84,6 +86,9 @@ class Context {
   };
   [[nodiscard]] Result<CellAddress> cell_address(const std::string& name);
 
+  // Of the server on this machine that is meant. To be said before anything is read.
+  void set_topod_config(std::string file) { options_.topod_config = std::move(file); }
+
   // That the files which the command line names are there, whether a command needs them or not.
   [[nodiscard]] Result<void> check_named_files() const;
 
@@ -101,6 +106,8 @@ class Context {
  private:
   [[nodiscard]] Result<const ConfigFile*> config();
   [[nodiscard]] Result<Sphere> sphere();
+  // Where nobody has named any.
+  [[nodiscard]] std::string usual_servers();
   // The same, with what the configuration file says of this cell of it.
   [[nodiscard]] Result<Sphere> sphere_of_cell(const std::string& name);
   // What proves who we are, if nothing on the command line or in the environment does.
@@ -117,11 +124,15 @@ class Context {
   bool allows_read_only_ = false;
   bool leaves_out_ = false;
   std::optional<ConfigFile> config_;
+  std::optional<LocalAccess> local_;
   // By file. Read once: a pipe gives them only once, and there may be several connections.
   std::map<std::string, std::vector<Credentials>> credentials_;
   std::map<std::string, std::shared_ptr<client::Tls>> tls_;     // by files
   std::map<std::string, std::unique_ptr<Znodes>> connections_;  // by addresses
 };
+
+// Of topoctl itself.
+[[nodiscard]] std::string usual_config_file();
 
 // Files that the user names: "-" is standard input or output.
 [[nodiscard]] Result<std::string> read_file(const std::string& path);

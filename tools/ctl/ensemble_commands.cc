@@ -13,6 +13,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/diagnosis.h"
 #include "tools/ctl/member.h"
+#include "tools/ctl/setup/commands.h"
 #include "tools/ctl/text.h"
 
 namespace topod::ctl {
@@ -211,6 +212,9 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   }
   for (auto& measurement : measurements) measurement.get();
   std::vector<Finding> findings = diagnose(reports, context.options().cell.empty());
+  if (servers.addresses.front().is_local()) {
+    for (Finding& finding : ending_clients(context)) findings.push_back(std::move(finding));
+  }
   const bool trouble = any_trouble(findings);
   if (options.quiet) {
     std::erase_if(findings, [](const Finding& finding) {

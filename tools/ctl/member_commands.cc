@@ -6,6 +6,7 @@
 
 #include "server/state/configuration.h"
 #include "server/state/path.h"
+#include "tools/ctl/agreed_members.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/consent.h"
 #include "tools/ctl/member_change.h"
@@ -18,16 +19,6 @@ namespace {
 
 using std::chrono::steady_clock;
 constexpr auto kRepeatAfter = std::chrono::milliseconds(500);
-
-Result<state::Configuration> read_members(Znodes& znodes) {
-  // The server that answers may have been told of the last change later than others.
-  TRY(znodes.sync());
-  const std::string path(state::kConfigPath);
-  const auto node = TRY(znodes.get(path));
-  auto members = state::parse_configuration(node.bytes());
-  if (members) return std::move(*members);
-  return failure(ExitCode::kFailed, path + " cannot be read: expected is " + members.error());
-}
 
 // ---- list --------------------------------------------------------------------------------------
 
@@ -159,19 +150,15 @@ bool wants_permission(const client::Error& error) {
   return error.is(ErrorCode::kReconfigDisabled) || error.is(ErrorCode::kNoAuth);
 }
 
-// Repeats the request until it is done. It names the version that it is meant for, so it cannot
-// happen twice.
+// Repeats the request until it is done.
 Result<void> change_members(Context& context, Znodes& znodes, const state::Configuration& wanted,
                             const std::string& topod_config, steady_clock::time_point deadline) {
   const std::string lines = state::lines_of(wanted.members);
-  client::Request request{.op = OpCode::kReconfig};
-  JuteWriter writer(request.body);
-  ReconfigRequest{.members = lines, .version = wanted.version.value()}.write(writer);
   bool has_logged_in = false;
   bool has_told = false;
   std::optional<client::Error> lost;  // the answer to a request that may have been carried out
   while (true) {
-    const auto reply = znodes.client().call(request);
+    const auto reply = ask_for_members(znodes, wanted);
     if (reply) return {};
     const client::Error& error = reply.error();
     if (wants_permission(error) && !std::exchange(has_logged_in, true)) {
@@ -207,6 +194,7 @@ Result<void> change_members(Context& context, Znodes& znodes, const state::Confi
 
 template <MemberAction action>
 Result<int> run_change(Context& context, const ChangeOptions& options) {
+  if (!options.topod_config.empty()) context.set_topod_config(options.topod_config);
   const auto znodes = TRY(context.znodes());
   const auto present = TRY(read_members(*znodes));
   const auto deadline = steady_clock::now() + std::chrono::duration_cast<steady_clock::duration>(
@@ -220,7 +208,7 @@ Result<int> run_change(Context& context, const ChangeOptions& options) {
   const bool is_new = lines != state::lines_of(present.members);
   if (is_new) {
     TRY(accept_cost(cost_of(present, wanted), options.yes));
-    TRY(change_members(context, *znodes, wanted, options.topod_config, deadline));
+    TRY(change_members(context, *znodes, wanted, context.options().topod_config, deadline));
   }
   Json json = Json::array();
   std::string ids;

@@ -1,8 +1,10 @@
+subdir('setup')
 subdir('ui')
 
 ctl_lib = static_library('ctl',
   ui_sources,
   'acl_commands.cc',
+  'agreed_members.cc',
   'backup.cc',
   'backup_commands.cc',
   'cell_commands.cc',
@@ -25,6 +27,7 @@ ctl_lib = static_library('ctl',
   'importer.cc',
   'inheritance.cc',
   'interruption.cc',
+  'local_server.cc',
   'lock_commands.cc',
   'lockout.cc',
   'losses.cc',
@@ -67,9 +70,10 @@ ctl_lib = static_library('ctl',
   'watch_command.cc',
   'written_text.cc',
   'znodes.cc',
+  setup_sources,
   implicit_include_directories : false,
   include_directories : root_include,
-  dependencies : [client_dep, http_server_dep, sasl_dep, topodata_dep, storage_dep, state_dep, recovery_dep, zookeeper_dep, crypto_dep,
+  dependencies : [client_dep, http_server_dep, join_dep, sasl_dep, topodata_dep, storage_dep, state_dep, recovery_dep, zookeeper_dep, crypto_dep,
                   fmt_dep, cli11_dep, json_dep, threads])
 ctl_dep = declare_dependency(
   link_with : ctl_lib,

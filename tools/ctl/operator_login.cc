@@ -16,8 +16,9 @@ namespace {
 // The key is for no other machine: whoever is asked there would know it then.
 bool is_local(const std::string& addresses) {
   const auto servers = client::parse_addresses(addresses);
-  return servers && std::all_of(servers->begin(), servers->end(),
-                                [](const client::Address& one) { return is_loopback(one.host); });
+  return servers && std::all_of(servers->begin(), servers->end(), [](const client::Address& one) {
+           return one.is_local() || is_loopback(one.host);
+         });
 }
 
 // Empty: the configuration names none.

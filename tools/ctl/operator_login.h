@@ -4,12 +4,11 @@
 
 #include <string>
 
+#include "tools/ctl/local_server.h"
 #include "tools/ctl/result.h"
 #include "tools/ctl/znodes.h"
 
 namespace topod::ctl {
-
-inline constexpr const char* kUsualTopodConfig = "/etc/topod/topod.cfg";
 
 // True: this session is super now. False: there is nothing here that proves it. `topod_config`:
 // empty: the usual one, if it is there.

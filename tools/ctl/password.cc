@@ -1,6 +1,7 @@
 #include "tools/ctl/password.h"
 
 #include <termios.h>
+#include <unistd.h>
 
 #include <csignal>
 #include <cstdio>
@@ -91,6 +92,17 @@ Result<std::vector<std::string>> typed_passwords(const std::vector<std::string>&
 }
 
 }  // namespace
+
+Result<std::string> typed_unseen(const std::string& what) {
+  if (isatty(STDIN_FILENO) != 1) {
+    const auto text = TRY(read_file("-"));
+    return std::string(trimmed(text));
+  }
+  const File terminal(std::fopen("/dev/tty", "r+"));
+  if (!terminal) return failure(ExitCode::kUsage, "there is no terminal to ask: " + what);
+  const Unseen unseen(fileno(terminal.get()));
+  return std::string(trimmed(ask_unseen(terminal.get(), what)));
+}
 
 Result<std::vector<std::string>> passwords_of(const std::vector<std::string>& users,
                                               const std::string& file) {

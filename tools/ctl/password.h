@@ -14,4 +14,7 @@ namespace topod::ctl {
 [[nodiscard]] Result<std::vector<std::string>> passwords_of(const std::vector<std::string>& users,
                                                             const std::string& file);
 
+// A secret that is typed or pasted once; without a terminal it is all of standard input.
+[[nodiscard]] Result<std::string> typed_unseen(const std::string& what);
+
 }  // namespace topod::ctl

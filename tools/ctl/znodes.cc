@@ -130,7 +130,10 @@ Result<std::vector<client::MultiResult>> Znodes::multi(
 }
 
 bool Znodes::leaves_out(const std::string& path, const client::Error& error) {
-  if (!leaves_out_ || !error.is(ErrorCode::kNoAuth)) return false;
+  if (!error.is(ErrorCode::kNoAuth)) return false;
+  // What topod keeps for super alone is nobody's data, and nobody misses it.
+  if (parent_of(path) == "/zookeeper") return true;
+  if (!leaves_out_) return false;
   left_out_.insert(path);
   return true;
 }

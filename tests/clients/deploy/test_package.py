@@ -31,6 +31,30 @@ serve() {
 }
 install() { dpkg --no-triggers --install /tmp/topod.deb >/dev/null; }
 """
+# Each has a name, an address, and the folders of topod as the package has left them.
+THREE_MACHINES = """
+install
+mount -t tmpfs tmpfs /run
+ip link add bridge up type bridge
+for n in 1 2 3; do
+  echo "192.0.2.$n topo$n" >> /etc/hosts
+  mkdir -p /run/$n/log
+  cp -a /etc/topod /run/$n/etc
+  cp -a /var/lib/topod /run/$n/data
+  touch /run/$n/net
+  unshare --net=/run/$n/net true
+  ip link add to$n master bridge up type veth peer name net netns /run/$n/net
+  nsenter --net=/run/$n/net sh -c \\
+    "ip link set lo up; ip address add 192.0.2.$n/24 dev net; ip link set net up"
+done
+on() {
+  nsenter --net=/run/$1/net unshare --mount --uts sh -ec 'hostname topo$0
+    mount --bind /run/$0/etc /etc/topod
+    mount --bind /run/$0/data /var/lib/topod
+    mount --bind /run/$0/log /var/log
+    exec "$@"' "$@"
+}
+"""
 
 
 def run_on_a_machine(package, script):
@@ -85,6 +109,37 @@ class Package(unittest.TestCase):
     def test_its_scripts_are_those_of_a_shell(self):
         for name in ('postinst', 'prerm', 'postrm'):
             subprocess.run(['sh', '-n', SCRIPTS / name], check=True, timeout=60)
+
+    def test_three_commands_make_a_closed_ensemble_of_three_machines(self):
+        if os.geteuid() != 0 or run_on_a_machine(self.package, 'dpkg -l dpkg').returncode:
+            self.skipTest('this needs root, and leave to mount folders')
+        done = run_on_a_machine(self.package, THREE_MACHINES + """
+            join=$(on 1 topoctl init | tail -n 1)
+            on 2 $join | tail -n 1
+            on 3 $join | tail -n 1
+            on 3 stat --format '%n %U:%G %a' /etc/topod/topod.cfg /etc/topod/authority.pem /var/lib/topod
+            ps -C topod -o user= | uniq -c
+            cd /tmp
+            on 1 topoctl put /owner shop > /dev/null
+            on 2 topoctl client app | grep '^topoctl' > flags
+            cat flags
+            on 3 $(cat flags) get /owner
+            on 3 topoctl --servers topo1:2181 --tls-ca ca.pem get /owner || echo refused $?
+            on 2 topoctl status -o text | wc -l
+            on 2 topoctl leave --yes
+            on 1 topoctl init --name global --client-port 2182 --peer-port 2889 | head -n 1
+            on 1 topoctl init || echo refused $?
+            """)
+        self.assertEqual((done.returncode, [' '.join(line.split()) for line in done.stdout.splitlines()]), (0, [
+            'It votes when the next one has joined: two voters need each other.',
+            'Servers 1, 2, 3 vote: any 1 of them may fail.',
+            '/etc/topod/topod.cfg root:topod 640', '/etc/topod/authority.pem root:topod 640',
+            '/var/lib/topod topod:topod 700', '3 topod',
+            'topoctl --servers topo1:2181,topo2:2181,topo3:2181 --tls-ca ca.pem --tls-cert app.pem',
+            'shop', 'refused 5', '3',
+            'Server 2 has left and is stopped. Its secrets are deleted, its data are in /var/lib/topod.',
+            'Server 1 serves at topo1:2182. Clients need a certificate: topoctl client NAME',
+            'refused 6']), done.stderr)
 
     def test_it_is_installed_serves_and_goes_without_the_data(self):
         if os.geteuid() != 0 or run_on_a_machine(self.package, 'dpkg -l dpkg').returncode:

@@ -13,6 +13,7 @@ COMMANDS = {
     'cell add': ['z', '--cell-servers', 'h:1', '--cell-root', '/'], 'cell update': ['z'],
     'cell delete': ['z'], 'keyspaces': [], 'shards': [], 'tablets': [], 'show': ['k'],
     'validate': [], 'locks': [], 'locks break': ['/x'], 'lock': ['/x', '--', 'true'],
+    'init': [], 'join': [], 'invite': [], 'client': [], 'leave': [], 'rekey': [],
     'ui': [], 'member list': [],
     'elect': ['x'], 'status': [], 'doctor': [], 'backup': ['/tmp/x', '--data-dir', '/nonexistent'],
     'restore': ['/nonexistent', '--check'], 'four': ['ruok'], 'help': [], 'completion': ['bash'],

@@ -1,0 +1,1 @@
+"""Ensembles that are made and changed by topoctl init, join, invite, client, leave and rekey."""

@@ -1,0 +1,106 @@
+"""What init and join say when they cannot, and that nothing has changed then."""
+
+import os
+import socket
+import ssl
+import threading
+
+from harness.awaiting import await_log
+from harness.server import LOOPBACK, free_port
+from local_certificates import Authority
+from topoctl.tool import run_tool
+
+from .machines import MachinesCase
+
+
+class Refusals(MachinesCase):
+
+    def refused(self, line, code, *more):
+        newcomer = self.machine()
+        said = newcomer.join(line, *more, code=code).err
+        self.assertEqual([path for path in newcomer.folder.rglob('*') if path.is_file()], [])
+        return said.removeprefix('topoctl: ').strip()
+
+    def test_each_message_names_the_next_step(self):
+        first = self.machine()
+        door, token = first.init()
+        self.assertEqual(first.join([door, token], code=6).err,
+                         f'topoctl: this machine has a server already: {first.config}. To let others '
+                         'join it: topoctl invite\n')
+        run_tool('init', *first.place, code=6)
+        self.assertEqual(self.refused([door, token[:-1]], 2),
+                         'this is no whole token: it has 43 characters, not 44. Copy the line again')
+        self.assertEqual(self.refused([door, token[:-1] + ('a' if token[-1] != 'a' else 'b')], 2),
+                         'the token has a wrong character. Copy the line again')
+        nobody = f'{LOOPBACK}:{free_port()}'
+        self.assertEqual(self.refused([nobody, token], 3),
+                         f'{nobody} cannot be reached: Connection refused')
+        self.assertIn('no join was begun here', self.refused([], 2))
+        self.assertEqual(self.refused([door, token], 2, '--number', 1),
+                         'server 1 is a member: name another --number')
+        other_door, other_token = self.machine().init()
+        self.assertEqual(self.refused([door, other_token], 5),
+                         f'{door} does not know this token: it is no member of the ensemble')
+        self.assertIn('does not know this token',
+                      first.tool('rekey', other_door, other_token, code=5).err)
+        self.assertIn('server 7 is no member', first.tool('invite', '--replace', 7, code=4).err)
+        self.assertIn('only server', first.tool('leave', '--yes', code=2).err)
+        self.assertEqual(first.tool('invite', '--list', '-o', 'json').json[0]['machines'], 2)
+        first.tool('invite', '--cancel')
+        self.assertEqual(self.refused([door, token], 5),
+                         f'{door}: this token is too old. A new one: topoctl invite, on a member')
+
+    def test_a_port_that_is_taken_is_told_by_whom(self):
+        machine = self.machine()
+        self.enterContext(socket.create_server((LOOPBACK, machine.port)))
+        self.assertRegex(run_tool('init', *machine.place, code=1).err,
+                         rf'port {machine.port} is in use by \S+ \(process {os.getpid()}\): name '
+                         'another with --client-port')
+
+    def test_without_a_quorum_nobody_is_let_in(self):
+        first, second, third = self.three()
+        line = first.invite()
+        third.kill()
+        self.assertIn('server 3 does not run: start or remove it first',
+                      first.tool('rekey', code=3).err)
+        second.kill()
+        self.assertEqual(self.refused(line, 3), f'{first.door} has no quorum, and lets nobody in')
+
+    def test_who_stands_between_gets_nothing(self):
+        first = self.machine()
+        _, token = first.init()
+        inward = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        inward.load_cert_chain(Authority(self.folder).issue('between').both)
+        onward = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        onward.check_hostname, onward.verify_mode = False, ssl.CERT_NONE
+        listener = self.enterContext(socket.create_server((LOOPBACK, 0)))
+        answers = []
+
+        def stand_between():
+            with inward.wrap_socket(listener.accept()[0], server_side=True) as newcomer, \
+                    onward.wrap_socket(socket.create_connection((LOOPBACK, first.peer_port))) as member:
+                knock = newcomer.recv(4096)
+                member.sendall(knock)
+                answers.append(member.recv(4096))
+                newcomer.sendall(knock)
+
+        between = threading.Thread(target=stand_between, daemon=True)
+        between.start()
+        self.assertIn('does not know this token',
+                      self.refused([f'{LOOPBACK}:{listener.getsockname()[1]}', token], 5))
+        between.join()
+        self.assertEqual(answers, [b''])
+        await_log(first, 'it wants to join, and has no token of this ensemble')
+        self.assertEqual(first.tool('invite', '--list', '-o', 'json').json[0]['usedBy'], [])
+
+    def test_with_a_ca_of_ones_own_each_machine_brings_its_certificate(self):
+        authority = Authority(self.folder)
+        first, second = self.machine(), self.machine()
+        line = first.init('--key-store', authority.issue('server').both,
+                          '--trust-store', authority.certificate)
+        self.assertEqual(self.refused(line, 2), "your own CA signs here: name this machine's "
+                                                'certificate with --key-store')
+        second.join(line, '--key-store', authority.issue('second').both)
+        run_tool('--servers', second.address, '--tls-ca', authority.certificate,
+                 '--tls-cert', authority.issue('app').both, 'put', '/owner', 'shop')
+        self.assertIn('ask your own CA', second.tool('client', 'app', code=2).err)

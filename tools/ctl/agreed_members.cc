@@ -1,0 +1,25 @@
+#include "tools/ctl/agreed_members.h"
+
+#include "server/state/path.h"
+
+namespace topod::ctl {
+
+Result<state::Configuration> read_members(Znodes& znodes) {
+  // The server that answers may have been told of the last change later than others.
+  TRY(znodes.sync());
+  const std::string path(state::kConfigPath);
+  const auto node = TRY(znodes.get(path));
+  auto members = state::parse_configuration(node.bytes());
+  if (members) return std::move(*members);
+  return failure(ExitCode::kFailed, path + " cannot be read: expected is " + members.error());
+}
+
+client::Result<client::Reply> ask_for_members(Znodes& znodes, const state::Configuration& wanted) {
+  const std::string lines = state::lines_of(wanted.members);
+  client::Request request{.op = OpCode::kReconfig};
+  JuteWriter writer(request.body);
+  ReconfigRequest{.members = lines, .version = wanted.version.value()}.write(writer);
+  return znodes.client().call(std::move(request));
+}
+
+}  // namespace topod::ctl

@@ -1,0 +1,65 @@
+#include "tools/ctl/setup/commands.h"
+
+#include "server/tls/secrets.h"
+#include "tools/ctl/text.h"
+
+namespace topod::ctl {
+
+std::vector<Command> setup_commands() {
+  return {init_command(),   join_command(),  invite_command(),
+          client_command(), leave_command(), rekey_command()};
+}
+
+void declare_where(CLI::App& app, Where& where) {
+  CLI::Option* name =
+      app.add_option("--name", where.name, "one of several here: /etc/topod/NAME.cfg, topod@NAME")
+          ->type_name("NAME");
+  app.add_option("--dir", where.dir, "all files below DIR, and no service: for containers")
+      ->type_name(kDirectoryType)
+      ->excludes(name);
+}
+
+void declare_new_server(CLI::App& app, NewServer& server) {
+  const auto is_port = CLI::Range(1, 65'535).description("");
+  app.add_option("--address", server.address,
+                 "where others reach it; else its name, or its address if no name leads here")
+      ->type_name("HOST");
+  app.add_option("--client-port", server.client_port, "2181")->type_name("PORT")->check(is_port);
+  app.add_option("--peer-port", server.peer_port, "2888")->type_name("PORT")->check(is_port);
+  app.add_option("--names", server.names,
+                 "more names for its certificate, such as one for the whole cell")
+      ->type_name("NAME,...");
+  app.add_option("--cell", server.cell, "the cell it stands in")->type_name("NAME");
+  app.add_option("--key-store", server.key_store, "its key and certificate, of your own CA")
+      ->type_name(kFileType);
+  declare_where(app, server.where);
+}
+
+void say(Context& context, const std::string& line) {
+  if (!context.out().is_json()) context.out().print_line(escaped(line));
+  context.out().flush();
+}
+
+int done_with(Context& context, const Json& json) {
+  if (context.out().is_json()) context.out().print_json(json);
+  return kDone;
+}
+
+void tell_if_unmanaged(Context& context, const Installation& place, const Service& service) {
+  if (service.has_systemd()) return;
+  context.out().note("No service starts it again: topod --config " + place.config_file +
+                     " does. Its log is " + place.log_file);
+}
+
+std::string new_secret() {
+  constexpr size_t kSecretBytes = 32;
+  return tls::hex_of(tls::random_bytes(kSecretBytes)) + "\n";
+}
+
+std::string peer_address_of(const config::Config& settings) {
+  const config::Member* self = config::find_self(settings);
+  if (self == nullptr || self->addresses.front().host.empty()) return "";
+  return to_string(HostPort{self->addresses.front().host, self->addresses.front().quorum_port});
+}
+
+}  // namespace topod::ctl

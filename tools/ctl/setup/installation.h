@@ -1,0 +1,60 @@
+// Where the files of a server lie on this machine, and whose they are. One thread.
+#pragma once
+
+#include <sys/types.h>
+
+#include <string>
+#include <string_view>
+
+#include "tools/ctl/result.h"
+
+namespace topod::ctl {
+
+// As the command line says it; without either, where the package has it.
+struct Where {
+  std::string name;  // one of several
+  std::string dir;   // all in one folder, and no service
+};
+
+struct FileOwner {
+  uid_t user = static_cast<uid_t>(-1);  // -1: who writes it
+  gid_t group = static_cast<gid_t>(-1);
+  mode_t mode = 0600;
+};
+[[nodiscard]] FileOwner owner_of(const std::string& path);
+// Whole or not at all, on the disk when this returns, and never open to anybody else in between.
+[[nodiscard]] Result<void> write_owned(const std::string& path, std::string_view bytes,
+                                       const FileOwner& owner);
+
+struct Installation {
+  std::string config_file;
+  std::string data_dir;
+  std::string log_file;  // where there is no systemd
+  std::string unit;      // of systemd; empty: it has none
+  std::string prefix;    // of its other files
+  FileOwner of_files = {};
+  FileOwner of_data = {};  // who runs it
+
+  // Fails if we may not change it.
+  [[nodiscard]] static Result<Installation> at(const Where& where);
+
+  [[nodiscard]] std::string secret_file() const { return prefix + "peer.secret"; }
+  [[nodiscard]] std::string next_secret_file() const { return prefix + "peer.next"; }
+  [[nodiscard]] std::string authority_file() const { return prefix + "authority.pem"; }
+  [[nodiscard]] std::string trust_file() const { return prefix + "trusted"; }
+  // It is there until a newcomer is a member, and says whom that one replaces.
+  [[nodiscard]] std::string joining_file() const { return prefix + "joining"; }
+
+  // There is a configuration, and it is not the sample of the package.
+  [[nodiscard]] bool has_server() const;
+  // Fails if there is a server, or data of one.
+  [[nodiscard]] Result<void> must_be_free() const;
+  [[nodiscard]] Result<void> write(const std::string& path, std::string_view bytes) const;
+  // Makes the data directory, and gives it with what is in it to who runs the server.
+  [[nodiscard]] Result<void> hand_over_data() const;
+};
+
+// The folder of this program.
+[[nodiscard]] std::string own_folder();
+
+}  // namespace topod::ctl

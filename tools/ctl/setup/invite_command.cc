@@ -1,0 +1,228 @@
+// topoctl invite: a line by which machines may join.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <filesystem>
+#include <thread>
+
+#include <asio/connect.hpp>
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+
+#include "server/config/text_file.h"
+#include "server/join/invitations.h"
+#include "server/join/token.h"
+#include "server/tls/secrets.h"
+#include "storage/data_dir.h"
+#include "tools/ctl/agreed_members.h"
+#include "tools/ctl/consent.h"
+#include "tools/ctl/setup/commands.h"
+#include "tools/ctl/setup/joining.h"
+#include "tools/ctl/setup/settings.h"
+#include "tools/ctl/text.h"
+
+namespace topod::ctl {
+
+namespace {
+
+struct InviteOptions {
+  Where where;
+  Invited who;
+  std::string address;
+  bool lists = false;
+  bool cancels = false;
+  bool yes = false;
+};
+
+void declare_invite(CLI::App& app, InviteOptions& options) {
+  constexpr int kMachinesMax = 100;
+  constexpr int kMinutesMax = 366 * 24 * 60;
+  CLI::Option* machines = app.add_option("machines", options.who.machines, "how many may join: 1")
+                              ->type_name("MACHINES")
+                              ->check(CLI::Range(1, kMachinesMax).description(""));
+  CLI::Option* replace =
+      app.add_option("--replace", options.who.replaces, "the newcomer takes the place of server N")
+          ->type_name("N");
+  CLI::Option* minutes = app.add_option("--minutes", options.who.minutes, "for so long: 60")
+                             ->type_name("N")
+                             ->check(CLI::Range(1, kMinutesMax).description(""));
+  CLI::Option* list = app.add_flag("--list", options.lists, "what is open");
+  CLI::Option* cancel = app.add_flag("--cancel", options.cancels, "end all that is open");
+  for (CLI::Option* flag : {list, cancel}) flag->excludes(machines, replace, minutes);
+  list->excludes(cancel);
+  app.add_option("--address", options.address, "of a server whose file does not say where it is")
+      ->type_name("HOST");
+  app.add_flag("-y,--yes", options.yes, "write what a file that was made by hand lacks");
+  declare_where(app, options.where);
+}
+
+Result<std::string> lacking_settings(const Installation& place, const config::Config& settings,
+                                     const std::string& given_address) {
+  std::string lines;
+  const bool is_alone = settings.members.size() < 2;
+  if (settings.peer_secret_file.empty()) {
+    if (!is_alone) {
+      return failure(ExitCode::kUsage,
+                     "newcomers are told from strangers by a secret: give all members the same "
+                     "peerSecretFile first");
+    }
+    lines += setting("peerSecretFile", place.secret_file());
+    if (settings.peer_auth_off) lines += "peerAuth=secret\n";
+  }
+  if (!settings.dials_peers_by_tls && !settings.peer_port_takes_both) {
+    lines += is_alone ? "sslQuorum=true\n" : "portUnification=true\n";
+  }
+  if (settings.members.empty()) {
+    const auto address = TRY(given_address.empty() ? address_of_this_machine() : given_address);
+    if (!is_host(address)) return failure(ExitCode::kUsage, "--address is a name or an address");
+    lines += fmt::format("server.{}={}\n", settings.server_id.value(),
+                         peer_place(address, NewServer{}.peer_port));
+  }
+  // A file that names it alone would begin an empty tree when its disk is lost.
+  if (settings.begins_empty && (is_alone || !lines.empty())) lines += "beginsEmpty=false\n";
+  return lines;
+}
+
+// Of a server that was set up by hand.
+Result<void> complete_file(const Installation& place, const InviteOptions& options) {
+  const auto settings = TRY(settings_of(place));
+  const auto lines = TRY(lacking_settings(place, settings, options.address));
+  if (lines.empty()) return {};
+  std::error_code ignored;
+  if (!std::filesystem::exists(settings.data_dir + "/" + std::string(storage::kIdentityName),
+                               ignored)) {
+    return failure(ExitCode::kUsage, "this machine has no server yet. To make one: topoctl init");
+  }
+  std::fprintf(stderr, "%s lacks:\n%s", escaped(place.config_file).c_str(), lines.c_str());
+  TRY(accept_cost("this is written into it, and the server has to start again", options.yes));
+  const auto text = TRY(read_file(place.config_file));
+  if (!config::other_encoding(text).empty()) {
+    return failure(ExitCode::kFailed,
+                   place.config_file + " is not saved as UTF-8: add them yourself");
+  }
+  if (settings.peer_secret_file.empty() && !std::filesystem::exists(place.secret_file(), ignored)) {
+    const FileOwner owner = place.unit.empty() ? owner_of(settings.data_dir) : place.of_files;
+    TRY(write_owned(place.secret_file(), new_secret(),
+                    {owner.user, owner.group, owner.mode & 0640}));
+  }
+  TRY(write_owned(std::filesystem::canonical(place.config_file), text + "\n" + lines,
+                  owner_of(place.config_file)));
+  if (TRY(Service(place).restart())) return {};
+  return failure(ExitCode::kFailed, "it is written. Start the server again, and then this command");
+}
+
+// A server that was alone agrees on its members and opens their port a moment after its start.
+Result<state::Configuration> await_door(Context& context, const RunningServer& server) {
+  const std::string address = peer_address_of(server.settings());
+  const auto deadline =
+      std::chrono::steady_clock::now() + std::chrono::milliseconds(context.timeout_ms());
+  const auto door = client::parse_addresses(address);
+  if (!door)
+    return failure(ExitCode::kUsage, "its file has no line of its own: run this on a member");
+  while (true) {
+    auto members = TRY(read_members(server.znodes()));
+    asio::io_context io;
+    asio::ip::tcp::socket socket(io);
+    asio::error_code error;
+    const auto ends =
+        asio::ip::tcp::resolver(io).resolve(door->front().host, door->front().port, error);
+    if (!error) asio::connect(socket, ends, error);
+    const bool has_agreed = members.version != Zxid();
+    if (has_agreed && !error) return members;
+    if (std::chrono::steady_clock::now() > deadline) {
+      return failure(ExitCode::kFailed,
+                     has_agreed
+                         ? "nobody could join at " + address + ": " + error.message()
+                         : fmt::format("the members of this ensemble cannot change: all need "
+                                       "featureLevelMax={}, and a restart",
+                                       state::kFeatureLevel));
+    }
+    std::this_thread::sleep_for(kSetupPoll / 5);
+  }
+}
+
+Result<int> list_invitations(Context& context, const RunningServer& server) {
+  const auto text = TRY(server.read(join::kInvitationsPath));
+  Table table({"ID", "UNTIL", "MACHINES", "REPLACES", "USED BY"});
+  Json json = Json::array();
+  for (const join::Invitation& one : join::Invitations::parse(text, wall_ms()).open) {
+    if (one.used_by.size() >= one.machines) continue;
+    const std::string until = time_text(one.until_ms / 1'000);
+    const size_t left = one.machines - one.used_by.size();
+    table.add({one.id, until, std::to_string(left),
+               one.replaces ? std::to_string(*one.replaces) : "",
+               fmt::format("{}", fmt::join(one.used_by, ", "))});
+    json.push_back({{"id", one.id},
+                    {"until", until},
+                    {"machines", left},
+                    {"replaces", one.replaces ? Json(*one.replaces) : Json()},
+                    {"usedBy", one.used_by}});
+  }
+  context.out().print(table, json);
+  if (table.empty()) context.out().note("Nobody is invited.");
+  return kDone;
+}
+
+Result<int> run_invite(Context& context, const InviteOptions& options) {
+  if (options.who.replaces && options.who.machines != 1) {
+    return failure(ExitCode::kUsage, "one machine replaces one server");
+  }
+  const auto place = TRY(installation_meant(context, options.where));
+  if (!options.lists && !options.cancels) TRY(complete_file(place, options));
+  const auto server = TRY(RunningServer::open(context, place));
+  if (options.lists) return list_invitations(context, server);
+  if (!options.cancels) {
+    const auto json = TRY(invite(context, server, options.who));
+    return done_with(context, json);
+  }
+  TRY(server.change(join::kInvitationsPath, [](std::string_view text) {
+    return join::Invitations{join::Invitations::parse(text, 0).last_server, {}}.text();
+  }));
+  say(context, "Nobody is invited any more.");
+  return done_with(context, Json::array());
+}
+
+}  // namespace
+
+Result<Json> invite(Context& context, const RunningServer& server, const Invited& who) {
+  const auto members = TRY(await_door(context, server));
+  if (who.replaces && member_of(members, ServerId(*who.replaces)) == nullptr) {
+    return failure(ExitCode::kNotFound, fmt::format("server {} is no member", *who.replaces));
+  }
+  const join::Token token = join::new_token(server.settings().peer_secret);
+  const join::Invitation made{tls::hex_of(token.id), wall_ms() + who.minutes * 60'000, who.machines,
+                              who.replaces};
+  TRY(server.change(join::kInvitationsPath, [&](std::string_view text) {
+    auto all = join::Invitations::parse(text, wall_ms());
+    // Whoever is removed later on keeps its number, too.
+    all.last_server = std::max(all.last_server, members.members.back().id.value());
+    if (std::ranges::find(all.open, made.id, &join::Invitation::id) == all.open.end()) {
+      all.open.push_back(made);
+    }
+    return all.text();
+  }));
+  const std::string address = peer_address_of(server.settings());
+  say(context, fmt::format("{} may join within {}. As root:",
+                           who.machines == 1 ? "One further machine"
+                                             : fmt::format("{} further machines", who.machines),
+                           who.minutes == 60 ? "an hour" : fmt::format("{} min", who.minutes)));
+  say(context, "topoctl join " + as_one_word(address) + " " + text_of(token));
+  return Json{{"address", address},
+              {"token", text_of(token)},
+              {"machines", who.machines},
+              {"until", time_text(made.until_ms / 1'000)}};
+}
+
+Command invite_command() {
+  return {
+      "invite",
+      group::kSetup,
+      "a line by which machines may join",
+      "Whoever has the line in time can join, and then has everything. If the server was set up\n"
+      "by hand, it shows what its file lacks, asks, writes it and restarts the server once.",
+      "topoctl invite 2\n"
+      "topoctl invite --replace 1",
+      with_options(declare_invite, run_invite)};
+}
+
+}  // namespace topod::ctl

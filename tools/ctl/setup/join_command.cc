@@ -1,0 +1,182 @@
+// topoctl join: one more server of an ensemble. It is let in, gets its files, starts as a guest,
+// and becomes a member when it has all data. Each step can be taken again.
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <filesystem>
+#include <thread>
+
+#include "server/config/config_node.h"
+#include "tools/ctl/agreed_members.h"
+#include "tools/ctl/setup/commands.h"
+#include "tools/ctl/setup/joining.h"
+#include "tools/ctl/setup/knocking.h"
+#include "tools/ctl/setup/settings.h"
+#include "tools/ctl/text.h"
+
+namespace topod::ctl {
+
+namespace {
+
+struct JoinOptions {
+  std::string member;
+  std::string token;
+  NewServer server;
+  std::optional<uint32_t> number;
+  bool runs = false;
+  int64_t wait_s = 60;
+};
+
+void declare_join(CLI::App& app, JoinOptions& options) {
+  app.add_option("member", options.member, "as `topoctl invite` has printed it")
+      ->type_name("ADDRESS");
+  app.add_option("token", options.token, "without it, it is asked for unseen")->type_name("TOKEN");
+  app.add_option("--number", options.number, "of the server; else the next one")->type_name("N");
+  app.add_flag("--run", options.runs,
+               "become the server, now and at each later start: for containers");
+  app.add_option("--wait", options.wait_s, "seconds for it to get all data: 60")
+      ->type_name("S")
+      ->check(CLI::Range(0, 1'000'000).description(""));
+  declare_new_server(app, options.server);
+}
+
+// Names are taken where the ensemble goes by names.
+std::string address_beside(const std::string& member, const std::string& seen_as) {
+  const std::string host = client::parse_addresses(member)->front().host;
+  const bool is_name = host.find(':') == std::string::npos &&
+                       host.find_first_not_of("0123456789.") != std::string::npos;
+  const std::string name = is_name && !is_loopback(seen_as) ? name_that_leads_here() : "";
+  return name.empty() ? seen_as : name;
+}
+
+Result<void> get_files(const Installation& place, const JoinOptions& options) {
+  TRY(place.must_be_free());
+  if (options.member.empty()) {
+    return failure(ExitCode::kUsage,
+                   "no join was begun here. `topoctl invite`, on a member, prints the whole line");
+  }
+  const auto token = TRY(token_from(options.token));
+  NewServer wanted = options.server;
+  TRY(check_new_server(wanted));
+  TRY(place.hand_over_data());
+  const join::Knock knock{
+      .token_id = "", .server = options.number, .has_key_store = !wanted.key_store.empty()};
+  const auto [welcome, seen_as] = TRY(knock_at(options.member, token, knock, wanted.key_store));
+  if (wanted.address.empty()) wanted.address = address_beside(options.member, seen_as);
+
+  TRY(place.write(place.joining_file(), welcome.replaces ? std::to_string(*welcome.replaces) : ""));
+  TRY(place.write(place.secret_file(), welcome.secret.reveal() + "\n"));
+  TRY(place.write(place.next_secret_file(), ""));
+  if (!welcome.authority.empty())
+    TRY(place.write(place.authority_file(), welcome.authority.reveal()));
+  if (!welcome.trust_store.empty()) TRY(place.write(place.trust_file(), welcome.trust_store));
+  return place.write(place.config_file, newcomer_settings(place, wanted, welcome));
+}
+
+// Others may join, and leaders be lost, at the same time: it looks again until it is a member.
+Result<state::Configuration> become_member(const RunningServer& server,
+                                           std::optional<ServerId> replaces,
+                                           std::chrono::seconds patience) {
+  const std::vector<config::Member> listed = config::published_members(server.settings());
+  const auto self = std::ranges::find(listed, server.settings().server_id, &config::Member::id);
+  if (self == listed.end()) return failure(ExitCode::kUsage, "its file has no line of its own");
+  const auto deadline = std::chrono::steady_clock::now() + patience;
+  while (true) {
+    auto present = read_members(server.znodes());
+    if (present && member_of(*present, self->id) != nullptr) return present;
+    if (present) {
+      const auto asked = ask_for_members(server.znodes(), with_newcomer(*present, *self, replaces));
+      if (asked) continue;
+      present = tl::unexpected(Failure(asked.error()));
+      if (asked.error().is(ErrorCode::kNewConfigNoQuorum)) {
+        present.error().what = "some who are to vote do not run: topoctl status tells which";
+      } else if (asked.error().is(ErrorCode::kBadArguments) ||
+                 asked.error().is(ErrorCode::kReconfigDisabled)) {
+        return present;
+      }
+    }
+    if (std::chrono::steady_clock::now() > deadline) return present;
+    std::this_thread::sleep_for(kSetupPoll);
+  }
+}
+
+Result<int> finish_joining(Context& context, const Installation& place, Service& service,
+                           std::chrono::seconds patience) {
+  const auto began = std::chrono::steady_clock::now();
+  const auto settings = TRY(settings_of(place));
+  const uint32_t number = settings.server_id.value();
+  const auto server = RunningServer::await(context, place, service, patience);
+  if (!server && server.error().code != ExitCode::kUnreachable)
+    return tl::unexpected(server.error());
+  if (!server) {
+    return failure(ExitCode::kFailed,
+                   fmt::format("server {} was let in, and lacks data after {} s. It goes on; "
+                               "topoctl join waits again",
+                               number, patience.count()));
+  }
+  const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
+  const int32_t port =
+      settings.client_port < 0 ? settings.secure_client_port : settings.client_port;
+  const std::string peer = peer_address_of(settings);
+  const std::string clients = fmt::format("{}:{}", peer.substr(0, peer.rfind(':')), port);
+  say(context, fmt::format("Server {} has all data after {:.1f} s and serves at {}.", number,
+                           took.count(), clients));
+
+  std::optional<ServerId> replaces;
+  if (const auto noted = parse_number(read_file(place.joining_file()).value_or(""))) {
+    replaces = ServerId(static_cast<uint32_t>(*noted));
+  }
+  const auto members = become_member(*server, replaces, patience);
+  if (!members) {
+    return failure(ExitCode::kFailed, fmt::format("server {} is no member yet, and topoctl join "
+                                                  "tries again: {}",
+                                                  number, members.error().what));
+  }
+  std::error_code ignored;
+  std::filesystem::remove(place.joining_file(), ignored);
+  say(context, standing_of(*members, settings.server_id));
+  if (replaces) {
+    say(context,
+        fmt::format("Server {} is no member any more. If it still runs: topoctl leave, there.",
+                    replaces->value()));
+  }
+  const bool votes =
+      member_of(*members, settings.server_id)->role == state::MemberRole::kParticipant;
+  return done_with(context, {{"server", number}, {"clients", clients}, {"votes", votes}});
+}
+
+Result<int> run_join(Context& context, const JoinOptions& options) {
+  const auto place = TRY(Installation::at(options.server.where));
+  const auto is_joining = [&] { return access(place.joining_file().c_str(), F_OK) == 0; };
+  if (!place.has_server() || !(is_joining() || options.runs)) TRY(get_files(place, options));
+  Service service(place);
+  if (options.runs) {
+    // The server is the process that the container knows, and leaves no child of it unburied.
+    std::signal(SIGCHLD, SIG_IGN);
+    if (!is_joining() || fork() != 0) return tl::unexpected(service.become());
+  } else {
+    TRY(service.start());
+  }
+  const int code =
+      TRY(finish_joining(context, place, service, std::chrono::seconds(options.wait_s)));
+  if (!options.runs) tell_if_unmanaged(context, place, service);
+  return code;
+}
+
+}  // namespace
+
+Command join_command() {
+  return {
+      "join",
+      group::kSetup,
+      "one more server of an ensemble, on this machine",
+      "It gets the secrets and the settings of that member, and starts the server. All vote as\n"
+      "soon as they are odd in number. Without ADDRESS it goes on with a join that was\n"
+      "interrupted.",
+      "topoctl join topo1:2888 TOKEN\n"
+      "topoctl join topo1:2888 TOKEN --dir /var/lib/topod --run",
+      with_options(declare_join, run_join)};
+}
+
+}  // namespace topod::ctl

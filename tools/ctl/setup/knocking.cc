@@ -1,0 +1,168 @@
+#include "tools/ctl/setup/knocking.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <optional>
+
+#include <asio/connect.hpp>
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/write.hpp>
+
+#include "server/net/peer_frame.h"
+#include "server/tls/context.h"
+#include "server/tls/session.h"
+#include "tools/client/address.h"
+#include "tools/ctl/context.h"
+#include "tools/ctl/password.h"
+
+namespace topod::ctl {
+
+namespace {
+
+constexpr auto kConnectPatience = std::chrono::seconds(10);
+constexpr auto kAnswerPatience = std::chrono::seconds(60);
+// Three small files, and the lines of the members.
+constexpr size_t kWelcomeBytesMax = size_t{4} * 1024 * 1024;
+
+// One connection to a port of members. Errors are sentences.
+class Doorstep {
+ public:
+  explicit Doorstep(SSL_CTX& context) : session_(context, std::string()) {}
+
+  tl::expected<void, std::string> open(const client::Address& member) {
+    asio::error_code error;
+    const auto endpoints = asio::ip::tcp::resolver(io_).resolve(member.host, member.port, error);
+    if (error) return tl::unexpected(error.message());
+    asio::async_connect(socket_, endpoints, [this](auto result, const auto&) { done_ = result; });
+    TRY(await(kConnectPatience));
+    std::string nothing;
+    session_.receive({}, nothing);
+    while (!session_.is_established()) {
+      if (const auto more = exchange(kConnectPatience); !more) {
+        return tl::unexpected("it speaks no TLS with members, or is no such port (" + more.error() +
+                              ")");
+      }
+    }
+    return {};
+  }
+
+  // Nothing: it has ended without one.
+  tl::expected<std::optional<std::string>, std::string> ask(std::string_view question) {
+    std::string frame;
+    net::append_peer_frame(frame, question);
+    session_.send(frame);
+    while (true) {
+      const auto next = frames_.next();
+      if (next.verdict == net::PeerFrameReader::Verdict::kFrame) return std::string(next.payload);
+      if (next.verdict != net::PeerFrameReader::Verdict::kNeedMore) return std::nullopt;
+      const auto more = exchange(kAnswerPatience);
+      if (!more && done_ == asio::error::eof) return std::nullopt;
+      if (!more) return tl::unexpected(more.error());
+    }
+  }
+
+  [[nodiscard]] std::string binding() const { return session_.channel_binding(); }
+  [[nodiscard]] std::string own_address() const {
+    asio::error_code ignored;
+    return socket_.local_endpoint(ignored).address().to_string();
+  }
+
+ private:
+  tl::expected<void, std::string> await(std::chrono::seconds patience) {
+    done_ = asio::error::timed_out;
+    io_.restart();
+    io_.run_for(patience);
+    if (done_) return tl::unexpected(done_.message());
+    return {};
+  }
+
+  // Sends what the session has to say, and takes what comes next.
+  tl::expected<void, std::string> exchange(std::chrono::seconds patience) {
+    asio::error_code told_by_reading;
+    asio::write(socket_, asio::buffer(session_.output()), told_by_reading);
+    session_.output().clear();
+    socket_.async_read_some(asio::buffer(piece_), [this](auto result, size_t count) {
+      done_ = result;
+      received_ = count;
+    });
+    TRY(await(patience));
+    std::string plaintext;
+    if (session_.receive({piece_.data(), received_}, plaintext) == tls::Session::Status::kFailed) {
+      return tl::unexpected("TLS: " + session_.error());
+    }
+    std::ranges::copy(plaintext, frames_.writable(plaintext.size()).begin());
+    frames_.filled(plaintext.size());
+    return {};
+  }
+
+  tls::Session session_;
+  net::PeerFrameReader frames_{kWelcomeBytesMax};
+  std::array<char, 16'384> piece_{};
+  size_t received_ = 0;
+  asio::error_code done_;
+  asio::io_context io_;
+  asio::ip::tcp::socket socket_{io_};
+};
+
+Failure refusal_of(const std::string& address, const join::Welcome& welcome) {
+  switch (welcome.verdict) {
+    case join::Welcome::Verdict::kNotInvited:
+      return {ExitCode::kForbidden, address + ": " + welcome.why};
+    case join::Welcome::Verdict::kNoQuorum:
+      return {ExitCode::kUnreachable, address + " has no quorum, and lets nobody in"};
+    case join::Welcome::Verdict::kAskOtherwise: return {ExitCode::kUsage, welcome.why};
+    default: return {ExitCode::kFailed, address + ": " + welcome.why};
+  }
+}
+
+}  // namespace
+
+Result<join::Token> token_from(const std::string& word) {
+  const auto text = TRY(word.empty() ? typed_unseen("Token") : word);
+  auto token = join::parse_token(text);
+  if (!token) return failure(ExitCode::kUsage, token.error());
+  return std::move(*token);
+}
+
+Result<Admission> knock_at(const std::string& address, const join::Token& token, join::Knock knock,
+                           const std::string& key_store) {
+  auto members = client::parse_addresses(address);
+  if (!members || members->size() != 1 || members->front().is_local()) {
+    return failure(ExitCode::kUsage, "the address of a member is HOST:PORT. Copy the line again");
+  }
+  if (!address.ends_with(":" + members->front().port)) members->front().port = "2888";
+  const auto own =
+      tls::parse_key_store(key_store.empty() ? "" : read_file(key_store).value_or(""), {});
+  // Whose certificate it shows does not matter: it has to prove that it knows the token.
+  const auto context = tls::make_context({.keys = own ? &*own : nullptr,
+                                          .peer = config::PeerCertificate::kNone,
+                                          .with_tls_1_2 = false});
+  if (!context) return failure(ExitCode::kUsage, key_store + ": " + context.error());
+  const auto unreachable = [&](const std::string& why) {
+    const bool wants_one = why.find("certificate required") != std::string::npos;
+    if (!wants_one) return failure(ExitCode::kUnreachable, address + " cannot be reached: " + why);
+    return failure(ExitCode::kUsage,
+                   "your own CA signs here: name this machine's certificate with --key-store");
+  };
+  Doorstep doorstep(**context);
+  if (const auto opened = doorstep.open(members->front()); !opened)
+    return unreachable(opened.error());
+  knock.token_id = token.id;
+  const auto answer = doorstep.ask(encode(knock, token.key, doorstep.binding()));
+  if (!answer) return unreachable(answer.error());
+  auto welcome = join::decode_welcome(answer->value_or(""), token.key, doorstep.binding());
+  if (!welcome) {
+    return failure(ExitCode::kForbidden,
+                   address + " does not know this token: " +
+                       (knock.is_rekey ? "topoctl rekey, there, prints one that it knows"
+                                       : "it is no member of the ensemble"));
+  }
+  if (welcome->verdict != join::Welcome::Verdict::kLetIn) {
+    return tl::unexpected(refusal_of(address, *welcome));
+  }
+  return Admission{std::move(*welcome), doorstep.own_address()};
+}
+
+}  // namespace topod::ctl

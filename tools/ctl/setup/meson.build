@@ -1,0 +1,15 @@
+setup_sources = files(
+  'client_command.cc',
+  'commands.cc',
+  'init_command.cc',
+  'installation.cc',
+  'invite_command.cc',
+  'join_command.cc',
+  'joining.cc',
+  'knocking.cc',
+  'leave_command.cc',
+  'new_server.cc',
+  'rekey_command.cc',
+  'running_server.cc',
+  'service.cc',
+  'settings.cc')

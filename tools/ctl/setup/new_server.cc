@@ -1,0 +1,137 @@
+#include "tools/ctl/setup/new_server.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <sstream>
+#include <vector>
+
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+
+#include "proto/address.h"
+#include "server/config/machine.h"
+#include "tools/ctl/context.h"
+#include "tools/ctl/text.h"
+
+namespace topod::ctl {
+
+namespace {
+
+// As /proc calls the socket that listens there: "socket:[1234]".
+std::string listener_at(uint16_t port) {
+  constexpr size_t kLocalColumn = 1;
+  constexpr size_t kStateColumn = 3;
+  constexpr size_t kInodeColumn = 9;
+  for (const char* table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
+    for (const std::string& line : split(read_file(table).value_or(""), '\n')) {
+      std::istringstream in(line);
+      const std::vector<std::string> columns{std::istream_iterator<std::string>(in), {}};
+      if (columns.size() > kInodeColumn && columns[kStateColumn] == "0A" &&
+          columns[kLocalColumn].ends_with(fmt::format(":{:04X}", port))) {
+        return "socket:[" + columns[kInodeColumn] + "]";
+      }
+    }
+  }
+  return "";
+}
+
+// " by java (process 812)"; empty: we may not know.
+std::string by_whom(const std::string& socket) {
+  using Files = std::filesystem::directory_iterator;
+  std::error_code gone;
+  for (Files process("/proc", gone); process != Files(); process.increment(gone)) {
+    const std::string number = process->path().filename();
+    if (!parse_number(number)) continue;
+    for (Files file(process->path() / "fd", gone); file != Files(); file.increment(gone)) {
+      if (std::filesystem::read_symlink(file->path(), gone) != socket) continue;
+      const std::string name = read_file(process->path() / "comm").value_or("");
+      return fmt::format(" by {} (process {})", trimmed(name), number);
+    }
+  }
+  return "";
+}
+
+Result<void> must_be_unused(uint16_t port, const char* option) {
+  const std::string socket = listener_at(port);
+  if (socket.empty()) return {};
+  return failure(ExitCode::kFailed, fmt::format("port {} is in use{}: name another with {}", port,
+                                                by_whom(socket), option));
+}
+
+// Its addresses, or why it has none.
+std::vector<std::string> resolved(const std::string& host, asio::error_code& error) {
+  asio::io_context io;
+  std::vector<std::string> addresses;
+  for (const auto& entry : asio::ip::tcp::resolver(io).resolve(host, "", {}, error)) {
+    addresses.push_back(entry.endpoint().address().to_string());
+  }
+  return addresses;
+}
+
+bool is_of_this_machine(const std::string& address) {
+  const std::vector<std::string> own = config::machine_addresses();
+  return std::ranges::find(own, address) != own.end();
+}
+
+Result<void> must_lead_here(const std::string& host) {
+  if (!is_host(host) || is_any_address(host)) {
+    return failure(ExitCode::kUsage,
+                   "--address is a name or an address without a port, not " + host);
+  }
+  asio::error_code error;
+  const std::vector<std::string> addresses = resolved(host, error);
+  if (error) return failure(ExitCode::kUsage, "cannot resolve " + host + ": " + error.message());
+  if (std::ranges::any_of(addresses, is_of_this_machine) ||
+      std::ranges::any_of(addresses, is_loopback)) {
+    return {};
+  }
+  return failure(ExitCode::kUsage, "--address " + host + " leads to another machine");
+}
+
+}  // namespace
+
+Result<void> check_new_server(NewServer& server) {
+  if (!server.address.empty()) TRY(must_lead_here(server.address));
+  for (const std::string& name : split(server.names, ',')) {
+    const std::string_view host = std::string_view(name).substr(name.starts_with("*.") ? 2 : 0);
+    if (!server.names.empty() && !is_host(host)) {
+      return failure(ExitCode::kUsage, "--names has names and addresses, not \"" + name + "\"");
+    }
+  }
+  if (!server.cell.empty() && !is_host(server.cell)) {
+    return failure(ExitCode::kUsage, "--cell has letters, digits, dots, - and _");
+  }
+  if (server.client_port == server.peer_port) {
+    return failure(ExitCode::kUsage, "clients and members need a port each");
+  }
+  if (!server.key_store.empty()) {
+    TRY(read_option_file(server.key_store));
+    server.key_store = std::filesystem::absolute(server.key_store);
+  }
+  TRY(must_be_unused(server.client_port, "--client-port"));
+  return must_be_unused(server.peer_port, "--peer-port");
+}
+
+std::string name_that_leads_here() {
+  std::string name = config::machine_name();
+  asio::error_code ignored;
+  return is_host(name) && std::ranges::any_of(resolved(name, ignored), is_of_this_machine) ? name
+                                                                                           : "";
+}
+
+Result<std::string> address_of_this_machine() {
+  if (std::string name = name_that_leads_here(); !name.empty()) return name;
+  std::vector<std::string> addresses = config::machine_addresses();
+  const auto is_ipv6 = [](const std::string& one) { return one.find(':') != std::string::npos; };
+  if (!std::ranges::all_of(addresses, is_ipv6)) std::erase_if(addresses, is_ipv6);
+  if (addresses.size() <= 1) return addresses.empty() ? "127.0.0.1" : addresses.front();
+  return failure(ExitCode::kUsage,
+                 fmt::format("this machine has {} addresses ({}) and no name that leads to it: "
+                             "choose with --address",
+                             addresses.size(), fmt::join(addresses, ", ")));
+}
+
+}  // namespace topod::ctl

@@ -1,0 +1,119 @@
+#include "tools/ctl/setup/running_server.h"
+
+#include <unistd.h>
+
+#include <filesystem>
+#include <thread>
+
+#include "server/state/path.h"
+#include "storage/file.h"
+#include "tools/ctl/local_server.h"
+#include "tools/ctl/no_session.h"
+#include "tools/ctl/text.h"
+
+namespace topod::ctl {
+
+namespace {
+client::Options by_socket(const Context& context, const config::Config& settings) {
+  return {.servers = socket_of(settings),
+          .call_timeout_ms = static_cast<int32_t>(context.timeout_ms()),
+          .tls = tls_of(settings)};
+}
+}  // namespace
+
+Result<Installation> installation_meant(const Context& context, const Where& where) {
+  const GlobalOptions& options = context.options();
+  if (!options.servers.empty() || !options.sphere.empty()) {
+    return failure(ExitCode::kUsage, "this is about the server of this machine: name no others");
+  }
+  if (!where.name.empty() || !where.dir.empty()) return Installation::at(where);
+  const std::string file =
+      options.topod_config.empty() ? usual_topod_config() : options.topod_config;
+  const std::filesystem::path path = std::filesystem::absolute(file).lexically_normal();
+  if (path == kUsualTopodConfig) return Installation::at({});
+  if (path.parent_path() == storage::parent_of(kUsualTopodConfig) && path.extension() == ".cfg") {
+    return Installation::at({.name = path.stem(), .dir = ""});
+  }
+  auto place = TRY(Installation::at({.name = "", .dir = path.parent_path()}));
+  place.config_file = path;
+  return place;
+}
+
+Result<config::Config> settings_of(const Installation& place) {
+  std::error_code hidden;
+  if (!std::filesystem::exists(place.config_file, hidden) && !hidden) {
+    return failure(ExitCode::kNotFound, "this machine has no server: there is no " +
+                                            place.config_file + ". To make one: topoctl init");
+  }
+  auto loaded = config::load_config(place.config_file, {}, {.requires_client_port = false});
+  if (!loaded) return failure(ExitCode::kUsage, to_string(loaded.error().front()));
+  return std::move(loaded->config);
+}
+
+RunningServer::RunningServer(config::Config settings, std::unique_ptr<client::Client> client)
+    : settings_(std::move(settings)),
+      znodes_(std::make_unique<Znodes>(socket_of(settings_), tls_of(settings_), false,
+                                       std::move(client))) {}
+
+Result<RunningServer> RunningServer::open(const Context& context, const Installation& place) {
+  auto settings = TRY(settings_of(place));
+  const client::Options options = by_socket(context, settings);
+  if (access(options.servers.c_str(), F_OK) != 0) {
+    return failure(ExitCode::kUnreachable, "the server of " + place.config_file +
+                                               " does not run: there is no " + options.servers);
+  }
+  auto client = client::Client::connect(options);
+  if (!client) return tl::unexpected(no_session(client.error(), options));
+  return RunningServer(std::move(settings), std::move(*client));
+}
+
+Result<RunningServer> RunningServer::await(const Context& context, const Installation& place,
+                                           Service& service, std::chrono::seconds patience) {
+  TRY(settings_of(place));
+  const auto deadline = std::chrono::steady_clock::now() + patience;
+  while (true) {
+    if (auto server = open(context, place); server || std::chrono::steady_clock::now() > deadline) {
+      return server;
+    }
+    TRY(service.must_run());
+    std::this_thread::sleep_for(kSetupPoll / 5);
+  }
+}
+
+Result<std::string> RunningServer::read(std::string_view path) const {
+  TRY(znodes_->sync());
+  const auto node = TRY(znodes_->get_if_there(std::string(path)));
+  return node ? std::string(node->bytes()) : "";
+}
+
+// Who may delete it could make it anew, with what he likes: so its parent is closed, too.
+Result<void> RunningServer::protect(const std::string& path) const {
+  client::Client& client = znodes_->client();
+  const Acls for_super = {{.perms = 0}};
+  const auto parent = TRY(client.acls(state::kZookeeperPath));
+  if (parent.acls == client::open_acls()) {
+    TRY(client.set_acls(state::kZookeeperPath, {{.perms = kPermRead}}));
+  }
+  const auto found = TRY(client::if_there(client.acls(path)));
+  if (found && found->acls == for_super) return {};
+  if (found) TRY(client.remove(path, found->stat.version));
+  const auto made = client.create(path, "", {.acls = for_super});
+  if (made || made.error().is(ErrorCode::kNodeExists)) return {};
+  return tl::unexpected(made.error());
+}
+
+Result<void> RunningServer::change(std::string_view path, const Change& change) const {
+  TRY(protect(std::string(path)));
+  while (true) {
+    TRY(znodes_->sync());
+    const auto node = TRY(znodes_->get(std::string(path)));
+    const auto data = TRY(change(node.bytes()));
+    if (data == node.bytes()) return {};
+    const auto set = znodes_->client().set(path, data, node.stat.version);
+    if (set) return {};
+    const bool is_lost = set.error().failure == client::Failure::kConnectionLost;
+    if (!is_lost && !set.error().is(ErrorCode::kBadVersion)) return tl::unexpected(set.error());
+  }
+}
+
+}  // namespace topod::ctl

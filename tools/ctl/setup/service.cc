@@ -1,0 +1,140 @@
+#include "tools/ctl/setup/service.h"
+
+#include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstring>
+#include <filesystem>
+#include <vector>
+
+#include "proto/local_socket.h"
+#include "storage/file.h"
+#include "tools/ctl/context.h"
+#include "tools/ctl/text.h"
+
+namespace topod::ctl {
+
+namespace {
+
+constexpr int kStopMs = 60'000;
+
+void execute(std::vector<std::string> words) {
+  std::vector<char*> arguments;
+  arguments.reserve(words.size() + 1);
+  for (std::string& word : words) arguments.push_back(word.data());
+  arguments.push_back(nullptr);
+  execvp(arguments.front(), arguments.data());
+}
+
+// Whether it has worked; it says why not.
+bool systemctl(std::vector<std::string> words) {
+  words.insert(words.begin(), {"systemctl", "--quiet"});
+  const pid_t child = fork();
+  if (child == 0) {
+    execute(std::move(words));
+    _exit(1);
+  }
+  int status = 1;
+  return child > 0 && waitpid(child, &status, 0) == child && status == 0;
+}
+
+// The one that was built or installed with this program.
+std::string server_program() {
+  for (const char* way : {"/topod", "/../../server/topod"}) {
+    if (std::string path = own_folder() + way; access(path.c_str(), X_OK) == 0) return path;
+  }
+  return "topod";
+}
+
+// 0: there is none, or it is of another container.
+pid_t process_at(const std::string& socket) {
+  const auto connection = connect_locally(socket);
+  if (!connection) return 0;
+  ucred other{};
+  socklen_t size = sizeof other;
+  getsockopt(*connection, SOL_SOCKET, SO_PEERCRED, &other, &size);
+  close(*connection);
+  return other.pid;
+}
+
+}  // namespace
+
+Service::Service(const Installation& place)
+    : place_(place),
+      has_systemd_(!place.unit.empty() && access("/run/systemd/system", F_OK) == 0) {}
+
+Result<void> Service::start() {
+  if (has_systemd_) {
+    if (systemctl({"enable", "--now", place_.unit})) return {};
+    return failure(ExitCode::kFailed,
+                   "its files are written, but the server does not start: journalctl -u " +
+                       place_.unit + " tells why");
+  }
+  if (process_at(place_.data_dir + "/" + kOperatorSocketName) != 0) return {};
+  TRY(storage::make_dirs(storage::posix_file_system(), storage::parent_of(place_.log_file)));
+  const int log =
+      open(place_.log_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0640);
+  if (log < 0) return failure(ExitCode::kFailed, place_.log_file + ": " + std::strerror(errno));
+  started_ = fork();
+  if (started_ == 0) {
+    setsid();
+    dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+    dup2(log, STDOUT_FILENO);
+    dup2(log, STDERR_FILENO);
+    std::fprintf(stderr, "%s\n", become().what.c_str());
+    _exit(1);
+  }
+  close(log);
+  return started_ > 0 ? Result<void>() : failure(ExitCode::kFailed, "no process can be started");
+}
+
+Result<void> Service::must_run() {
+  if (started_ <= 0 || waitpid(started_, nullptr, WNOHANG) == 0) return {};
+  const std::string log = read_file(place_.log_file).value_or("");
+  const std::string_view lines = trimmed(log);
+  return failure(ExitCode::kFailed, "its files are written, but the server does not start: " +
+                                        std::string(lines.substr(lines.rfind('\n') + 1)));
+}
+
+Failure Service::become() const {
+  const std::string program = server_program();
+  const FileOwner& user = place_.of_data;
+  const bool is_ready = place_.unit.empty() || (setgroups(0, nullptr) == 0 &&
+                                                setgid(user.group) == 0 && setuid(user.user) == 0);
+  if (is_ready && chdir("/") == 0) execute({program, "--config", place_.config_file});
+  return {ExitCode::kFailed, program + " cannot be started: " + std::strerror(errno)};
+}
+
+bool Service::is_active() const { return has_systemd_ && systemctl({"is-active", place_.unit}); }
+
+Result<bool> Service::restart() const {
+  if (!is_active()) return false;
+  if (systemctl({"restart", place_.unit})) return true;
+  return failure(ExitCode::kFailed,
+                 "the server does not start: journalctl -u " + place_.unit + " tells why");
+}
+
+Result<void> Service::stop(const std::string& socket) const {
+  if (is_active() && !systemctl({"disable", "--now", place_.unit})) {
+    return failure(ExitCode::kFailed, "systemctl cannot stop " + place_.unit);
+  }
+  const pid_t server = process_at(socket);
+  if (server == 0) return {};
+  pollfd end{static_cast<int>(syscall(SYS_pidfd_open, server, 0)), POLLIN, 0};
+  const bool has_ended = kill(server, SIGTERM) == 0 && (end.fd < 0 || poll(&end, 1, kStopMs) == 1);
+  if (end.fd >= 0) close(end.fd);
+  if (has_ended) return {};
+  return failure(ExitCode::kFailed, "the server does not stop: process " + std::to_string(server));
+}
+
+void ask_to_read_files(const std::string& socket) {
+  if (const pid_t server = process_at(socket); server != 0) kill(server, SIGHUP);
+}
+
+}  // namespace topod::ctl

@@ -1,0 +1,41 @@
+// Starts and stops the server of an installation: by systemd where that runs, else as a process
+// that outlives this one. One thread, and no others while it starts one.
+#pragma once
+
+#include <sys/types.h>
+
+#include <string>
+
+#include "tools/ctl/result.h"
+#include "tools/ctl/setup/installation.h"
+
+namespace topod::ctl {
+
+class Service {
+ public:
+  explicit Service(const Installation& place);
+
+  // It will start with the machine.
+  [[nodiscard]] bool has_systemd() const { return has_systemd_; }
+  [[nodiscard]] Result<void> start();
+  // Fails, with the last words of the server, if the one that was started has ended.
+  [[nodiscard]] Result<void> must_run();
+  // This process becomes the server; it returns only if that fails.
+  [[nodiscard]] Failure become() const;
+  // False: systemd does not run it, and so nobody here knows how.
+  [[nodiscard]] Result<bool> restart() const;
+  // For good, and it has ended when this returns. `socket`: by it the process is found.
+  [[nodiscard]] Result<void> stop(const std::string& socket) const;
+
+ private:
+  [[nodiscard]] bool is_active() const;
+
+  const Installation& place_;
+  bool has_systemd_;
+  pid_t started_ = 0;
+};
+
+// The server at this socket looks at its files now, and not only within ten seconds.
+void ask_to_read_files(const std::string& socket);
+
+}  // namespace topod::ctl

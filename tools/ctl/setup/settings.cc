@@ -1,0 +1,135 @@
+#include "tools/ctl/setup/settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "proto/address.h"
+#include "server/config/properties.h"
+#include "server/config/text_file.h"
+#include "server/state/server_lines.h"
+
+namespace topod::ctl {
+
+namespace {
+
+// Keys that are of one machine; a newcomer has its own, or none.
+constexpr std::array<std::string_view, 19> kOfOneMachine = {"dataDir",
+                                                            "dataLogDir",
+                                                            "datadir.autocreate",
+                                                            "clientPort",
+                                                            "clientPortAddress",
+                                                            "secureClientPort",
+                                                            "secureClientPortAddress",
+                                                            "advertisedClientAddress",
+                                                            "metricsProvider.httpHost",
+                                                            "admin.serverAddress",
+                                                            "dynamicConfigFile",
+                                                            "peerType",
+                                                            "serverId",
+                                                            "beginsEmpty",
+                                                            "peerSecretFile",
+                                                            "peerSecretNextFile",
+                                                            "authorityFile",
+                                                            "certificateNames",
+                                                            "ssl.trustStore.location"};
+
+// Such as 127.0.0.1, which is every machine's: without it the port would be open to all.
+bool holds_everywhere(std::string_view key, const std::string& value) {
+  if (key == "advertisedClientAddress") return value == "none";
+  return (key == "metricsProvider.httpHost" || key == "admin.serverAddress") &&
+         (is_loopback(value) || is_any_address(value));
+}
+
+std::string copied_settings(const join::Welcome& welcome, const std::string& key_store) {
+  const std::string text = config::decoded_text(welcome.settings.reveal()).value_or("");
+  std::string lines;
+  for (const auto& property :
+       config::parse_properties(text).value_or(std::vector<config::Property>())) {
+    std::string_view key = property.key;
+    if (key.starts_with("zookeeper.")) key.remove_prefix(key.find('.') + 1);
+    const bool is_own = state::MembershipReader::owns(key) ||
+                        std::ranges::find(kOfOneMachine, key) != kOfOneMachine.end();
+    if (is_own && !holds_everywhere(key, property.value)) continue;
+    const bool is_key_store = key.ends_with("keyStore.location") && !key_store.empty();
+    lines += setting(key, is_key_store ? key_store : property.value);
+  }
+  return lines;
+}
+
+std::string own_settings(const Installation& place, const NewServer& server, uint32_t number,
+                         bool has_authority) {
+  std::string lines = setting("dataDir", place.data_dir);
+  lines += setting("peerSecretFile", place.secret_file());
+  lines += setting("peerSecretNextFile", place.next_secret_file());
+  if (has_authority) lines += setting("authorityFile", place.authority_file());
+  if (!server.names.empty()) lines += setting("certificateNames", server.names);
+  return lines + fmt::format("serverId={}\nbeginsEmpty=false\n", number);
+}
+
+// With the port of its clients, so that the ensemble can tell them where it is.
+std::string own_lines(const NewServer& server, uint32_t number, std::string_view role,
+                      bool has_only_tls) {
+  std::string lines =
+      fmt::format("server.{}={}{};{}{}\n", number, peer_place(server.address, server.peer_port),
+                  role, has_only_tls ? ";" : "", server.client_port);
+  if (!server.cell.empty()) lines += fmt::format("cell.{}={}\n", number, server.cell);
+  return lines;
+}
+
+constexpr const char* kHead =
+    "# Written by topoctl {}, and yours from now on. Server lines only tell where to look first:\n"
+    "# the ensemble knows its members (topoctl member list).\n";
+
+}  // namespace
+
+std::string setting(std::string_view key, std::string_view value) {
+  std::string line;
+  const auto append = [&line](std::string_view text, std::string_view special) {
+    for (const char one : text) {
+      if (special.find(one) != std::string_view::npos) line += '\\';
+      line += one == '\n' ? 'n' : one == '\r' ? 'r' : one;
+    }
+  };
+  append(key, "\\\n\r\t\f =:#!");
+  line += '=';
+  append(value, "\\\n\r");
+  return line + '\n';
+}
+
+// ZooKeeper's lines have a second port, a thousand higher. Nobody listens there.
+std::string peer_place(const std::string& host, uint16_t peer_port) {
+  const int second = peer_port + (peer_port < 64'000 ? 1'000 : -1'000);
+  return fmt::format("{}:{}", to_string(HostPort{host, peer_port}), second);
+}
+
+std::string first_settings(const Installation& place, const NewServer& server, bool takes_passwords,
+                           const std::string& trust_store) {
+  std::string text = fmt::format(kHead, "init") + own_settings(place, server, 1, true);
+  text += fmt::format("secureClientPort={}\nsslQuorum=true\n", server.client_port);
+  if (!server.key_store.empty()) text += setting("ssl.keyStore.location", server.key_store);
+  if (!trust_store.empty()) text += setting("ssl.trustStore.location", trust_store);
+  if (takes_passwords) {
+    text += "ssl.clientAuth=want\nenforce.auth.enabled=true\nenforce.auth.schemes=x509,digest\n";
+  }
+  return text + own_lines(server, 1, "", true);
+}
+
+std::string newcomer_settings(const Installation& place, const NewServer& server,
+                              const join::Welcome& welcome) {
+  const bool has_only_tls = welcome.client_port < 0;
+  std::string text = fmt::format(kHead, "join") +
+                     own_settings(place, server, welcome.server, !welcome.authority.empty());
+  text +=
+      setting(has_only_tls ? "secureClientPort" : "clientPort", std::to_string(server.client_port));
+  if (!has_only_tls && welcome.secure_client_port >= 0) {
+    text += setting("secureClientPort", std::to_string(welcome.secure_client_port));
+  }
+  if (!welcome.trust_store.empty()) text += setting("ssl.trustStore.location", place.trust_file());
+  // Its own file must not let it vote.
+  return text + copied_settings(welcome, server.key_store) + welcome.members +
+         own_lines(server, welcome.server, ":observer", has_only_tls);
+}
+
+}  // namespace topod::ctl
