@@ -83,6 +83,7 @@ install_data(
   'conf/backups.md',
   'conf/configuration.md',
   'conf/etcd.md',
+  'conf/joining.md',
   'conf/monitoring.md',
   'conf/moving.md',
   'conf/recovery.md',
