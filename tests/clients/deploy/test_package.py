@@ -117,7 +117,8 @@ class Package(unittest.TestCase):
             join=$(on 1 topoctl init | tail -n 1)
             on 2 $join | tail -n 1
             on 3 $join | tail -n 1
-            on 3 stat --format '%n %U:%G %a' /etc/topod/topod.cfg /etc/topod/authority.pem /var/lib/topod
+            on 3 stat --format '%n %U:%G %a' /etc/topod/topod.cfg /etc/topod/authority.pem \\
+              /var/lib/topod
             ps -C topod -o user= | uniq -c
             cd /tmp
             on 1 topoctl put /owner shop > /dev/null
@@ -130,14 +131,16 @@ class Package(unittest.TestCase):
             on 1 topoctl init --name global --client-port 2182 --peer-port 2889 | head -n 1
             on 1 topoctl init || echo refused $?
             """)
-        self.assertEqual((done.returncode, [' '.join(line.split()) for line in done.stdout.splitlines()]), (0, [
+        said = [' '.join(line.split()) for line in done.stdout.splitlines()]
+        self.assertEqual((done.returncode, said), (0, [
             'It votes when the next one has joined: two voters need each other.',
             'Servers 1, 2, 3 vote: any 1 of them may fail.',
             '/etc/topod/topod.cfg root:topod 640', '/etc/topod/authority.pem root:topod 640',
             '/var/lib/topod topod:topod 700', '3 topod',
             'topoctl --servers topo1:2181,topo2:2181,topo3:2181 --tls-ca ca.pem --tls-cert app.pem',
             'shop', 'refused 5', '3',
-            'Server 2 has left and is stopped. Its secrets are deleted, its data are in /var/lib/topod.',
+            'Server 2 has left and is stopped. Its secrets are deleted, its data are in '
+            '/var/lib/topod.',
             'Server 1 serves at topo1:2182. Clients need a certificate: topoctl client NAME',
             'refused 6']), done.stderr)
 

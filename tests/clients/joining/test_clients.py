@@ -39,7 +39,8 @@ class Clients(MachinesCase):
         self.assertEqual([(self.folder / name).stat().st_mode & 0o777
                           for name in ('vtctld.pem', 'ca.pem')], [0o600, 0o644])
         flags = printed(said)
-        run_tool(*flags['topoctl'].split(), 'put', '/owner', 'shop', '--acl', 'x509:CN=vtctld:cdrwa')
+        run_tool(*flags['topoctl'].split(), 'put', '/owner', 'shop',
+                 '--acl', 'x509:CN=vtctld:cdrwa')
         kazoo = self.kazoo_as_printed(flags['kazoo'])
         kazoo.sync('/')
         self.assertEqual(kazoo.get('/owner')[0], b'shop')
@@ -110,7 +111,7 @@ class Clients(MachinesCase):
         self.assertIn('client app: its certificate ends at', first.tool('doctor', code=7).out)
         first.kill()
         first.start()
-        await_log(first, "a client's certificate ends soon: topoctl client makes a new one client=app")
+        await_log(first, "certificate ends soon: topoctl client makes a new one client=app")
         other = self.machine()
         other.init()
         self.assertIn('is of another ensemble',
@@ -158,7 +159,8 @@ class Clients(MachinesCase):
             self.assertEqual(rekey.wait(DEADLINE), 0)
         for name in ('peer.secret', 'authority.pem'):
             self.assertEqual(len({(one.folder / name).read_text() for one in machines}), 1)
-            self.assertNotEqual((first.folder / name).read_text(), (thief.folder / name).read_text())
+            self.assertNotEqual((first.folder / name).read_text(),
+                                (thief.folder / name).read_text())
         await_that(lambda: 'linked' not in thief.tool('four', 'srvr').out, 'the thief is cut off')
         self.assertIn('does not know this token', self.machine().join(unused, code=5).err)
         self.assertIn('too old', self.machine().join(line, code=5).err)

@@ -21,7 +21,8 @@ class Joining(MachinesCase):
         line = first.init('--cell', 'zone1')
         counter = Counter(self.kazoo([first], self.files(first, 'app'), 'app'))
         self.assertRegex(second.join(line, '--cell', 'zone2').out,
-                         rf'^Server 2 has all data after [\d.]+ s and serves at {second.address}\.\n'
+                         r'^Server 2 has all data after [\d.]+ s and serves at '
+                         rf'{second.address}\.\n'
                          r'It votes when the next one has joined: two voters need each other\.\n$')
         self.assertEqual(first.members(), {1: True, 2: False})
         self.assertIn('Servers 1, 2, 3 vote: any 1 of them may fail.',
@@ -93,7 +94,8 @@ class Joining(MachinesCase):
                 newcomer = self.machine()
                 line = first.invite(2)
                 join = newcomer.begin_join(line)
-                await_that(lambda: (newcomer.folder / sign).exists() or join.poll() is not None, sign)
+                await_that(lambda: (newcomer.folder / sign).exists() or join.poll() is not None,
+                           sign)
                 join.kill()
                 join.wait()
                 is_written = newcomer.config.exists()
@@ -163,14 +165,16 @@ class Joining(MachinesCase):
         silent = self.enterContext(socket.create_server((LOOPBACK, 0)))
         join = self.machine().begin_join([f'{LOOPBACK}:{silent.getsockname()[1]}', line[1]])
         self.enterContext(silent.accept()[0])
-        self.assertIn(b'\0' + b'*' * 44 + b'\0', pathlib.Path(f'/proc/{join.pid}/cmdline').read_bytes())
+        self.assertIn(b'*' * 44,
+                      pathlib.Path(f'/proc/{join.pid}/cmdline').read_bytes().split(b'\0'))
         second.join(line)
         await_log(first, 'let in a newcomer from=127.0.0.1 server=2')
         first.tool('backup', '--data-dir', first.data_dir, self.folder / 'backup')
         seen = b''.join(path.read_bytes() for path in (
             first.folder / 'topod.log', second.folder / 'topod.log', first.config, second.config,
             *(path for path in (self.folder / 'backup').rglob('*') if path.is_file())))
-        seen += first.tool('four', 'conf').stdout + first.tool('get', '/zookeeper/invitations').stdout
+        seen += first.tool('four', 'conf').stdout
+        seen += first.tool('get', '/zookeeper/invitations').stdout
         for secret in (line[1][12:], (first.folder / 'peer.secret').read_text().strip(),
                        (first.folder / 'authority.pem').read_text().splitlines()[2]):
             self.assertNotIn(secret.encode(), seen)

@@ -25,11 +25,12 @@ class Refusals(MachinesCase):
         first = self.machine()
         door, token = first.init()
         self.assertEqual(first.join([door, token], code=6).err,
-                         f'topoctl: this machine has a server already: {first.config}. To let others '
-                         'join it: topoctl invite\n')
+                         f'topoctl: this machine has a server already: {first.config}. To let '
+                         'others join it: topoctl invite\n')
         run_tool('init', *first.place, code=6)
         self.assertEqual(self.refused([door, token[:-1]], 2),
-                         'this is no whole token: it has 43 characters, not 44. Copy the line again')
+                         'this is no whole token: it has 43 characters, not 44. Copy the line '
+                         'again')
         self.assertEqual(self.refused([door, token[:-1] + ('a' if token[-1] != 'a' else 'b')], 2),
                          'the token has a wrong character. Copy the line again')
         nobody = f'{LOOPBACK}:{free_port()}'
@@ -77,8 +78,9 @@ class Refusals(MachinesCase):
         answers = []
 
         def stand_between():
+            to_member = socket.create_connection((LOOPBACK, first.peer_port))
             with inward.wrap_socket(listener.accept()[0], server_side=True) as newcomer, \
-                    onward.wrap_socket(socket.create_connection((LOOPBACK, first.peer_port))) as member:
+                    onward.wrap_socket(to_member) as member:
                 knock = newcomer.recv(4096)
                 member.sendall(knock)
                 answers.append(member.recv(4096))
