@@ -32,17 +32,13 @@ void declare_init(CLI::App& app, InitOptions& options) {
   key_store->needs(app.add_option("--trust-store", options.trust_store, "your own CA")
                        ->type_name(kFileType)
                        ->needs(key_store));
-  CLI::Option* authority =
-      app.add_option("--authority", options.authority,
-                     "the saved CA of a lost ensemble, whose clients then trust this one")
-          ->type_name(kFileType);
-  const std::vector<CLI::Option*> others = app.get_options();
-  CLI::Option* secrets = app.add_option("--secrets", options.secrets,
-                                        "only write a secret and a CA there, for files of your own")
-                             ->type_name(kDirectoryType);
-  for (CLI::Option* other : others) {
-    if (other != authority && other != app.get_help_ptr()) secrets->excludes(other);
-  }
+  app.add_option("--authority", options.authority,
+                 "the saved CA of a lost ensemble, whose clients then trust this one")
+      ->type_name(kFileType);
+  app.add_option("--secrets", options.secrets,
+                 "only write a secret and a CA there, for files of your own")
+      ->type_name(kDirectoryType)
+      ->excludes("--address", "--name", "--dir", "--passwords", "--key-store");
 }
 
 Result<std::string> authority_for(const InitOptions& options) {
