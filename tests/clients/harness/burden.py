@@ -1,7 +1,7 @@
 """A machine that has no processor for the servers, now and then: for `run.py --burdened`.
 
 Every few seconds some of the servers that this run has started stand still, while busy processes
-take all cores. BURDEN_SEED sets the seed of the choice, which is printed.
+take the cores that are idle. BURDEN_SEED sets the seed of the choice, which is printed.
 """
 
 import os
@@ -73,6 +73,12 @@ def let_go(pid):
         send(pid, signal.SIGCONT)
 
 
+def idle_cores():
+    """Of this moment. Whoever has the others is burden enough, also another run such as this."""
+    running = int(pathlib.Path('/proc/loadavg').read_text().split()[3].partition('/')[0])
+    return max(0, os.cpu_count() - (running - 1))  # one of them asks
+
+
 def take_a_core():
     """A process that does, and ends by itself."""
     until = time.monotonic() + STALL_S
@@ -93,9 +99,10 @@ def main():
 
     while not is_over_within(FREE_S_MAX * chance.random()):
         stalled = [pid for pid in servers(run) if not is_paused(pid) and chance.random() < 0.5]
+        idle = idle_cores()  # before the signals, each of which wakes somebody
         for pid in stalled:
             send(pid, signal.SIGSTOP)
-        busy = [take_a_core() for _ in range(os.cpu_count())]
+        busy = [take_a_core() for _ in range(idle)]
         is_over_within(STALL_S)
         for pid in stalled:
             let_go(pid)
