@@ -4,6 +4,7 @@ package tap
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"reflect"
 	"sync"
@@ -106,8 +107,14 @@ func (silence) Printf(string, ...interface{}) {}
 // Connect opens a session and waits until it is there. The client's log lines are dropped: lost
 // connections are part of the checks.
 func Connect(server string) *zk.Conn {
+	return ConnectBy(net.DialTimeout, server)
+}
+
+// ConnectBy is Connect with a dialer of one's own. The client gives it one second, and then fails
+// whatever has been asked meanwhile: so nothing may be asked before the session is there.
+func ConnectBy(dialer zk.Dialer, server string) *zk.Conn {
 	ready := make(chan struct{}, 100)
-	connection, _, err := zk.Connect([]string{server}, SessionTimeout,
+	connection, _, err := zk.Connect([]string{server}, SessionTimeout, zk.WithDialer(dialer),
 		zk.WithLogger(silence{}), zk.WithLogInfo(false), zk.WithEventCallback(func(event zk.Event) {
 			if event.State == zk.StateHasSession {
 				select {

@@ -38,13 +38,11 @@ func main() {
 	if len(os.Args) != 5 {
 		os.Exit(2)
 	}
-	connection, _, err := zk.Connect([]string{os.Args[1]}, tap.SessionTimeout,
-		zk.WithDialer(dialer(os.Args[2], os.Args[3], os.Args[4])), zk.WithLogInfo(false))
-	tap.Must(err, "zk.Connect")
+	connection := tap.ConnectBy(dialer(os.Args[2], os.Args[3], os.Args[4]), os.Args[1])
 	defer connection.Close()
 
 	data := bytes.Repeat([]byte("0123456789"), 100000)
-	_, err = connection.Create("/go", data, 0, zk.WorldACL(zk.PermAll))
+	_, err := connection.Create("/go", data, 0, zk.WorldACL(zk.PermAll))
 	tap.Error(nil, err, "create a megabyte")
 	got, _, watch, err := connection.GetW("/go")
 	tap.Error(nil, err, "read it")
