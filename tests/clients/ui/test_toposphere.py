@@ -53,7 +53,8 @@ class Toposphere(PageCase):
 
     def findings_missing_on(self, page):
         found = [one['what'] for one in self.told('doctor', code=None)]
-        shown = page.text()
+        # Also what is folded away, as all that is good is beside any warning.
+        shown = page.ask('document.body.textContent')
         return [what for what in found
                 if what not in shown and not what.startswith('the members agree within')]
 
@@ -82,7 +83,7 @@ class Toposphere(PageCase):
         self.assertEqual(set(page.ask(MARKS)), tablets)
         # What a busy machine does to the members comes and goes between the two looks.
         Ensemble.await_that(lambda: self.findings_missing_on(page) == [],
-                            'the page shows what the doctor finds')
+                            lambda: f'the page shows {self.findings_missing_on(page)}')
         self.go(page, 'servers')
         page.await_text('Stands in')
         shown = page.text()
