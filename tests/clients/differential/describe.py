@@ -11,13 +11,14 @@ def _acls(reader):
     return reader.vector(lambda r: Acl(r.int(), r.string(), r.string()))
 
 
-def _multi(reader):
+def read_operations(reader):
+    """Of a multi: each with its fields by their names."""
     inner = []
     while True:
         header = reader.int(), reader.bool(), reader.int()
         if header == MULTI_END:
             return inner
-        inner.append((header[0], _fields(header[0], reader)))
+        inner.append((header[0], _read_fields(header[0], reader)))
 
 
 _PATH = (('path', Reader.string),)
@@ -38,7 +39,7 @@ _FIELDS = {
     Op.REMOVE_WATCHES: _KIND, Op.SET_WATCHES: _LISTS,
     Op.SET_WATCHES2: (*_LISTS, ('persistent', Reader.strings), ('recursive', Reader.strings)),
     Op.AUTH: (('type', Reader.int), ('scheme', Reader.string), ('auth', Reader.buffer)),
-    Op.MULTI: (('operations', _multi),), Op.MULTI_READ: (('operations', _multi),),
+    Op.MULTI: (('operations', read_operations),), Op.MULTI_READ: (('operations', read_operations),),
 }
 
 
@@ -58,12 +59,15 @@ def _short(value):
     return repr(value)
 
 
-def _fields(op, reader):
+def _read_fields(op, reader):
+    return {name: read(reader) for name, read in _FIELDS[op]}
+
+
+def _show(fields):
     shown = []
-    for name, read in _FIELDS[op]:
-        value = read(reader)
-        if read is _multi:
-            text = '; '.join(f'{name_of(Op, inner)}({fields})' for inner, fields in value)
+    for name, value in fields.items():
+        if name == 'operations':
+            text = '; '.join(f'{name_of(Op, op)}({_show(inner)})' for op, inner in value)
         else:
             text = _short(value)
         shown.append(f'{name}={text}')
@@ -74,7 +78,7 @@ def describe(request):
     """A request by its fields, or by its bytes when they do not form one."""
     try:
         reader = Reader(request.body)
-        text = _fields(request.op, reader) if request.op in _FIELDS else ''
+        text = _show(_read_fields(request.op, reader)) if request.op in _FIELDS else ''
         if reader.remaining():
             text += f' and {reader.rest()!r}'
     except (Malformed, KeyError):

@@ -1,4 +1,4 @@
-"""The written list of differences from Apache ZooKeeper 3.8 that are meant to be.
+"""The written list of differences from Apache ZooKeeper 3.8 and 3.9 that are meant to be.
 
 AVOIDED: what the generator does not ask, because the servers would go different ways afterwards.
 TOLERATED: where one answer differs and nothing follows from it. Each is a rule that rewrites the
@@ -8,9 +8,11 @@ A difference that is in neither list is a failure.
 
 from typing import Callable, NamedTuple
 
-from harness.codes import Err, Op
+from harness.codes import Err, Flags, Op
 from harness.jute import Reader
 from harness.records import MultiResult, Stat
+
+from .describe import read_operations
 
 AVOIDED = [
     ('check outside a multi', '3.8 never answers it; ours refuses it as an unknown operation'),
@@ -76,6 +78,16 @@ def _create2_in_multi(_slot, request, reference, subject, _context):
                if (their.type, our.type) == (Op.CREATE, Op.CREATE2) else our
                for their, our in zip(theirs, ours)]
     return reference, (*subject[:4], reduced)
+
+
+def _bad_creation_in_multi(_slot, request, reference, subject, _context):
+    if (request.op == Op.MULTI and _is_reply(reference) and _is_reply(subject)
+            and (reference[3], subject[3]) == (Err.MARSHALLING, Err.OK)
+            and any(result.err for result in subject[4])
+            and any(fields['acl'] is None or not 0 <= fields['flags'] <= max(Flags)
+                    for _, fields in read_operations(Reader(request.body)) if 'flags' in fields)):
+        return reference, _with_error(subject, Err.MARSHALLING)
+    return reference, subject
 
 
 def _write_in_multi_read(_slot, request, reference, subject, _context):
@@ -158,6 +170,8 @@ TOLERATED = [
               _watch_of_another_connection),
     Tolerance('create2 in a multi', '3.8 answers it with the type and body of create; its own type '
               'carries the Stat', _create2_in_multi),
+    Tolerance('unknown flags or a null list in a multi', '3.9 takes the whole for malformed; 3.8 '
+              'and ours name the operation that fails', _bad_creation_in_multi),
     Tolerance('write in a multiRead', '3.8 adds an empty result behind the error -5; an error '
               'reply has no body', _write_in_multi_read),
     Tolerance('exists on an unreadable node', 'since 3.8.4 exists needs READ (CVE-2024-23944)',

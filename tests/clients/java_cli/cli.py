@@ -22,7 +22,8 @@ DEADLINE = 120
 # whether it prints watch events, and that answer ends the command's output.
 MARKER = 'printwatches'
 MARKER_ANSWER = re.compile(r'printwatches is (on|off)')
-EVENT = re.compile(r'WatchedEvent state:(\w+) type:(\w+) path:(.*)')
+# Since 3.9 it ends with a zxid.
+EVENT = re.compile(r'WatchedEvent state:(\w+) type:(\w+) path:(.*?)(?: zxid: -?\d+)?')
 
 
 class CliError(Exception):
