@@ -40,7 +40,7 @@ class Authority:
               days: int = 365, usage: str = 'serverAuth,clientAuth',
               password: str = 'changeit') -> Certificate:
         """Files called `name`. `subject` as openssl takes it, /O=Shop/CN=vtctld (else the name as
-        CN); `days` below 0: it has expired.
+        CN); with 0 `days` it has expired.
         """
         key, request = self.folder / f'{name}.key', self.folder / f'{name}.csr'
         made, extensions = self.folder / f'{name}.pem', self.folder / f'{name}.ext'

@@ -21,7 +21,7 @@ class Refusals(SecureCase):
         self.assert_serves()
 
     def test_an_expired_certificate(self):
-        expired = self.certificates.authority.issue('expired', days=-1)
+        expired = self.certificates.authority.issue('expired', days=0)
         self.assert_refused(self.context(expired.certificate, expired.key),
                             'certificate has expired', 'CN=expired', 'issuer="CN=local CA"')
 

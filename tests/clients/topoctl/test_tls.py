@@ -28,7 +28,7 @@ class Tls(ToolCase):
         authority = Authority(cls.folder / 'ours')
         cls.ca = authority.certificate
         cls.operator = authority.issue('operator', subject='/O=Shop/CN=operator')
-        cls.expired = authority.issue('expired', days=-1)
+        cls.expired = authority.issue('expired', days=0)
         server = authority.issue('server', names=('IP:127.0.0.1',))
         cls.others = Authority(cls.folder / 'theirs', 'another CA')
         cls.secure_port = free_port()
