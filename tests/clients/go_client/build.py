@@ -1,11 +1,30 @@
 """Builds Go programs offline, from Debian's packages of Go sources."""
 
+import json
 import os
 import pathlib
 import subprocess
 import tempfile
 
 GO_SOURCES = '/usr/share/gocode'
+# Our programs import what Debian 12 has. In Debian 13 it lies elsewhere.
+MOVED = {'go.etcd.io/etcd/clientv3': 'go.etcd.io/etcd/client/v3',
+         'go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes': 'go.etcd.io/etcd/api/v3rpc/rpctypes'}
+
+
+def _overlay(folder, output):
+    """The file that has Go read copies of the sources, whose imports are those of this machine."""
+    copies = {}
+    for source in pathlib.Path(folder).resolve().glob('*.go'):
+        text = source.read_text()
+        for old, new in MOVED.items():
+            if not pathlib.Path(GO_SOURCES, 'src', old).exists():
+                text = text.replace(f'"{old}', f'"{new}')
+        (output / source.name).write_text(text)
+        copies[str(source)] = str(output / source.name)
+    overlay = output / 'overlay.json'
+    overlay.write_text(json.dumps({'Replace': copies}))
+    return overlay
 
 
 class GoProgram:
@@ -16,8 +35,9 @@ class GoProgram:
         self.path = pathlib.Path(self._output.name) / 'program'
         environment = {**os.environ, 'GO111MODULE': 'off', 'GOFLAGS': '', 'GOPATH': GO_SOURCES}
         environment.setdefault('HOME', self._output.name)  # Go keeps its cache there
-        subprocess.run(['go', 'build', '-o', str(self.path), '.'], cwd=folder, env=environment,
-                       check=True, timeout=900)
+        overlay = _overlay(folder, self.path.parent)
+        subprocess.run(['go', 'build', '-overlay', overlay, '-o', self.path, '.'], cwd=folder,
+                       env=environment, check=True, timeout=900)
 
     def remove(self):
         self._output.cleanup()
