@@ -17,7 +17,7 @@ from typing import Any, Callable, NamedTuple
 
 import compare_servers
 from compare_etcd_client import Connection, field, numbers_in
-from etcd.serving import LETS_THEM_WRITE, EtcdServer, await_writes
+from etcd.serving import EtcdServer, await_writes
 
 TABLETS = 1_000
 WATCHERS = 1_000
@@ -200,7 +200,7 @@ def fill(server: Any, count: int, keys: Keys = TABLET_KEYS) -> None:
 
 
 def new_servers(setting: Any) -> dict[str, Any]:
-    config = LETS_THEM_WRITE | {'maxClientCnxns': 0}
+    config = {'maxClientCnxns': 0}
     return {'topod': compare_servers.Topod(binary=setting.topod, config=config),
             'etcd': EtcdServer()}
 
