@@ -40,6 +40,7 @@ inline constexpr Refusal kTooManyOperations{kInvalidArgument, "too many operatio
 inline constexpr Refusal kDuplicateKey{kInvalidArgument, "duplicate key given in txn request"};
 inline constexpr Refusal kInvalidSort{kInvalidArgument, "invalid sort option"};
 inline constexpr Refusal kLeaseNotFound{kNotFound, "requested lease not found"};
+inline constexpr Refusal kLeaseExists{kFailedPrecondition, "lease already exists"};
 inline constexpr Refusal kDenied{kPermissionDenied, "permission denied"};
 inline constexpr Refusal kNoSpace{kResourceExhausted, "mvcc: database space exceeded"};
 inline constexpr Refusal kTooManyRequests{kResourceExhausted, "too many requests"};
@@ -58,17 +59,23 @@ inline constexpr Refusal kTimedOut{kUnavailable, "request timed out"};
 // What etcd does not refuse.
 inline constexpr Refusal kNoPath{
     kInvalidArgument,
-    "a key is an absolute path, such as /a/b, without empty parts, \".\", \"..\" and control "
-    "characters"};
-inline constexpr Refusal kReservedKey{kInvalidArgument, "keys below /zookeeper are reserved"};
+    "until all members have featureLevelMax=4, a key is an absolute path, such as /a/b, without "
+    "empty parts, \".\", \"..\" and control characters"};
+inline constexpr Refusal kReservedKey{
+    kInvalidArgument,
+    "until all members have featureLevelMax=4, keys below /zookeeper are reserved"};
 inline constexpr Refusal kLockName{
     kInvalidArgument, "in a queue of locks, a key with a lease has the number of that lease"};
-inline constexpr Refusal kNestedTxn{kUnimplemented, "a txn within a txn is not supported"};
+inline constexpr Refusal kNeedsLevel4{
+    kUnimplemented, "this request needs featureLevelMax=4 in the configurations of all members"};
 inline constexpr Refusal kLeaseStays{kFailedPrecondition,
-                                     "the lease of a key that exists cannot be changed"};
-inline constexpr Refusal kBelowLeased{kFailedPrecondition,
-                                      "a key with a lease cannot have others below it"};
-inline constexpr Refusal kOwnLeaseId{kUnimplemented, "leases are numbered by the server"};
+                                     "a lock and an ephemeral znode keep their lease, and so does "
+                                     "every key until all members have featureLevelMax=4"};
+inline constexpr Refusal kBelowLeased{
+    kFailedPrecondition,
+    "a lock and an ephemeral znode have no keys below them, nor has any key with a lease until all "
+    "members have featureLevelMax=4"};
+inline constexpr Refusal kNegativeLease{kInvalidArgument, "the ID of a lease must be positive"};
 inline constexpr Refusal kNoSuchAlarm{kUnimplemented, "alarms can only be read"};
 inline constexpr Refusal kUndecodable{kInvalidArgument, "the request cannot be decoded"};
 inline constexpr Refusal kTooOldMembers{

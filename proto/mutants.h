@@ -90,6 +90,8 @@ namespace topod {
   X(EtcdKeysStay, "keys outlive their lease")                                                   \
   X(EtcdComparesLate, "a transaction has written before it compares")                           \
   X(EtcdWatchSkips, "a watch that goes on elsewhere is not told what it has missed")            \
+  X(EtcdDeletionUnlisted, "a deleted key is not listed for watches that come back")             \
+  X(EtcdLeaseKeepsKey, "a lease takes a key along that has left it")                            \
   X(EtcdReadUnconfirmed, "a range shows what is applied, whatever the leader has committed")    \
   X(EtcdRenewalsLost, "a leader does not hear which leases its followers' clients renew")       \
   X(EtcdLocksApart, "locks of etcd's clients do not stand in ZooKeeper's queues")

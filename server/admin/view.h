@@ -40,7 +40,7 @@ struct SessionsDump {
   // Of a server that expires sessions itself.
   std::map<int64_t, std::vector<SessionId>> expiring_at_ms;
   // Other servers know only the timeouts.
-  std::vector<std::pair<SessionId, int32_t>> timeouts_ms;
+  std::vector<std::pair<SessionId, int64_t>> timeouts_ms;
   bool expires_here = true;
   // Those that only this server knows, if it may have any.
   std::optional<std::map<int64_t, std::vector<SessionId>>> local_expiring_at_ms;

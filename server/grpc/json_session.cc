@@ -29,15 +29,17 @@ struct JsonMethod {
 
 namespace {
 
+constexpr std::string_view kMetricsPath = "/metrics";
+
 template <class Request, class Response>
 JsonMethod served(std::string_view path, EtcdMethod method) {
   return {path, method, Request::default_instance(), Response::default_instance()};
 }
 
 // Leases are also where earlier versions had them.
-const std::array<JsonMethod, 22>& methods() {
+const std::array<JsonMethod, 25>& methods() {
   using namespace etcd;
-  static const std::array<JsonMethod, 22> kMethods{{
+  static const std::array<JsonMethod, 25> kMethods{{
       served<RangeRequest, RangeResponse>("/kv/range", EtcdMethod::kRange),
       served<PutRequest, PutResponse>("/kv/put", EtcdMethod::kPut),
       served<DeleteRangeRequest, DeleteRangeResponse>("/kv/deleterange", EtcdMethod::kDeleteRange),
@@ -54,6 +56,8 @@ const std::array<JsonMethod, 22>& methods() {
                                                               EtcdMethod::kLeaseTimeToLive),
       served<LeaseLeasesRequest, LeaseLeasesResponse>("/lease/leases", EtcdMethod::kLeaseLeases),
       served<LeaseLeasesRequest, LeaseLeasesResponse>("/kv/lease/leases", EtcdMethod::kLeaseLeases),
+      served<LockRequest, LockResponse>("/lock/lock", EtcdMethod::kLock),
+      served<UnlockRequest, LeaseRevokeResponse>("/lock/unlock", EtcdMethod::kDeleteRange),
       served<MemberListRequest, MemberListResponse>("/cluster/member/list",
                                                     EtcdMethod::kMemberList),
       served<StatusRequest, StatusResponse>("/maintenance/status", EtcdMethod::kStatus),
@@ -65,6 +69,7 @@ const std::array<JsonMethod, 22>& methods() {
       served<LeaseLeasesRequest, LeaseRevokeResponse>("/auth/user/list", EtcdMethod::kNothing),
       served<LeaseLeasesRequest, LeaseRevokeResponse>("/auth/role/list", EtcdMethod::kNothing),
       served<LeaseLeasesRequest, LeaseRevokeResponse>("/health", EtcdMethod::kHealth),
+      served<StatusRequest, StatusResponse>(kMetricsPath, EtcdMethod::kStatus),
   }};
   return kMethods;
 }
@@ -91,6 +96,25 @@ constexpr size_t kHeadBytesMax = 16'384;
 
 // Bytes are half as long again in base64, and names come on top.
 size_t body_bytes_max(const SessionLimits& limits) { return 2 * limits.message_bytes_max; }
+
+// It is read by GET.
+bool is_page(const JsonMethod& method) {
+  return method.method == EtcdMethod::kHealth || method.path == kMetricsPath;
+}
+
+// What alerts for etcd look at first. All else is at topod's own port.
+std::string metrics_of(const std::string& message) {
+  etcd::StatusResponse status;
+  status.ParseFromString(message);
+  const auto gauge = [](const std::string& name, int64_t value) {
+    return "# TYPE " + name + " gauge\n" + name + " " + std::to_string(value) + "\n";
+  };
+  const bool has_leader = status.leader() != 0;
+  return gauge("etcd_server_has_leader", has_leader) +
+         gauge("etcd_server_is_leader",
+               has_leader && status.leader() == status.header().member_id()) +
+         gauge("etcd_mvcc_db_total_size_in_bytes", status.db_size());
+}
 
 int http_status_of(int32_t code) {
   switch (code) {
@@ -151,7 +175,7 @@ void JsonSession::begin(const http::Request& request) {
   }
   if (request.path == "/version") return respond(200, std::string(kVersion));
   const JsonMethod* const method = find_method(request.path);
-  if (method == nullptr || request.is_post != (method->method != EtcdMethod::kHealth)) {
+  if (method == nullptr || request.is_post == is_page(*method)) {
     return respond(404, json_of({{"error", "Not Found"}, {"message", "Not Found"}, {"code", 5}}));
   }
   google::protobuf::util::JsonParseOptions options;
@@ -183,7 +207,7 @@ void JsonSession::go_away() {
   keeps_connection_ = false;
   if (method_ == nullptr) {
     is_over_ = true;
-  } else if (method_->method == EtcdMethod::kWatch) {
+  } else if (method_->method == EtcdMethod::kWatch || method_->method == EtcdMethod::kLock) {
     end(etcd::kStopped.status());
   }
 }
@@ -210,6 +234,8 @@ void JsonSession::answer(int32_t stream, std::optional<replica::ClientBytes> mes
   }
   if (message && method_->method == EtcdMethod::kHealth) {
     body_ = message->text().ends_with('\x01') ? kHealthy : kUnhealthy;
+  } else if (message && method_->path == kMetricsPath) {
+    body_ = metrics_of(message->text());
   } else if (message) {
     const std::unique_ptr<Message> read(method_->response.New());
     body_.clear();
@@ -238,6 +264,8 @@ void JsonSession::end(const EtcdStatus& status) {
     is_over_ = !keeps_connection_;
   } else if (status.code != 0) {
     refuse(status);
+  } else if (method.path == kMetricsPath) {
+    respond(200, body_, "text/plain; version=0.0.4");
   } else {
     respond(body_ == kUnhealthy ? 503 : 200, body_);
   }
@@ -248,8 +276,8 @@ void JsonSession::refuse(const EtcdStatus& status) {
           json_of({{"error", status.text}, {"message", status.text}, {"code", status.code}}));
 }
 
-void JsonSession::respond(int status, const std::string& json) {
-  http::Answer answer{.status = status, .type = "application/json", .body = json};
+void JsonSession::respond(int status, const std::string& body, const char* type) {
+  http::Answer answer{.status = status, .type = type, .body = body};
   out_ += http::text_of(answer, is_head_, keeps_connection_);
   is_over_ = !keeps_connection_;
 }

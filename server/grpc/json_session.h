@@ -42,7 +42,7 @@ class JsonSession final : public ClientSession {
  private:
   void take_requests();
   void begin(const http::Request& request);
-  void respond(int status, const std::string& json);
+  void respond(int status, const std::string& body, const char* type = "application/json");
   void refuse(const replica::EtcdStatus& status);
   void end(const replica::EtcdStatus& status);
   void add_chunk(std::string_view text);

@@ -16,7 +16,7 @@ struct Served {
   std::string_view path;
   EtcdMethod method;
 };
-constexpr std::array<Served, 20> kServed{{
+constexpr std::array<Served, 23> kServed{{
     {"/etcdserverpb.KV/Range", EtcdMethod::kRange},
     {"/etcdserverpb.KV/Put", EtcdMethod::kPut},
     {"/etcdserverpb.KV/DeleteRange", EtcdMethod::kDeleteRange},
@@ -27,10 +27,13 @@ constexpr std::array<Served, 20> kServed{{
     {"/etcdserverpb.Lease/LeaseKeepAlive", EtcdMethod::kLeaseKeepAlive},
     {"/etcdserverpb.Lease/LeaseTimeToLive", EtcdMethod::kLeaseTimeToLive},
     {"/etcdserverpb.Lease/LeaseLeases", EtcdMethod::kLeaseLeases},
+    {"/v3lockpb.Lock/Lock", EtcdMethod::kLock},
+    {"/v3lockpb.Lock/Unlock", EtcdMethod::kDeleteRange},
     {"/etcdserverpb.Cluster/MemberList", EtcdMethod::kMemberList},
     {"/etcdserverpb.Maintenance/Status", EtcdMethod::kStatus},
     {"/etcdserverpb.Maintenance/Alarm", EtcdMethod::kAlarm},
     {"/grpc.health.v1.Health/Check", EtcdMethod::kHealth},
+    {"/grpc.health.v1.Health/Watch", EtcdMethod::kHealthWatch},
     // History is cut, and space freed, by itself. There are no users and roles.
     {"/etcdserverpb.KV/Compact", EtcdMethod::kNothing},
     {"/etcdserverpb.Maintenance/Defragment", EtcdMethod::kNothing},
@@ -59,7 +62,7 @@ constexpr std::array<Refused, 11> kRefused{{
     {"/etcdserverpb.Maintenance/MoveLeader", "a leader that is asked to stop hands over first"},
     {"/etcdserverpb.Maintenance/Downgrade",
      "until its feature level is raised an ensemble can go back to the version before"},
-    {"/v3lockpb.Lock/Lock", "the client's own locks and elections work"},
+    {"/v3electionpb.Election/Campaign", "locks and the client's own elections work"},
 }};
 // Clients that are told this go on without a token.
 constexpr std::string_view kAuthService = "/etcdserverpb.Auth/";
@@ -89,6 +92,7 @@ tl::expected<EtcdMethod, EtcdStatus> method_of(std::string_view path) {
 }
 
 std::string_view name_of(EtcdMethod method) {
+  if (method == EtcdMethod::kHealthWatch) method = EtcdMethod::kHealth;  // it is no watch of keys
   for (const Served& served : kServed) {
     if (served.method == method) return served.path.substr(served.path.rfind('/') + 1);
   }

@@ -462,7 +462,7 @@ void Session::go_away() {
                         nullptr, 0);
   waiting_.clear();
   for (auto& [stream, call] : calls_) {
-    const bool is_worked_on = call.is_given && !is_streaming(*call.method);
+    const bool is_worked_on = call.is_given && !is_endless(*call.method);
     if (!call.end && !is_worked_on) give_up(stream, call, etcd::kStopped);
   }
 }

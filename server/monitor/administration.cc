@@ -149,7 +149,7 @@ admin::SessionsDump Administration::sessions() const {
   if (replica_.zab().leading() == nullptr) {
     dump.expires_here = false;
     for (const auto& [id, session] : replica_.state().sessions) {
-      dump.timeouts_ms.emplace_back(id, session.timeout_ms);
+      dump.timeouts_ms.emplace_back(id, state::lifetime_ms(session));
     }
     return dump;
   }

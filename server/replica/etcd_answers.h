@@ -10,6 +10,7 @@
 #include "proto/ids.h"
 #include "server/replica/config.h"
 #include "server/replica/etcd_calls.h"
+#include "server/state/etcd_keys.h"
 #include "server/state/long_answers.h"
 #include "server/state/state.h"
 #include "server/zab/zab.h"
@@ -26,7 +27,7 @@ class EtcdAnswers {
     etcd::ResponseHeader header;
     header.set_cluster_id(zab_.membership().ensemble().value());
     header.set_member_id(config_.self.value());
-    header.set_revision(state_.applied.value());
+    header.set_revision(state::revision_of(state_).value());
     header.set_raft_term(epoch_of(state_.applied).value());
     return header;
   }

@@ -24,17 +24,25 @@ enum class EtcdMethod : uint8_t {
   kLeaseKeepAlive,
   kLeaseTimeToLive,
   kLeaseLeases,
+  kLock,
   kMemberList,
   kStatus,
   kAlarm,
-  kHealth,   // of gRPC's own service, as probes ask it
+  kHealth,  // of gRPC's own service, as probes ask it
+  kHealthWatch,
   kNothing,  // there is nothing to do, as with clients that tidy up, or to tell
 };
 
 // These take any number of messages in either direction; the others one, and they answer with one
 // and the end, or with the end alone.
 [[nodiscard]] constexpr bool is_streaming(EtcdMethod method) {
-  return method == EtcdMethod::kWatch || method == EtcdMethod::kLeaseKeepAlive;
+  return method == EtcdMethod::kWatch || method == EtcdMethod::kLeaseKeepAlive ||
+         method == EtcdMethod::kHealthWatch;
+}
+
+// These may go on for ever, so nobody waits for their end.
+[[nodiscard]] constexpr bool is_endless(EtcdMethod method) {
+  return is_streaming(method) || method == EtcdMethod::kLock;
 }
 
 // One call. Streams are numbered within their connection, and no number is used twice.

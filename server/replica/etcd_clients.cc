@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "proto/mutants.h"
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd_deletions.h"
 
 namespace topod::replica {
 
@@ -14,12 +14,14 @@ namespace {
 // of connections: `Forwarding` knows our writes each by a name of its own.
 constexpr uint64_t kEtcdNumbers = uint64_t{1} << 63;
 constexpr int64_t kEndAgainMs = 1'000;
+constexpr int64_t kAskForDeletionsMs = 1'000;
 }  // namespace
 
 EtcdClients::EtcdClients(const Parts& parts)
     : parts_(parts),
       answers_(parts.config, parts.state, parts.zab),
       watches_(parts.config, parts.state, connections_, answers_),
+      locks_(parts.state, parts.forwarding),
       last_number_(kEtcdNumbers) {}
 
 // ---- connections and calls -------------------------------------------------------------------
@@ -50,11 +52,14 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
   Call& call = calls_[stream];
   call.method = method;
   ++call.unanswered;
-  if (connection->is_authenticated_enough) {
-    take(stream, method, bytes);
-  } else {
-    refuse(stream, etcd::kDenied);
+  if (!connection->is_authenticated_enough) return refuse(stream, etcd::kDenied);
+  const bool is_probe = method == EtcdMethod::kHealth || method == EtcdMethod::kHealthWatch ||
+                        method == EtcdMethod::kStatus;
+  if (!deletions_due_ms_ && !is_probe) {
+    deletions_due_ms_ = now.monotonic_ms();
+    ask_for_deletions();
   }
+  take(stream, method, bytes);
 }
 
 void EtcdClients::ended(const EtcdStream& stream) {
@@ -86,6 +91,7 @@ void EtcdClients::cancelled(const EtcdStream& stream) {
   const auto call = calls_.find(stream);
   if (call == calls_.end()) return;
   if (call->second.method == EtcdMethod::kWatch) watches_.remove(stream);
+  if (call->second.method == EtcdMethod::kLock) locks_.give_up(stream, now_);
   if (call->second.write != 0) forget_write(call->second.write);
   calls_.erase(call);
 }
@@ -166,33 +172,56 @@ void EtcdClients::forget_write(uint64_t number) {
   writes_.erase(write);
 }
 
-void EtcdClients::applied(const entry::Entry& entry, Zxid zxid, const state::Effects& effects,
-                          Moment now) {
+void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effects, Moment now) {
   // Whoever leads counts the time of leases, wherever their clients are.
   if (entry.has_etcd_write()) {
     if (effects.session != SessionId{}) {
-      parts_.tracker.touch(effects.session, effects.timeout_ms, now);
+      parts_.tracker.touch(*parts_.state.sessions.find(effects.session), now);
     }
     if (effects.closed_session != SessionId{}) parts_.tracker.forget(effects.closed_session);
   }
   if (!is_active_) return;
-  watches_.applied(zxid, effects);
+  now_ = now;
+  watches_.applied(effects);
   if (entry.has_etcd_write() && !effects.ignored) answer_write(entry, effects);
+  if (effects.may_delete) answer_locks();
 }
 
 void EtcdClients::answer_write(const entry::Entry& entry, const state::Effects& effects) {
   if (!parts_.forwarding.is_ours(entry.origin())) return;
   const auto found = writes_.find(entry.origin().forward_number());
-  if (found == writes_.end()) return;
+  const bool is_queued = effects.etcd_code == 0 &&
+                         entry.etcd_write().op() == static_cast<int32_t>(state::EtcdWrite::kLock);
+  if (found == writes_.end()) {
+    if (is_queued) locks_.queued(std::nullopt, entry.etcd_write(), effects.body, now_);
+    return;
+  }
   const EtcdStream stream = found->second.stream;
   forget_write(found->first);
   calls_.at(stream).write = 0;
+  if (is_queued) {
+    locks_.queued(stream, entry.etcd_write(), effects.body, now_);
+    return answer_locks();
+  }
   if (effects.etcd_code != 0) {
     answers_.end(stream, {effects.etcd_code, effects.body});
   } else {
     answers_.answer_with(stream, effects.body);
   }
   answered(stream);
+}
+
+// Who has no clients of etcd pays nothing for the list, so a server that has some asks for it.
+void EtcdClients::ask_for_deletions() {
+  if (!deletions_due_ms_ || now_.monotonic_ms() < *deletions_due_ms_) return;
+  if (parts_.state.feature_level < state::kWholeEtcdLevel || !parts_.forwarding.is_serving())
+    return;
+  deletions_due_ms_ = now_.monotonic_ms() + kAskForDeletionsMs;
+  if (state::lists_deletions(parts_.state) || why_not_write(false)) return;
+  entry_.Clear();
+  parts_.forwarding.number(entry_);
+  entry_.mutable_etcd_write()->set_op(static_cast<int32_t>(state::EtcdWrite::kListDeletions));
+  parts_.forwarding.submit(entry_, kThisServer, now_);
 }
 
 // ---- reads that the leader confirms ------------------------------------------------------------
@@ -231,7 +260,7 @@ std::vector<peer::Touch> EtcdClients::renew(const std::vector<Read>& reads) {
       // Perhaps it was granted by another member, and is not known here yet.
       if (!MUTANT(EtcdRenewalsLost)) touches.push_back(touch_of(read.lease, 0));
     } else if (session != nullptr) {
-      parts_.tracker.touch(read.lease, session->timeout_ms, now_);
+      parts_.tracker.touch(*session, now_);
     }
   }
   return touches;
@@ -264,7 +293,12 @@ bool EtcdClients::synced(uint64_t number) {
 
 void EtcdClients::answer_reads() {
   has_more_reads_ = false;
-  if (confirmed_.empty() && ranges_.empty() && postponed_.empty()) return;
+  if (!is_active_) return;
+  if (!confirmed_.empty() || !ranges_.empty() || !postponed_.empty()) answer_confirmed();
+  if (watches_.are_behind()) watches_.catch_up();
+}
+
+void EtcdClients::answer_confirmed() {
   const size_t ranges = ranges_.size();
   std::deque<Read> waiting;
   while (!confirmed_.empty() && answers_.bytes() < limits::kTurnWorkBytes) {
@@ -289,6 +323,7 @@ void EtcdClients::tick(Moment now, std::optional<int64_t> leaderless_ms) {
   if (!is_active_) return;
   now_ = now;
   watches_.tick(now);
+  ask_for_deletions();
   const int64_t now_ms = now.monotonic_ms();
   is_hopeless_ = leaderless_ms && now_ms - *leaderless_ms > parts_.config.failover_hold_ms;
   if (!is_hopeless_) return;

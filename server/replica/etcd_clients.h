@@ -24,6 +24,7 @@
 #include "server/replica/connection_table.h"
 #include "server/replica/etcd_answers.h"
 #include "server/replica/etcd_calls.h"
+#include "server/replica/etcd_locks.h"
 #include "server/replica/etcd_range.h"
 #include "server/replica/etcd_watches.h"
 #include "server/replica/forwarding.h"
@@ -63,7 +64,7 @@ class EtcdClients {
   void closed(ConnectionId id);
 
   // ---- what happens to the replica -----------------------------------------------------------
-  void applied(const entry::Entry& entry, Zxid zxid, const state::Effects& effects, Moment now);
+  void applied(const entry::Entry& entry, const state::Effects& effects, Moment now);
   // There is a leader again, who has heard of nothing that waits.
   void resume();
   // The end of a turn: asks the leader for the reads that have come in it.
@@ -72,7 +73,7 @@ class EtcdClients {
   void told_ends(uint64_t number, const google::protobuf::RepeatedField<int64_t>& left_ms);
   // False: not a number of this class.
   bool synced(uint64_t number);
-  // Answers reads that the leader has confirmed: about a turn's work.
+  // Answers reads that the leader has confirmed, and watches that are behind: about a turn's work.
   void answer_reads();
   // `leaderless_ms`: since when this server does not serve.
   void tick(Moment now, std::optional<int64_t> leaderless_ms);
@@ -93,7 +94,9 @@ class EtcdClients {
   [[nodiscard]] size_t outstanding() const { return writes_.size(); }
   [[nodiscard]] size_t outstanding_bytes() const { return write_bytes_; }
   // `answer_reads` would answer some.
-  [[nodiscard]] bool has_more_reads() const { return has_more_reads_; }
+  [[nodiscard]] bool has_more_reads() const { return has_more_reads_ || watches_.are_behind(); }
+  // There has been a client of etcd, so there is a history.
+  [[nodiscard]] bool is_active() const { return is_active_; }
   [[nodiscard]] const EtcdWatches& watches() const { return watches_; }
 
  private:
@@ -122,6 +125,9 @@ class EtcdClients {
   [[nodiscard]] std::optional<etcd::Refusal> why_not_write(bool makes_space) const;
   void answer_write(const entry::Entry& entry, const state::Effects& effects);
   void forget_write(uint64_t number);
+  void answer_locks();
+  void ask_for_deletions();
+  void answer_confirmed();
   [[nodiscard]] std::vector<peer::Touch> renew(const std::vector<Read>& reads);
   void ask(uint64_t number, const std::vector<Read>& reads);
   void refuse(const EtcdStream& stream, const etcd::Refusal& why) { end(stream, why.status()); }
@@ -146,6 +152,7 @@ class EtcdClients {
   void range(const EtcdStream& stream, std::string_view bytes);
   void txn(const EtcdStream& stream, std::string_view bytes);
   void grant(const EtcdStream& stream, std::string_view bytes);
+  void lock(const EtcdStream& stream, std::string_view bytes);
   void keep_alive(const EtcdStream& stream, SessionId lease);
   void show_lease(const Read& read);
   void list_leases(const EtcdStream& stream);
@@ -161,6 +168,7 @@ class EtcdClients {
   ConnectionTable connections_;
   EtcdAnswers answers_;
   EtcdWatches watches_;
+  EtcdLocks locks_;
   std::map<EtcdStream, Call> calls_;
   std::map<uint64_t, Write> writes_;  // by their forward numbers
   size_t write_bytes_ = 0;
@@ -173,7 +181,9 @@ class EtcdClients {
   std::map<ConnectionId, std::string> urls_;  // where each of them has reached this server
   bool has_more_reads_ = false;
   uint64_t last_number_;
-  bool is_active_ = false;    // there has been a client of etcd
+  bool is_active_ = false;
+  // When to look whether deletions are listed; nothing: no client has needed them yet.
+  std::optional<int64_t> deletions_due_ms_;
   bool is_hopeless_ = false;  // there has been no leader for too long
   int64_t ended_ms_ = 0;      // when watches were last ended for that
   Moment now_;

@@ -1,88 +1,35 @@
 #include "server/replica/etcd_history.h"
 
 #include <algorithm>
-#include <map>
-#include <string_view>
+#include <optional>
 
 #include "proto/etcd.pb.h"
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd_changes.h"
 #include "server/state/etcd_read.h"
 
 namespace topod::replica {
 
-namespace {
-
-// What an entry has done to one path, however often.
-struct PathChange {
-  std::string_view path;
-  bool had_data = false;  // before
-  uint32_t past = 0;      // likewise
-  size_t place = 0;       // among all events: the last one that was about it as a key
-  bool was_key = false;   // by then
-  SessionId owner = {};   // if it was ephemeral and is gone
-  AclId acl = {};
-};
-
-std::vector<PathChange> changes_of(const state::Effects& effects) {
-  std::map<std::string_view, PathChange> by_path;
-  for (size_t i = 0; i < effects.events.size(); ++i) {
-    const state::TreeEvent& event = effects.events[i];
-    if (event.type == EventType::kNodeChildrenChanged) continue;
-    const std::string_view path = effects.path_of(event);
-    const auto [found, is_first] = by_path.try_emplace(path);
-    PathChange& change = found->second;
-    if (is_first) change = {.path = path, .had_data = event.had_data, .past = event.past};
-    // What goes on as a directory, or begins as one, is told of when it is a key.
-    if (event.had_data || !change.was_key) change.place = i;
-    change.was_key = change.was_key || event.had_data;
-    change.owner = event.owner;
-    change.acl = event.acl;
+EtcdEvent event_of(const state::State& state, Zxid zxid, std::string key, state::NodeSlot slot) {
+  etcd::Event shown;
+  if (slot != state::kNoNode) {
+    state::show_key(state.tree, slot, key, true, *shown.mutable_kv());
+  } else {
+    shown.set_type(etcd::Event::DELETE);
+    shown.mutable_kv()->set_key(key);
+    shown.mutable_kv()->set_mod_revision(zxid.value());
   }
-  std::vector<PathChange> changes;
-  for (const auto& [path, change] : by_path) changes.push_back(change);
-  std::sort(changes.begin(), changes.end(),
-            [](const PathChange& a, const PathChange& b) { return a.place < b.place; });
-  return changes;
+  return {.zxid = zxid,
+          .key = std::move(key),
+          .is_deletion = slot == state::kNoNode,
+          .bytes = {shown.SerializeAsString()}};
 }
 
-bool was_lease(const state::State& state, const state::Effects& effects, SessionId owner) {
-  if (owner == SessionId{}) return false;
-  if (owner == effects.closed_session) return effects.closed_attachment == state::kNoConnection;
-  const state::Session* const session = state.sessions.find(owner);
-  return session != nullptr && state::is_lease(*session);
-}
-
-}  // namespace
-
-std::vector<EtcdEvent> events_of(const state::State& state, Zxid zxid,
-                                 const state::Effects& effects) {
+std::vector<EtcdEvent> events_of(const state::State& state, const state::Effects& effects) {
   std::vector<EtcdEvent> events;
-  for (const PathChange& change : changes_of(effects)) {
-    const std::string_view path = change.path;
-    if (state::is_hidden(path)) continue;
-    const state::NodeSlot slot = state.tree.find(path);
-    const bool is_put = slot != state::kNoNode && state.tree.data(slot).has_value();
-    if (!is_put && !change.had_data) continue;
-    const SessionId lease = was_lease(state, effects, change.owner) ? change.owner : SessionId{};
-    std::string key = is_put ? state::key_of(state, slot, path)
-                             : state::shown_key(state, change.owner == SessionId{}
-                                                           ? std::string(path)
-                                                           : state::key_of_ephemeral(path, lease));
-    if (key.empty()) continue;
-    EtcdEvent& event = events.emplace_back();
-    event.key = std::move(key);
-    event.zxid = zxid;
-    event.is_deletion = !is_put;
-    event.is_new = !change.had_data;
-    etcd::Event shown;
-    if (is_put) {
-      state::show_key(state.tree, slot, event.key, true, *shown.mutable_kv());
-    } else {
-      shown.set_type(etcd::Event::DELETE);
-      shown.mutable_kv()->set_key(event.key);
-      shown.mutable_kv()->set_mod_revision(zxid.value());
-    }
-    event.bytes.own = shown.SerializeAsString();
+  for (state::KeyChange& change : state::key_changes(state, effects)) {
+    EtcdEvent& event =
+        events.emplace_back(event_of(state, state.changed, std::move(change.key), change.slot));
+    event.is_new = change.is_new;
     if (change.past != 0) {
       const state::PastNode& past = effects.past[change.past - 1];
       etcd::Event only_past;
@@ -92,12 +39,30 @@ std::vector<EtcdEvent> events_of(const state::State& state, Zxid zxid,
     const state::Acl& acl = state.checked_acl(change.acl);
     if (!state::permits_anyone(acl, kPermRead)) event.acl = acl;
   }
-  // A lease takes its keys along in their order.
-  if (effects.closed_session != SessionId{}) {
-    std::sort(events.begin(), events.end(),
-              [](const EtcdEvent& a, const EtcdEvent& b) { return a.key < b.key; });
-  }
   return events;
+}
+
+EtcdHistory::Iterator EtcdHistory::first_after(Zxid revision) const {
+  return std::partition_point(events_.begin(), events_.end(),
+                              [&](const EtcdEvent& one) { return one.zxid <= revision; });
+}
+
+void EtcdHistory::recall(state::EtcdListing& listing, const state::EtcdReader& reader,
+                         Zxid known) const {
+  if (known == Zxid{}) listing.knows_after(begin_);
+  const Zxid revision(listing.request().revision());
+  for (auto event = first_after(std::max(known, revision)); event != end(); ++event) {
+    if (!listing.needs_past_of(event->key)) continue;
+    std::optional<etcd::KeyValue> before;
+    if (!event->is_new) {
+      const std::string_view bytes = event->past.view();
+      etcd::Event past;
+      past.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+      before = std::move(*past.mutable_prev_kv());
+    }
+    listing.was(event->key, std::move(before),
+                reader.skip_acl || state::permits(event->acl, kPermRead, reader.ids));
+  }
 }
 
 }  // namespace topod::replica

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <deque>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "proto/limits.h"
 #include "server/replica/client_bytes.h"
 #include "server/state/acl.h"
+#include "server/state/etcd_listing.h"
 #include "server/state/evaluate.h"
 #include "server/state/long_answers.h"
 #include "server/state/state.h"
@@ -30,7 +32,8 @@ struct ToldBytes {
   void share(const Make& make) {
     if (own.size() >= state::kLongAnswerBytes) shared = make(std::exchange(own, {}));
   }
-  [[nodiscard]] size_t size() const { return shared ? shared->size() : own.size(); }
+  [[nodiscard]] std::string_view view() const { return shared ? shared->bytes() : own; }
+  [[nodiscard]] size_t size() const { return view().size(); }
   void append_to(ClientBytes& message) const {
     if (shared) {
       message.add(shared);
@@ -46,24 +49,26 @@ struct EtcdEvent {
   bool is_deletion = false;
   bool is_new = false;  // there was no such key before
   ToldBytes bytes;      // a serialized etcd::Event
-  // What it has besides for those who ask for `prev_kv`; empty: there was no such key, or nobody
-  // had asked by then.
+  // What it has besides for those who ask for `prev_kv`; empty: there was no such key.
   ToldBytes past = {};
   // Who may see it; empty: everybody may.
   state::Acl acl = {};
 };
 
+// That this key got the value that it has now; or, without a znode, that it was deleted.
+[[nodiscard]] EtcdEvent event_of(const state::State& state, Zxid zxid, std::string key,
+                                 state::NodeSlot slot);
 // The events of an entry that has just been evaluated: one for each key, in the order of etcd's.
-[[nodiscard]] std::vector<EtcdEvent> events_of(const state::State& state, Zxid zxid,
+[[nodiscard]] std::vector<EtcdEvent> events_of(const state::State& state,
                                                const state::Effects& effects);
 
 class EtcdHistory {
  public:
   // It knows all that happens from here on.
-  void begin(Zxid applied) {
+  void begin(Zxid changed) {
     events_.clear();
     bytes_ = shared_bytes_ = 0;
-    begin_ = applied;
+    begin_ = changed;
   }
   void add(EtcdEvent event) {
     bytes_ += size_of(event);
@@ -74,8 +79,12 @@ class EtcdHistory {
 
   // It has all events after this one.
   [[nodiscard]] Zxid after() const { return begin_; }
-  // In ascending order.
-  [[nodiscard]] const std::deque<EtcdEvent>& events() const { return events_; }
+  // From the first one behind this revision on, in ascending order.
+  using Iterator = std::deque<EtcdEvent>::const_iterator;
+  [[nodiscard]] Iterator first_after(Zxid revision) const;
+  [[nodiscard]] Iterator end() const { return events_.end(); }
+  // Tells a listing at an old revision what has changed since then, and after `known`.
+  void recall(state::EtcdListing& listing, const state::EtcdReader& reader, Zxid known = {}) const;
   // Of their bytes, those that can be shared.
   [[nodiscard]] size_t shared_bytes() const { return shared_bytes_; }
 

@@ -68,6 +68,7 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
         wait(stream, method, {}, SessionId(request->id()));
       }
       break;
+    case EtcdMethod::kLock: lock(stream, bytes); break;
     case EtcdMethod::kStatus:
       answer<etcd::StatusResponse>(stream, status_of(parts_.config, parts_.state, parts_.zab));
       break;
@@ -100,6 +101,11 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
                             std::string(parts_.forwarding.is_serving() ? kServing : kNotServing));
       answered(stream);
       break;
+    case EtcdMethod::kHealthWatch:
+      // Without a leader it ends like all calls, and its client asks again.
+      if (!parts_.forwarding.is_serving()) return refuse(stream, etcd::kNoLeader);
+      answers_.tell_as_is(stream, ClientBytes(std::string(kServing)));
+      break;
     case EtcdMethod::kNothing: answer<etcd::LeaseRevokeResponse>(stream, {}); break;
   }
 }
@@ -129,7 +135,9 @@ void EtcdClients::carry_out(const Read& read) {
       break;
     case EtcdMethod::kTxn:
       if (const auto request = parse<etcd::TxnRequest>(read.stream, read.message)) {
-        answer(read.stream, state::read_txn(parts_.state, reader_of(read.stream), *request));
+        const state::EtcdReader reader = reader_of(read.stream);
+        const auto recall = [&](auto& listing) { watches_.history().recall(listing, reader); };
+        answer(read.stream, state::read_txn(parts_.state, reader, *request, recall));
       }
       break;
     case EtcdMethod::kLeaseKeepAlive: keep_alive(read.stream, read.lease); break;
@@ -183,9 +191,11 @@ void EtcdClients::postpone(const EtcdRange& range) {
 void EtcdClients::range(const EtcdStream& stream, std::string_view bytes) {
   const auto request = parse<etcd::RangeRequest>(stream, bytes);
   if (!request) return;
+  // Its revision may be one that another member has told.
+  const bool is_applied = Zxid(request->revision()) <= parts_.state.applied;
   if (const auto objection = state::objection_to(*request, parts_.state.feature_level)) {
     refuse(stream, *objection);
-  } else if (request->serializable() || MUTANT(EtcdReadUnconfirmed)) {
+  } else if ((request->serializable() && is_applied) || MUTANT(EtcdReadUnconfirmed)) {
     confirmed_.push_back({stream, EtcdMethod::kRange, std::string(bytes), {}, -1});
   } else {
     wait(stream, EtcdMethod::kRange, bytes);
@@ -208,15 +218,27 @@ void EtcdClients::list_members(const EtcdStream& stream) {
   answer<etcd::MemberListResponse>(stream, members_of(parts_.config, parts_.state, url->second));
 }
 
+// ---- locks -------------------------------------------------------------------------------------
+
+void EtcdClients::lock(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = parse<etcd::LockRequest>(stream, bytes);
+  if (!request) return;
+  if (parts_.state.feature_level < state::kWholeEtcdLevel)
+    return refuse(stream, etcd::kNeedsLevel4);
+  write_if_sound(stream, state::EtcdWrite::kLock, state::place_in(*request), bytes, false);
+}
+
+void EtcdClients::answer_locks() {
+  for (auto& [stream, result] : locks_.take_decided()) answer(stream, std::move(result));
+}
+
 // ---- leases ------------------------------------------------------------------------------------
 
 void EtcdClients::grant(const EtcdStream& stream, std::string_view bytes) {
   auto request = parse<etcd::LeaseGrantRequest>(stream, bytes);
   if (!request) return;
-  if (request->id() != 0) {
-    refuse(stream, etcd::kOwnLeaseId);
-  } else if (request->ttl() > state::kLeaseSecondsMax) {
-    refuse(stream, etcd::kLeaseTooLong);
+  if (const auto objection = state::objection_to(*request, parts_.state.feature_level)) {
+    refuse(stream, *objection);
   } else {
     request->set_ttl(std::max(request->ttl(), state::kLeaseSecondsMin));
     write(stream, state::EtcdWrite::kLeaseGrant, request->SerializeAsString(), false);
@@ -228,7 +250,9 @@ void EtcdClients::keep_alive(const EtcdStream& stream, SessionId lease) {
   const state::Session* const session = parts_.state.sessions.find(lease);
   etcd::LeaseKeepAliveResponse response;
   response.set_id(lease.value());
-  if (session != nullptr && state::is_lease(*session)) response.set_ttl(session->timeout_ms / 1000);
+  if (session != nullptr && state::is_lease(*session)) {
+    response.set_ttl(state::lifetime_ms(*session) / 1000);
+  }
   answers_.tell(stream, std::move(response));
   answered(stream);
 }
@@ -242,11 +266,11 @@ void EtcdClients::show_lease(const Read& read) {
   response.set_id(request->id());
   response.set_ttl(-1);
   if (session != nullptr && state::is_lease(*session)) {
-    // Whoever leads knows it by itself, and gives each session a little more than its time.
+    // Whoever leads knows it by itself. A new leader gives it a little more than its time.
     const int64_t left_ms =
         read.left_ms >= 0 ? read.left_ms : parts_.tracker.left_ms(read.lease, now_);
-    response.set_ttl(std::min<int64_t>(left_ms, session->timeout_ms) / 1000);
-    response.set_granted_ttl(session->timeout_ms / 1000);
+    response.set_ttl(std::min(left_ms, state::lifetime_ms(*session)) / 1000);
+    response.set_granted_ttl(state::lifetime_ms(*session) / 1000);
     for (const NodeId id : session->ephemerals) {
       if (!request->keys()) break;
       const state::NodeSlot slot = state.tree.by_id(id);

@@ -14,11 +14,13 @@ constexpr int kBeginningsMax = 4;
 
 std::optional<EtcdRange::Answer> EtcdRange::go_on(const state::EtcdReader& reader,
                                                   const EtcdHistory& history) {
-  if (shown_ != state_->applied && !catch_up(reader, history)) {
+  if (shown_ && shown_ != state_->changed && !catch_up(reader, history)) {
     listing_ = state::EtcdListing(*state_, listing_.request());
+    shown_.reset();
     ++begun_;
   }
-  shown_ = state_->applied;
+  if (!shown_ && listing_.is_of_the_past()) history.recall(listing_, reader);
+  shown_ = state_->changed;
   const auto is_complete =
       listing_.go_on(reader, begun_ < kBeginningsMax ? limits::kTurnWorkBytes : SIZE_MAX);
   if (!is_complete) return tl::unexpected(is_complete.error());
@@ -28,14 +30,15 @@ std::optional<EtcdRange::Answer> EtcdRange::go_on(const state::EtcdReader& reade
 
 // False: the listing is of no use any more.
 bool EtcdRange::catch_up(const state::EtcdReader& reader, const EtcdHistory& history) {
-  if (history.after() > shown_) return false;
+  if (history.after() > *shown_) return false;
   listing_.tree_changed();
-  const auto& events = history.events();
-  return std::all_of(std::partition_point(events.begin(), events.end(),
-                                          [&](const EtcdEvent& one) { return one.zxid <= shown_; }),
-                     events.end(), [&](const EtcdEvent& one) {
-                       return listing_.changed(reader, one.key, one.is_new, one.is_deletion);
-                     });
+  if (listing_.is_of_the_past()) {
+    history.recall(listing_, reader, *shown_);
+    return true;
+  }
+  return std::all_of(history.first_after(*shown_), history.end(), [&](const EtcdEvent& one) {
+    return listing_.changed(reader, one.key, one.is_new, one.is_deletion);
+  });
 }
 
 }  // namespace topod::replica

@@ -22,15 +22,12 @@ class EtcdRange {
 
   // `state` must outlive it.
   EtcdRange(const EtcdStream& stream, const state::State& state, etcd::RangeRequest request)
-      : stream_(stream),
-        state_(&state),
-        listing_(state, std::move(request)),
-        shown_(state.applied) {}
+      : stream_(stream), state_(&state), listing_(state, std::move(request)) {}
 
   [[nodiscard]] const EtcdStream& stream() const { return stream_; }
   [[nodiscard]] const etcd::RangeRequest& request() const { return listing_.request(); }
   // About a turn's work. Nothing: it is to go on in another turn. Else the answer without its
-  // header, of the state as it is now.
+  // header, of the state as it is now, or as it was at the revision that is asked for.
   [[nodiscard]] std::optional<Answer> go_on(const state::EtcdReader& reader,
                                             const EtcdHistory& history);
 
@@ -40,7 +37,7 @@ class EtcdRange {
   EtcdStream stream_;
   const state::State* state_;
   state::EtcdListing listing_;
-  Zxid shown_;  // the state that the listing fits
+  std::optional<Zxid> shown_;  // the state that the listing fits, once it has begun
   int begun_ = 1;
 };
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "proto/mutants.h"
-#include "server/state/etcd_read.h"
 
 namespace topod::replica {
 
@@ -13,6 +12,11 @@ namespace {
 
 // Of one connection, where "maxWatchesPerConnection" sets no limit.
 constexpr uint32_t kWatchesPerConnection = 100'000;
+// A response with what a watch has missed ends behind so much, as those of etcd do.
+constexpr size_t kResponseRevisions = 1'000;
+constexpr size_t kResponseBytes = size_t{1} * 1024 * 1024;
+// Passing an event takes about as long as writing so many bytes.
+constexpr size_t kEventWorkBytes = 32;
 
 // An event as a field of a WatchResponse, so that it is serialized once for all watches.
 void append_event(ClientBytes& response, const EtcdEvent& event, bool with_past) {
@@ -40,13 +44,10 @@ void EtcdWatches::message(const EtcdStream& stream, const etcd::WatchRequest& re
       answers_.tell(stream, std::move(response));
       break;
     }
-    case etcd::WatchRequest::kProgressRequest: {
-      // Every watch has been told of all that is applied.
-      etcd::WatchResponse response;
-      response.set_watch_id(-1);
-      answers_.tell(stream, std::move(response));
+    case etcd::WatchRequest::kProgressRequest:
+      awaiting_progress_.insert(stream);
+      tell_progress();
       break;
-    }
     case etcd::WatchRequest::REQUEST_UNION_NOT_SET: break;
   }
 }
@@ -91,72 +92,116 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
     refuse(stream, "etcdserver: too many watches");
     return;
   }
+  const int64_t revision = state::revision_of(state_).value();
   const Zxid start(request.start_revision());
-  watch.from = start > Zxid(0) ? start : Zxid(state_.applied.value() + 1);
+  watch.from = start > Zxid(0) ? start : Zxid(revision + 1);
   for (const int filter : request.filters()) {
     if (filter == etcd::WatchCreateRequest::NOPUT) watch.wants_puts = false;
     if (filter == etcd::WatchCreateRequest::NODELETE) watch.wants_deletions = false;
   }
   watch.wants_progress = request.progress_notify();
   watch.wants_past = request.prev_kv();
-  wants_past_ = wants_past_ || watch.wants_past;
+  watch.wants_fragments = request.fragment();
 
   etcd::WatchResponse created;
+  // Some clients go on from here if they are cut off before the events come.
+  *created.mutable_header() = answers_.header();
+  created.mutable_header()->set_revision(watch.from.value() - 1);
   created.set_watch_id(id.number);
   created.set_created(true);
-  answers_.tell(stream, std::move(created));
-  if (watch.from <= state_.applied && !catch_up(id, watch)) {
+  answers_.tell_as_is(stream, ClientBytes(created.SerializeAsString()));
+  ++counts_[stream.connection];
+  if (MUTANT(EtcdWatchSkips)) watch.from = std::max(watch.from, Zxid(revision + 1));
+  // Most have missed little, and do not wait for those that have the tree searched.
+  if (watch.from > history_.after()) tell_of_history(id, watch);
+  if (watch.is_behind) behind_.push_back(id);
+  watches_.emplace(id, std::move(watch));
+}
+
+// ---- what was missed -------------------------------------------------------------------------
+
+void EtcdWatches::catch_up() {
+  const size_t before = answers_.bytes();
+  while (!behind_.empty() && answers_.bytes() - before < limits::kTurnWorkBytes) {
+    const WatchId id = behind_.front();
+    const auto found = watches_.find(id);
+    if (found == watches_.end() || !found->second.is_behind) {
+      behind_.pop_front();
+    } else if (found->second.missed || found->second.from <= history_.after()) {
+      tell_of_state(id, found->second);
+    } else {
+      tell_of_history(id, found->second);
+    }
+  }
+  tell_progress();
+}
+
+void EtcdWatches::tell_of_history(const WatchId& id, Watch& watch) {
+  Response response;
+  auto event = history_.first_after(Zxid(watch.from.value() - 1));
+  for (; event != history_.end() && !response.ends_before(event->zxid); ++event) {
+    if (watch.range.contains(event->key)) add(id, watch, *event, response);
+    answers_.count_work(kEventWorkBytes);
+  }
+  send(id, response);
+  if (event != history_.end()) {
+    watch.from = event->zxid;
+    return;
+  }
+  watch.is_behind = false;
+  (watch.range.is_single() ? by_key_[watch.range.key()] : of_ranges_).insert(id);
+}
+
+void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
+  if (!watch.missed) {
+    watch.missed = std::make_unique<state::MissedChanges>(state_, watch.range, watch.from);
+  }
+  state::MissedChanges& missed = *watch.missed;
+  if (missed.is_searching()) return answers_.count_work(missed.search(limits::kTurnWorkBytes));
+  if (missed.compacted()) {
     etcd::WatchResponse compacted;
     compacted.set_watch_id(id.number);
     compacted.set_canceled(true);
-    compacted.set_compact_revision(history_.after().value() + 1);
-    answers_.tell(stream, std::move(compacted));
-    return;
+    compacted.set_compact_revision(missed.compacted()->value());
+    answers_.tell(id.stream, std::move(compacted));
+    return erase(id);
   }
-  if (watch.range.is_single()) {
-    by_key_[watch.range.key()].insert(id);
-  } else {
-    of_ranges_.insert(id);
+  Response response;
+  for (; !missed.empty() && !response.ends_before(missed.front().zxid); missed.pop()) {
+    answers_.count_work(kEventWorkBytes);
+    const state::MissedChanges::Change& change = missed.front();
+    const state::NodeSlot slot =
+        change.is_deletion ? state::kNoNode : state::find_key(state_, change.key);
+    // Of what has become of it meanwhile, the history will tell.
+    const bool is_stale = slot == state::kNoNode || state_.tree.fields(slot).mzxid != change.zxid;
+    if (!change.is_deletion && is_stale) continue;
+    EtcdEvent event = event_of(state_, change.zxid, change.key, slot);
+    event.acl = change.is_deletion ? change.acl : state_.checked_acl(state_.tree.fields(slot).acl);
+    add(id, watch, event, response);
   }
-  watches_.emplace(id, std::move(watch));
-  ++counts_[stream.connection];
+  send(id, response);
+  if (!missed.empty()) return;
+  watch.from = Zxid(missed.until().value() + 1);
+  watch.missed.reset();
 }
 
-bool EtcdWatches::catch_up(const WatchId& id, const Watch& watch) {
-  if (MUTANT(EtcdWatchSkips)) return true;
-  if (watch.from > history_.after()) {
-    const auto& events = history_.events();
-    auto event = std::partition_point(events.begin(), events.end(),
-                                      [&](const EtcdEvent& one) { return one.zxid < watch.from; });
-    while (event != events.end()) {
-      const Zxid zxid = event->zxid;
-      ClientBytes missed;
-      for (; event != events.end() && event->zxid == zxid; ++event) {
-        if (watch.range.contains(event->key) && wants(id, watch, *event)) {
-          append_event(missed, *event, watch.wants_past);
-        }
-      }
-      if (!missed.empty()) send(id, zxid, std::move(missed));
-    }
-    return true;
-  }
-  if (state::is_quiet_since(state_, watch.range, watch.from)) return true;
-  const auto written = state::only_written_at(state_, watch.range, watch.from);
-  if (!written) return false;
-  ClientBytes missed;
-  for (const state::FoundKey& found : *written) {
-    const state::NodeFields& fields = state_.tree.fields(found.slot);
-    EtcdEvent event{.zxid = fields.mzxid, .key = std::string(found.key), .bytes = {}};
-    event.acl = state_.checked_acl(fields.acl);
-    etcd::Event put;
-    state::show_key(state_.tree, found.slot, event.key, true, *put.mutable_kv());
-    if (!wants(id, watch, event)) continue;
-    event.bytes.own = put.SerializeAsString();
-    append_event(missed, event, false);
-  }
-  if (!missed.empty()) send(id, state_.applied, std::move(missed));
-  return true;
+bool EtcdWatches::is_behind(const EtcdStream& stream) const {
+  return std::any_of(behind_.begin(), behind_.end(),
+                     [&](const WatchId& id) { return id.stream == stream; });
 }
+
+// It says that every watch of the stream has been told of all up to its revision.
+void EtcdWatches::tell_progress() {
+  std::erase_if(awaiting_progress_, [&](const EtcdStream& stream) {
+    if (is_behind(stream)) return false;
+    etcd::WatchResponse response;
+    response.set_watch_id(-1);
+    answers_.tell(stream, std::move(response));
+    return true;
+  });
+}
+
+// ---- telling ---------------------------------------------------------------------------------
 
 bool EtcdWatches::wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const {
   if (event.zxid < watch.from) return false;
@@ -166,32 +211,47 @@ bool EtcdWatches::wants(const WatchId& id, const Watch& watch, const EtcdEvent& 
   return connection != nullptr && state::permits(event.acl, kPermRead, connection->ids);
 }
 
-// `events`: as `append_event` makes them. The watch has been told everything up to `zxid`.
-void EtcdWatches::send(const WatchId& id, Zxid zxid, ClientBytes events) {
-  etcd::WatchResponse response;
-  *response.mutable_header() = answers_.header();
-  response.mutable_header()->set_revision(zxid.value());
-  response.set_watch_id(id.number);
+bool EtcdWatches::Response::ends_before(Zxid next) const {
+  return next != last && (revisions >= kResponseRevisions || bytes >= kResponseBytes);
+}
+
+void EtcdWatches::add(const WatchId& id, const Watch& watch, const EtcdEvent& event,
+                      Response& response) {
+  if (!wants(id, watch, event)) return;
+  const size_t bytes = event.bytes.size() + (watch.wants_past ? event.past.size() : 0);
+  if (watch.wants_fragments && response.events.size() + bytes > kResponseBytes) {
+    send(id, response, event.zxid == response.last);
+  }
+  append_event(response.events, event, watch.wants_past);
+  response.bytes += bytes;
+  if (std::exchange(response.last, event.zxid) != event.zxid) ++response.revisions;
+}
+
+// Its header says up to where the watch has been told everything.
+void EtcdWatches::send(const WatchId& id, Response& response, bool is_fragment) {
+  if (response.events.empty()) return;
+  etcd::WatchResponse head;
+  *head.mutable_header() = answers_.header();
+  head.mutable_header()->set_revision(response.last.value());
+  head.set_watch_id(id.number);
+  head.set_fragment(is_fragment);
   ClientBytes message;
-  message.own.reserve(events.own.size() + 64);
-  response.AppendToString(&message.own);
-  message.take(events);
+  message.own.reserve(response.events.own.size() + 64);
+  head.AppendToString(&message.own);
+  message.take(response.events);
   answers_.tell_as_is(id.stream, std::move(message));
 }
 
-void EtcdWatches::applied(Zxid zxid, const state::Effects& effects) {
+void EtcdWatches::applied(const state::Effects& effects) {
   if (effects.events.empty()) return;
-  // All events of one revision belong into one message.
-  std::map<WatchId, ClientBytes> told;
-  for (EtcdEvent& event : events_of(state_, zxid, effects)) {
+  std::map<WatchId, Response> told;
+  for (EtcdEvent& event : events_of(state_, effects)) {
     const auto share = [&](std::string bytes) { return answers_.share(std::move(bytes)); };
     event.bytes.share(share);
     event.past.share(share);
     const auto tell = [&](const WatchId& id) {
       const Watch& watch = watches_.at(id);
-      if (watch.range.contains(event.key) && wants(id, watch, event)) {
-        append_event(told[id], event, watch.wants_past);
-      }
+      if (watch.range.contains(event.key)) add(id, watch, event, told[id]);
     };
     const auto same_key = by_key_.find(event.key);
     if (same_key != by_key_.end())
@@ -199,12 +259,12 @@ void EtcdWatches::applied(Zxid zxid, const state::Effects& effects) {
     std::for_each(of_ranges_.begin(), of_ranges_.end(), tell);
     history_.add(std::move(event));
   }
-  for (auto& [id, events] : told) send(id, zxid, std::move(events));
+  for (auto& [id, response] : told) send(id, response);
 }
 
 void EtcdWatches::erase(WatchId id) {
   const auto found = watches_.find(id);
-  if (found->second.range.is_single()) {
+  if (found->second.range.is_single() && !found->second.is_behind) {
     const auto same_key = by_key_.find(found->second.range.key());
     same_key->second.erase(id);
     if (same_key->second.empty()) by_key_.erase(same_key);
@@ -217,6 +277,7 @@ void EtcdWatches::erase(WatchId id) {
 
 void EtcdWatches::remove(const EtcdStream& stream) {
   next_numbers_.erase(stream);
+  awaiting_progress_.erase(stream);
   while (true) {
     const auto first = watches_.lower_bound({stream, std::numeric_limits<int64_t>::min()});
     if (first == watches_.end() || first->first.stream != stream) return;
@@ -227,8 +288,13 @@ void EtcdWatches::remove(const EtcdStream& stream) {
 void EtcdWatches::tick(Moment now) {
   if (now.monotonic_ms() - progress_ms_ < limits::kEtcdProgressMs) return;
   progress_ms_ = now.monotonic_ms();
+  const int64_t revision = state::revision_of(state_).value();
   for (const auto& [id, watch] : watches_) {
-    if (watch.wants_progress && watch.from <= state_.applied) send(id, state_.applied, {});
+    // One of the future would go back to this revision.
+    if (!watch.wants_progress || watch.is_behind || watch.from.value() - 1 > revision) continue;
+    etcd::WatchResponse response;
+    response.set_watch_id(id.number);
+    answers_.tell(id.stream, std::move(response));
   }
 }
 

@@ -1,19 +1,18 @@
-// Watches of etcd's API. A stream has any number of them, and one that begins in the past is told
-// at once what it has missed. Pure; one thread.
+// Watches of etcd's API. A stream has any number of them. Pure; one thread.
 //
 // A client resumes each watch from the revision after the last one that it saw, which may be weeks
-// ago for a quiet key. The history does not reach back so far, but znodes say when they last
-// changed, and directories when they last lost a child: whoever watches something quiet misses
-// nothing.
+// ago for a quiet key, or before this server started. What the history does not know any more, the
+// state tells (etcd_missed.h). Such a watch catches up in turns with all other work, and only then
+// hears of changes as they come.
 #pragma once
 
 #include <compare>
 #include <cstdint>
+#include <deque>
 #include <map>
+#include <memory>
 #include <set>
-#include <span>
 #include <string>
-#include <vector>
 
 #include "proto/etcd.pb.h"
 #include "proto/ids.h"
@@ -24,6 +23,7 @@
 #include "server/replica/etcd_calls.h"
 #include "server/replica/etcd_history.h"
 #include "server/state/etcd_keys.h"
+#include "server/state/etcd_missed.h"
 #include "server/state/evaluate.h"
 #include "server/state/state.h"
 
@@ -36,13 +36,16 @@ class EtcdWatches {
       : config_(config), state_(state), connections_(connections), answers_(answers) {}
 
   // There are clients of etcd: changes are remembered from now on.
-  void begin() { history_.begin(state_.applied); }
+  void begin() { history_.begin(state_.changed); }
 
   void message(const EtcdStream& stream, const etcd::WatchRequest& request);
   // The stream is over.
   void remove(const EtcdStream& stream);
   // An entry has been evaluated.
-  void applied(Zxid zxid, const state::Effects& effects);
+  void applied(const state::Effects& effects);
+  // Tells watches that began in the past what they have missed: about a turn's work.
+  void catch_up();
+  [[nodiscard]] bool are_behind() const { return !behind_.empty(); }
   void tick(Moment now);
 
   [[nodiscard]] const EtcdHistory& history() const { return history_; }
@@ -50,8 +53,6 @@ class EtcdWatches {
   [[nodiscard]] size_t shared_bytes() const {
     return answers_.shared_bytes() - history_.shared_bytes();
   }
-  // Somebody has asked for what was there before each change.
-  [[nodiscard]] bool wants_past() const { return wants_past_; }
 
  private:
   struct WatchId {
@@ -66,16 +67,31 @@ class EtcdWatches {
     bool wants_deletions = true;
     bool wants_progress = false;
     bool wants_past = false;
+    bool wants_fragments = false;
+    bool is_behind = true;
+    std::unique_ptr<state::MissedChanges> missed = {};  // while the history is too short for it
+  };
+  // Events on their way to a watch. Those of one revision belong into one response.
+  struct Response {
+    ClientBytes events;
+    Zxid last;
+    size_t revisions = 0;
+    size_t bytes = 0;  // with those of fragments that have left
+    [[nodiscard]] bool ends_before(Zxid next) const;
   };
 
   void create(const EtcdStream& stream, const etcd::WatchCreateRequest& request);
   void refuse(const EtcdStream& stream, std::string why);
   [[nodiscard]] int64_t number_for(const EtcdStream& stream, int64_t asked);
-  // What has happened since the revision that it begins with. False: nobody knows.
-  [[nodiscard]] bool catch_up(const WatchId& id, const Watch& watch);
+  // Each makes one response at most.
+  void tell_of_history(const WatchId& id, Watch& watch);
+  void tell_of_state(const WatchId& id, Watch& watch);
+  [[nodiscard]] bool is_behind(const EtcdStream& stream) const;
   void erase(WatchId id);  // a copy: callers name it by the key that goes
   [[nodiscard]] bool wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const;
-  void send(const WatchId& id, Zxid zxid, ClientBytes events);
+  void add(const WatchId& id, const Watch& watch, const EtcdEvent& event, Response& response);
+  void send(const WatchId& id, Response& response, bool is_fragment = false);
+  void tell_progress();
 
   const ReplicaConfig& config_;
   const state::State& state_;
@@ -83,12 +99,14 @@ class EtcdWatches {
   EtcdAnswers& answers_;
   EtcdHistory history_;
   std::map<WatchId, Watch> watches_;
-  std::map<std::string, std::set<WatchId>, std::less<>> by_key_;  // those of one key
+  std::deque<WatchId> behind_;  // some may be over
+  // The others: those of one key, and of ranges.
+  std::map<std::string, std::set<WatchId>, std::less<>> by_key_;
   std::set<WatchId> of_ranges_;
   std::map<ConnectionId, uint32_t> counts_;
   std::map<EtcdStream, int64_t> next_numbers_;
-  int64_t progress_ms_ = 0;  // when it was last told
-  bool wants_past_ = false;
+  std::set<EtcdStream> awaiting_progress_;  // they have asked while one of their watches was behind
+  int64_t progress_ms_ = 0;                 // when it was last told
 };
 
 }  // namespace topod::replica

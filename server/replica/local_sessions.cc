@@ -86,6 +86,7 @@ const state::Session* LocalSessions::find_upgraded(const state::Sessions& sessio
   // Most of what is known is over.
   if (upgraded_.size() / 2 > sessions.size()) forget_upgraded();
   for (auto it = sessions.after(known_up_to_); it != sessions.end(); ++it) {
+    if (state::is_lease(it->second)) continue;  // its id may be any number
     upgraded_[first_half(it->second.secret.data())] = known_up_to_ = it->first;
   }
   const auto found = upgraded_.find(first_half(secret.data()));

@@ -5,7 +5,6 @@
 
 #include "proto/check.h"
 #include "proto/mutants.h"
-#include "server/state/etcd_keys.h"
 
 namespace topod::replica {
 
@@ -179,7 +178,7 @@ void Replica::take_touches(const Message& message) {
 void Replica::note_activity(SessionId id) {
   const state::Session* session = state_.sessions.find(id);
   if (session == nullptr || MUTANT(TouchesLost)) return;
-  tracker_.touch(id, session->timeout_ms, now_);
+  tracker_.touch(*session, now_);
 }
 
 void Replica::history_read(LinkId link, std::vector<zab::HistoryEntry> entries, bool gone,
@@ -334,7 +333,7 @@ void Replica::confirm_change() {
 }
 
 void Replica::evaluate(Zxid zxid) {
-  effects_.keeps_past = etcd_.watches().wants_past();
+  effects_.keeps_past = etcd_.is_active();
   state::evaluate(state_, zxid, parsed_, effects_);
   CHECK_MSG(state_.feature_level <= config_.feature_level,
             "the ensemble has gone on to a feature level that this topod does not know");
@@ -353,7 +352,7 @@ void Replica::evaluate_expiry(Zxid zxid) {
   }
   // The session was attached again before the expiry was evaluated, so it lives on.
   const state::Session* session = state_.sessions.find(id);
-  if (session != nullptr) tracker_.touch(id, session->timeout_ms, now_);
+  if (session != nullptr) tracker_.touch(*session, now_);
 }
 
 void Replica::apply(const zab::Proposal& proposal) {
@@ -377,7 +376,7 @@ void Replica::apply(const zab::Proposal& proposal) {
   forwarding_.evaluated(parsed_);
   set_diverged(comparison_.applied(zxid, state_.digest));
   clients_.applied(parsed_, zxid, effects_, now_);
-  etcd_.applied(parsed_, zxid, effects_, now_);
+  etcd_.applied(parsed_, effects_, now_);
   if (serving() && !was_serving) begin_serving();
 }
 
@@ -400,8 +399,8 @@ void Replica::audit(Zxid zxid) {
   }
   const state::Attachment& attachment = effects_.closed_attachment;
   // A lease belongs to no server.
-  const bool is_here = attachment == state::kNoConnection ? zab_.leading() != nullptr
-                                                          : attachment.server == config_.self;
+  const bool is_here =
+      state::is_lease(attachment) ? zab_.leading() != nullptr : attachment.server == config_.self;
   if (effects_.closed_session == SessionId{} || !is_here) return;
   // The client may have gone, or was connected to an earlier run of this server.
   const Connection* connection =

@@ -1,9 +1,22 @@
 #include "server/replica/session_tracker.h"
 
+#include <algorithm>
+
 #include "proto/limits.h"
 #include "proto/mutants.h"
 
 namespace topod::replica {
+
+namespace {
+
+// The clock may be coarse, and no lease is to end early.
+constexpr int64_t kLeaseMarginMs = 10;
+
+int64_t deadline_of(const state::Session& lease, int64_t now_ms) {
+  return now_ms + state::lifetime_ms(lease) + kLeaseMarginMs;
+}
+
+}  // namespace
 
 SessionTracker::SessionTracker(const ReplicaConfig& config)
     : config_(config),
@@ -16,7 +29,12 @@ SessionTracker::SessionTracker(const ReplicaConfig& config)
 void SessionTracker::start(const state::State& state, Moment now) {
   is_active_ = true;
   for (const auto& [id, session] : state.sessions) {
-    touch(id, MUTANT(NewLeaderExpiresAtOnce) ? 0 : session.timeout_ms, now);
+    if (state::is_lease(session)) {
+      // Its client may have to find another server first.
+      buckets_.set_deadline(id, deadline_of(session, now.monotonic_ms() + report_ms_));
+    } else {
+      touch(id, MUTANT(NewLeaderExpiresAtOnce) ? 0 : session.timeout_ms, now);
+    }
   }
   last_tick_ms_ = now.monotonic_ms();
 }
@@ -28,6 +46,15 @@ void SessionTracker::stop() {
 
 void SessionTracker::touch(SessionId session, int32_t timeout_ms, Moment now) {
   if (is_active_) buckets_.touch(session, now.monotonic_ms() + report_ms_, timeout_ms);
+}
+
+void SessionTracker::touch(const state::Session& session, Moment now) {
+  if (!state::is_lease(session)) return touch(session.id, session.timeout_ms, now);
+  if (is_active_) buckets_.set_deadline(session.id, deadline_of(session, now.monotonic_ms()));
+}
+
+int64_t SessionTracker::left_ms(SessionId lease, Moment now) const {
+  return std::max<int64_t>(buckets_.left_ms(lease, now.monotonic_ms()) - kLeaseMarginMs, 0);
 }
 
 void SessionTracker::forget(SessionId session) { buckets_.remove(session); }
@@ -45,7 +72,11 @@ void SessionTracker::tick(const state::State& state, Moment now, std::vector<ent
     shifted_in_a_row_ms_ += gap_ms;
     // A session that was active in the gap, or since then, gets its timeout and no more.
     for (const auto& [id, session] : state.sessions) {
-      buckets_.limit(id, now_ms + report_ms_, session.timeout_ms);
+      if (!state::is_lease(session)) {
+        buckets_.limit(id, now_ms + report_ms_, session.timeout_ms);
+      } else if (left_ms(id, now) > state::lifetime_ms(session)) {
+        touch(session, now);
+      }
     }
   }
   last_tick_ms_ = now_ms;

@@ -3,7 +3,6 @@
 // milliseconds of the monotonic clock.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -26,15 +25,16 @@ class SessionTracker {
   void stop();
   [[nodiscard]] bool is_active() const { return is_active_; }
   void touch(SessionId session, int32_t timeout_ms, Moment now);
+  // It may be a lease.
+  void touch(const state::Session& session, Moment now);
   void forget(SessionId session);
   [[nodiscard]] size_t size() const { return buckets_.size(); }
   [[nodiscard]] const state::ExpiryBuckets& buckets() const { return buckets_; }
 
-  // How long a session lives at least if it is not active any more.
-  [[nodiscard]] int64_t left_ms(SessionId session, Moment now) const {
-    return std::max<int64_t>(buckets_.left_ms(session, now.monotonic_ms()) - report_ms_, 0);
-  }
-  // Added to every timeout: other servers report activity only with their next heartbeat reply.
+  // How long a lease lives at least if it is not renewed any more.
+  [[nodiscard]] int64_t left_ms(SessionId lease, Moment now) const;
+  // Added to the timeout of a session: other servers report its activity only with their next
+  // heartbeat reply. A lease needs none of it, for its renewals go to the leader by themselves.
   [[nodiscard]] int64_t report_ms() const { return report_ms_; }
   // Called about every tick/4. Appends the entries that are due.
   void tick(const state::State& state, Moment now, std::vector<entry::Entry>& due);

@@ -17,8 +17,6 @@ constexpr std::string_view kElectionsName = "elections";
 // A sequential znode's name, until a queue has had ten thousand million places. The numbers of
 // leases are longer, also in hexadecimal, as recipes of etcd have them in names.
 constexpr size_t kSequenceDigits = 10;
-// Below a directory with more, nobody looks for changes.
-constexpr uint64_t kQuietZnodesMax = 100'000;
 
 bool is_digits(std::string_view text) {
   return !text.empty() &&
@@ -158,7 +156,7 @@ std::string directory_of(const State& state, const KeyRange& range) {
   if (state.feature_level < kWholeEtcdLevel) return directory;
   if (range.is_single()) return std::string(queue_of(parent_path(path_of_key(range.key()))));
   if (directory.empty()) return directory;
-  if (!directory.starts_with('/')) return std::string(kKeysApart);
+  if (!directory.starts_with('/')) return std::string(queue_of(path_of_key(directory)));
   while (!directory.empty() && !is_own_path(directory)) directory = parent_path(directory);
   return directory;
 }
@@ -208,55 +206,6 @@ std::vector<FoundKey> find_keys(const State& state, const KeyRange& range) {
     if (step == KeyWalk::Step::kKey) found.push_back({walk.key(), walk.slot()});
   }
   return found;
-}
-
-// A creation or deletion leaves its mark on the directory above.
-bool is_quiet_since(const State& state, const KeyRange& range, Zxid revision) {
-  const Tree& tree = state.tree;
-  const std::string place = directory_of(state, range);
-  std::string_view directory = place;
-  if (!directory.empty() && !may_be_key(directory)) return true;
-  if (range.is_single()) {
-    const std::string path = place_of(state, range.key());
-    if (!may_be_key(path)) return true;
-    NodeSlot slot = find_key(state, range.key());
-    if (slot == kNoNode) slot = tree.find(path);
-    if (slot != kNoNode) return tree.fields(slot).mzxid < revision;
-  }
-  NodeSlot top = tree.find(directory);
-  if (range.is_single() || top == kNoNode) {
-    for (; top == kNoNode; top = tree.find(directory)) directory = parent_path(directory);
-    return tree.fields(top).pzxid < revision;
-  }
-  if (tree.subtree(top).znodes > kQuietZnodesMax) return false;
-  bool is_quiet = true;
-  tree.for_each_in_subtree(top, [&](NodeSlot slot) {
-    const NodeFields& fields = tree.fields(slot);
-    is_quiet = is_quiet && fields.pzxid < revision && (slot == top || fields.mzxid < revision);
-    return is_quiet;
-  });
-  return is_quiet;
-}
-
-std::optional<std::vector<FoundKey>> only_written_at(const State& state, const KeyRange& range,
-                                                     Zxid revision) {
-  if (!is_quiet_since(state, range, Zxid(revision.value() + 1))) return std::nullopt;
-  const Tree& tree = state.tree;
-  std::vector<FoundKey> written = find_keys(state, range);
-  std::erase_if(written,
-                [&](const FoundKey& one) { return tree.fields(one.slot).mzxid != revision; });
-  if (written.empty()) return std::nullopt;
-  if (range.is_single()) return written;
-  // Keys that came or went have left their mark on a directory; one that lost its data is none now.
-  size_t changed = 0;
-  bool has_others = false;
-  tree.for_each_in_subtree(tree.find(directory_of(state, range)), [&](NodeSlot slot) {
-    if (tree.fields(slot).mzxid == revision) ++changed;
-    has_others = has_others || tree.fields(slot).pzxid == revision || changed > written.size();
-    return !has_others;
-  });
-  if (has_others) return std::nullopt;
-  return written;
 }
 
 }  // namespace topod::state

@@ -12,8 +12,8 @@
 // them below R/elections/N/locks. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -49,11 +49,10 @@ class KeyRange {
   bool is_single_;
 };
 
-// A lease is a session without a connection, in whose place it has a number that none has.
-// (Sessions that were taken over from a ZooKeeper have number 0 until their clients come.)
-inline constexpr Attachment kNoConnection{ServerId(0), Incarnation(0), ConnectionId(UINT64_MAX)};
-[[nodiscard]] inline bool is_lease(const Session& session) {
-  return session.attachment == kNoConnection;
+// What clients of etcd are told as the revision: only changes raise it, and it is never 0.
+inline constexpr Zxid kFirstRevision{1};
+[[nodiscard]] inline Zxid revision_of(const State& state) {
+  return std::max(state.changed, kFirstRevision);
 }
 
 // The root, and what ZooKeeper keeps for itself.
@@ -91,12 +90,5 @@ struct FoundKey {
 };
 // In ascending order.
 [[nodiscard]] std::vector<FoundKey> find_keys(const State& state, const KeyRange& range);
-
-// Whether the znodes prove that no key of the range was put or deleted at this revision or later.
-[[nodiscard]] bool is_quiet_since(const State& state, const KeyRange& range, Zxid revision);
-// The keys that were written at this revision; nothing: more than that may have happened since.
-[[nodiscard]] std::optional<std::vector<FoundKey>> only_written_at(const State& state,
-                                                                   const KeyRange& range,
-                                                                   Zxid revision);
 
 }  // namespace topod::state

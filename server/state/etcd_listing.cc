@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "proto/error.h"
+#include "server/state/etcd_deletions.h"
 #include "server/state/etcd_keys.h"
 
 namespace topod::state {
@@ -21,8 +22,6 @@ using SortTarget = etcd::RangeRequest::SortTarget;
 // A new one begins behind so many bytes. Long enough to be sent well, and short enough to be
 // searched and changed.
 constexpr size_t kBlockBytes = size_t{64} * 1024;
-// Passing a znode takes about as long as writing so many bytes.
-constexpr size_t kStepWorkBytes = 128;
 // A number takes at most ten bytes, and its tag one.
 constexpr size_t kNumberBytesMax = 11;
 
@@ -87,42 +86,65 @@ EtcdListing::EtcdListing(const State& state, etcd::RangeRequest request)
                    request_.min_create_revision() != 0 || request_.max_create_revision() != 0),
       is_sorted_(request_.sort_target() == etcd::RangeRequest::KEY &&
                  request_.sort_order() != etcd::RangeRequest::DESCEND),
-      walk_(state, KeyRange(request_.key(), request_.range_end())) {}
-
-// An old revision can only be shown of a key that has not changed since.
-EtcdResult<void> EtcdListing::check_revision() const {
-  const Zxid revision(request_.revision());
-  if (request_.revision() <= 0 || revision == state_->applied) return {};
-  if (revision > state_->applied) return tl::unexpected(etcd::kFutureRevision);
-  const NodeSlot slot = request_.range_end().empty() ? find_key(*state_, request_.key()) : kNoNode;
-  if (slot == kNoNode || state_->tree.fields(slot).mzxid > revision) {
-    return tl::unexpected(etcd::kCompacted);
-  }
-  return {};
-}
+      walk_(state, KeyRange(request_.key(), request_.range_end())),
+      known_after_(state.changed) {}
 
 EtcdResult<bool> EtcdListing::go_on(const EtcdReader& reader, size_t work_bytes) {
-  if (!std::exchange(has_begun_, true)) TRY(check_revision());
+  if (Zxid(request_.revision()) > std::max(state_->applied, kFirstRevision)) {
+    return tl::unexpected(etcd::kFutureRevision);
+  }
   const size_t before = bytes_;
-  for (size_t steps = 0; bytes_ - before + steps * kStepWorkBytes < work_bytes; ++steps) {
+  for (size_t work = 0; bytes_ - before + work < work_bytes; work += KeyWalk::kStepWorkBytes) {
     switch (walk_.next()) {
-      case KeyWalk::Step::kKey: TRY(add(reader)); break;
+      case KeyWalk::Step::kKey: TRY(add_found(reader)); break;
       case KeyWalk::Step::kNone: break;
-      case KeyWalk::Step::kEnd: return true;
+      case KeyWalk::Step::kEnd: TRY(finish()); return true;
     }
   }
   return false;
 }
 
-EtcdResult<void> EtcdListing::add(const EtcdReader& reader) {
-  const NodeSlot slot = walk_.slot();
-  if (!may_read(*state_, reader, slot)) return tl::unexpected(etcd::kDenied);
+EtcdListing::Shown EtcdListing::shown(NodeSlot slot, std::string_view key) const {
+  const NodeFields& fields = state_->tree.fields(slot);
+  return {.key = key,
+          .value = state_->tree.data(slot).value_or(std::string_view{}),
+          .create_revision = fields.czxid.value(),
+          .mod_revision = fields.mzxid.value(),
+          .version = version_of(fields),
+          .lease = lease_of(fields)};
+}
+
+EtcdResult<void> EtcdListing::add_found(const EtcdReader& reader) {
+  const std::string& key = walk_.key();
+  while (!earlier_.empty() && earlier_.begin()->first <= key) {
+    const bool is_instead = earlier_.begin()->first == key;
+    TRY(add_first_earlier());
+    if (is_instead) return {};
+  }
+  if (!may_read(*state_, reader, walk_.slot())) return tl::unexpected(etcd::kDenied);
+  return add(shown(walk_.slot(), key));
+}
+
+EtcdResult<void> EtcdListing::add_first_earlier() {
+  const Earlier earlier = std::move(earlier_.extract(earlier_.begin()).mapped());
+  if (!earlier.before) return {};
+  if (!earlier.may_read) return tl::unexpected(etcd::kDenied);
+  const etcd::KeyValue& was = *earlier.before;
+  return add({was.key(), was.value(), was.create_revision(), was.mod_revision(), was.version(),
+              was.lease()});
+}
+
+EtcdResult<void> EtcdListing::add(const Shown& key) {
+  // It has changed before the history begins.
+  if (is_of_the_past() && key.mod_revision > request_.revision()) {
+    return tl::unexpected(etcd::kCompacted);
+  }
   ++count_;
   if (request_.count_only()) return {};
-  if (is_filtered_ && !passes_filters(state_->tree.fields(slot))) return {};
+  if (is_filtered_ && !passes_filters(key)) return {};
   ++matching_;
   if (is_sorted_ && matching_ > limit_) return {};
-  if (matching_ == limit_) last_ = walk_.key();
+  if (matching_ == limit_) last_ = key.key;
   if (blocks_.empty() || blocks_.back().size() >= kBlockBytes) {
     const bool is_long = !blocks_.empty();
     blocks_.emplace_back();
@@ -130,38 +152,47 @@ EtcdResult<void> EtcdListing::add(const EtcdReader& reader) {
   }
   std::string& block = blocks_.back();
   const size_t before = block.size();
-  write(slot, walk_.key(), block);
+  write(key, block);
   bytes_ += block.size() - before;
   if (bytes_ > kEtcdAnswerBytesMax) return tl::unexpected(etcd::kAnswerTooLong);
   return {};
 }
 
-bool EtcdListing::passes_filters(const NodeFields& fields) const {
+// Before the history begins, no key of the range may have been deleted either.
+EtcdResult<void> EtcdListing::finish() {
+  while (!earlier_.empty()) TRY(add_first_earlier());
+  const Zxid revision(request_.revision());
+  if (!is_of_the_past() || revision >= known_after_) return {};
+  if ((walk_.range().is_single() && count_ == 1) || walk_.last_loss() <= revision) return {};
+  const Deletions listed =
+      find_deletions(*state_, walk_.range(), Zxid(revision.value() + 1), known_after_);
+  if (listed.known_after <= revision && listed.found.empty()) return {};
+  return tl::unexpected(etcd::kCompacted);
+}
+
+bool EtcdListing::passes_filters(const Shown& key) const {
   const auto is_inside = [](int64_t revision, int64_t min, int64_t max) {
     return revision >= min && (max == 0 || revision <= max);
   };
-  return is_inside(fields.mzxid.value(), request_.min_mod_revision(),
-                   request_.max_mod_revision()) &&
-         is_inside(fields.czxid.value(), request_.min_create_revision(),
+  return is_inside(key.mod_revision, request_.min_mod_revision(), request_.max_mod_revision()) &&
+         is_inside(key.create_revision, request_.min_create_revision(),
                    request_.max_create_revision());
 }
 
 // As a field of a RangeResponse that holds a KeyValue.
-void EtcdListing::write(NodeSlot slot, std::string_view key, std::string& out) const {
+void EtcdListing::write(const Shown& shown, std::string& out) const {
   using etcd::KeyValue;
-  const NodeFields& fields = state_->tree.fields(slot);
-  std::string_view value;
-  if (!request_.keys_only() || request_.sort_target() == etcd::RangeRequest::VALUE) {
-    value = state_->tree.data(slot).value_or(std::string_view{});
-  }
+  const std::string_view key = shown.key;
+  const bool has_value =
+      !request_.keys_only() || request_.sort_target() == etcd::RangeRequest::VALUE;
+  const std::string_view value = has_value ? shown.value : std::string_view{};
   std::array<uint8_t, 3 * kNumberBytesMax> numbers;
   uint8_t* end = numbers.data();
-  end = write_number(KeyValue::kCreateRevisionFieldNumber, fields.czxid.value(), end);
-  end = write_number(KeyValue::kModRevisionFieldNumber, fields.mzxid.value(), end);
-  end = write_number(KeyValue::kVersionFieldNumber, version_of(fields), end);
+  end = write_number(KeyValue::kCreateRevisionFieldNumber, shown.create_revision, end);
+  end = write_number(KeyValue::kModRevisionFieldNumber, shown.mod_revision, end);
+  end = write_number(KeyValue::kVersionFieldNumber, shown.version, end);
   std::array<uint8_t, kNumberBytesMax> lease;
-  uint8_t* const lease_end =
-      write_number(KeyValue::kLeaseFieldNumber, lease_of(fields), lease.data());
+  uint8_t* const lease_end = write_number(KeyValue::kLeaseFieldNumber, shown.lease, lease.data());
 
   const auto size = static_cast<uint32_t>(size_of_bytes(key) + size_of_bytes(value) +
                                           static_cast<size_t>(end - numbers.data()) +
@@ -179,10 +210,18 @@ void EtcdListing::write(NodeSlot slot, std::string_view key, std::string& out) c
 
 // ---- changes meanwhile -----------------------------------------------------------------------
 
+// Its first change tells.
+bool EtcdListing::needs_past_of(std::string_view key) const {
+  return walk_.range().contains(key) && !walk_.has_passed(key) && !earlier_.contains(key);
+}
+
+void EtcdListing::was(std::string_view key, std::optional<etcd::KeyValue> before, bool may_read) {
+  earlier_.emplace(key, Earlier{std::move(before), may_read});
+}
+
 bool EtcdListing::changed(const EtcdReader& reader, std::string_view key, bool is_new,
                           bool is_deletion) {
   if (!walk_.range().contains(key)) return true;
-  if (request_.revision() > 0) return false;
   if (!walk_.has_passed(key)) {
     // Deleted and made again by one request, it is not where the walk expects it.
     if (!is_deletion) walk_.add(key);
@@ -220,7 +259,7 @@ void EtcdListing::replace(NodeSlot slot, std::string_view key) {
     place += written.size;
   }
   std::string bytes;
-  if (slot != kNoNode) write(slot, key, bytes);
+  if (slot != kNoNode) write(shown(slot, key), bytes);
   block->replace(place, size, bytes);
   bytes_ += bytes.size() - size;
   if (block->empty()) blocks_.erase(block);

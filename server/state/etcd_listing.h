@@ -2,11 +2,15 @@
 // while the tree goes on changing: it hears of what happens between two pieces, and in the end it
 // shows the state of that moment. Pure; one thread.
 //
-// Where keys are sorted by something else than themselves, that happens at once in the end.
+// At an old revision it is told what the keys were that have changed since, and takes these for
+// those of the tree. Where keys are sorted by something else than themselves, that happens at once
+// in the end.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,15 +35,39 @@ class EtcdListing {
   // is of no use any more, and another one has to begin.
   [[nodiscard]] bool changed(const EtcdReader& reader, std::string_view key, bool is_new,
                              bool is_deletion);
+  [[nodiscard]] bool is_of_the_past() const { return request_.revision() > 0; }
+  // Such a one is told by `was` instead, also before it begins: of all changes after this revision,
+  // and after its own.
+  void knows_after(Zxid revision) { known_after_ = revision; }
+  [[nodiscard]] bool needs_past_of(std::string_view key) const;
+  // What the key was before a change; nothing: there was none.
+  void was(std::string_view key, std::optional<etcd::KeyValue> before, bool may_read);
   // The complete answer without its header, in the pieces that it was written in. Only once.
   [[nodiscard]] std::vector<std::string> take();
   [[nodiscard]] const etcd::RangeRequest& request() const { return request_; }
 
  private:
-  [[nodiscard]] EtcdResult<void> check_revision() const;
-  [[nodiscard]] EtcdResult<void> add(const EtcdReader& reader);
-  [[nodiscard]] bool passes_filters(const NodeFields& fields) const;
-  void write(NodeSlot slot, std::string_view key, std::string& out) const;
+  // A key as it is shown.
+  struct Shown {
+    std::string_view key;
+    std::string_view value;
+    int64_t create_revision;
+    int64_t mod_revision;
+    int64_t version;
+    int64_t lease;
+  };
+  struct Earlier {
+    std::optional<etcd::KeyValue> before;
+    bool may_read;
+  };
+
+  [[nodiscard]] Shown shown(NodeSlot slot, std::string_view key) const;
+  [[nodiscard]] EtcdResult<void> add_found(const EtcdReader& reader);
+  [[nodiscard]] EtcdResult<void> add_first_earlier();
+  [[nodiscard]] EtcdResult<void> add(const Shown& key);
+  [[nodiscard]] EtcdResult<void> finish();
+  [[nodiscard]] bool passes_filters(const Shown& key) const;
+  void write(const Shown& shown, std::string& out) const;
   void replace(NodeSlot slot, std::string_view key);
   void sort();
 
@@ -49,13 +77,14 @@ class EtcdListing {
   bool is_filtered_;
   bool is_sorted_;  // as keys are found; then nothing is written behind the limit
   KeyWalk walk_;
+  Zxid known_after_;
+  std::map<std::string, Earlier, std::less<>> earlier_;  // those that lie ahead
 
   uint64_t count_ = 0;               // before filters and limit
   uint64_t matching_ = 0;            // before the limit
   std::string last_;                 // the key that has reached the limit
   std::vector<std::string> blocks_;  // of keys and values, each a whole field; never empty ones
   size_t bytes_ = 0;
-  bool has_begun_ = false;
 };
 
 }  // namespace topod::state

@@ -77,12 +77,14 @@ void show_key(const NodeFields& fields, std::string_view value, std::string_view
 }
 
 EtcdResult<etcd::RangeResponse> read_range(const State& state, const EtcdReader& reader,
-                                           const etcd::RangeRequest& request) {
+                                           const etcd::RangeRequest& request,
+                                           const Recall& recall) {
   EtcdListing listing(state, request);
+  if (recall && listing.is_of_the_past()) recall(listing);
   TRY(listing.go_on(reader, SIZE_MAX));
   etcd::RangeResponse response;
   for (const std::string& piece : listing.take()) response.MergeFromString(piece);
-  response.mutable_header()->set_revision(state.applied.value());
+  response.mutable_header()->set_revision(revision_of(state).value());
   return response;
 }
 
@@ -122,18 +124,19 @@ EtcdResult<TxnPath> compare(const State& state, const EtcdReader& reader,
 }
 
 EtcdResult<etcd::TxnResponse> read_txn(const State& state, const EtcdReader& reader,
-                                       const etcd::TxnRequest& request) {
+                                       const etcd::TxnRequest& request, const Recall& recall) {
   const bool succeeded = TRY(all_hold(state, reader, request));
   etcd::TxnResponse response;
-  response.mutable_header()->set_revision(state.applied.value());
+  response.mutable_header()->set_revision(revision_of(state).value());
   response.set_succeeded(succeeded);
   size_t bytes = 0;
   for (const etcd::RequestOp& operation : succeeded ? request.success() : request.failure()) {
     etcd::ResponseOp& one = *response.add_responses();
     if (operation.has_request_txn()) {
-      *one.mutable_response_txn() = TRY(read_txn(state, reader, operation.request_txn()));
+      *one.mutable_response_txn() = TRY(read_txn(state, reader, operation.request_txn(), recall));
     } else {
-      *one.mutable_response_range() = TRY(read_range(state, reader, operation.request_range()));
+      *one.mutable_response_range() =
+          TRY(read_range(state, reader, operation.request_range(), recall));
     }
     bytes += one.ByteSizeLong();
     if (bytes > kEtcdAnswerBytesMax) return refuse(etcd::kAnswerTooLong);

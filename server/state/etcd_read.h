@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <span>
 #include <vector>
 
@@ -27,10 +28,15 @@ inline constexpr size_t kEtcdAnswerBytesMax = size_t{60} * 1024 * 1024;
 template <class Answer>
 using EtcdResult = tl::expected<Answer, etcd::Refusal>;
 
+class EtcdListing;
+// Tells a listing at an old revision what its keys were then, as far as that is remembered.
+using Recall = std::function<void(EtcdListing&)>;
+
 // With the revision of `header`, but nothing else of it. (etcd_listing.h makes long ones.)
 [[nodiscard]] EtcdResult<etcd::RangeResponse> read_range(const State& state,
                                                          const EtcdReader& reader,
-                                                         const etcd::RangeRequest& request);
+                                                         const etcd::RangeRequest& request,
+                                                         const Recall& recall = {});
 // Whether all comparisons of a txn hold; behind that, the same of each txn within it that is
 // carried out then, in their order. All are made before anything is written.
 using TxnPath = std::vector<bool>;
@@ -38,7 +44,8 @@ using TxnPath = std::vector<bool>;
                                           const etcd::TxnRequest& request);
 // A txn without writes.
 [[nodiscard]] EtcdResult<etcd::TxnResponse> read_txn(const State& state, const EtcdReader& reader,
-                                                     const etcd::TxnRequest& request);
+                                                     const etcd::TxnRequest& request,
+                                                     const Recall& recall = {});
 
 [[nodiscard]] inline int64_t version_of(const NodeFields& fields) {
   return int64_t{static_cast<uint32_t>(fields.version)} + 1;

@@ -1,6 +1,7 @@
 #include "server/state/etcd_requests.h"
 
 #include <algorithm>
+#include <charconv>
 #include <set>
 #include <string>
 #include <vector>
@@ -25,7 +26,7 @@ EtcdObjection objection_to_operation(const etcd::RequestOp& operation, uint32_t 
     case etcd::RequestOp::kRequestDeleteRange:
       return objection_to(operation.request_delete_range(), level);
     case etcd::RequestOp::kRequestTxn:
-      if (level < kWholeEtcdLevel) return etcd::kNestedTxn;
+      if (level < kWholeEtcdLevel) return etcd::kNeedsLevel4;
       return objection_to_txn(operation.request_txn(), level, depth + 1);
     case etcd::RequestOp::REQUEST_NOT_SET: break;
   }
@@ -161,6 +162,24 @@ EtcdObjection objection_to(const etcd::DeleteRangeRequest& request, uint32_t /*l
 
 EtcdObjection objection_to(const etcd::TxnRequest& request, uint32_t level) {
   return objection_to_txn(request, level, 1);
+}
+
+EtcdObjection objection_to(const etcd::LeaseGrantRequest& request, uint32_t level) {
+  if (request.ttl() > kLeaseSecondsMax) return etcd::kLeaseTooLong;
+  if (request.id() < 0) return etcd::kNegativeLease;
+  if (level >= kWholeEtcdLevel) return std::nullopt;
+  if (request.ttl() > kShortLeaseSecondsMax) return etcd::kLeaseTooLong;
+  if (request.id() != 0) return etcd::kNeedsLevel4;
+  return std::nullopt;
+}
+
+etcd::PutRequest place_in(const etcd::LockRequest& request) {
+  char digits[17];
+  char* const end = std::to_chars(digits, digits + sizeof digits, request.lease(), 16).ptr;
+  etcd::PutRequest put;
+  put.set_key(request.name() + '/' + std::string(digits, end));
+  put.set_lease(request.lease());
+  return put;
 }
 
 EtcdObjection objection_to_size(const State& state, const etcd::DeleteRangeRequest& request) {

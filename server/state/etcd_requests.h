@@ -13,10 +13,11 @@ namespace topod::state {
 
 // From this feature level on, the log may hold writes of etcd's clients, and leases exist.
 inline constexpr uint32_t kEtcdLevel = 3;
-// From this one on, any bytes are a key, a key may change its lease, and a txn hold others. The end
-// of a lease removes the directories that it leaves empty; the answers to a txn are together no
-// longer than the answer to a range may be; and locks of etcd's own recipe stand in one queue with
-// all others.
+// From this one on, any bytes are a key, a key may change its lease and lie below a leased one, and
+// a txn hold others. Leases may be long and have the ids that their clients choose; the end of one
+// removes the directories that it leaves empty. Deleted keys are listed. The answers to a txn are
+// together no longer than the answer to a range may be; and locks of etcd's own recipe stand in one
+// queue with all others.
 inline constexpr uint32_t kWholeEtcdLevel = 4;
 
 // `op` of an entry's `etcd_write`.
@@ -26,6 +27,8 @@ enum class EtcdWrite : int32_t {
   kTxn = 3,
   kLeaseGrant = 4,
   kLeaseRevoke = 5,
+  kListDeletions = 6,  // from now on; no client asks for it
+  kLock = 7,
 };
 
 // Keys that one request may delete: each takes some hundred bytes until it is done.
@@ -36,10 +39,13 @@ inline constexpr uint64_t kEtcdDirectoryBytesMax = 16 << 20;
 inline constexpr int kEtcdOperationsMax = 128;
 // Txns within each other.
 inline constexpr int kEtcdTxnDepthMax = 8;
-// Of a lease: 24 days, as a session's timeout is stored in milliseconds. It is at least so long:
-// etcd's own servers grant no less.
-inline constexpr int64_t kLeaseSecondsMax = int64_t{24} * 24 * 3600;
+// What etcd grants at least and at most. More than 68 years are cut to that.
 inline constexpr int64_t kLeaseSecondsMin = 2;
+inline constexpr int64_t kLeaseSecondsMax = 9'000'000'000;
+// Up to 24 days fit into the timeout of a session, and there is no longer one below level 4.
+inline constexpr int64_t kShortLeaseSecondsMax = int64_t{24} * 24 * 3600;
+// Of the lease that a lock gets if its client has none.
+inline constexpr int64_t kLockLeaseSeconds = 60;
 
 // Nothing: the request makes sense, at this feature level.
 using EtcdObjection = std::optional<etcd::Refusal>;
@@ -47,6 +53,10 @@ using EtcdObjection = std::optional<etcd::Refusal>;
 [[nodiscard]] EtcdObjection objection_to(const etcd::PutRequest& request, uint32_t level);
 [[nodiscard]] EtcdObjection objection_to(const etcd::DeleteRangeRequest& request, uint32_t level);
 [[nodiscard]] EtcdObjection objection_to(const etcd::TxnRequest& request, uint32_t level);
+[[nodiscard]] EtcdObjection objection_to(const etcd::LeaseGrantRequest& request, uint32_t level);
+
+// The place in the queue of a lock, as etcd's own recipe names it.
+[[nodiscard]] etcd::PutRequest place_in(const etcd::LockRequest& request);
 
 // What would take too much time and memory at once. Asked before a request is put into the log;
 // evaluation carries it out.

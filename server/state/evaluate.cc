@@ -9,7 +9,7 @@
 #include "proto/entry.pb.h"
 #include "proto/instance.h"
 #include "proto/mutants.h"
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd_deletions.h"
 #include "server/state/etcd_requests.h"
 #include "server/state/evaluate_etcd.h"
 #include "server/state/evaluation.h"
@@ -128,6 +128,8 @@ class EntryEvaluation {
   void etcd_write(const entry::ClientWrite& write);
   void grant_lease(const etcd::LeaseGrantRequest& request);
   void revoke_lease(const etcd::LeaseRevokeRequest& request);
+  void lock(const etcd::LockRequest& request);
+  [[nodiscard]] SessionId free_id() const;
   void begin_session(Session session);
   void end_session(const Session& session);
 
@@ -153,13 +155,20 @@ void EntryEvaluation::write(const entry::ClientWrite& write) {
 void EntryEvaluation::create_session(const entry::CreateSession& request) {
   CHECK(zxid_.value() > 0);
   Session session;
-  session.id = SessionId(zxid_.value());
+  session.id = free_id();
   session.timeout_ms = request.timeout_ms();
   session.attachment = attachment_of(entry_, request.connection());
   const std::string& secret = request.secret();
   std::copy_n(secret.begin(), std::min(secret.size(), session.secret.size()),
               session.secret.begin());
   begin_session(std::move(session));
+}
+
+// This zxid, unless a client of etcd has chosen it for a lease.
+SessionId EntryEvaluation::free_id() const {
+  int64_t id = zxid_.value();
+  while (state_.sessions.find(SessionId(id)) != nullptr) ++id;
+  return SessionId(id);
 }
 
 void EntryEvaluation::begin_session(Session session) {
@@ -206,7 +215,11 @@ void EntryEvaluation::expire_session(const entry::ExpireSession& request) {
 }
 
 void EntryEvaluation::end_session(const Session& session) {
-  if (!MUTANT(EtcdKeysStay) || !is_lease(session)) evaluation().remove_ephemerals(session);
+  if (!is_lease(session) || state_.feature_level < kWholeEtcdLevel) {
+    evaluation().remove_ephemerals(session);
+  } else if (!MUTANT(EtcdKeysStay)) {
+    evaluation().remove_leased_keys(session);
+  }
   effects_.closed_session = session.id;
   effects_.closed_attachment = session.attachment;
   erase_session(state_, effects_.closed_session);
@@ -229,21 +242,51 @@ void EntryEvaluation::etcd_write(const entry::ClientWrite& write) {
     case EtcdWrite::kLeaseRevoke:
       run(etcd::LeaseRevokeRequest(), &EntryEvaluation::revoke_lease);
       break;
+    case EtcdWrite::kListDeletions: begin_listing_deletions(state_, entry_.time_ms()); break;
+    case EtcdWrite::kLock: run(etcd::LockRequest(), &EntryEvaluation::lock); break;
     default: evaluate_etcd(state_, zxid_, entry_.time_ms(), write, effects_); break;
   }
 }
 
 void EntryEvaluation::grant_lease(const etcd::LeaseGrantRequest& request) {
-  const int64_t ttl = std::clamp<int64_t>(request.ttl(), 1, kLeaseSecondsMax);
+  const bool is_whole = state_.feature_level >= kWholeEtcdLevel;
+  const int64_t ttl =
+      std::clamp<int64_t>(request.ttl(), 1, is_whole ? INT32_MAX : kShortLeaseSecondsMax);
   Session lease;
-  lease.id = SessionId(zxid_.value());
-  lease.timeout_ms = static_cast<int32_t>(ttl * 1000);
+  lease.id = free_id();
+  lease.timeout_ms = static_cast<int32_t>(ttl <= kShortLeaseSecondsMax ? ttl * 1000 : -ttl);
   lease.attachment = kNoConnection;
-  begin_session(std::move(lease));
+  if (is_whole && request.id() > 0) {
+    lease.id = SessionId(request.id());
+    if (state_.sessions.find(lease.id) != nullptr) return fail_etcd(effects_, etcd::kLeaseExists);
+    // The expiry of an earlier one with this id may be under way.
+    lease.attachment.incarnation = Incarnation(static_cast<uint64_t>(zxid_.value()));
+  }
   etcd::LeaseGrantResponse response;
-  response.set_id(zxid_.value());
+  response.set_id(lease.id.value());
   response.set_ttl(ttl);
   response.AppendToString(&effects_.body);
+  begin_session(std::move(lease));
+}
+
+// Only takes the place. The server of its client answers when it is the first.
+void EntryEvaluation::lock(const etcd::LockRequest& request) {
+  etcd::LockRequest leased = request;
+  if (request.lease() == 0) {
+    etcd::LeaseGrantRequest grant;
+    grant.set_ttl(kLockLeaseSeconds);
+    grant_lease(grant);
+    leased.set_lease(effects_.session.value());
+  }
+  const etcd::PutRequest place = place_in(leased);
+  entry::ClientWrite put = entry_.etcd_write();
+  put.set_op(static_cast<int32_t>(EtcdWrite::kPut));
+  put.set_body(place.SerializeAsString());
+  evaluate_etcd(state_, zxid_, entry_.time_ms(), put, effects_);
+  if (effects_.error != ErrorCode::kOk) return;
+  etcd::LockResponse response;
+  response.set_key(place.key());
+  effects_.body = response.SerializeAsString();
 }
 
 void EntryEvaluation::revoke_lease(const etcd::LeaseRevokeRequest& request) {
@@ -300,6 +343,7 @@ void Effects::clear() {
   closed_attachment = {};
   events.clear();
   event_paths.clear();
+  may_delete = false;
   past.clear();
 }
 
@@ -318,6 +362,11 @@ void evaluate(State& state, Zxid zxid, const entry::Entry& entry, Effects& effec
     }
   }
   EntryEvaluation(state, zxid, entry, effects).run();
+  if (effects.events.empty()) return;
+  state.changed = zxid;
+  if (effects.may_delete && state.deletions != NodeId{}) {
+    list_deletions(state, entry.time_ms(), effects);
+  }
 }
 
 }  // namespace topod::state

@@ -59,6 +59,7 @@ struct Effects {
 
   std::vector<TreeEvent> events;  // in the order in which watchers must hear of them
   std::string event_paths;
+  bool may_delete = false;  // one of them may be about a znode that is gone, or has lost its data
   // Whether somebody wants to know what was there before. It stays from entry to entry.
   bool keeps_past = false;
   std::vector<PastNode> past;

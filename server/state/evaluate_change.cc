@@ -3,7 +3,6 @@
 
 #include "proto/mutants.h"
 #include "server/state/etcd_keys.h"
-#include "server/state/etcd_requests.h"
 #include "server/state/evaluation.h"
 #include "server/state/path.h"
 
@@ -54,6 +53,7 @@ void Evaluation::remove(NodeSlot slot, std::string_view path) {
   const NodeFields& fields = state_.tree.fields(slot);
   tell(EventType::kNodeDeleted, offset, path.size(), fields.acl);
   note_past(slot);
+  effects_.may_delete = true;
   if (fields.kind == NodeKind::kEphemeral) {
     effects_.events.back().owner = SessionId(fields.owner_or_ttl_ms);
   }
@@ -66,19 +66,32 @@ void Evaluation::remove(NodeSlot slot, std::string_view path) {
 }
 
 void Evaluation::remove_ephemerals(const Session& session) {
-  const bool tidies_up = is_lease(session) && state_.feature_level >= kWholeEtcdLevel;
   const std::vector<NodeId> ids(session.ephemerals.begin(), session.ephemerals.end());
   for (const NodeId id : ids) {
     if (MUTANT(EphemeralsStay) && ids.size() > 1 && id == ids.back()) break;
     const NodeSlot slot = state_.tree.by_id(id);
-    const NodeSlot directory = state_.tree.parent(slot);
     remove(slot, state_.tree.path(slot));
-    if (tidies_up) remove_empty_directories(directory);
   }
 }
 
-void Evaluation::remove_empty_directories(NodeSlot directory) {
+// The last first: what lies below a key is younger.
+void Evaluation::remove_leased_keys(const Session& lease) {
+  while (!lease.ephemerals.empty()) remove_key(state_.tree.by_id(*lease.ephemerals.rbegin()));
+}
+
+void Evaluation::remove_key(NodeSlot slot) {
   const Tree& tree = state_.tree;
+  if (tree.child_count(slot) > 0) {
+    store_data(slot, tree.path(slot), std::nullopt);
+    NodeFields fields = tree.fields(slot);
+    if (fields.kind != NodeKind::kEphemeral) return;
+    fields.kind = NodeKind::kContainer;
+    fields.owner_or_ttl_ms = 0;
+    writer_.set_fields(slot, fields);
+    return;
+  }
+  NodeSlot directory = tree.parent(slot);
+  remove(slot, tree.path(slot));
   while (directory != tree.root() && tree.child_count(directory) == 0 && !tree.data(directory)) {
     const NodeSlot parent = tree.parent(directory);
     const std::string path = tree.path(directory);
@@ -102,9 +115,16 @@ ErrorCode Evaluation::set_data(const SetDataRequest& request, std::string& out) 
       error != ErrorCode::kOk) {
     return error;
   }
-  NodeFields fields = tree.fields(slot);
-  if (version_differs(request.version, fields.version)) return ErrorCode::kBadVersion;
+  if (version_differs(request.version, tree.fields(slot).version)) return ErrorCode::kBadVersion;
 
+  store_data(slot, path, request.data);
+  JuteWriter writer(out);
+  tree.stat(slot).write(writer);
+  return ErrorCode::kOk;
+}
+
+void Evaluation::store_data(NodeSlot slot, std::string_view path, NullableBytes data) {
+  NodeFields fields = state_.tree.fields(slot);
   fields.version = next_version(fields.version);
   fields.mzxid = zxid_;
   fields.mtime_ms = time_ms_;
@@ -112,11 +132,9 @@ ErrorCode Evaluation::set_data(const SetDataRequest& request, std::string& out) 
   effects_.event_paths.append(path);
   tell(EventType::kNodeDataChanged, offset, path.size(), fields.acl);
   note_past(slot);
+  effects_.may_delete |= !data;
   writer_.set_fields(slot, fields);
-  writer_.set_data(slot, request.data);
-  JuteWriter writer(out);
-  tree.stat(slot).write(writer);
-  return ErrorCode::kOk;
+  writer_.set_data(slot, data);
 }
 
 ErrorCode Evaluation::set_acl(const SetAclRequest& request, std::string& out) {

@@ -114,7 +114,7 @@ ErrorCode Evaluation::check_creation(NodeSlot parent, std::string_view path, Nul
   if (!is_valid_path(path)) return ErrorCode::kBadArguments;
   const std::string_view name = last_component(path);
   if (state_.tree.child(parent, name) != kNoNode) return ErrorCode::kNodeExists;
-  if (state_.tree.fields(parent).kind == NodeKind::kEphemeral) {
+  if (state_.tree.fields(parent).kind == NodeKind::kEphemeral && !creates_below_lease_) {
     return ErrorCode::kNoChildrenForEphemerals;
   }
   const auto bytes = static_cast<int64_t>(data.value_or(std::string_view{}).size());

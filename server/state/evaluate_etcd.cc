@@ -58,14 +58,21 @@ class EtcdEvaluation : private Evaluation {
   EtcdResult<void> carry_out();
   EtcdResult<etcd::PutResponse> put(const etcd::PutRequest& request);
   EtcdResult<etcd::DeleteRangeResponse> delete_range(const etcd::DeleteRangeRequest& request);
+  EtcdResult<etcd::RangeResponse> range(const etcd::RangeRequest& request);
   EtcdResult<etcd::TxnResponse> txn(const etcd::TxnRequest& request);
   EtcdResult<etcd::TxnResponse> carry_out_list(const etcd::TxnRequest& request);
   EtcdResult<etcd::ResponseOp> operation(const etcd::RequestOp& request);
 
   EtcdResult<void> create(const etcd::PutRequest& request);
+  [[nodiscard]] bool is_movable(NodeSlot slot) const;
   [[nodiscard]] EtcdResult<void> may_move(NodeSlot slot, SessionId lease) const;
-  EtcdResult<void> change(NodeSlot slot, NullableBytes data);
-  EtcdResult<void> remove_key(NodeSlot slot);
+  EtcdResult<void> change(NodeSlot slot, std::string_view value, SessionId lease);
+  EtcdResult<void> delete_key(NodeSlot slot);
+  [[nodiscard]] bool is_whole() const { return state_.feature_level >= kWholeEtcdLevel; }
+  // With what this request has changed so far.
+  [[nodiscard]] int64_t revision() const {
+    return (effects_.events.empty() ? revision_of(state_) : zxid_).value();
+  }
 
   // Answers with what `carry_out_one` returns.
   template <class Request, class Response>
@@ -113,45 +120,49 @@ EtcdResult<etcd::PutResponse> EtcdEvaluation::put(const etcd::PutRequest& reques
   }
   etcd::KeyValue before;
   show_key(tree_, slot, request.key(), request.prev_kv() || request.ignore_value(), before);
-  const bool moves = !request.ignore_lease() && request.lease() != before.lease();
-  if (moves) TRY(may_move(slot, SessionId(request.lease())));
+  const SessionId lease(request.ignore_lease() ? before.lease() : request.lease());
+  TRY(may_move(slot, lease));
   if (request.prev_kv() && !may_read(state_, reader(), slot)) return tl::unexpected(etcd::kDenied);
-  TRY(change(slot, request.ignore_value() ? before.value() : request.value()));
-  if (moves) {
-    NodeFields fields = tree_.fields(slot);
-    fields.kind = request.lease() == 0 ? NodeKind::kPersistent : NodeKind::kEphemeral;
-    fields.owner_or_ttl_ms = request.lease();
-    writer_.set_fields(slot, fields);
-  }
+  TRY(change(slot, request.ignore_value() ? before.value() : request.value(), lease));
   if (request.prev_kv()) *response.mutable_prev_kv() = std::move(before);
   return response;
 }
 
 // Of others' ephemerals, and of places in a queue, somebody waits for the end of just that session.
+bool EtcdEvaluation::is_movable(NodeSlot slot) const {
+  const Session* const owner = state_.sessions.find(SessionId(lease_of(tree_.fields(slot))));
+  return is_whole() && (owner == nullptr || (is_lease(*owner) && !is_renamed(state_, slot)));
+}
+
 EtcdResult<void> EtcdEvaluation::may_move(NodeSlot slot, SessionId lease) const {
-  const NodeFields& fields = tree_.fields(slot);
-  const SessionId owner(fields.kind == NodeKind::kEphemeral ? fields.owner_or_ttl_ms : 0);
-  const auto is_fine = [&](SessionId id) {
-    const Session* const session = state_.sessions.find(id);
-    return id == SessionId{} || (session != nullptr && is_lease(*session));
-  };
-  if (!is_fine(lease)) return tl::unexpected(etcd::kLeaseNotFound);
-  const bool may = state_.feature_level >= kWholeEtcdLevel && is_fine(owner) &&
-                   !is_renamed(state_, slot) && tree_.child_count(slot) == 0;
-  if (!may) return tl::unexpected(etcd::kLeaseStays);
+  if (lease.value() == lease_of(tree_.fields(slot))) return {};
+  const Session* const session = state_.sessions.find(lease);
+  if (lease != SessionId{} && (session == nullptr || !is_lease(*session))) {
+    return tl::unexpected(etcd::kLeaseNotFound);
+  }
+  if (!is_movable(slot)) return tl::unexpected(etcd::kLeaseStays);
   return {};
 }
 
-EtcdResult<void> EtcdEvaluation::change(NodeSlot slot, NullableBytes data) {
+// Of a key, or of a directory that becomes one.
+EtcdResult<void> EtcdEvaluation::change(NodeSlot slot, std::string_view value, SessionId lease) {
+  // Clients tell by the revision of its creation that a key is new. The version goes on: a client
+  // of ZooKeeper may hold the old one.
+  const bool is_new = is_whole() && !tree_.data(slot) && !is_renamed(state_, slot);
   const std::string path = tree_.path(slot);
-  const ErrorCode error = set_data({path, data, kAnyVersion}, unused_);
+  const ErrorCode error = set_data({path, value, kAnyVersion}, unused_);
   if (error != ErrorCode::kOk) return tl::unexpected(refusal_of(error));
+  NodeFields fields = tree_.fields(slot);
+  const bool moves = lease.value() != lease_of(fields) && !MUTANT(EtcdLeaseKeepsKey);
   // As a container it would go with the last key below it.
-  if (data && tree_.fields(slot).kind == NodeKind::kContainer) {
-    NodeFields fields = tree_.fields(slot);
-    fields.kind = NodeKind::kPersistent;
-    writer_.set_fields(slot, fields);
+  if (moves || fields.kind == NodeKind::kContainer) {
+    fields.kind = lease == SessionId{} ? NodeKind::kPersistent : NodeKind::kEphemeral;
+    fields.owner_or_ttl_ms = lease.value();
+  } else if (!is_new) {
+    return {};
   }
+  if (is_new) fields.czxid = zxid_;
+  writer_.set_fields(slot, fields);
   return {};
 }
 
@@ -166,11 +177,14 @@ EtcdResult<void> EtcdEvaluation::create(const etcd::PutRequest& request) {
   const std::string_view path = place;
   if (const NodeSlot there = tree_.find(path); there != kNoNode) {
     if (tree_.data(there)) return tl::unexpected(etcd::kLockName);
-    if (lease != SessionId{}) return tl::unexpected(etcd::kLeaseStays);
-    return change(there, request.value());
+    if (!is_whole()) {
+      if (lease != SessionId{}) return tl::unexpected(etcd::kLeaseStays);
+      return change(there, request.value(), SessionId(lease_of(tree_.fields(there))));
+    }
+    TRY(may_move(there, lease));
+    return change(there, request.value(), lease);
   }
-  const bool is_named_for_it = lock_in(path) == lease || (state_.feature_level >= kWholeEtcdLevel &&
-                                                          lock_in(path, 16) == lease);
+  const bool is_named_for_it = lock_in(path) == lease || (is_whole() && lock_in(path, 16) == lease);
   const bool is_lock = lease != SessionId{} && is_named_for_it && !MUTANT(EtcdLocksApart);
   const std::string_view directory = is_lock ? queue_of(parent_path(path)) : parent_path(path);
   // The nearest one that exists.
@@ -178,6 +192,7 @@ EtcdResult<void> EtcdEvaluation::create(const etcd::PutRequest& request) {
   NodeSlot parent = tree_.find(above);
   for (; parent == kNoNode; parent = tree_.find(above)) above = parent_path(above);
   if (!allowed(parent, kPermCreate)) return tl::unexpected(etcd::kDenied);
+  creates_below_lease_ = is_movable(parent);
 
   const Acl acl = world_acl(kPermAll);
   const auto add = [&](std::string_view asked, NullableBytes data, CreateMode mode) {
@@ -214,7 +229,6 @@ EtcdResult<etcd::DeleteRangeResponse> EtcdEvaluation::delete_range(
   const std::vector<FoundKey> found =
       find_keys(state_, KeyRange(request.key(), request.range_end()));
   etcd::DeleteRangeResponse response;
-  response.mutable_header()->set_revision(zxid_.value());
   response.set_deleted(static_cast<int64_t>(found.size()));
   if (request.prev_kv()) {
     for (const FoundKey& one : found) {
@@ -225,18 +239,22 @@ EtcdResult<etcd::DeleteRangeResponse> EtcdEvaluation::delete_range(
   // What lies below a key sorts behind it, and must go first. Watchers hear of it in the order of
   // the keys.
   const auto others = static_cast<ptrdiff_t>(effects_.events.size());
-  for (auto one = found.rbegin(); one != found.rend(); ++one) TRY(remove_key(one->slot));
+  for (auto one = found.rbegin(); one != found.rend(); ++one) TRY(delete_key(one->slot));
   std::reverse(effects_.events.begin() + others, effects_.events.end());
+  response.mutable_header()->set_revision(revision());
   return response;
 }
 
-// With keys below it, it stays as a directory.
-EtcdResult<void> EtcdEvaluation::remove_key(NodeSlot slot) {
-  const NodeSlot directory = tree_.parent(slot);
-  if (!allowed(directory, kPermDelete)) return tl::unexpected(etcd::kDenied);
-  if (tree_.child_count(slot) > 0) return change(slot, std::nullopt);
-  remove(slot, tree_.path(slot));
-  remove_empty_directories(directory);
+EtcdResult<void> EtcdEvaluation::delete_key(NodeSlot slot) {
+  if (!allowed(tree_.parent(slot), kPermDelete)) return tl::unexpected(etcd::kDenied);
+  if (tree_.child_count(slot) > 0 && tree_.fields(slot).kind != NodeKind::kEphemeral) {
+    // It stays as a directory, which lists and quotas judge as any other change of its data.
+    const std::string path = tree_.path(slot);
+    const ErrorCode error = set_data({path, std::nullopt, kAnyVersion}, unused_);
+    if (error != ErrorCode::kOk) return tl::unexpected(refusal_of(error));
+  } else {
+    remove_key(slot);
+  }
   return {};
 }
 
@@ -254,16 +272,14 @@ EtcdResult<etcd::TxnResponse> EtcdEvaluation::txn(const etcd::TxnRequest& reques
 EtcdResult<etcd::TxnResponse> EtcdEvaluation::carry_out_list(const etcd::TxnRequest& request) {
   const bool succeeded = path_[path_taken_++];
   etcd::TxnResponse response;
-  response.mutable_header()->set_revision(zxid_.value());
   response.set_succeeded(succeeded);
   size_t bytes = 0;
   for (const etcd::RequestOp& one : succeeded ? request.success() : request.failure()) {
     const etcd::ResponseOp& last = *response.add_responses() = TRY(operation(one));
     bytes += last.ByteSizeLong();
-    if (bytes > kEtcdAnswerBytesMax && state_.feature_level >= kWholeEtcdLevel) {
-      return tl::unexpected(etcd::kAnswerTooLong);
-    }
+    if (bytes > kEtcdAnswerBytesMax && is_whole()) return tl::unexpected(etcd::kAnswerTooLong);
   }
+  response.mutable_header()->set_revision(revision());
   return response;
 }
 
@@ -276,8 +292,22 @@ EtcdResult<etcd::ResponseOp> EtcdEvaluation::operation(const etcd::RequestOp& re
   } else if (request.has_request_txn()) {
     *response.mutable_response_txn() = TRY(carry_out_list(request.request_txn()));
   } else {
-    *response.mutable_response_range() = TRY(read_range(state_, reader(), request.request_range()));
+    *response.mutable_response_range() = TRY(range(request.request_range()));
   }
+  return response;
+}
+
+// Members remember different histories, so evaluation knows none: at an old revision it shows only
+// a key that has not changed since.
+EtcdResult<etcd::RangeResponse> EtcdEvaluation::range(const etcd::RangeRequest& request) {
+  if (request.revision() > 0 && request.revision() < (is_whole() ? revision() : zxid_.value())) {
+    const NodeSlot slot = request.range_end().empty() ? find_key(state_, request.key()) : kNoNode;
+    if (slot == kNoNode || tree_.fields(slot).mzxid.value() > request.revision()) {
+      return tl::unexpected(etcd::kCompacted);
+    }
+  }
+  etcd::RangeResponse response = TRY(read_range(state_, reader(), request));
+  response.mutable_header()->set_revision(revision());
   return response;
 }
 

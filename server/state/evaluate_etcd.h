@@ -12,8 +12,7 @@ namespace topod::state {
 // The answer of a request that failed.
 void fail_etcd(Effects& effects, const etcd::Refusal& refusal);
 
-// All of the request or nothing. Its answer is the serialized message, with the revision as the
-// only field of its header.
+// All of the request or nothing. Its answer is the serialized message, without a header.
 void evaluate_etcd(State& state, Zxid zxid, int64_t time_ms, const entry::ClientWrite& write,
                    Effects& effects);
 

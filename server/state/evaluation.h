@@ -31,9 +31,10 @@ class Evaluation {
   // The first configuration of an ensemble, which nobody has asked for.
   void configure_first(const entry::Configuration& wanted);
 
-  // Removes all ephemerals of a session, in the order in which they were made; with those of a
-  // lease the directories that they leave empty.
+  // Removes all ephemerals of a session, in the order in which they were made.
   void remove_ephemerals(const Session& session);
+  // Deletes the keys of a lease as a client of etcd would.
+  void remove_leased_keys(const Session& lease);
   // Removes a znode that has no children, and adds the events for its watchers.
   void remove(NodeSlot slot, std::string_view path);
 
@@ -49,9 +50,10 @@ class Evaluation {
                                                               const CreateRequest& request,
                                                               CreateMode mode, const Acl& acl);
   ErrorCode set_data(const SetDataRequest& request, std::string& out);
-  // This one and those above it that have neither data nor children. Clients of etcd know no
-  // directories, and ZooKeeper's take one for what it once held.
-  void remove_empty_directories(NodeSlot directory);
+  // With others below it, a key stays as a directory. Else those above it go, too, that have
+  // neither data nor children: clients of etcd know no directories, and ZooKeeper's take one for
+  // what it once held.
+  void remove_key(NodeSlot slot);
   [[nodiscard]] bool allowed(NodeSlot slot, int32_t wanted);
   [[nodiscard]] const std::vector<AuthId>& caller_ids();
 
@@ -61,7 +63,8 @@ class Evaluation {
   Effects& effects_;
   TreeWriter writer_;
   const entry::ClientWrite* write_ = nullptr;
-  int64_t owner_ = 0;  // session of the ephemeral znodes that are created
+  int64_t owner_ = 0;                 // session of the ephemeral znodes that are created
+  bool creates_below_lease_ = false;  // though its key is an ephemeral znode
 
  private:
   // Reads the record of one operation and carries it out.
@@ -78,6 +81,7 @@ class Evaluation {
 
   // evaluate_change.cc
   ErrorCode remove(const PathVersionRequest& request);
+  void store_data(NodeSlot slot, std::string_view path, NullableBytes data);
   ErrorCode set_acl(const SetAclRequest& request, std::string& out);
   ErrorCode check(const PathVersionRequest& request);
 

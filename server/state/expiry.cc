@@ -13,19 +13,18 @@ int64_t ExpiryBuckets::bucket_of(int64_t deadline_ms) const {
   return (deadline_ms / tick_ms_ + 1) * tick_ms_;
 }
 
-void ExpiryBuckets::touch(SessionId session, int64_t now_ms, int64_t timeout_ms) {
-  const int64_t bucket = bucket_of(now_ms + timeout_ms);
-  const auto [place, is_new] = deadlines_.try_emplace(session, bucket);
+void ExpiryBuckets::set_deadline(SessionId session, int64_t deadline_ms) {
+  const auto [place, is_new] = deadlines_.try_emplace(session, deadline_ms);
   if (!is_new) {
     // The usual case: a client asks many times within one tick.
-    if (place->second == bucket) return;
+    if (place->second == deadline_ms) return;
     const auto old = buckets_.find(place->second);
     CHECK(old != buckets_.end());
     old->second.erase(session);
     if (old->second.empty()) buckets_.erase(old);
-    place->second = bucket;
+    place->second = deadline_ms;
   }
-  buckets_[bucket].insert(session);
+  buckets_[deadline_ms].insert(session);
 }
 
 void ExpiryBuckets::remove(SessionId session) {

@@ -19,7 +19,11 @@ class ExpiryBuckets {
  public:
   explicit ExpiryBuckets(int64_t tick_ms);
 
-  void touch(SessionId session, int64_t now_ms, int64_t timeout_ms);
+  void touch(SessionId session, int64_t now_ms, int64_t timeout_ms) {
+    set_deadline(session, bucket_of(now_ms + timeout_ms));
+  }
+  // It is not rounded.
+  void set_deadline(SessionId session, int64_t deadline_ms);
   void remove(SessionId session);
   // Moves every deadline by the time in which this process did not run.
   void shift(int64_t by_ms);

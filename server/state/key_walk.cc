@@ -17,7 +17,8 @@ KeyWalk::KeyWalk(const State& state, KeyRange range) : state_(&state), range_(st
   path_ = directory_of(state, range_);
   if (!path_.empty() && !may_be_key(path_)) return;
   const NodeSlot top = state.tree.find(path_);
-  if (path_ == kKeysApart) {
+  last_loss_ = top == kNoNode ? loss_above(path_) : state.tree.fields(top).pzxid;
+  if (path_.starts_with(kKeysApart) && state.feature_level >= kWholeEtcdLevel) {
     if (top != kNoNode) gather(top);
     return;
   }
@@ -26,10 +27,12 @@ KeyWalk::KeyWalk(const State& state, KeyRange range) : state_(&state), range_(st
 }
 
 KeyWalk::Step KeyWalk::next() {
+  has_begun_ = true;
   if (items_.empty()) return apart_.empty() ? Step::kEnd : next_apart();
   const Item item = items_.back();
   const NodeSlot slot = has_paused_ ? state_->tree.by_id(item.id) : item.slot;
   if (slot == kNoNode) {
+    last_loss_ = state_->changed;  // its marks have gone with it
     items_.pop_back();
     return Step::kNone;
   }
@@ -52,7 +55,9 @@ KeyWalk::Step KeyWalk::next() {
   }
   slot_ = slot;
   // It may have become a directory.
-  return state_->tree.data(slot) ? Step::kKey : Step::kNone;
+  if (state_->tree.data(slot)) return Step::kKey;
+  last_loss_ = state_->changed;
+  return Step::kNone;
 }
 
 KeyWalk::Step KeyWalk::next_apart() {
@@ -63,6 +68,7 @@ KeyWalk::Step KeyWalk::next_apart() {
 }
 
 bool KeyWalk::has_passed(std::string_view key) const {
+  if (!has_begun_) return false;
   if (is_apart_) return key <= apart_key_;
   return is_in_directory_ ? key <= path_ + '/' : key <= path_;
 }
@@ -75,13 +81,13 @@ void KeyWalk::open(NodeSlot directory, bool is_covered) {
        slot = tree.next_sibling(slot)) {
     const bool has_children = tree.child_count(slot) > 0;
     const bool has_data = tree.data(slot).has_value();
-    if (!has_children && !has_data) continue;
     const std::string_view name = tree.name(slot);
     if (name.starts_with(kEscape) && state_->feature_level >= kWholeEtcdLevel) {
       gather(slot);
       continue;
     }
     if (is_renamed(*state_, slot)) {
+      if (!has_data) continue;
       std::string key = key_of(*state_, slot, tree.path(slot));
       if (range_.contains(key)) apart_.insert(std::move(key));
       continue;
@@ -89,16 +95,21 @@ void KeyWalk::open(NodeSlot directory, bool is_covered) {
     Item item{tree.fields(slot).id, slot, static_cast<uint32_t>(path_size), false, true};
     bool is_key = has_data;
     bool is_directory = has_children;
+    bool is_near = true;  // it may have been a key of the range, or have had one below it
     if (!is_covered) {
       path_.resize(path_size);
       path_ += '/';
       path_ += name;
       if (path_ == kZookeeperPath) continue;
-      is_key = is_key && range_.contains(path_);
+      const bool is_inside = range_.contains(path_);
       path_ += '/';
-      is_directory = is_directory && range_.meets(path_);
+      const bool is_above = range_.meets(path_);
+      is_key = is_key && is_inside;
+      is_directory = is_directory && is_above;
+      is_near = is_inside || is_above;
       item.is_covered = range_.covers(path_);
     }
+    if (is_near) last_loss_ = std::max(last_loss_, loss_at(slot));
     if (is_key) named_.push_back({0, name, item});
     item.is_directory = true;
     if (is_directory) named_.push_back({0, name, item});
@@ -112,11 +123,34 @@ void KeyWalk::open(NodeSlot directory, bool is_covered) {
 void KeyWalk::gather(NodeSlot top) {
   const Tree& tree = state_->tree;
   tree.for_each_in_subtree(top, [&](NodeSlot slot) {
+    last_loss_ = std::max(last_loss_, loss_at(slot));
     if (!tree.data(slot)) return true;
     std::string key = key_of(*state_, slot, tree.path(slot));
     if (!key.empty() && range_.contains(key)) apart_.insert(std::move(key));
     return true;
   });
+}
+
+// Of a child, or of its own data, which it may have got again.
+Zxid KeyWalk::loss_at(NodeSlot slot) const {
+  const NodeFields& fields = state_->tree.fields(slot);
+  return std::max(fields.pzxid, state_->tree.data(slot) ? fields.czxid : fields.mzxid);
+}
+
+// At this directory, or the nearest one that exists.
+Zxid KeyWalk::loss_above(std::string_view directory) const {
+  const Tree& tree = state_->tree;
+  NodeSlot slot = tree.find(directory);
+  for (; slot == kNoNode; slot = tree.find(directory)) directory = parent_path(directory);
+  return tree.fields(slot).pzxid;
+}
+
+Zxid KeyWalk::last_loss() const {
+  if (!range_.is_single()) return last_loss_;
+  const std::string path = place_of(*state_, range_.key());
+  if (!may_be_key(path)) return Zxid{};
+  const NodeSlot slot = state_->tree.find(path);
+  return slot != kNoNode ? loss_at(slot) : loss_above(queue_of(parent_path(path)));
 }
 
 // By their names, where that of a directory ends with a slash.

@@ -25,6 +25,9 @@ class KeyWalk {
     kEnd,
   };
 
+  // A step takes about as long as writing so many bytes.
+  static constexpr size_t kStepWorkBytes = 128;
+
   // `state` must outlive it.
   KeyWalk(const State& state, KeyRange range);
 
@@ -37,6 +40,9 @@ class KeyWalk {
   void tree_changed() { has_paused_ = true; }
   // Whether this key lies behind, if it exists.
   [[nodiscard]] bool has_passed(std::string_view key) const;
+  // At its end: no key of the range was deleted after this revision, as the marks on the znodes
+  // show. Creations leave the same marks.
+  [[nodiscard]] Zxid last_loss() const;
   // A new key that lies ahead.
   void add(std::string_view key) { apart_.emplace(key); }
 
@@ -58,6 +64,8 @@ class KeyWalk {
 
   void open(NodeSlot directory, bool is_covered);
   void gather(NodeSlot top);
+  [[nodiscard]] Zxid loss_at(NodeSlot slot) const;
+  [[nodiscard]] Zxid loss_above(std::string_view directory) const;
   static bool is_after(const Named& a, const Named& b);
   static void sort(std::vector<Named>& named);
   [[nodiscard]] Step next_apart();
@@ -69,6 +77,8 @@ class KeyWalk {
   bool is_in_directory_ = true;
   NodeSlot slot_ = kNoNode;
 
+  Zxid last_loss_;
+  bool has_begun_ = false;
   bool has_paused_ = false;  // slots of items may have gone
   // Keys ahead that are found by name: new ones, locks, and what is escaped, which have another
   // place in the tree.

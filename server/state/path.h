@@ -24,5 +24,6 @@ namespace topod::state {
 inline constexpr std::string_view kZookeeperPath = "/zookeeper";
 inline constexpr std::string_view kQuotaPath = "/zookeeper/quota";
 inline constexpr std::string_view kConfigPath = "/zookeeper/config";
+inline constexpr std::string_view kDeletedPath = "/zookeeper/deleted";
 
 }  // namespace topod::state

@@ -28,12 +28,25 @@ using Secret = std::array<uint8_t, kPasswordBytes>;
 
 struct Session {
   SessionId id;
-  int32_t timeout_ms = 0;
+  int32_t timeout_ms = 0;  // of a lease that is too long for this: its seconds, negative
   Secret secret{};
   Attachment attachment;
   // Ordered, so that closing removes them in the same order everywhere.
   std::set<NodeId> ephemerals;
 };
+
+// A lease of etcd's clients is a session without a connection, in whose place it has a number that
+// none has. (Sessions that were taken over from a ZooKeeper have number 0 until their clients
+// come.) If its client has chosen its id, its incarnation tells it from others that had this id.
+inline constexpr Attachment kNoConnection{ServerId(0), Incarnation(0), ConnectionId(UINT64_MAX)};
+[[nodiscard]] inline bool is_lease(const Attachment& attachment) {
+  return attachment.connection == kNoConnection.connection;
+}
+[[nodiscard]] inline bool is_lease(const Session& session) { return is_lease(session.attachment); }
+// How long it lives without a sign of life.
+[[nodiscard]] inline int64_t lifetime_ms(const Session& session) {
+  return session.timeout_ms >= 0 ? session.timeout_ms : int64_t{session.timeout_ms} * -1000;
+}
 
 class Sessions {
  public:

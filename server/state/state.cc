@@ -1,5 +1,6 @@
 #include "server/state/state.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "proto/check.h"
@@ -68,9 +69,6 @@ bool State::load_node(NodeId parent, std::string_view name, NullableBytes data,
     if (name.empty() || tree.child(parent_slot, name) != kNoNode) {
       return refuse(why, describe(fields.id) + " has the name of another or none");
     }
-    if (tree.fields(parent_slot).kind == NodeKind::kEphemeral) {
-      return refuse(why, describe(fields.id) + " lies below an ephemeral znode");
-    }
     if (fields.id <= parent) return refuse(why, describe(fields.id) + " is older than its parent");
   }
   if (tree.by_id(fields.id) != kNoNode) return refuse(why, describe(fields.id) + " is there twice");
@@ -106,11 +104,15 @@ bool State::adopt_node(NodeSlot slot, std::string& why) {
   if (fields.id.value() >= tree.next_node_id()) {
     return refuse(why, describe(fields.id) + " is newer than the counter of znodes");
   }
+  changed = std::max({changed, fields.mzxid, fields.pzxid});
   switch (fields.kind) {
     case NodeKind::kPersistent: return true;
     case NodeKind::kEphemeral: {
       Session* const session = sessions.find(SessionId(fields.owner_or_ttl_ms));
       if (session == nullptr) return refuse(why, describe(fields.id) + " has no session");
+      if (tree.child_count(slot) > 0 && !is_lease(*session)) {
+        return refuse(why, describe(fields.id) + " is ephemeral and has children");
+      }
       sessions.add_ephemeral(*session, fields.id);
       return true;
     }
@@ -138,6 +140,9 @@ bool State::finish_loading(Zxid loaded_zxid, uint64_t next_node_id, uint32_t acl
     return sound;
   });
   if (sound) quotas.rebuild(tree);
+  if (const NodeSlot list = tree.find(kDeletedPath); list != kNoNode) {
+    deletions = tree.fields(list).id;
+  }
   return sound;
 }
 

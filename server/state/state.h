@@ -68,10 +68,14 @@ class State {
   std::map<ServerId, Member> members;
   Digest digest;
   Zxid applied;  // the last entry evaluated
+  // The last one that has changed a znode; derived from the tree: its greatest mzxid or pzxid.
+  Zxid changed;
   uint32_t feature_level = kFirstFeatureLevel;
 
   // Containers and TTL nodes, for the reaper; derived from the tree.
   std::map<NodeId, NodeKind> reapable;
+  // Where deleted keys are listed for clients of etcd (etcd_deletions.h); derived from the tree.
+  NodeId deletions;
   // Limits and usage; derived from the tree.
   Quotas quotas;
   // Writes that exceeded a soft quota limit, counted by this process: not replicated.

@@ -9,6 +9,7 @@ fuzzed = {
     sources : files('../unit/replica/ensemble_clients.cc', '../unit/replica/ensemble_driver.cc',
                     '../unit/replica/replica_driver.cc'),
     dependencies : recovery_dep),
+  'etcd_deletions_fuzz.cc' : state_dep,
   'etcd_export_fuzz.cc' : declare_dependency(
     sources : files('../../tools/ctl/etcd_export.cc', '../../tools/ctl/text.cc'),
     dependencies : [client_dep, state_dep, fmt_dep, json_dep]),

@@ -38,7 +38,8 @@ EtcdClient::EtcdClient(World& world, Network& network, History& history, Place p
       oracle_(history.etcd()),
       place_(place),
       servers_(servers),
-      watched_("/etcd/" + std::to_string(static_cast<size_t>(place) % kEtcdKeys)) {
+      watched_(kEtcdDirectory) {
+  if (place % 2 == 0) watched_ += std::to_string(static_cast<size_t>(place) % kEtcdKeys);
   network_.attach(place_, this);
 }
 
@@ -62,7 +63,7 @@ void EtcdClient::connect() {
 }
 
 std::string EtcdClient::some_key() {
-  return "/etcd/" + std::to_string(world_.random().index(kEtcdKeys));
+  return std::string(kEtcdDirectory) + std::to_string(world_.random().index(kEtcdKeys));
 }
 
 template <class Request>
@@ -87,6 +88,7 @@ void EtcdClient::ask() {
     etcd::PutRequest put;
     put.set_key(key);
     put.set_value(value);
+    if (die > 0) put.set_lease(lease_);
     call(Method::kPut, put);
   } else if (die < 5) {
     // Take it away or make it, whichever is possible.
@@ -101,7 +103,7 @@ void EtcdClient::ask() {
     etcd::RangeRequest range;
     range.set_key(key);
     call(Method::kRange, range, key);
-  } else if (lease_ == 0) {
+  } else if (lease_ == 0 || world_.random().chance(100)) {
     etcd::LeaseGrantRequest grant;
     grant.set_ttl(kKeptLeaseSeconds);
     call(Method::kLeaseGrant, grant);
@@ -126,6 +128,7 @@ void EtcdClient::watch() {
   }
   etcd::WatchRequest request;
   request.mutable_create_request()->set_key(watched_);
+  if (watched_ == kEtcdDirectory) request.mutable_create_request()->set_range_end("/etcd0");
   request.mutable_create_request()->set_start_revision(told_->value() + 1);
   call(Method::kWatch, request);
   watch_call_ = last_call_;
@@ -198,11 +201,8 @@ void EtcdClient::take(const Call& call, const std::string& message) {
 }
 
 void EtcdClient::take_watched(const etcd::WatchResponse& response) {
-  for (const etcd::Event& event : response.events()) {
-    const Zxid change(event.kv().mod_revision());
-    oracle_.heard(watched_, *told_, change);
-    told_ = change;
-  }
+  oracle_.heard(watched_, *told_, response);
+  told_ = std::max(*told_, Zxid(response.header().revision()));
   if (response.compact_revision() != 0) {
     told_.reset();
     watch_call_ = 0;

@@ -1,5 +1,6 @@
 // A client of etcd's API: calls without their framing, over one connection that it makes anew at
-// any server. It writes and reads a few keys, watches one, and keeps a lease. One thread.
+// any server. It writes and reads a few keys, watches one or all, and keeps a lease for a
+// while, with which it puts some of them. One thread.
 #pragma once
 
 #include <cstdint>
@@ -73,7 +74,7 @@ class EtcdClient final : public StreamHandler {
   uint64_t writes_ = 0;  // makes values unique
   std::map<int32_t, Call> calls_;
   int64_t lease_ = 0;
-  std::string watched_;       // the key
+  std::string watched_;       // a key, or their directory
   std::optional<Zxid> told_;  // everything of it up to here; nothing: it must be read first
   int32_t watch_call_ = 0;    // 0: none
 };

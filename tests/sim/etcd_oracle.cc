@@ -1,6 +1,8 @@
 #include "tests/sim/etcd_oracle.h"
 
 #include <algorithm>
+#include <iterator>
+#include <utility>
 
 #include "proto/jute.h"
 #include "server/state/etcd_requests.h"
@@ -20,6 +22,7 @@ void EtcdOracle::committed(Zxid zxid, const entry::Entry& entry, const state::Ef
       world_.violated("leases", "a lease that was renewed ends too early at " + text_of(zxid));
     }
   }
+  note_changes(zxid, effects);
   if (!entry.has_etcd_write() || effects.ignored) return;
   const entry::ClientWrite& write = entry.etcd_write();
   const bool is_new = writes_.emplace(write.body(), zxid).second;
@@ -28,6 +31,37 @@ void EtcdOracle::committed(Zxid zxid, const entry::Entry& entry, const state::Ef
   if (!is_new && differs) {
     world_.violated("exactly once", "a write of etcd's API happens again at " + text_of(zxid));
   }
+  if (op == state::EtcdWrite::kListDeletions) listed_after_ = std::min(listed_after_, zxid);
+  etcd::PutRequest put;
+  const bool is_put = op == state::EtcdWrite::kPut && effects.error == ErrorCode::kOk;
+  if (is_put && put.ParseFromString(write.body())) leases_[put.key()] = put.lease();
+}
+
+void EtcdOracle::note_changes(Zxid zxid, const state::Effects& effects) {
+  for (const state::TreeEvent& event : effects.events) {
+    const std::string key(effects.path_of(event));
+    if (!key.starts_with(kEtcdDirectory)) continue;
+    changes_.push_back({zxid, key, event.type == EventType::kNodeDeleted});
+    if (!changes_.back().is_deletion) continue;
+    const int64_t lease = std::exchange(leases_[key], 0);
+    if (effects.closed_session != SessionId{} && effects.closed_session.value() != lease) {
+      world_.violated("leases", key + " goes at " + text_of(zxid) + " with another's lease");
+    }
+  }
+}
+
+std::vector<EtcdOracle::Change> EtcdOracle::changes_after(const std::string& prefix,
+                                                          Zxid told) const {
+  std::vector<Change> found;
+  std::copy_if(std::partition_point(changes_.begin(), changes_.end(),
+                                    [&](const Change& one) { return one.zxid <= told; }),
+               changes_.end(), std::back_inserter(found),
+               [&](const Change& one) { return one.key.starts_with(prefix); });
+  return found;
+}
+
+bool EtcdOracle::knows_all(const std::string& prefix, Zxid told) const {
+  return changes_after(prefix, told).empty();
 }
 
 void EtcdOracle::answered(std::string_view body, Zxid revision, Zxid floor) {
@@ -65,12 +99,35 @@ void EtcdOracle::read(const std::string& key, const etcd::RangeResponse& respons
   floor_ = std::max(floor_, revision);
 }
 
-void EtcdOracle::heard(const std::string& key, Zxid told, Zxid change) {
+void EtcdOracle::heard(const std::string& prefix, Zxid told, const etcd::WatchResponse& response) {
   ++checked_;
-  const auto next = witness_.first_event(WatchKind::kData, key, told);
-  if (next && next->zxid == change) return;
-  world_.violated("watches", "a watch of " + key + " that knows all up to " + text_of(told) +
-                                 " is told of " + text_of(change) + " next");
+  const auto wrong = [&](const std::string& what, Zxid zxid) {
+    world_.violated("watches", "a watch of " + prefix + " that knows all up to " + text_of(told) +
+                                   what + text_of(zxid));
+  };
+  if (response.compact_revision() != 0) {
+    if (told >= listed_after_) wrong(" is compacted before ", Zxid(response.compact_revision()));
+    return;
+  }
+  std::vector<Change> untold = changes_after(prefix, told);
+  std::map<std::string, Zxid> last;
+  for (const Change& one : untold) last[one.key] = one.zxid;
+  Zxid before = told;
+  for (const etcd::Event& event : response.events()) {
+    const Change one{Zxid(event.kv().mod_revision()), event.kv().key(),
+                     event.type() == etcd::Event::DELETE};
+    // When a key went before deletions were listed, nobody knows.
+    const bool is_guess = one.is_deletion && one.zxid <= listed_after_ && one.zxid > told &&
+                          !witness_.existed(one.key, one.zxid);
+    if ((std::erase(untold, one) == 0 && !is_guess) || one.zxid < std::exchange(before, one.zxid)) {
+      wrong(" is told of " + one.key + " at ", one.zxid);
+    }
+  }
+  for (const Change& one : untold) {
+    if (one.zxid.value() > response.header().revision()) break;
+    const bool matters = one.is_deletion ? one.zxid > listed_after_ : one.zxid == last[one.key];
+    if (matters) wrong(" is not told of " + one.key + " at ", one.zxid);
+  }
 }
 
 void EtcdOracle::renewed(int64_t lease, int64_t sent_us, int64_t ttl_seconds) {

@@ -1,15 +1,14 @@
 // What etcd's clients were promised, compared with the entries that were committed: each write
 // happens once and where its answer says, a read shows its revision and nothing older than what
-// anybody was answered before, a watch misses nothing, and no lease ends before its time. One
-// thread.
+// anybody was answered before, a watch misses no deletion and no last value, and a lease ends no
+// sooner than it should and with just its keys. One thread.
 #pragma once
 
 #include <cstdint>
 #include <map>
-#include <optional>
-#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "proto/entry.pb.h"
 #include "proto/etcd.pb.h"
@@ -18,6 +17,9 @@
 #include "tests/sim/world.h"
 
 namespace topod::sim {
+
+// Of the keys that are written and watched.
+inline constexpr std::string_view kEtcdDirectory = "/etcd/";
 
 class EtcdOracle {
  public:
@@ -30,12 +32,11 @@ class EtcdOracle {
   // had been answered when it was asked for.
   void answered(std::string_view body, Zxid revision, Zxid floor);
   void read(const std::string& key, const etcd::RangeResponse& response, Zxid floor);
-  // A watch that has been told everything up to `told` hears of this change next.
-  void heard(const std::string& key, Zxid told, Zxid change);
+  // A watch of the keys that begin so, which has been told everything up to `told`, hears this
+  // next.
+  void heard(const std::string& prefix, Zxid told, const etcd::WatchResponse& response);
   // Whether it has been told everything that has happened.
-  [[nodiscard]] bool knows_all(const std::string& key, Zxid told) const {
-    return !witness_.first_event(WatchKind::kData, key, told);
-  }
+  [[nodiscard]] bool knows_all(const std::string& prefix, Zxid told) const;
   // The answer to a renewal that was sent at this time.
   void renewed(int64_t lease, int64_t sent_us, int64_t ttl_seconds);
 
@@ -43,10 +44,23 @@ class EtcdOracle {
   [[nodiscard]] uint64_t checked() const { return checked_; }
 
  private:
+  struct Change {
+    Zxid zxid;
+    std::string key;
+    bool is_deletion = false;
+    bool operator==(const Change&) const = default;
+  };
+
+  void note_changes(Zxid zxid, const state::Effects& effects);
+  [[nodiscard]] std::vector<Change> changes_after(const std::string& prefix, Zxid told) const;
+
   World& world_;
   const Witness& witness_;
   std::map<std::string, Zxid, std::less<>> writes_;  // by what was asked
   std::map<int64_t, int64_t> alive_until_us_;        // leases
+  std::vector<Change> changes_;
+  std::map<std::string, int64_t> leases_;  // of the keys, as they were put last
+  Zxid listed_after_{INT64_MAX};           // deletions are listed from here on
   Zxid floor_;
   uint64_t checked_ = 0;
 };

@@ -101,12 +101,15 @@ void Witness::appeared(const state::State& state, state::NodeSlot slot, Zxid zxi
   if (is_new) known->second = state.tree.path(slot);
   const std::string& path = known->second;
   const auto data = state.tree.data(slot);
-  pasts_[path].versions.push_back(
+  std::vector<Version>& versions = pasts_[path].versions;
+  // A key of etcd's clients may change its lease.
+  if (!is_new) owned_[SessionId(versions.back().stat.ephemeral_owner)].erase(id);
+  versions.push_back(
       {zxid, true, state.tree.stat(slot), std::string(data.value_or(std::string_view{}))});
-  if (!is_new || path == "/") return;
   if (state.tree.fields(slot).kind == state::NodeKind::kEphemeral) {
     owned_[SessionId(state.tree.fields(slot).owner_or_ttl_ms)].insert(id);
   }
+  if (!is_new || path == "/") return;
   const auto [parent, name] = split(path);
   pasts_[parent].children[name].push_back({zxid, Zxid{}});
   if (is_queue(parent)) queues_[parent].emplace(zxid, name);

@@ -111,17 +111,22 @@ TEST_F(EtcdCalls, AWriteIsHeldOverAChangeOfTheLeaderAndHappensOnce) {
 
 TEST_F(EtcdCalls, AProbeIsToldWhetherTheMemberServes) {
   Client& client = ensemble_.open_etcd(follower_);
-  const auto answer = [&] {
-    const EtcdStream stream = ensemble_.call(client, EtcdMethod::kHealth, "");
+  const auto answer = [&](EtcdMethod method = EtcdMethod::kHealth) {
+    const EtcdStream stream = ensemble_.call(client, method, "");
     for (const EtcdAnswer& one : std::exchange(ensemble_.etcd_answers, {})) {
       if (one.stream == stream && one.message) return one.message->text();
     }
     return std::string("no answer");
   };
   EXPECT_EQ(answer(), "\x08\x01");
+  EXPECT_EQ(answer(EtcdMethod::kHealthWatch), "\x08\x01");
+  const EtcdStream watching{client.connection, client.last_stream};
   ensemble_.isolate(follower_);
   ensemble_.advance(1'000);
   EXPECT_EQ(answer(), "\x08\x02");
+  ensemble_.advance(5'000);
+  take<etcd::LeaseRevokeResponse>(watching);
+  EXPECT_EQ(ended_.value(), etcd::kNoLeader.status());
 }
 
 TEST_F(EtcdCalls, WithoutALeaderCallsEndAfterTheHoldAndNeverAsCancelled) {
@@ -209,6 +214,32 @@ TEST_F(EtcdLeases, ALeaseLivesAsLongAsAnyMemberRenewsItAndEndsWithItsKeys) {
   ensemble_.advance(5'000);
   EXPECT_EQ(get(granter, "/leased"), "(none)");
   EXPECT_EQ(keep_alive(granter, lease), 0);
+}
+
+TEST_F(EtcdLeases, ALeaseEndsWhenItsTimeIsOverAndNotWithTheTicksOfSessions) {
+  Client& client = ensemble_.open_etcd(follower_);
+  const int64_t lease = grant(client, 2);
+  put(client, "/leased", "1", lease);
+  ensemble_.advance(1'000);
+  const int64_t asked_ms = ensemble_.now(leader_).monotonic_ms();
+  EXPECT_EQ(keep_alive(client, lease), 2);
+  ASSERT_TRUE(ensemble_.await([&] { return !ensemble_.has(follower_, "/leased"); }));
+  const int64_t lived_ms = ensemble_.now(leader_).monotonic_ms() - asked_ms;
+  EXPECT_GE(lived_ms, 2'000);
+  EXPECT_LE(lived_ms, 2'050);
+}
+
+TEST_F(EtcdLeases, ALeaseOfYearsIsRenewedAndShownLikeAnyOther) {
+  constexpr int64_t kYears = 300'000'000;
+  Client& client = ensemble_.open_etcd(follower_);
+  etcd::LeaseTimeToLiveRequest request;
+  request.set_id(grant(client, kYears));
+  EXPECT_EQ(keep_alive(client, request.id()), kYears);
+  ensemble_.advance(4'500);
+  const auto shown =
+      ask<etcd::LeaseTimeToLiveResponse>(client, EtcdMethod::kLeaseTimeToLive, request);
+  EXPECT_EQ(shown.granted_ttl(), kYears);
+  EXPECT_EQ(shown.ttl(), kYears - 5);
 }
 
 TEST_F(EtcdLeases, EveryMemberTellsWhatTheLeaderKnowsOfALeasesEnd) {

@@ -38,7 +38,7 @@ class EtcdFixture : public ::testing::Test {
     ensemble_.start_all();
     EXPECT_TRUE(ensemble_.await([&] {
       for (int member = 1; member <= ensemble_.size(); ++member) {
-        if (ensemble_.replica(member).state().feature_level < state::kEtcdLevel) return false;
+        if (ensemble_.replica(member).state().feature_level < state::kFeatureLevel) return false;
       }
       return ensemble_.leader() != 0;
     }));
@@ -91,8 +91,15 @@ class EtcdFixture : public ::testing::Test {
     request.set_ttl(seconds);
     return ask<etcd::LeaseGrantResponse>(client, EtcdMethod::kLeaseGrant, request).id();
   }
+  // The member forgets its history.
+  void restart(int member) {
+    ensemble_.crash(member);
+    ensemble_.advance(1'000);
+    ensemble_.start(member);
+    ASSERT_TRUE(ensemble_.await_agreement());
+  }
 
-  EnsembleDriver ensemble_{{.feature_level = state::kEtcdLevel}};
+  EnsembleDriver ensemble_;
   int leader_ = 0;
   int follower_ = 0;
   std::optional<EtcdStatus> ended_;

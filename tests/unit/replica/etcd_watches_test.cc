@@ -1,5 +1,6 @@
 // Watches of etcd's clients: what they are told, and from when on.
 #include "tests/unit/replica/etcd_fixture.h"
+#include "tests/unit/state/state_driver.h"
 
 namespace topod::replica {
 namespace {
@@ -10,6 +11,7 @@ using ::testing::IsEmpty;
 struct Asked {
   std::string range_end = {};
   int64_t start = 0;
+  bool fragment = false;
 };
 
 class EtcdWatching : public EtcdFixture {
@@ -20,10 +22,12 @@ class EtcdWatching : public EtcdFixture {
     create.set_key(std::string(key));
     create.set_range_end(asked.range_end);
     create.set_start_revision(asked.start);
+    create.set_fragment(asked.fragment);
     return ensemble_.call(client, EtcdMethod::kWatch, request.SerializeAsString());
   }
   // "PUT key=value" or "DELETE key" of each event; also "created" and "compacted".
   std::vector<std::string> told(const EtcdStream& stream) {
+    ensemble_.advance(100);
     std::vector<std::string> all;
     for (const auto& response : take<etcd::WatchResponse>(stream)) {
       EXPECT_TRUE(response.has_header());
@@ -64,37 +68,133 @@ TEST_F(EtcdWatching, AWatchFromAnEarlierRevisionMissesNothing) {
               ElementsAre("created", "PUT /a=2", "DELETE /a"));
 }
 
-// The events before the restart are forgotten; the znode tells what matters.
-TEST_F(EtcdWatching, AfterARestartAQuietKeyIsWatchedAsIfNothingHadHappened) {
-  put(ensemble_.open_etcd(1), "/gone", "1");
-  const int64_t quiet = put(ensemble_.open_etcd(1), "/quiet", "1");
-  put(ensemble_.open_etcd(1), "/calm/a", "1");
-  put(ensemble_.open_etcd(1), "/changed/a", "1");
-  const int64_t changed = put(ensemble_.open_etcd(1), "/changed/a", "2");
-  const int64_t later = put(ensemble_.open_etcd(1), "/busy", "1");
-  remove(ensemble_.open_etcd(1), "/gone");
-  put(ensemble_.open_etcd(1), "/busy", "2");
-  ensemble_.crash(1);
-  ensemble_.advance(1'000);
-  ensemble_.start(1);
-  ASSERT_TRUE(ensemble_.await_agreement());
+// The events before the restart are forgotten; the state tells what matters.
+TEST_F(EtcdWatching, AfterARestartAWatchIsToldTheLastValuesAndAllDeletions) {
+  Client& before = ensemble_.open_etcd(1);
+  put(before, "/d/gone", "1");
+  const int64_t quiet = put(before, "/d/quiet", "1");
+  put(before, "/d/busy", "1");
+  remove(before, "/d/gone");
+  put(before, "/d/busy", "2");
+  restart(1);
   Client& client = ensemble_.open_etcd(1);
-  const EtcdStream stream = watch(client, "/quiet", {.start = quiet + 1});
+  put(client, "/d/new", "1");
+  const EtcdStream stream = watch(client, "/d/quiet", {.start = quiet + 1});
   EXPECT_THAT(told(stream), ElementsAre("created"));
-  EXPECT_THAT(told(watch(client, "/quiet", {.start = quiet})),
-              ElementsAre("created", "PUT /quiet=1"));
-  EXPECT_THAT(told(watch(client, "/busy", {.start = quiet})), ElementsAre("created", "compacted"));
-  EXPECT_THAT(told(watch(client, "/gone", {.start = quiet})), ElementsAre("created", "compacted"));
-  const auto calm = watch(client, "/calm/", {.range_end = "/calm0", .start = later});
-  EXPECT_THAT(told(calm), ElementsAre("created"));
-  EXPECT_THAT(told(watch(client, "/calm/b", {.start = later})), ElementsAre("created"));
-  EXPECT_THAT(told(watch(client, "/calm/", {.range_end = "/calm0", .start = quiet})),
-              ElementsAre("created", "compacted"));
-  // etcd's client goes on from the revision at which it began to watch, that one included.
-  EXPECT_THAT(told(watch(client, "/changed/", {.range_end = "/changed0", .start = changed})),
-              ElementsAre("created", "PUT /changed/a=2"));
-  put(client, "/quiet", "2");
-  EXPECT_THAT(told(stream), ElementsAre("PUT /quiet=2"));
+  EXPECT_THAT(told(watch(client, "/d/quiet", {.start = quiet})),
+              ElementsAre("created", "PUT /d/quiet=1"));
+  EXPECT_THAT(told(watch(client, "/d/gone", {.start = quiet})),
+              ElementsAre("created", "DELETE /d/gone"));
+  const EtcdStream all = watch(client, "/d/", {.range_end = "/d0", .start = quiet + 1});
+  EXPECT_THAT(told(all), ElementsAre("created", "DELETE /d/gone", "PUT /d/busy=2", "PUT /d/new=1"));
+  put(client, "/d/quiet", "2");
+  EXPECT_THAT(told(stream), ElementsAre("PUT /d/quiet=2"));
+  EXPECT_THAT(told(all), ElementsAre("PUT /d/quiet=2"));
+}
+
+TEST_F(EtcdWatching, AMemberThatNeverHadAClientOfEtcdKnowsAsMuch) {
+  Client& client = ensemble_.open_etcd(leader_);
+  const int64_t first = put(client, "/d/a", "1");
+  remove(client, "/d/a");
+  ensemble_.run();
+  EXPECT_THAT(
+      told(watch(ensemble_.open_etcd(follower_), "/d/", {.range_end = "/d0", .start = first})),
+      ElementsAre("created", "DELETE /d/a"));
+}
+
+TEST_F(EtcdWatching, ARangeThatMayHaveLostKeysBeforeTheListIsCompacted) {
+  ensemble_.write(1, "/before");
+  Client& client = ensemble_.open_etcd(1);
+  const EtcdStream stream = watch(client, "/", {.range_end = "0", .start = 2});
+  const int64_t first = take<etcd::WatchResponse>(stream).at(1).compact_revision();
+  EXPECT_GT(first, 2);
+  put(client, "/after", "1");
+  EXPECT_THAT(told(stream), IsEmpty());
+  EXPECT_THAT(told(watch(client, "/", {.range_end = "0", .start = first})),
+              ElementsAre("created", "PUT /after=1"));
+}
+
+TEST_F(EtcdWatching, WhatAClientMayNotReadIsLeftOutOfWhatItHasMissed) {
+  const int64_t first = put(ensemble_.open_etcd(1), "/d/open", "1");
+  auto& owner = ensemble_.connect(1);
+  ensemble_.run();
+  for (const std::string_view path : {"/d/kept", "/d/gone"}) {
+    ensemble_.request(owner, 1, OpCode::kCreate,
+                      state::create(path, "1", {.acl = {{kPermAll, "ip", "10.0.0.1"}}}).body);
+  }
+  ensemble_.request(owner, 2, OpCode::kDelete, state::remove("/d/gone").body);
+  ensemble_.run();
+  restart(1);
+  const Asked asked{.range_end = "/d0", .start = first};
+  EXPECT_THAT(told(watch(ensemble_.open_etcd(1), "/d/", asked)),
+              ElementsAre("created", "PUT /d/open=1"));
+  EXPECT_THAT(told(watch(ensemble_.open_etcd(1, "10.0.0.1"), "/d/", asked)),
+              ElementsAre("created", "PUT /d/open=1", "PUT /d/kept=1", "DELETE /d/gone"));
+}
+
+// From the history, and after a restart from the state.
+TEST_F(EtcdWatching, MuchThatWasMissedComesInFewResponsesWhoseHeadersSayHowFarTheyReach) {
+  Client& writer = ensemble_.open_etcd(1);
+  const int64_t first = put(writer, "/d/first", "1");
+  for (int i = 1; i < 1'500; ++i) put(writer, "/d/" + std::to_string(i), "1");
+  for (const bool restarts : {false, true}) {
+    if (restarts) restart(1);
+    Client& client = ensemble_.open_etcd(1);
+    const EtcdStream stream = watch(client, "/d/", {.range_end = "/d0", .start = first});
+    ensemble_.advance(100);
+    const auto responses = take<etcd::WatchResponse>(stream);
+    ASSERT_EQ(responses.size(), 3U);
+    EXPECT_EQ(responses[0].header().revision(), first - 1);
+    EXPECT_EQ(responses[1].events_size(), 1'000);
+    EXPECT_EQ(responses[1].header().revision(), responses[1].events(999).kv().mod_revision());
+    EXPECT_EQ(responses[2].events_size(), 500);
+  }
+}
+
+TEST_F(EtcdWatching, ProgressIsToldOnlyBehindAllThatWasMissed) {
+  const int64_t first = put(ensemble_.open_etcd(1), "/a", "1");
+  restart(1);
+  Client& client = ensemble_.open_etcd(1);
+  const Moment now = ensemble_.now(1);
+  const EtcdStream stream{client.connection, 101};
+  etcd::WatchRequest create;
+  create.mutable_create_request()->set_key("/a");
+  create.mutable_create_request()->set_start_revision(first);
+  etcd::WatchRequest progress;
+  progress.mutable_progress_request();
+  for (const etcd::WatchRequest& request : {create, progress}) {
+    ensemble_.replica(1).etcd(now).message(stream, EtcdMethod::kWatch, request.SerializeAsString(),
+                                           now);
+  }
+  ensemble_.advance(100);
+  const auto responses = take<etcd::WatchResponse>(stream);
+  ASSERT_EQ(responses.size(), 3U);
+  EXPECT_EQ(responses[1].events_size(), 1);
+  EXPECT_EQ(responses[2].watch_id(), -1);
+}
+
+TEST_F(EtcdWatching, ALongRevisionIsCutOnlyForWhoAsksForFragments) {
+  Client& client = ensemble_.open_etcd(1);
+  const EtcdStream whole = watch(client, "/d/", {.range_end = "/d0"});
+  const EtcdStream cut = watch(client, "/d/", {.range_end = "/d0", .fragment = true});
+  etcd::TxnRequest txn;
+  for (const char* key : {"/d/a", "/d/b", "/d/c", "/d/d", "/d/e"}) {
+    *txn.add_success()->mutable_request_put() = put_of(key, std::string(400'000, 'x'));
+  }
+  const int64_t revision =
+      ask<etcd::TxnResponse>(client, EtcdMethod::kTxn, txn).header().revision();
+  const auto shape = [&](const EtcdStream& stream) {
+    ensemble_.advance(100);
+    std::string text;
+    for (const auto& response : take<etcd::WatchResponse>(stream)) {
+      text += std::to_string(response.events_size()) + (response.fragment() ? "+" : " ");
+    }
+    return text;
+  };
+  EXPECT_EQ(shape(whole), "0 5 ");
+  EXPECT_EQ(shape(cut), "0 2+2+1 ");
+  EXPECT_EQ(shape(watch(client, "/d/", {.range_end = "/d0", .start = revision, .fragment = true})),
+            "0 2+2+1 ");
 }
 
 TEST_F(EtcdWatching, AWatchOfTheFutureWaitsForIt) {

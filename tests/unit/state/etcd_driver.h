@@ -85,8 +85,9 @@ class EtcdDriver : public StateDriver {
   etcd::TxnResponse txn(const etcd::TxnRequest& request) {
     return write_etcd<etcd::TxnResponse>(EtcdWrite::kTxn, request);
   }
-  int64_t grant(int64_t seconds = 30) {
+  int64_t grant(int64_t seconds = 30, int64_t id = 0) {
     etcd::LeaseGrantRequest request;
+    request.set_id(id);
     request.set_ttl(seconds);
     return write_etcd<etcd::LeaseGrantResponse>(EtcdWrite::kLeaseGrant, request).id();
   }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/state/etcd_keys.h"
+#include "server/state/etcd_missed.h"
 #include "tests/unit/state/etcd_driver.h"
 
 namespace topod::state {
@@ -71,8 +72,7 @@ TEST_F(Etcd, WhateverIsAskedForIsAnswered) {
     const etcd::RangeRequest asked = range_of(key, end);
     if (!objection_to(asked, kEtcdLevel)) static_cast<void>(driver_.range(asked));
     const KeyRange range(key, end);
-    static_cast<void>(is_quiet_since(driver_.state, range, Zxid(1)));
-    static_cast<void>(only_written_at(driver_.state, range, driver_.state.applied));
+    static_cast<void>(MissedChanges(driver_.state, range, Zxid(2)).search(SIZE_MAX));
     etcd::DeleteRangeRequest deletion;
     deletion.set_key(key);
     deletion.set_range_end(end);
@@ -276,7 +276,7 @@ TEST_F(Etcd, ATxnWithinATxnIsChosenBeforeAnythingIsWritten) {
 
   *request.add_failure()->mutable_request_txn() = inner;
   EXPECT_FALSE(objection_to(request, kWholeEtcdLevel)) << "one list alone is carried out";
-  EXPECT_EQ(objection_to(request, kEtcdLevel)->text, etcd::kNestedTxn.text);
+  EXPECT_EQ(objection_to(request, kEtcdLevel)->text, etcd::kNeedsLevel4.text);
   *request.add_success()->mutable_request_put() = put_of("/inner", "1");
   EXPECT_EQ(objection_to(request, kWholeEtcdLevel)->text, etcd::kDuplicateKey.text);
 }
@@ -352,148 +352,6 @@ TEST_F(Etcd, ZooKeepersWatchersHearOfAPut) {
                                             ToldEvent{EventType::kNodeChildrenChanged, "/"},
                                             ToldEvent{EventType::kNodeCreated, "/a/b"},
                                             ToldEvent{EventType::kNodeChildrenChanged, "/a"}));
-}
-
-// ---- leases and locks ----------------------------------------------------------------------
-
-TEST_F(Etcd, ARevokedLeaseTakesItsKeysAlongAndIsGoneForGood) {
-  const int64_t lease = driver_.grant();
-  driver_.put("/a/b", "1", lease);
-  EXPECT_EQ(driver_.range(range_of("/a/b")).kvs(0).lease(), lease);
-  EXPECT_EQ(driver_.revoke(lease), "");
-  EXPECT_FALSE(driver_.exists("/a/b"));
-  EXPECT_EQ(driver_.revoke(lease), "etcdserver: requested lease not found");
-}
-
-// As Vitess deletes a keyspace: the lock is its last key.
-TEST_F(Etcd, ALeaseThatEndsTakesEmptyDirectoriesAlongWhoeverMadeThem) {
-  driver_.write(create("/g", std::nullopt));
-  const auto delete_locked = [&] {
-    driver_.write(create("/g/made-by-zookeepers-client", std::nullopt));
-    driver_.put("/g/made-by-zookeepers-client/Keyspace", "1");
-    driver_.put("/g/ks/Keyspace", "1");
-    const int64_t lease = driver_.grant();
-    for (const std::string keyspace : {"/g/ks", "/g/made-by-zookeepers-client"}) {
-      driver_.put(keyspace + "/locks/" + std::to_string(lease), "", lease);
-      driver_.remove_range(keyspace + "/Keyspace");
-      EXPECT_TRUE(driver_.exists(keyspace + "/locks"));
-    }
-    driver_.revoke(lease);
-  };
-  driver_.state.feature_level = kEtcdLevel;
-  delete_locked();
-  EXPECT_TRUE(driver_.exists("/g/ks/locks")) << "an older member leaves it, too";
-  driver_.state.feature_level = kWholeEtcdLevel;
-  driver_.put("/g/stays", "1");
-  delete_locked();
-  EXPECT_THAT(driver_.children("/g"), ElementsAre("stays"));
-}
-
-// As programs do that put their key anew with each heartbeat.
-TEST_F(Etcd, AKeyLivesAsLongAsTheLeaseThatItWasPutWithLast) {
-  const int64_t first = driver_.grant();
-  const int64_t second = driver_.grant();
-  driver_.put("/a", "1", first);
-  EXPECT_THAT(driver_.put("/a", "2", second), HasSubstr("lease")) << "an older member refuses it";
-  driver_.state.feature_level = kWholeEtcdLevel;
-  EXPECT_EQ(driver_.put("/a", "2", second), "");
-  EXPECT_EQ(driver_.put("/b", "1"), "");
-  EXPECT_EQ(driver_.put("/b", "2", second), "");
-  EXPECT_EQ(driver_.put("/c", "1", second), "");
-  EXPECT_EQ(driver_.put("/c", "2"), "");
-  EXPECT_EQ(driver_.put("/c", "2", 12'345), "etcdserver: requested lease not found");
-  driver_.revoke(first);
-  EXPECT_THAT(driver_.keys_below("/"), ElementsAre("/a", "/b", "/c"));
-  driver_.revoke(second);
-  EXPECT_THAT(driver_.keys_below("/"), ElementsAre("/c"));
-  EXPECT_EQ(recompute_digest(driver_.state), driver_.state.digest);
-}
-
-TEST_F(Etcd, TheSessionOfAnotherClientIsNoLease) {
-  const int64_t session = driver_.session.value();
-  EXPECT_EQ(driver_.revoke(session), "etcdserver: requested lease not found");
-  EXPECT_EQ(driver_.put("/a", "1", session), "etcdserver: requested lease not found");
-  // Nor does a client get hold of a lease as its session.
-  entry::Entry entry;
-  entry.mutable_attach()->set_session(driver_.grant());
-  entry.mutable_attach()->set_connection(9);
-  entry.mutable_attach()->set_secret(std::string(kPasswordBytes, '\0'));
-  EXPECT_EQ(driver_.evaluate(entry).error, ErrorCode::kSessionExpired);
-}
-
-TEST_F(Etcd, LocksOfBothKindsOfClientsStandInOneOrder) {
-  driver_.write(create("/p", std::nullopt));
-  driver_.write(create("/p/locks", std::nullopt));
-  const auto lock = [&] { return driver_.write(create("/p/locks/", "zk", {.flags = 3})); };
-  ASSERT_EQ(lock(), ErrorCode::kOk);
-  const int64_t lease = driver_.grant();
-  const std::string key = "/p/locks/" + std::to_string(lease);
-  EXPECT_TRUE(driver_.txn(create_of(key, "etcd", lease)).succeeded());
-  ASSERT_EQ(lock(), ErrorCode::kOk);
-  // ZooKeeper's clients compare names, and etcd's revisions.
-  EXPECT_THAT(driver_.children("/p/locks"), ElementsAre("0000000000", "0000000001", "0000000002"));
-  etcd::RangeRequest by_age = range_of("/p/locks/", "/p/locks0");
-  by_age.set_sort_target(etcd::RangeRequest::MOD);
-  EXPECT_THAT(driver_.keys(by_age), ElementsAre("/p/locks/0000000000", key, "/p/locks/0000000002"));
-  EXPECT_EQ(driver_.range(range_of(key)).kvs(0).value(), "etcd");
-  EXPECT_THAT(driver_.keys(range_of("/p/locks/0000000001")), IsEmpty());
-  EXPECT_FALSE(driver_.txn(create_of(key, "again", lease)).succeeded());
-  EXPECT_EQ(driver_.remove_range(key), 1);
-  EXPECT_THAT(driver_.children("/p/locks"), ElementsAre("0000000000", "0000000002"));
-}
-
-// Its names are the leases in hexadecimal.
-TEST_F(Etcd, LocksOfEtcdsOwnRecipeStandInTheSameOrder) {
-  driver_.state.feature_level = kWholeEtcdLevel;
-  driver_.write(create("/p", std::nullopt));
-  driver_.write(create("/p/locks", std::nullopt));
-  driver_.next_zxid = 0x1630abcdef001;
-  const int64_t lease = driver_.grant();
-  const std::string key = "/p/locks/1630abcdef001";
-  ASSERT_EQ(lease, 0x1630abcdef001);
-  EXPECT_TRUE(driver_.txn(create_of(key, "", lease)).succeeded());
-  EXPECT_FALSE(driver_.txn(create_of(key, "", lease)).succeeded()) << "it is there";
-  ASSERT_EQ(driver_.write(create("/p/locks/", "zk", {.flags = 3})), ErrorCode::kOk);
-  EXPECT_THAT(driver_.children("/p/locks"), ElementsAre("0000000000", "0000000001"));
-  EXPECT_EQ(driver_.remove_range(key), 1);
-  EXPECT_THAT(driver_.children("/p/locks"), ElementsAre("0000000001"));
-}
-
-TEST_F(Etcd, CandidatesOfBothKindsOfClientsStandInOneOrder) {
-  const auto stand = [&] {
-    const int64_t lease = driver_.grant();
-    const std::string key = "/r/elections/n/locks/" + std::to_string(lease);
-    EXPECT_TRUE(driver_.txn(create_of(key, "etcd", lease)).succeeded());
-    return key;
-  };
-  const std::string first = stand();
-  // ZooKeeper's clients make this directory once, and find it whoever has stood in it.
-  EXPECT_EQ(driver_.fields("/r/elections/n").kind, NodeKind::kPersistent);
-  EXPECT_EQ(driver_.write(create("/r/elections/n/", "zk", {.flags = 3})), ErrorCode::kOk);
-  const std::string last = stand();
-  EXPECT_THAT(driver_.children("/r/elections/n"),
-              ElementsAre("0000000000", "0000000001", "0000000002"));
-  const std::string second = "/r/elections/n/locks/0000000001";
-  for (const std::string prefix : {"/r/elections/n/locks/", "/r/elections/n/", "/r/"}) {
-    etcd::RangeRequest by_age = range_of(prefix, end_of_prefix(prefix));
-    by_age.set_sort_target(etcd::RangeRequest::MOD);
-    EXPECT_THAT(driver_.keys(by_age), ElementsAre(first, second, last)) << prefix;
-  }
-  EXPECT_EQ(driver_.range(range_of(second)).kvs(0).value(), "zk");
-  EXPECT_THAT(driver_.keys(range_of("/r/elections/n/0000000001")), IsEmpty());
-  const Zxid before = driver_.state.applied;
-  EXPECT_EQ(driver_.write(remove("/r/elections/n/0000000001")), ErrorCode::kOk);
-  EXPECT_FALSE(is_quiet_since(driver_.state, KeyRange(second, ""), before));
-  EXPECT_EQ(driver_.remove_range(first) + driver_.remove_range(last), 2);
-  EXPECT_TRUE(driver_.exists("/r/elections/n"));
-}
-
-TEST_F(Etcd, AnElectionOfEtcdsOwnRecipeKeepsItsNames) {
-  const int64_t lease = driver_.grant();
-  // All digits, as it happens with numbers in hexadecimal.
-  EXPECT_EQ(driver_.put("/elections/n/10000000001", "x", lease), "");
-  EXPECT_THAT(driver_.keys_below("/"), ElementsAre("/elections/n/10000000001"));
-  EXPECT_THAT(driver_.put("/elections/n/0000000001", "x", lease), HasSubstr("queue of locks"));
 }
 
 }  // namespace

@@ -89,7 +89,6 @@ TEST_F(LoadingTest, SoundRowsAreAccepted) {
 TEST_F(LoadingTest, NodesThatContradictTheTreeAreRefused) {
   load_permanent();
   ASSERT_TRUE(load(9, 1, "a"));
-  ASSERT_TRUE(load(10, 1, "e", NodeKind::kEphemeral));
   EXPECT_FALSE(load(0, 1, "zero"));
   EXPECT_FALSE(load(11, 0, ""));
   EXPECT_FALSE(load(11, 99, "orphan"));
@@ -97,7 +96,6 @@ TEST_F(LoadingTest, NodesThatContradictTheTreeAreRefused) {
   EXPECT_FALSE(load(11, 1, ""));
   EXPECT_FALSE(load(9, 1, "same id"));
   EXPECT_FALSE(load(5, 9, "older than its parent"));
-  EXPECT_FALSE(load(11, 10, "below an ephemeral"));
   EXPECT_FALSE(load(11, 1, "list", NodeKind::kPersistent, 7));
   EXPECT_FALSE(why_.empty());
 }
@@ -107,6 +105,17 @@ TEST_F(LoadingTest, EphemeralNeedsItsSession) {
   ASSERT_TRUE(load(9, 1, "e", NodeKind::kEphemeral));
   EXPECT_FALSE(finish());
   EXPECT_THAT(why_, testing::HasSubstr("session"));
+}
+
+TEST_F(LoadingTest, NothingLiesBelowTheEphemeralOfASession) {
+  load_permanent();
+  ASSERT_TRUE(load(9, 1, "e", NodeKind::kEphemeral));
+  ASSERT_TRUE(load(10, 9, "below"));
+  Session session;
+  session.id = SessionId(77);
+  state_.load_session(session);
+  EXPECT_FALSE(finish());
+  EXPECT_THAT(why_, testing::HasSubstr("has children"));
 }
 
 TEST_F(LoadingTest, EphemeralsAreGivenToTheirSession) {

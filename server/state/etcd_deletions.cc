@@ -1,0 +1,208 @@
+#include "server/state/etcd_deletions.h"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "proto/mutants.h"
+#include "proto/text.h"
+#include "server/state/etcd_changes.h"
+#include "server/state/etcd_names.h"
+#include "server/state/etcd_requests.h"
+#include "server/state/path.h"
+#include "server/state/tree_writer.h"
+
+namespace topod::state {
+
+namespace {
+
+// A block takes no more lines once it has so much: each of them copies it.
+constexpr size_t kDeletionsBlockBytes = 1'000;
+// A key or an access control list that needs more is left out, like all before it.
+constexpr size_t kDeletionLineBytesMax = size_t{64} * 1024;
+// No client can give a znode this version.
+constexpr int32_t kOwnVersion = -1;
+
+NodeSlot list_in(const State& state) {
+  const NodeSlot list = state.tree.by_id(state.deletions);
+  if (list == kNoNode) return kNoNode;
+  const NodeFields& fields = state.tree.fields(list);
+  const bool is_untouched =
+      fields.version == kOwnVersion && fields.aversion == 0 && fields.pzxid == fields.czxid;
+  return is_untouched ? list : kNoNode;
+}
+
+// The newest one has the age 0. kNoNode: it was lost with a damaged disk.
+NodeSlot block_of(const Tree& tree, NodeSlot list, int64_t age) {
+  return tree.child(list, std::to_string(tree.fields(list).children_created - 1 - age));
+}
+
+// ---- lines -----------------------------------------------------------------------------------
+
+std::string line_of(const State& state, const KeyChange& change) {
+  char digits[17];
+  std::string line(digits,
+                   std::to_chars(digits, digits + sizeof digits, state.changed.value(), 16).ptr);
+  line.append(" ").append(path_of_key(change.key));
+  if (const Acl& acl = state.acls.get(change.acl); !permits_anyone(acl, kPermRead)) {
+    constexpr std::string_view kDigits = "0123456789abcdef";
+    line += '\t';
+    for (const char byte : serialize_acl(acl))
+      line += {kDigits[byte >> 4 & 15], kDigits[byte & 15]};
+  }
+  return line.append("\n");
+}
+
+template <class Number>
+bool read_hexadecimal(std::string_view digits, Number& number) {
+  const char* const end = digits.data() + digits.size();
+  const auto parsed = std::from_chars(digits.data(), end, number, 16);
+  return parsed.ec == std::errc() && parsed.ptr == end;
+}
+
+// Nothing: it is of another range, or a super identity has written whatever he liked.
+std::optional<Deletion> deletion_in(std::string_view line, const KeyRange& range) {
+  const size_t space = line.find(" /");
+  int64_t zxid = 0;
+  if (space == line.npos || !read_hexadecimal(line.substr(0, space), zxid)) return std::nullopt;
+  line.remove_prefix(space + 1);
+  const size_t tab = line.find('\t');
+  Deletion deletion{Zxid(zxid), key_at(line.substr(0, tab))};
+  if (deletion.key.empty() || !range.contains(deletion.key)) return std::nullopt;
+  if (tab == line.npos) return deletion;
+  std::string bytes;
+  for (size_t at = tab + 1; at < line.size(); at += 2) {
+    uint8_t byte = 0;
+    if (!read_hexadecimal(line.substr(at, 2), byte)) return std::nullopt;
+    bytes += static_cast<char>(byte);
+  }
+  const auto acl = parse_acl(bytes);
+  if (!acl) return std::nullopt;
+  deletion.acl = with_subjects_meant(*acl);
+  return deletion;
+}
+
+// ---- writing ---------------------------------------------------------------------------------
+
+// All zxids that it sets are that of the last change, which so stays the greatest in the tree.
+class DeletionsWriter {
+ public:
+  DeletionsWriter(State& state, int64_t time_ms)
+      : state_(state), tree_(state.tree), writer_(state), time_ms_(time_ms) {}
+
+  // In the place of whatever has its name.
+  void begin() {
+    if (const NodeSlot other = tree_.find(kDeletedPath); other != kNoNode) remove_all(other);
+    const NodeSlot list = add(tree_.find(kZookeeperPath), last_component(kDeletedPath));
+    state_.deletions = tree_.fields(list).id;
+    add(list, "0");  // an empty directory could be deleted by anybody
+  }
+
+  void append(NodeSlot list, std::string_view lines) {
+    while (!lines.empty()) {
+      NodeSlot block = block_of(tree_, list, 0);
+      if (block == kNoNode) return begin();
+      if (tree_.data_length(block) >= kDeletionsBlockBytes) {
+        block = add(list, std::to_string(tree_.fields(list).children_created));
+      }
+      const size_t room = kDeletionsBlockBytes - tree_.data_length(block);
+      const size_t taken = lines.find('\n', std::min(room, lines.size()) - 1) + 1;
+      std::string text(tree_.data(block).value_or(std::string_view{}));
+      writer_.set_data(block, text.append(lines.substr(0, taken)));
+      raise_mzxid(block, state_.changed);
+      lines.remove_prefix(taken);
+    }
+    while (tree_.subtree(list).data_bytes > kDeletionsBytesMax) {
+      const NodeSlot oldest = block_of(tree_, list, int64_t{tree_.child_count(list)} - 1);
+      if (oldest == kNoNode || tree_.child_count(list) == 1) return begin();
+      raise_mzxid(list, tree_.fields(oldest).mzxid);
+      remove_all(oldest);
+    }
+  }
+
+  void raise_mzxid(NodeSlot slot, Zxid zxid) {
+    NodeFields fields = tree_.fields(slot);
+    fields.mzxid = std::max(fields.mzxid, zxid);
+    writer_.set_fields(slot, fields);
+  }
+
+ private:
+  NodeSlot add(NodeSlot parent, std::string_view name) {
+    NodeFields above = tree_.fields(parent);
+    ++above.children_created;
+    writer_.set_fields(parent, above);
+    NodeFields fields;
+    fields.id = NodeId(tree_.next_node_id());
+    tree_.set_next_node_id(fields.id.value() + 1);
+    fields.czxid = fields.mzxid = fields.pzxid = state_.changed;
+    fields.ctime_ms = fields.mtime_ms = time_ms_;
+    fields.version = kOwnVersion;
+    fields.acl = writer_.intern(world_acl(0));
+    return writer_.create(parent, name, std::string_view{}, fields);
+  }
+
+  // In the order of their ids, which is the same on all members.
+  void remove_all(NodeSlot top) {
+    std::vector<NodeId> ids;
+    tree_.for_each_in_subtree(top, [&](NodeSlot slot) {
+      ids.push_back(tree_.fields(slot).id);
+      return true;
+    });
+    std::sort(ids.rbegin(), ids.rend());
+    for (const NodeId id : ids) writer_.remove(tree_.by_id(id));
+  }
+
+  State& state_;
+  Tree& tree_;
+  TreeWriter writer_;
+  int64_t time_ms_;
+};
+
+}  // namespace
+
+bool lists_deletions(const State& state) { return list_in(state) != kNoNode; }
+
+void begin_listing_deletions(State& state, int64_t time_ms) {
+  if (state.feature_level < kWholeEtcdLevel || lists_deletions(state)) return;
+  DeletionsWriter(state, time_ms).begin();
+}
+
+void list_deletions(State& state, int64_t time_ms, const Effects& effects) {
+  const NodeSlot list = list_in(state);
+  if (list == kNoNode || state.feature_level < kWholeEtcdLevel) return;
+  DeletionsWriter writer(state, time_ms);
+  std::string lines;
+  for (const KeyChange& change : key_changes(state, effects)) {
+    if (change.slot != kNoNode || MUTANT(EtcdDeletionUnlisted)) continue;
+    const std::string line = line_of(state, change);
+    lines += line;
+    if (line.size() > kDeletionLineBytesMax || lines.size() > kDeletionsBytesMax) {
+      return writer.raise_mzxid(list, state.changed);
+    }
+  }
+  writer.append(list, lines);
+}
+
+Deletions find_deletions(const State& state, const KeyRange& range, Zxid from, Zxid until) {
+  const Tree& tree = state.tree;
+  const NodeSlot list = list_in(state);
+  if (list == kNoNode) return {.known_after = state.changed};
+  Deletions deletions{.known_after = tree.fields(list).mzxid};
+  for (int64_t age = 0; age < tree.child_count(list); ++age) {
+    const NodeSlot block = block_of(tree, list, age);
+    if (block == kNoNode) return {.known_after = state.changed};
+    if (tree.fields(block).mzxid < from) break;
+    deletions.read_bytes += tree.data_length(block);
+    for (const std::string_view line : split(tree.data(block).value_or(""), '\n')) {
+      std::optional<Deletion> one = deletion_in(line, range);
+      if (one && one->zxid >= from && one->zxid <= until) {
+        deletions.found.push_back(std::move(*one));
+      }
+    }
+  }
+  return deletions;
+}
+
+}  // namespace topod::state

@@ -1,0 +1,66 @@
+// What a watch has missed, as far as the state tells: the last value of each key that was put
+// since, and each listed deletion, in the order of their revisions. Values in between are not
+// known. The search may pause while the tree goes on changing; it tells only of what had happened
+// when it began. Pure; one thread.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <queue>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "proto/ids.h"
+#include "server/state/acl.h"
+#include "server/state/etcd_keys.h"
+#include "server/state/key_walk.h"
+#include "server/state/state.h"
+
+namespace topod::state {
+
+class MissedChanges {
+ public:
+  // A key that was put may have changed again by now: then this is not to be told.
+  struct Change {
+    Zxid zxid;
+    std::string key;
+    bool is_deletion = false;
+    Acl acl = {};  // who may know of a deletion; empty: everybody
+    bool operator>(const Change& other) const {
+      return std::tie(zxid, key) > std::tie(other.zxid, other.key);
+    }
+  };
+
+  // `state` must outlive it. `from`: the first revision that is wanted.
+  MissedChanges(const State& state, const KeyRange& range, Zxid from)
+      : state_(state), walk_(state, range), from_(from), until_(state.changed) {}
+
+  // Goes on for about as much work as it is to write so many bytes, and returns that work.
+  [[nodiscard]] size_t search(size_t work_bytes);
+  [[nodiscard]] bool is_searching() const { return is_searching_; }
+
+  // ---- after the search ----------------------------------------------------------------------
+  // Keys may have been deleted that nobody knows of: the first revision that would do instead.
+  [[nodiscard]] std::optional<Zxid> compacted() const { return compacted_; }
+  [[nodiscard]] bool empty() const { return changes_.empty(); }
+  [[nodiscard]] const Change& front() const { return changes_.top(); }
+  void pop() { changes_.pop(); }
+  // The last revision that it tells of.
+  [[nodiscard]] Zxid until() const { return until_; }
+
+ private:
+  [[nodiscard]] size_t add_deletions();
+  void guess_deletion(Zxid latest);
+
+  const State& state_;
+  KeyWalk walk_;
+  Zxid from_;
+  Zxid until_;
+  bool is_searching_ = true;
+  std::optional<Zxid> compacted_;
+  // A heap, so that a million are not sorted at once.
+  std::priority_queue<Change, std::vector<Change>, std::greater<>> changes_;
+};
+
+}  // namespace topod::state
