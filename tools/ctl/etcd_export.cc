@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd_names.h"
 #include "tools/ctl/text.h"
 
 namespace topod::ctl {
@@ -24,20 +24,15 @@ Result<std::string> bytes_in(const Json& entry, const char* field) {
 
 Result<Keys::value_type> key_in(const Json& entry) {
   if (!entry.is_object()) return failure(ExitCode::kUsage, "it is no object");
-  auto key = TRY(bytes_in(entry, "key"));
+  const auto key = TRY(bytes_in(entry, "key"));
   const std::string shown = "key \"" + escaped(key) + "\": ";
-  if (!state::may_be_key(key)) {
-    return failure(ExitCode::kUsage,
-                   shown +
-                       "no znode can have this path. Keys below one path are read by "
-                       "`etcdctl get --prefix /vitess -w json`");
-  }
+  if (key.empty()) return failure(ExitCode::kUsage, "it has no key");
   auto value = bytes_in(entry, "value");
   if (!value) return failure(ExitCode::kUsage, shown + value.error().what);
   ExportedNode node{.data = std::move(*value), .acls = client::open_acls(), .has_acls = false};
   const auto lease = entry.find("lease");
   node.is_ephemeral = lease != entry.end() && *lease != 0;
-  return Keys::value_type(std::move(key), std::move(node));
+  return Keys::value_type(state::path_of_key(key), std::move(node));
 }
 
 Result<Keys> keys_in(const Json& json, const std::string& name) {

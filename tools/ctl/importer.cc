@@ -21,11 +21,6 @@ constexpr size_t kStepsPerBatch = 1'000;
 constexpr const char* kPartly =
     "; a part is done, doing the same again goes on: with --overwrite, if ACLs were to be set";
 
-bool has_children(const Exported& exported, const std::string& relative) {
-  const auto next = exported.nodes.upper_bound(relative + "/");
-  return next != exported.nodes.end() && next->first.starts_with(relative + "/");
-}
-
 client::Request request_of(const ImportStep& step, const Exported& wanted, const Acls& meanwhile) {
   if (step.kind == Kind::kRemove) return client::remove_request(step.path, step.version);
   const ExportedNode& node = wanted.nodes.at(step.relative);
@@ -99,6 +94,11 @@ void plan_removals(const Exported& wanted, const Exported& there, const std::str
 }
 
 }  // namespace
+
+bool has_children(const Exported& exported, const std::string& relative) {
+  const auto next = exported.nodes.upper_bound(relative + "/");
+  return next != exported.nodes.end() && next->first.starts_with(relative + "/");
+}
 
 const char* name_of(Kind kind) {
   switch (kind) {

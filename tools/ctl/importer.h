@@ -46,6 +46,7 @@ struct ImportPlan {
 };
 
 // Pure.
+[[nodiscard]] bool has_children(const Exported& exported, const std::string& relative);
 [[nodiscard]] ImportPlan plan_import(const Exported& wanted, const Exported& there,
                                      const std::string& target, const ImportOptions& options);
 

@@ -158,6 +158,12 @@ Result<Acls> place_acls(Context& context, const Exported& wanted, Znodes& znodes
 
 Result<int> bring(Context& context, Exported wanted, Znodes& znodes, const std::string& target,
                   const ImportCommandOptions& options) {
+  // A key with a lease may have others below it: a directory takes its place.
+  for (auto& [relative, node] : wanted.nodes) {
+    if (!node.is_ephemeral || !has_children(wanted, relative)) continue;
+    node.is_ephemeral = false;
+    node.data.reset();
+  }
   const auto there = TRY(read_target(znodes, target));
   const auto above = TRY(place_acls(context, wanted, znodes, target));
   take_acls_of_place(wanted, there, above);

@@ -246,6 +246,8 @@ Result<std::vector<Znode>> Znodes::walk(const std::string& root, const WalkOptio
     auto found = TRY(Level(*this, options, depth == 0).read(level));
     level.clear();
     for (Znode& znode : found) {
+      // What topod remembers for the watches of etcd's clients is nobody's data.
+      if (znode.path == "/zookeeper") std::erase(znode.children, "deleted");
       for (const std::string& name : znode.children) {
         level.push_back(join_path(znode.path, name));
       }

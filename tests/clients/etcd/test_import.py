@@ -35,3 +35,25 @@ class Import(EtcdCase):
         # As PowerShell writes it into a file.
         self.tool('import', '-', '/copy', stdin=part.replace('\n', '\r\n').encode('utf-16'))
         self.assertEqual(self.run_command('get', '/copy/a/below'), '/copy/a/below\ngrüße\n\n\n')
+
+    def test_import_takes_keys_that_are_no_paths(self):
+        with EtcdServer() as other:
+            etcdctl(other.address, 'put', 'imported//a', 'one')
+            everything = etcdctl(other.address, 'get', '--prefix', '', '-w', 'json').stdout
+        self.tool('import', '-', stdin=everything.encode())
+        self.assertEqual(self.run_command('get', '--prefix', 'imported'), 'imported//a\none\n')
+
+    def test_a_leased_key_with_others_below_it_comes_back_as_a_directory(self):
+        lease = self.run_command('lease', 'grant', '600').split()[1]
+        self.run_command('put', f'{self.root}/from/leased', 'x', f'--lease={lease}')
+        self.run_command('put', f'{self.root}/from/leased/below', 'y')
+        exported = self.tool('export', f'{self.root}/from', '-').out
+        self.tool('import', '-', f'{self.root}/to', stdin=exported.encode())
+        self.assertEqual(self.run_command('get', '--prefix', f'{self.root}/to'),
+                         f'{self.root}/to/leased/below\ny\n')
+
+    def test_the_whole_tree_is_read_without_the_list_of_deletions(self):
+        self.run_command('put', f'{self.root}/key', 'x')
+        self.assertIn('deleted', self.tool('ls', '/zookeeper').out.split())
+        for command in (('export', '/', '-'), ('tree', '/'), ('find', '/'), ('du', '/')):
+            self.assertNotIn('deleted', self.tool(*command).err, command)

@@ -63,6 +63,7 @@ TEST(EtcdExport, HasTheDeepestPathThatAllKeysHaveInCommon) {
   EXPECT_EQ(root({key("/a/b"), key("/a/b/c")}), "/a/b");
   EXPECT_EQ(root({key("/a/b"), key("/a/bc")}), "/a");
   EXPECT_EQ(root({key("/a"), key("/b")}), "/");
+  EXPECT_EQ(root({key("stolon/a"), key("stolon/b")}), "/%%etcd/stolon");
 }
 
 TEST(EtcdExport, ThatMakesNoSenseIsRefusedWithItsKey) {
@@ -74,10 +75,7 @@ TEST(EtcdExport, ThatMakesNoSenseIsRefusedWithItsKey) {
   bad_key["key"] = 5;
   EXPECT_EQ(refused(answer({bad_key})), "f: kvs[0]: \"key\" is no base64");
   EXPECT_EQ(refused(answer({key("/a"), Json(7)})), "f: kvs[1]: it is no object");
-  for (const char* path : {"", "/", "health", "/a/", "/a//b", "/zookeeper/quota", "/a\n"}) {
-    EXPECT_THAT(refused(answer({key(path)})),
-                StartsWith("f: kvs[0]: key \"" + escaped(path) + "\": no znode"));
-  }
+  EXPECT_EQ(refused(answer({key("")})), "f: kvs[0]: it has no key");
   EXPECT_EQ(refused(answer({key("/a"), key("/a")})), "f: key \"/a\" is there twice");
 }
 
