@@ -1,4 +1,6 @@
-"""etcd's Go client with the addresses of all members, while leaders are killed."""
+"""etcd's Go client with the addresses of all members, while they are killed."""
+
+import itertools
 
 from harness.ensemble import Ensemble
 from harness.tap import TapCase
@@ -22,12 +24,19 @@ class Failover(TapCase):
         if line == '# kill the leader':
             self.killed = self.server.leader()
             self.killed.kill()
+        elif line == '# kill the next one':
+            self.killed = next(self.in_turn)
+            self.killed.kill()
         elif line == '# start it again':
             self.killed.start()
         return super()._take(line)
 
     def test_each_write_happens_once(self):
         self.run_program(new_program(self).path, self.server.hosts, 'failover')
+
+    def test_watches_go_on_wherever_they_were(self):
+        self.in_turn = itertools.cycle(self.server.members)
+        self.run_program(new_program(self).path, self.server.hosts, 'resuming')
 
 
 class EnsembleOfEtcd(Ensemble):

@@ -42,6 +42,13 @@ class GoClient(EtcdCase, TapCase):
     def test_locks(self):
         self.run_group('locks')
 
+    def test_the_service_lock(self):
+        self.run_group('lockservice')
+
+    def test_the_service_lock_is_that_of_etcd(self):
+        with EtcdServer() as etcd:
+            self.run_program(self.program.path, etcd.address, 'lockservice')
+
     def test_refusals(self):
         self.run_group('refusals')
 

@@ -48,6 +48,13 @@ class Json(EtcdCase):
         self.ask('/lease/revoke', ID=lease).read()
         self.assertNotIn('kvs', json.load(self.ask('/kv/range', key=coded('/json-leased'))))
 
+    def test_a_lock_is_taken_with_a_lease_of_ones_own_choice(self):
+        self.assertEqual(json.load(self.ask('/lease/grant', TTL=600, ID=0xabc))['ID'], '2748')
+        key = json.load(self.ask('/lock/lock', name=coded('json-lock'), lease=0xabc))['key']
+        self.assertEqual(key, coded('json-lock/abc'))
+        self.assertEqual(list(json.load(self.ask('/lock/unlock', key=key))), ['header'])
+        self.assertNotIn('kvs', json.load(self.ask('/kv/range', key=key)))
+
     def test_a_watch_tells_of_each_change_at_once(self):
         watch = self.ask('/watch', create_request={'key': coded('/json-watched')})
         self.assertTrue(json.loads(watch.readline())['result']['created'])
@@ -55,6 +62,10 @@ class Json(EtcdCase):
             self.assertEqual(etcdctl(self.endpoints, 'put', '/json-watched', value).stdout, 'OK\n')
             event = json.loads(watch.readline())['result']['events'][0]
             self.assertEqual(base64.b64decode(event['kv']['value']).decode(), value)
+
+    def test_metrics_say_whether_there_is_a_leader(self):
+        self.connection.request('GET', '/metrics')
+        self.assertIn(b'\netcd_server_has_leader 1\n', self.connection.getresponse().read())
 
     def test_errors_have_a_status_and_a_text(self):
         refused = self.ask('/kv/put', value=coded('no key'))

@@ -55,19 +55,18 @@ class Limits(EtcdCase):
             done = etcdctl(self.endpoints, 'lease', 'keep-alive', '--once', lease)
             self.assertIn(unknown, done.stdout + done.stderr)
 
-    def test_an_old_revision_is_compacted_unless_nothing_has_changed(self):
+    def test_an_old_revision_is_shown_as_long_as_it_is_remembered(self):
         def revision():
             answer = json.loads(self.run_command('get', self.root, '-w', 'json'))
             return answer['header']['revision']
         self.run_command('put', self.root, 'old')
         first = revision()
         self.run_command('put', f'{self.root}/other', 'x')
-        self.assertEqual(self.run_command('get', f'--rev={first}', self.root),
-                         f'{self.root}\nold\n')
         self.run_command('put', self.root, 'new')
+        self.assertEqual(self.run_command('get', f'--rev={first}', '--prefix', self.root),
+                         f'{self.root}\nold\n')
         compacted = 'mvcc: required revision has been compacted'
-        self.assert_refused(compacted, 'get', f'--rev={first}', self.root)
-        self.assert_refused(compacted, 'get', f'--rev={first}', '--prefix', self.root)
-        self.assert_refused(compacted, 'watch', '--rev=1', self.root)
+        self.assert_refused(compacted, 'get', '--rev=2', self.root + '/other', '--prefix')
+        self.assert_refused(compacted, 'watch', '--rev=2', '--prefix', self.root)
         self.assert_refused('mvcc: required revision is a future revision',
                             'get', f'--rev={revision() + 1_000_000}', self.root)

@@ -4,39 +4,48 @@ import (
 	"context"
 	"fmt"
 	"math/rand"
+	"sort"
 	"strings"
 
 	"../../go_client/tap"
 	"go.etcd.io/etcd/clientv3"
+	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
 )
 
 // The same random requests go to topod and to etcd, and every answer is compared. Where they differ
 // on purpose:
 //
 //   - revisions: etcd counts its changes, topod has zxids. Here they are the number of the request
-//     that made them. Of reads the header's revision is not compared;
-//   - a key that is also a directory, deleted and put again, keeps the revision of its creation and
-//     goes on counting its versions;
+//     that made them;
+//   - a key that is also a directory goes on counting its versions when it is put again;
 //   - asked for a limit and to sort by something else than the key, without an order, etcd cuts
-//     before it sorts: such requests are not made here;
-//   - keys are absolute paths, a leased key has no others below it, and a lease cannot be changed:
-//     nor are these.
+//     before it sorts: such requests are not made here.
 const (
-	steps = 1500
-	seed  = 20
+	steps  = 3000
+	leases = 3 // their IDs begin with 1
+	seed   = 20
 )
 
 var (
-	directories = []string{"/d", "/d/a", "/e"}
-	files       = []string{"/d/a/x", "/d/a/y", "/d/a-b", "/d/b", "/e/long-name", "/e/ä"}
-	keys        = append(append([]string{}, directories...), files...)
+	directories = []string{"/d", "/d/a", "/e", "d", "/d/"}
+	files       = []string{"/d/a/x", "/d/a/y", "/d/a-b", "/d/b", "/e/long-name", "/e/ä",
+		"d/a", "d-a", "/d//", "/d/../x", "/", "/zookeeper/x", "/%%e", "\xff\x00/\n"}
+	keys = append(append([]string{}, directories...), files...)
 )
 
 // side is one of the two servers, with the requests that made its revisions.
 type side struct {
 	client *clientv3.Client
 	steps  map[int64]int
-	made   []int64 // revisions, by request; 0: it changed nothing
+	made   []int64 // the revision after each request
+}
+
+// revisionAt is 0 for a request that has not been made.
+func (s *side) revisionAt(step int) int64 {
+	if step < 0 || step >= len(s.made) {
+		return 0
+	}
+	return s.made[step]
 }
 
 func (s *side) name(revision int64) string {
@@ -47,11 +56,12 @@ func (s *side) name(revision int64) string {
 }
 
 func (s *side) file(file *clientv3.GetResponse) string {
-	text := fmt.Sprintf("count %d more %v:", file.Count, file.More)
+	text := fmt.Sprintf("at %s count %d more %v:", s.name(file.Header.Revision), file.Count, file.More)
 	for _, kv := range file.Kvs {
-		text += fmt.Sprintf(" %s=%q mod %s", kv.Key, kv.Value, s.name(kv.ModRevision))
+		text += fmt.Sprintf(" %q=%q mod %s made %s lease %d", kv.Key, kv.Value, s.name(kv.ModRevision),
+			s.name(kv.CreateRevision), kv.Lease)
 		if !isDirectory(string(kv.Key)) {
-			text += fmt.Sprintf(" made %s version %d", s.name(kv.CreateRevision), kv.Version)
+			text += fmt.Sprintf(" version %d", kv.Version)
 		}
 	}
 	return text
@@ -102,40 +112,39 @@ func (s *side) txnText(answer *clientv3.TxnResponse) string {
 	return text
 }
 
-func hasWritten(answer *clientv3.TxnResponse) bool {
-	for _, part := range answer.Responses {
-		if part.GetResponsePut() != nil || part.GetResponseDeleteRange().GetDeleted() > 0 ||
-			part.GetResponseTxn() != nil && hasWritten((*clientv3.TxnResponse)(part.GetResponseTxn())) {
-			return true
-		}
+// note names the revision that there is now after this request, if it is a new one.
+func (s *side) note(step int) {
+	answer, err := s.client.Get(soon(), "/")
+	tap.Must(err, "the revision")
+	revision := answer.Header.Revision
+	if _, ok := s.steps[revision]; !ok {
+		s.steps[revision] = step
 	}
-	return false
-}
-
-func revisionOf(answer clientv3.OpResponse) int64 {
-	switch {
-	case answer.Put() != nil:
-		return answer.Put().Header.Revision
-	case answer.Del() != nil && answer.Del().Deleted > 0:
-		return answer.Del().Header.Revision
-	case answer.Txn() != nil && hasWritten(answer.Txn()):
-		return answer.Txn().Header.Revision
-	}
-	return 0
+	s.made = append(s.made, revision)
 }
 
 func (s *side) do(step int, request func(*side) clientv3.Op) string {
 	answer, err := s.client.Do(soon(), request(s))
+	s.note(step)
 	if err != nil {
-		s.made = append(s.made, 0)
 		return "error: " + err.Error()
 	}
-	revision := revisionOf(answer)
-	s.made = append(s.made, revision)
-	if revision > 0 {
-		s.steps[revision] = step
-	}
 	return s.text(answer)
+}
+
+// change ends a lease, if it exists, and mostly grants it again.
+func (s *side) change(step int, lease int64, grants bool) string {
+	shown, err := s.client.TimeToLive(soon(), clientv3.LeaseID(lease), clientv3.WithAttachedKeys())
+	tap.Must(err, "time to live")
+	sort.Slice(shown.Keys, func(a, b int) bool { return string(shown.Keys[a]) < string(shown.Keys[b]) })
+	_, err = s.client.Revoke(soon(), clientv3.LeaseID(lease))
+	text := fmt.Sprintf("granted for %d with %q, revoked: %v", shown.GrantedTTL, shown.Keys, err)
+	for again := 0; grants && again < 2; again++ {
+		_, err = clientv3.RetryLeaseClient(s.client).LeaseGrant(soon(), &pb.LeaseGrantRequest{ID: lease, TTL: lease * 1e7})
+		text += fmt.Sprintf(", granted: %v", err)
+	}
+	s.note(step)
+	return text
 }
 
 func anyOf(random *rand.Rand, texts []string) string { return texts[random.Intn(len(texts))] }
@@ -167,12 +176,13 @@ func readOptions(random *rand.Rand) []clientv3.OpOption {
 // operation makes a request that can be part of a transaction.
 func operation(random *rand.Rand) clientv3.Op {
 	key := anyOf(random, keys)
-	switch random.Intn(5) {
-	case 0, 1:
-		return clientv3.OpPut(key, anyOf(random, []string{"", "one", "two", "three"}))
-	case 2:
+	switch random.Intn(8) {
+	case 0, 1, 2, 3, 4:
+		return clientv3.OpPut(key, anyOf(random, []string{"", "one", "two", "three"}),
+			clientv3.WithLease(clientv3.LeaseID(random.Intn(leases+1))))
+	case 5:
 		return clientv3.OpDelete(key)
-	case 3:
+	case 6:
 		return clientv3.OpDelete(key, clientv3.WithPrefix())
 	}
 	return clientv3.OpGet(key, readOptions(random)...)
@@ -188,24 +198,25 @@ func comparison(random *rand.Rand, step int) func(*side) clientv3.Cmp {
 	case 2:
 		return func(*side) clientv3.Cmp { return clientv3.Compare(clientv3.Version(key), word, 1) }
 	}
-	past := random.Intn(step + 1)
+	past := step - random.Intn(50)
 	return func(s *side) clientv3.Cmp {
-		revision := int64(0)
-		if past < len(s.made) {
-			revision = s.made[past]
-		}
-		return clientv3.Compare(clientv3.ModRevision(key), word, revision)
+		return clientv3.Compare(clientv3.ModRevision(key), word, s.revisionAt(past))
 	}
 }
 
 func request(random *rand.Rand, step int) func(*side) clientv3.Op {
 	switch random.Intn(6) {
-	case 0, 1:
+	case 0:
 		key := anyOf(random, keys)
 		options := readOptions(random)
 		return func(*side) clientv3.Op { return clientv3.OpGet(key, options...) }
+	case 1:
+		key, options, past := anyOf(random, keys), readOptions(random), step-random.Intn(50)
+		return func(s *side) clientv3.Op {
+			return clientv3.OpGet(key, append(options, clientv3.WithRev(s.revisionAt(past)))...)
+		}
 	case 2:
-		key := anyOf(random, keys)
+		key := anyOf(random, files)
 		return func(*side) clientv3.Op { return clientv3.OpDelete(key, clientv3.WithPrefix(), clientv3.WithPrevKV()) }
 	case 3:
 		one := operation(random)
@@ -224,8 +235,8 @@ func request(random *rand.Rand, step int) func(*side) clientv3.Op {
 	}
 }
 
-// events tells what a watch from before everything has seen until the last file of all.
-func events(watch clientv3.WatchChan) []string {
+// events tells what a watch has seen until the last file of all.
+func (s *side) events(watch clientv3.WatchChan) []string {
 	var seen []*clientv3.Event
 	for len(seen) == 0 || string(seen[len(seen)-1].Kv.Key) != "/last" {
 		answer, ok := <-watch
@@ -237,7 +248,8 @@ func events(watch clientv3.WatchChan) []string {
 	}
 	var texts []string
 	for _, event := range seen {
-		text := fmt.Sprintf("%s %s=%q", event.Type, event.Kv.Key, event.Kv.Value)
+		text := fmt.Sprintf("%s %q=%q at %s lease %d", event.Type, event.Kv.Key, event.Kv.Value,
+			s.name(event.Kv.ModRevision), event.Kv.Lease)
 		if event.PrevKv != nil {
 			text += fmt.Sprintf(" after %s=%q", event.PrevKv.Key, event.PrevKv.Value)
 		}
@@ -246,40 +258,54 @@ func events(watch clientv3.WatchChan) []string {
 	return texts
 }
 
-// checkDifferences is given the endpoints of both, with a space between them.
-func checkDifferences(both string) {
-	var sides []*side
-	var watches []clientv3.WatchChan
-	for _, endpoints := range strings.Fields(both) {
-		client := connect(endpoints)
-		_, err := client.Delete(soon(), "/", clientv3.WithPrefix())
-		tap.Must(err, "delete everything")
-		sides = append(sides, &side{client: client, steps: map[int64]int{}})
-		begin := get(client, "/d").Header.Revision + 1
-		watches = append(watches, client.Watch(context.Background(), "/", clientv3.WithPrefix(),
-			clientv3.WithPrevKV(), clientv3.WithRev(begin)))
-	}
-	random := rand.New(rand.NewSource(seed))
-	differences := 0
-	for step := 0; step < steps && differences < 10; step++ {
-		made := request(random, step)
-		topod, etcd := sides[0].do(step, made), sides[1].do(step, made)
-		if topod != etcd {
-			differences++
-			tap.Check(false, "request %d: topod answers %s, and etcd %s", step, topod, etcd)
-		}
-	}
-	tap.Equal(0, differences, "number of different answers")
-	for _, s := range sides {
-		_, err := s.client.Put(soon(), "/last", "")
-		tap.Must(err, "the last put")
-	}
-	topod, etcd := events(watches[0]), events(watches[1])
+func (s *side) watch(from int64) clientv3.WatchChan {
+	return s.client.Watch(context.Background(), "\x00", clientv3.WithFromKey(), clientv3.WithPrevKV(), clientv3.WithRev(from))
+}
+
+func compareEvents(topod, etcd []string, what string) {
 	for i := 0; i < len(topod) && i < len(etcd); i++ {
 		if topod[i] != etcd[i] {
 			tap.Check(false, "event %d: topod tells %s, and etcd %s", i, topod[i], etcd[i])
 			break
 		}
 	}
-	tap.Equal(len(etcd), len(topod), "number of events")
+	tap.Equal(len(etcd), len(topod), "number of events "+what)
+}
+
+// checkDifferences is given the endpoints of both, with a space between them.
+func checkDifferences(both string) {
+	var sides []*side
+	var watches []clientv3.WatchChan
+	for _, endpoints := range strings.Fields(both) {
+		s := &side{client: connect(endpoints), steps: map[int64]int{}}
+		_, err := s.client.Delete(soon(), "\x00", clientv3.WithFromKey())
+		tap.Must(err, "delete everything")
+		s.note(0)
+		sides, watches = append(sides, s), append(watches, s.watch(s.made[0]+1))
+	}
+	random := rand.New(rand.NewSource(seed))
+	differences := 0
+	for step := 1; step < steps && differences < 10; step++ {
+		made := request(random, step)
+		do := func(s *side) string { return s.do(step, made) }
+		if random.Intn(15) == 0 {
+			lease, grants := int64(1+random.Intn(leases)), random.Intn(5) > 0
+			do = func(s *side) string { return s.change(step, lease, grants) }
+		}
+		if topod, etcd := do(sides[0]), do(sides[1]); topod != etcd {
+			differences++
+			tap.Check(false, "request %d: topod answers %s, and etcd %s", step, topod, etcd)
+		}
+	}
+	tap.Equal(0, differences, "number of different answers")
+	for _, s := range sides {
+		for lease := int64(1); lease <= leases; lease++ {
+			s.change(steps, lease, false)
+		}
+		_, err := s.client.Put(soon(), "/last", "")
+		tap.Must(err, "the last put")
+	}
+	compareEvents(sides[0].events(watches[0]), sides[1].events(watches[1]), "as they came")
+	since := func(s *side) []string { return s.events(s.watch(s.made[len(s.made)/10])) }
+	compareEvents(since(sides[0]), since(sides[1]), "of the past")
 }

@@ -41,8 +41,10 @@ func main() {
 		"failover":    checkFailover,
 		"files":       checkFiles,
 		"leases":      checkLeases,
+		"lockservice": checkLockService,
 		"locks":       checkLocks,
 		"refusals":    checkRefusals,
+		"resuming":    checkResuming,
 		"watches":     checkWatches,
 	})
 }

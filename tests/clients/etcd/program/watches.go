@@ -3,11 +3,11 @@ package main
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"../../go_client/tap"
 	"go.etcd.io/etcd/clientv3"
-	"go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes"
 )
 
 // next returns the next events of a watch as text: "PUT key=value" or "DELETE key".
@@ -29,6 +29,23 @@ func next(watch clientv3.WatchChan) string {
 	case <-time.After(tap.Deadline):
 		return "nothing"
 	}
+}
+
+// One revision is longer than what this client takes at once.
+func checkFragments(endpoints string) {
+	const keys = 6
+	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(endpoints, ","),
+		DialTimeout: tap.Deadline, MaxCallRecvMsgSize: 2 << 20})
+	tap.Must(err, "clientv3.New")
+	var last int64
+	for i := 0; i < keys; i++ {
+		last = create(client, fmt.Sprint("/fragments/", i), strings.Repeat("x", 500_000))
+	}
+	watch := client.Watch(soon(), "/fragments/", clientv3.WithPrefix(), clientv3.WithPrevKV(),
+		clientv3.WithFragment(), clientv3.WithRev(last+1))
+	_, err = client.Delete(soon(), "/fragments/", clientv3.WithPrefix())
+	tap.Must(err, "delete")
+	tap.Equal(keys, len((<-watch).Events), "events of one revision that came in fragments")
 }
 
 func checkWatches(endpoints string) {
@@ -55,7 +72,8 @@ func checkWatches(endpoints string) {
 
 	missed := client.Watch(context.Background(), "/watches/a", clientv3.WithRev(both.Header.Revision))
 	tap.Equal("PUT /watches/a=1;", next(missed), "an event that was missed")
-	tap.Equal(rpctypes.ErrCompacted.Error(), next(client.Watch(context.Background(), "/watches/gone", clientv3.WithRev(1))),
+	tap.Equal("PUT /watches/b=2;", next(client.Watch(context.Background(), "/watches/b", clientv3.WithRev(1))),
 		"a watch from the time before everything")
+	checkFragments(endpoints)
 	tap.Error(nil, client.Close(), "closing the client")
 }
