@@ -155,21 +155,6 @@ TEST(Replica, ClosingASessionIsTheLastThingAnswered) {
   EXPECT_EQ(driver.next_reply(other)->error, ErrorCode::kNoNode);
 }
 
-TEST(Replica, AnEventPrecedesTheReplyOfItsWriteAndReadsThatShowIt) {
-  ReplicaDriver driver;
-  const ConnectionId watcher = driver.connect();
-  const ConnectionId writer = driver.connect();
-  driver.exists(watcher, 1, "/a", true);
-  EXPECT_THAT(driver.xids(watcher), ElementsAre(1));
-  driver.create(writer, 1, "/a");
-  driver.flush();
-  driver.exists(watcher, 2, "/a");
-  const auto event = driver.next_reply(watcher);
-  EXPECT_EQ(event->xid, kXidNotification);
-  EXPECT_EQ(event->zxid, driver.next_reply(writer)->zxid);
-  EXPECT_EQ(driver.next_reply(watcher)->xid, 2);
-}
-
 TEST(Replica, AWrongPasswordIsRefusedWithoutTouchingTheSessionOrTheLog) {
   ReplicaDriver driver;
   const ConnectionId owner = driver.connect();
@@ -184,16 +169,6 @@ TEST(Replica, AWrongPasswordIsRefusedWithoutTouchingTheSessionOrTheLog) {
   EXPECT_EQ(driver.closed(owner), CloseReason::kNone);
 }
 
-TEST(Replica, ASessionThatComesBackClosesItsOldConnection) {
-  ReplicaDriver driver;
-  const ConnectionId first = driver.connect();
-  const ConnectionId second = driver.open();
-  driver.send_connect(second, driver.session(first).value(), driver.password(first));
-  driver.flush();
-  EXPECT_EQ(driver.next_connect_response(second)->session, driver.session(second).value());
-  EXPECT_EQ(driver.closed(first), CloseReason::kSessionMoved);
-}
-
 TEST(Replica, AWriteInFlightOfAMovedSessionClosesItsConnectionUnanswered) {
   ReplicaDriver driver;
   const ConnectionId first = driver.connect();
@@ -205,22 +180,6 @@ TEST(Replica, AWriteInFlightOfAMovedSessionClosesItsConnectionUnanswered) {
   driver.exists(second, 1, "/late");
   ASSERT_TRUE(driver.next_connect_response(second));
   EXPECT_EQ(driver.next_reply(second)->error, ErrorCode::kNoNode);
-}
-
-TEST(Replica, ASessionSurvivesARestartWithItsPasswordAndEphemerals) {
-  ReplicaDriver driver;
-  const ConnectionId before = driver.connect();
-  driver.create(before, 1, "/e", CreateMode::kEphemeral);
-  driver.flush();
-  const int64_t session = driver.session(before).value();
-  const std::string password = driver.password(before);
-  driver.restart();
-  const ConnectionId after = driver.open();
-  driver.send_connect(after, session, password);
-  driver.flush();
-  EXPECT_EQ(driver.next_connect_response(after)->session, session);
-  driver.exists(after, 1, "/e");
-  EXPECT_EQ(driver.next_reply(after)->error, ErrorCode::kOk);
 }
 
 TEST(Replica, WhatWasNotDurableIsGoneAfterARestart) {

@@ -26,7 +26,6 @@ std::vector<Notification> parse_notifications(std::string_view events) {
 }
 
 ReadTest::ReadTest() {
-  session_of(kSession);
   add("/a", "data of a", 10);
   add("/a/c", std::nullopt, 11);
   add("/a/b", "", 12);
@@ -34,7 +33,7 @@ ReadTest::ReadTest() {
   state_.applied = Zxid(20);
 }
 
-NodeSlot ReadTest::add(std::string_view path, NullableBytes data, int64_t zxid, const Acl& acl) {
+NodeSlot ReadTest::add(std::string_view path, NullableBytes data, int64_t zxid) {
   const NodeSlot parent = state_.tree.find(parent_path(path));
   EXPECT_NE(parent, kNoNode) << path;
   bool added = false;
@@ -43,29 +42,12 @@ NodeSlot ReadTest::add(std::string_view path, NullableBytes data, int64_t zxid, 
   state_.tree.set_next_node_id(fields.id.value() + 1);
   fields.czxid = fields.mzxid = fields.pzxid = Zxid(zxid);
   fields.ctime_ms = fields.mtime_ms = zxid * 1000;
-  fields.acl = state_.acls.acquire(acl, added);
+  fields.acl = state_.acls.acquire(world_acl(kPermAll), added);
   const NodeSlot slot = state_.tree.insert(parent, last_component(path), data, fields);
   NodeFields& above = state_.tree.mutable_fields(parent);
   above.pzxid = Zxid(zxid);
   ++above.children_created;
   return slot;
-}
-
-NodeSlot ReadTest::add_ephemeral(std::string_view path, SessionId session, int64_t zxid) {
-  const NodeSlot slot = add(path, "", zxid);
-  NodeFields& fields = state_.tree.mutable_fields(slot);
-  fields.kind = NodeKind::kEphemeral;
-  fields.owner_or_ttl_ms = session.value();
-  state_.sessions.add_ephemeral(session_of(session), fields.id);
-  return slot;
-}
-
-Session& ReadTest::session_of(SessionId id) {
-  Session* session = state_.sessions.find(id);
-  if (session != nullptr) return *session;
-  Session fresh;
-  fresh.id = id;
-  return state_.sessions.insert(std::move(fresh));
 }
 
 void ReadTest::set_mzxid(std::string_view path, int64_t zxid) {
@@ -78,7 +60,6 @@ Reply ReadTest::ask(OpCode op, std::string_view body) {
   const Reader reader{.connection = kConnection,
                       .session = kSession,
                       .ids = ids_,
-                      .skip_acl = skip_acl_,
                       .watch_limit = watch_limit_,
                       .config_node_data = config_node_data_};
   reply.error = read(state_, watches_, reader, op, body, reply.body, reply.events);

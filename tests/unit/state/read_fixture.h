@@ -37,10 +37,7 @@ class ReadTest : public ::testing::Test {
   ReadTest();
 
   // Adds a znode with czxid, mzxid and pzxid as given (pzxid also goes to its parent).
-  NodeSlot add(std::string_view path, NullableBytes data, int64_t zxid,
-               const Acl& acl = world_acl(kPermAll));
-  NodeSlot add_ephemeral(std::string_view path, SessionId session, int64_t zxid);
-  Session& session_of(SessionId id);  // made if it is new
+  NodeSlot add(std::string_view path, NullableBytes data, int64_t zxid);
   void set_mzxid(std::string_view path, int64_t zxid);
 
   Reply ask(OpCode op, std::string_view body);
@@ -55,7 +52,6 @@ class ReadTest : public ::testing::Test {
   State state_ = State::initial();
   Watches watches_;
   std::vector<AuthId> ids_ = {{"ip", "127.0.0.1"}};
-  bool skip_acl_ = false;
   uint32_t watch_limit_ = 0;
   std::string config_node_data_;
 };

@@ -1,3 +1,4 @@
+// Counts, limits and odd paths. Who is told of what, the transcripts and watches_model_test.cc say.
 #include "server/state/watches.h"
 
 #include <gmock/gmock.h>
@@ -21,12 +22,6 @@ class WatchesTest : public ::testing::Test {
     watches_.fire(type, path, connections);
     return connections;
   }
-  std::vector<ConnectionId> created(std::string_view path) {
-    return fire(EventType::kNodeCreated, path);
-  }
-  std::vector<ConnectionId> deleted(std::string_view path) {
-    return fire(EventType::kNodeDeleted, path);
-  }
   std::vector<ConnectionId> changed(std::string_view path) {
     return fire(EventType::kNodeDataChanged, path);
   }
@@ -37,43 +32,6 @@ class WatchesTest : public ::testing::Test {
   Watches watches_;
 };
 
-TEST_F(WatchesTest, DataWatchHearsOfCreationChangeAndDeletionOnce) {
-  for (const EventType type :
-       {EventType::kNodeCreated, EventType::kNodeDataChanged, EventType::kNodeDeleted}) {
-    watches_.add(kAnn, "/a", Watches::kData);
-    EXPECT_THAT(fire(type, "/a"), ElementsAre(kAnn));
-    EXPECT_THAT(fire(type, "/a"), IsEmpty());
-    EXPECT_TRUE(watches_.empty());
-  }
-}
-
-TEST_F(WatchesTest, DataWatchDoesNotHearOfChildren) {
-  watches_.add(kAnn, "/a", Watches::kData);
-  EXPECT_THAT(children_changed("/a"), IsEmpty());
-  EXPECT_THAT(changed("/a/b"), IsEmpty());
-  EXPECT_THAT(changed("/"), IsEmpty());
-  EXPECT_EQ(watches_.watch_count(), 1U);
-}
-
-TEST_F(WatchesTest, ChildWatchHearsOfChildrenAndDeletionOnly) {
-  watches_.add(kAnn, "/a", Watches::kChild);
-  EXPECT_THAT(created("/a"), IsEmpty());
-  EXPECT_THAT(changed("/a"), IsEmpty());
-  EXPECT_THAT(children_changed("/a"), ElementsAre(kAnn));
-  EXPECT_TRUE(watches_.empty());
-  watches_.add(kAnn, "/a", Watches::kChild);
-  EXPECT_THAT(deleted("/a"), ElementsAre(kAnn));
-  EXPECT_TRUE(watches_.empty());
-}
-
-TEST_F(WatchesTest, DeletionIsToldOnceToWhoWatchesDataAndChildren) {
-  watches_.add(kBob, "/a", Watches::kChild);
-  watches_.add(kAnn, "/a", Watches::kChild);
-  watches_.add(kAnn, "/a", Watches::kData);
-  EXPECT_THAT(deleted("/a"), ElementsAre(kAnn, kBob));
-  EXPECT_TRUE(watches_.empty());
-}
-
 TEST_F(WatchesTest, SettingAWatchAgainChangesNothing) {
   watches_.add(kAnn, "/a", Watches::kData);
   watches_.add(kAnn, "/a", Watches::kData);
@@ -82,103 +40,9 @@ TEST_F(WatchesTest, SettingAWatchAgainChangesNothing) {
   EXPECT_TRUE(watches_.empty());
 }
 
-TEST_F(WatchesTest, PersistentWatchHearsOfNodeAndChildrenAndStays) {
-  watches_.add(kAnn, "/a", Watches::kPersistent);
-  for (int round = 0; round < 2; ++round) {
-    EXPECT_THAT(created("/a"), ElementsAre(kAnn));
-    EXPECT_THAT(changed("/a"), ElementsAre(kAnn));
-    EXPECT_THAT(children_changed("/a"), ElementsAre(kAnn));
-    EXPECT_THAT(deleted("/a"), ElementsAre(kAnn));
-  }
-  EXPECT_THAT(created("/a/b"), IsEmpty());
-  EXPECT_EQ(watches_.watch_count(), 1U);
-}
-
-TEST_F(WatchesTest, RecursiveWatchHearsOfEverythingBelowButNotOfChildren) {
-  watches_.add(kAnn, "/a", Watches::kPersistentRecursive);
-  for (const char* path : {"/a", "/a/b", "/a/b/c"}) {
-    EXPECT_THAT(created(path), ElementsAre(kAnn)) << path;
-    EXPECT_THAT(changed(path), ElementsAre(kAnn)) << path;
-    EXPECT_THAT(deleted(path), ElementsAre(kAnn)) << path;
-    EXPECT_THAT(children_changed(path), IsEmpty()) << path;
-  }
-  for (const char* path : {"/", "/ab", "/b", "/ab/c"})
-    EXPECT_THAT(changed(path), IsEmpty()) << path;
-}
-
-TEST_F(WatchesTest, RecursiveWatchOfTheRootHearsOfEverything) {
-  watches_.add(kAnn, "/", Watches::kPersistentRecursive);
-  EXPECT_THAT(created("/a"), ElementsAre(kAnn));
-  EXPECT_THAT(changed("/"), ElementsAre(kAnn));
-  EXPECT_THAT(deleted("/a/b/c/d"), ElementsAre(kAnn));
-  EXPECT_THAT(children_changed("/"), IsEmpty());
-}
-
-TEST_F(WatchesTest, ManyRecursiveWatchesOnOneLineTellOnce) {
-  watches_.add(kAnn, "/", Watches::kPersistentRecursive);
-  watches_.add(kAnn, "/a", Watches::kPersistentRecursive);
-  watches_.add(kAnn, "/a/b", Watches::kData);
-  watches_.add(kBob, "/a/b", Watches::kPersistentRecursive);
-  EXPECT_THAT(changed("/a/b"), ElementsAre(kAnn, kBob));
-  EXPECT_EQ(watches_.watch_count(), 3U);
-}
-
-TEST_F(WatchesTest, OnlyTheOneShotPartOfAMixIsConsumed) {
-  watches_.add(kAnn, "/a", Watches::kData);
-  watches_.add(kAnn, "/a", Watches::kPersistent);
-  watches_.add(kAnn, "/a", Watches::kPersistentRecursive);
-  EXPECT_THAT(changed("/a"), ElementsAre(kAnn));
-  EXPECT_FALSE(watches_.contains(kAnn, "/a", WatcherType::kData));
-  EXPECT_TRUE(watches_.contains(kAnn, "/a", WatcherType::kPersistent));
-  EXPECT_TRUE(watches_.contains(kAnn, "/a", WatcherType::kPersistentRecursive));
-  EXPECT_THAT(changed("/a"), ElementsAre(kAnn));
-}
-
 TEST_F(WatchesTest, ConnectionsAreToldInAscendingOrder) {
   for (const ConnectionId id : {kCy, kAnn, kBob}) watches_.add(id, "/a", Watches::kData);
   EXPECT_THAT(changed("/a"), ElementsAre(kAnn, kBob, kCy));
-}
-
-TEST_F(WatchesTest, TypesFindExactlyTheirKind) {
-  watches_.add(kAnn, "/child", Watches::kChild);
-  watches_.add(kAnn, "/data", Watches::kData);
-  watches_.add(kAnn, "/persistent", Watches::kPersistent);
-  watches_.add(kAnn, "/recursive", Watches::kPersistentRecursive);
-  const std::map<std::string, WatcherType> types = {
-      {"/child", WatcherType::kChildren},
-      {"/data", WatcherType::kData},
-      {"/persistent", WatcherType::kPersistent},
-      {"/recursive", WatcherType::kPersistentRecursive}};
-  for (const auto& [path, own_type] : types) {
-    for (const auto& [other_path, type] : types) {
-      EXPECT_EQ(watches_.contains(kAnn, path, type), type == own_type) << path;
-    }
-    EXPECT_TRUE(watches_.contains(kAnn, path, WatcherType::kAny)) << path;
-    EXPECT_FALSE(watches_.contains(kBob, path, WatcherType::kAny)) << path;
-    EXPECT_FALSE(watches_.contains(kAnn, path + "/x", WatcherType::kAny)) << path;
-  }
-}
-
-TEST_F(WatchesTest, RemovalTakesOneTypeAndLeavesTheOthers) {
-  watches_.add(kAnn, "/a", Watches::kData);
-  watches_.add(kAnn, "/a", Watches::kChild);
-  watches_.add(kBob, "/a", Watches::kData);
-  EXPECT_TRUE(watches_.remove(kAnn, "/a", WatcherType::kData));
-  EXPECT_FALSE(watches_.remove(kAnn, "/a", WatcherType::kData));
-  EXPECT_FALSE(watches_.remove(kCy, "/a", WatcherType::kAny));
-  EXPECT_THAT(changed("/a"), ElementsAre(kBob));
-  EXPECT_THAT(children_changed("/a"), ElementsAre(kAnn));
-}
-
-TEST_F(WatchesTest, RemovalOfAnyTakesEverythingOnThePath) {
-  for (const Watches::Kind kind :
-       {Watches::kData, Watches::kChild, Watches::kPersistent, Watches::kPersistentRecursive}) {
-    watches_.add(kAnn, "/a", kind);
-  }
-  EXPECT_EQ(watches_.watch_count(), 4U);
-  EXPECT_TRUE(watches_.remove(kAnn, "/a", WatcherType::kAny));
-  EXPECT_TRUE(watches_.empty());
-  EXPECT_THAT(deleted("/a"), IsEmpty());
 }
 
 TEST_F(WatchesTest, ClosedConnectionLeavesNothingBehind) {
