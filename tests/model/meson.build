@@ -1,6 +1,7 @@
 # An exhaustive model of how members change; tools/check --full runs it. Always optimized: how much it
 # sees is a matter of speed.
 model_files = files(
+  'founding.cc',
   'options.cc',
   'quorums.cc',
   'sameness.cc',

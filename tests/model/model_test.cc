@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "tests/model/founding.h"
 #include "tests/model/options.h"
 #include "tests/model/search.h"
 
@@ -37,6 +38,19 @@ TEST_F(Model, FindsThatANewcomerFollowsWhoHasLeft) { EXPECT_NE(without("r16"), "
 TEST_F(Model, FindsNothingWrongInTheFirstStepsWithAllRules) {
   options.bits = 16;  // the table is full after six steps
   EXPECT_EQ(search(), nullptr);
+}
+
+TEST_F(Model, FindsNoSecondTreeAndNoEmptyOneWithAllRules) {
+  EXPECT_EQ(search_foundings(), nullptr);
+}
+
+TEST_F(Model, FindsOneWithoutAnyRuleOfFounding) {
+  for (const char* rule :
+       {"r11", "r13", "r13all", "r13called", "r13key", "r17", "r18", "r18start"}) {
+    options = {};
+    ASSERT_TRUE(set_option(std::string("no-") + rule));
+    EXPECT_NE(search_foundings(), nullptr) << rule;
+  }
 }
 
 TEST_F(Model, KnowsItsOptions) {

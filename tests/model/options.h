@@ -25,9 +25,17 @@ struct Options {
   int r8_cut = 1;
   int r9 = 1;
   int r10 = 1;
+  int r11 = 1;
   int r12 = 1;
+  int r13 = 1;
+  int r13_all = 1;
+  int r13_called = 1;
+  int r13_key = 1;
   int r15 = 1;
   int r16 = 1;
+  int r17 = 1;
+  int r18 = 1;
+  int r18_start = 1;
 
   // What may happen.
   int voters = 0;
