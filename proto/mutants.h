@@ -13,9 +13,8 @@
 // - BetterHistoryCut. A voter leaves out such candidates, and a leader does not touch a better
 //   history before a quorum has promised.
 // - PromisesDoNotTell. Who looks for a leader tells others, too, what it has applied.
-// Some are found only where members change while they serve: those from OnlyNewQuorum on. With
-// `--always changes` all worlds are such.
-// Those that begin with Etcd need clients of etcd's API: the simulator lets them take part.
+// Those from AnswerBeforeConfirm to LevelRisesAtOnce need members that change while they serve,
+// those that begin with Etcd clients of etcd's API: the simulator makes such worlds for them.
 // One rule has no mutant: that a promise which was given before does not count again. To do harm,
 // two leaders must be promised the same epoch by one server while each keeps a quorum of links, one
 // of them with links whose other ends are gone; no world has come to that.
@@ -84,6 +83,13 @@ namespace topod {
   X(VotesByState, "who does not know yet that it is a voter does not vote")                     \
   X(BetterHistoryEndsReign, "a leader gives up for one better history, though it has a quorum") \
   X(FoundsAtOnce, "a blank server whose file names no others waits for no call")                \
+  X(SeveralFoundAtOnce, "blank voters that have found each other wait for no call")             \
+  X(CallsIgnored, "a blank server founds an ensemble though a member has called it")            \
+  X(LostDisksFound, "a server founds an ensemble though it knows that it had data")             \
+  X(StraysServe, "a single server with data serves at once when its file names others")         \
+  X(GivenUpServes, "a server goes on though another ensemble has succeeded its own")            \
+  X(GivenUpForgotten, "a restart forgets that the ensemble was given up")                       \
+  X(FilesWinAtFirst, "until there is a configuration, the voters are those of the file")        \
   X(StrangersFollowed, "a server follows leaders whose ensemble it does not know")              \
   X(FilesWin, "the voters are those of a server's file, whatever the members have agreed on")   \
   X(LevelRisesAtOnce, "members may change before all of them know what that is")                \

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "server/admin/members_in_file.h"
 #include "server/config/logging.h"
 #include "server/config/peer_trust.h"
 #include "server/net/peer_acceptor.h"
@@ -101,6 +102,7 @@ void MemberLinks::connect(Parts parts) {
 void MemberLinks::start(const replica::Replica& replica) {
   has_started_ = true;
   if (members_may_change_) follow(replica);
+  introduce(replica);
   if (mesh_) mesh_->start(parts_->loop);
 }
 
@@ -163,7 +165,11 @@ void MemberLinks::follow(const replica::Replica& replica) {
   const zab::Membership& membership = replica.zab().membership();
   if (membership.revision() == followed_) return;
   followed_ = membership.revision();
-  if (membership.has_configuration()) tell_role(state::configuration_of(replica.state()));
+  if (membership.has_configuration()) {
+    const state::Configuration agreed = state::configuration_of(replica.state());
+    tell_role(agreed);
+    tell_about_file(agreed);
+  }
   // Until then the file says it all.
   if (!mesh_ || (!membership.has_configuration() && membership.texts().empty())) return;
   mesh_->require_level(state::kConfigurationLevel);
@@ -178,8 +184,7 @@ void MemberLinks::tell_role(const state::Configuration& agreed) {
                      : self->role == state::MemberRole::kObserver ? "observer"
                                                                   : "voter";
   if (told_role_ == role) return;
-  const bool is_first = told_role_.empty();
-  const bool was_member = !is_first && told_role_ != "guest";
+  const bool was_member = !told_role_.empty() && told_role_ != "guest";
   told_role_ = role;
   config::log_info("ensemble",
                    !is_guest ? "this server is a member"
@@ -189,20 +194,66 @@ void MemberLinks::tell_role(const state::Configuration& agreed) {
                        : "this server is no member: the ensemble serves it as a guest until "
                          "topoctl member add makes it one",
                    {{"role", role}, {"members", ids_of(agreed.members)}});
-  const std::string file = ids_of(config_.members);
-  if (!is_first || file.empty() || file == ids_of(agreed.members)) return;
-  config::log_info("ensemble",
-                   "the configuration file names other members than the ensemble has agreed on, "
-                   "which is what counts",
-                   {{"file", file}, {"members", ids_of(agreed.members)}});
+}
+
+void MemberLinks::tell_about_file(const state::Configuration& agreed) {
+  const std::string differing =
+      admin::text_of_ids(admin::differences_in(config_.members, agreed.members).all());
+  if (std::exchange(told_differing_, differing) != differing && !differing.empty() &&
+      !config_.members.empty()) {
+    config::log_info("ensemble",
+                     "the configuration file names other members than the ensemble has agreed on, "
+                     "which is what counts",
+                     {{"file", ids_of(config_.members)},
+                      {"members", ids_of(agreed.members)},
+                      {"differsIn", differing}});
+  }
+  if (!admin::would_begin_empty(config_, agreed.members)) return;
+  warn_once(
+      "with this configuration file the server would begin an empty tree if it lost its disk: "
+      "write "
+      "beginsEmpty=false into it");
+}
+
+void MemberLinks::tell_about_data(const zab::Membership& membership) {
+  if (membership.is_given_up()) {
+    warn_once(
+        "this server serves no more: topoctl member recover has let another ensemble go on in the "
+        "place of its own. It can join that one with an empty data directory");
+  } else if (membership.is_missed()) {
+    warn_once(
+        "a member of an ensemble knows this server, whose data directory is empty: it waits for "
+        "the voters of that ensemble, and begins no tree of its own");
+  } else if (membership.awaits_answers()) {
+    warn_once(
+        "this server has data from when it was alone: it serves when all other voters of its "
+        "configuration file have answered, none with data of its own");
+  } else if (!members_may_change_ && membership.differs()) {
+    warn_once(
+        "the configuration file names other voters, weights or groups than the data, which is what "
+        "counts. Members change from featureLevelMax=2 on");
+  }
+}
+
+void MemberLinks::warn_once(std::string_view what) {
+  if (!warned_.insert(what).second) return;
+  config::log_warn("ensemble", what, {{"dataDir", config_.data_dir}});
+}
+
+// What this server says of itself in handshakes.
+void MemberLinks::introduce(const replica::Replica& replica) {
+  if (!mesh_) return;
+  const zab::Membership& membership = replica.zab().membership();
+  // Members of the ensemble that was given up must get far enough to be told so.
+  mesh_->set_ensemble(membership.ensemble(), membership.votes() && !membership.is_successor());
+  if (membership.has_founders()) mesh_->compare_no_voters();
 }
 
 void MemberLinks::tick(const replica::Replica& replica) {
   if (has_started_ && !mesh_ && members_may_change_) open_late(replica);
-  if (!mesh_) return;
-  const zab::Membership& membership = replica.zab().membership();
-  mesh_->set_ensemble(membership.ensemble(), membership.votes());
-  mesh_->set_leader(replica.zab().leader());
+  tell_about_data(replica.zab().membership());
+  introduce(replica);
+  if (mesh_) mesh_->set_leader(replica.zab().leader());
 }
 
 void MemberLinks::stop() {

@@ -13,7 +13,9 @@
 #include <future>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <asio/io_context.hpp>
@@ -68,7 +70,13 @@ class MemberLinks {
   [[nodiscard]] Result<> open(std::vector<config::HostPort> addresses);
   void open_late(const replica::Replica& replica);
   void follow(const replica::Replica& replica);
+  void introduce(const replica::Replica& replica);
+  // In the log.
   void tell_role(const state::Configuration& agreed);
+  void tell_about_file(const state::Configuration& agreed);
+  void tell_about_data(const zab::Membership& membership);
+  // `what`: a literal.
+  void warn_once(std::string_view what);
 
   asio::io_context& io_;
   const config::Config& config_;
@@ -85,6 +93,8 @@ class MemberLinks {
   std::future<Result<std::vector<config::HostPort>>> places_;  // where, once it is looked up
   std::string told_role_;                                      // in the log
   std::string told_trouble_;                                   // likewise
+  std::string told_differing_;                                 // likewise
+  std::set<std::string_view> warned_;                          // likewise
   std::optional<net::PeerSecrets> taken_secrets_;
 };
 

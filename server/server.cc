@@ -102,7 +102,7 @@ Result<> Server::load(recovery::OpenedData& data) {
       replica.client_port_is_secure ? listener_->secure_port() : listener_->port();
   replica.first_zxid = recovery::founding_zxid(clock_.now().wall_ms);
   if (config::members_may_change(config_)) {
-    replica.newly_listed = TRY(recovery::newly_listed(config_));
+    replica.newly_listed = TRY(recovery::newly_listed(config_, data));
     awaits_listed_ = !replica.newly_listed.empty();
   }
   replica_.emplace(std::move(replica), std::move(*data.state), Incarnation(entropy_.number()));
@@ -180,12 +180,6 @@ void Server::serve_operator() {
 }
 
 void Server::warn_of_what_keeps_it_from_voting() const {
-  if (replica_->zab().membership().is_missed()) {
-    config::log_warn("start",
-                     "a member of an ensemble knows this server, whose data directory is empty: it "
-                     "waits for the voters of that ensemble, and begins no tree of its own",
-                     {{"dataDir", config_.data_dir}});
-  }
   if (replica_->zab().membership().seeks_lost_data() && !config_.begins_empty) {
     config::log_warn("start",
                      "waiting for members with data: beginsEmpty=false, and the data directory is "
@@ -199,12 +193,6 @@ void Server::warn_of_what_keeps_it_from_voting() const {
         "--help; what was put aside is in damaged-<n>",
         {{"dataDir", config_.data_dir}});
   }
-  if (!replica_->zab().membership().differs()) return;
-  config::log_error("start",
-                    "this server does not vote: the configured voters, weights or groups are not "
-                    "those of the ensemble that its data belong to. Undo the change; to change the "
-                    "voters, see topoctl member --help",
-                    {{"dataDir", config_.data_dir}});
 }
 
 void Server::join(recovery::OpenedData data) {

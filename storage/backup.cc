@@ -130,7 +130,7 @@ Result<> send_tree(const std::string& tree_dir, int socket) {
 
 // A log that says, as after the installation of a snapshot, that the tree holds all before it.
 Result<LogPosition> begin_log(const std::string& log_dir, const DirectoryIdentity& identity,
-                              const CheckpointMeta& meta) {
+                              const CheckpointMeta& meta, std::string_view founding) {
   FileSystem& files = posix_file_system();
   auto log = Log::open(files, log_dir, {identity.instance, identity.server}, {}, {});
   if (!log) {
@@ -142,6 +142,7 @@ Result<LogPosition> begin_log(const std::string& log_dir, const DirectoryIdentit
   batch.add(LogRecordKind::kSnapshot, meta.zxid, kGeneration, to_hex(meta.digest_low));
   batch.add(LogRecordKind::kAcceptedEpoch, Zxid(), meta.accepted_epoch.value(), {});
   batch.add(LogRecordKind::kCurrentEpoch, Zxid(), meta.current_epoch.value(), {});
+  if (!founding.empty()) batch.add(LogRecordKind::kFounding, Zxid(), 0, founding);
   const std::string_view piece = batch.bytes();
   const auto end = TRY((*log)->append({&piece, 1}));
   TRY(name_owner(files, log_dir, identity));
@@ -217,7 +218,7 @@ Result<> adopt_tree(const DataDir& directory, const std::string& log_dir, const 
   adopted.accepted_epoch = Epoch(std::min(last.value() + amendment.epochs_left_out, kEpochMax - 1));
   adopted.digest_low = amendment.digest_low;
   adopted.digest_high = amendment.digest_high;
-  const auto position = TRY(begin_log(log_dir, directory.identity(), adopted));
+  const auto position = TRY(begin_log(log_dir, directory.identity(), adopted, amendment.founding));
   adopted.log_segment = position.segment;
   adopted.log_offset_bytes = position.offset;
   {

@@ -36,6 +36,7 @@ struct Amendment {
   // Skipped, so that new transactions come after all that clients have seen since the backup (see
   // kRestoredEpochs).
   uint32_t epochs_left_out = 0;
+  std::string founding = {};  // the log's record; empty: the first start founds an ensemble
 };
 
 // Moves this copy into a new data directory as its tree and begins a log that goes on from the

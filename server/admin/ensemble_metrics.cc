@@ -32,6 +32,8 @@ void add_role(const Figures& figures, MetricFamilies& families) {
   families.gauge("topod_votes", "Whether this server counts for a quorum.", figures.votes ? 1 : 0);
   families.gauge("topod_diverged", "Whether its state differs from that of the majority.",
                  figures.has_diverged ? 1 : 0);
+  families.gauge("topod_file_differs", "Whether its file names other members than its data.",
+                 figures.file_differs ? 1 : 0);
   families.gauge("topod_server_id", "As myid says.", figures.server.value());
   families.gauge("topod_leader_id",
                  "Whom it follows, itself perhaps; 0, or -1 where a server has that id: nobody.",

@@ -73,7 +73,9 @@ struct Figures {
   bool is_serving = false;    // up to date with a leader
   bool is_read_only = false;  // without a leader, serves what clients may read then
   bool votes = false;
-  bool voters_differ = false;  // from those of the ensemble: it does not vote
+  bool file_differs = false;    // in the members from the data, which count
+  bool awaits_answers = false;  // it was alone, and its file names other voters now
+  bool is_given_up = false;     // another ensemble has gone on in the place of its own
   bool has_diverged = false;
   bool members_change = false;  // this is not finished
   int64_t leader = 0;           // nobody's id: none

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <cmath>
 #include <iterator>
-#include <map>
 #include <set>
 
+#include "server/admin/members_in_file.h"
 #include "server/admin/text.h"
 #include "server/config/config_node.h"
 
@@ -87,34 +87,22 @@ void append_configured(std::string& text, const config::Config& config) {
   text += "membership: \n" + config::config_node_text(config);
 }
 
-// The members that only one of the two names, or that have other addresses in each.
-std::set<ServerId> differences(const std::vector<config::Member>& configured,
-                               const std::vector<config::Member>& agreed) {
-  std::map<ServerId, std::vector<state::PeerAddress>> left;
-  for (const config::Member& member : configured) left[member.id] = member.addresses;
-  std::set<ServerId> different;
-  for (const config::Member& member : agreed) {
-    const auto found = left.find(member.id);
-    if (found == left.end() || found->second != member.addresses) different.insert(member.id);
-    if (found != left.end()) left.erase(found);
-  }
-  for (const auto& [id, addresses] : left) different.insert(id);
-  return different;
+void append_ids(std::string& text, std::string_view key, const std::set<ServerId>& ids) {
+  if (!ids.empty()) fmt::format_to(std::back_inserter(text), "{}={}\n", key, text_of_ids(ids));
 }
 
 void append_agreed(std::string& text, const Settings& settings) {
   for (const Guest& guest : settings.guests) {
     fmt::format_to(std::back_inserter(text), "guest.{}={}\n", guest.id.value(), guest.line);
   }
-  std::string ids;
-  for (const ServerId id : differences(settings.config.members, settings.agreed.members)) {
-    ids += (ids.empty() ? "" : ",") + std::to_string(id.value());
-  }
-  if (!ids.empty()) text += "differsInFile=" + ids + "\n";
-  const config::Config& config = settings.config;
-  if (config.begins_empty && config.members.size() < 2 && settings.agreed.members.size() > 1) {
-    text += "beginsEmpty=true\n";
-  }
+  const FileDifferences file = differences_in(settings.config.members, settings.agreed.members);
+  append_ids(text, "differsInFile", file.all());
+  append_ids(text, "addedInFile", file.added);
+  append_ids(text, "missingInFile", file.missing);
+  append_ids(text, "votersInFile", file.voters);
+  append_ids(text, "observersInFile", file.observers);
+  append_ids(text, "movedInFile", file.moved);
+  if (would_begin_empty(settings.config, settings.agreed.members)) text += "beginsEmpty=true\n";
   text += "membership: \n" + state::lines_of(settings.agreed.members) +
           state::version_line(settings.agreed.version);
 }
@@ -219,10 +207,13 @@ std::string status_text(const Figures& figures) {
                      *lost_ms);
     }
   }
-  if (figures.voters_differ) {
-    text +=
-        "Not voting: the configured voters are not those of the ensemble; configure those again, "
-        "and see topoctl member --help\n";
+  if (figures.is_given_up) {
+    text += "Given up: another ensemble has gone on in the place of this server's\n";
+  } else if (figures.awaits_answers) {
+    fmt::format_to(std::back_inserter(text),
+                   "Own data: {} znodes; it serves when the other voters of its file have "
+                   "answered, none with data of its own\n",
+                   figures.znodes);
   }
   if (!figures.last_change.empty()) text += "Last change: " + figures.last_change + "\n";
   return text + refused;
@@ -279,6 +270,8 @@ std::string conf_text(const Settings& settings, const DirectorySizes& sizes) {
   const config::Member* self = settings.self();
   const bool has_others = self != nullptr && settings.members().size() > 1;
   if (has_others) append_quorum(text, config, *self);
+  append_ids(text, "votersInData", settings.voters_in_data);
+  if (!config.begins_empty) text += "beginsEmpty=false\n";
   if (!settings.agreed.members.empty()) {
     append_agreed(text, settings);
   } else if (has_others) {

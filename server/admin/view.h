@@ -83,6 +83,8 @@ struct Settings {
   // it has not.
   state::Configuration agreed = {};
   std::vector<Guest> guests = {};  // only a leader knows them
+  // Until then: those that it was founded with, if the file says something else.
+  std::set<ServerId> voters_in_data = {};
 
   // Those that count.
   [[nodiscard]] const std::vector<config::Member>& members() const {

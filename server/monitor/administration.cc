@@ -126,6 +126,11 @@ std::vector<admin::Guest> Administration::guests() const {
 }
 
 admin::Settings Administration::settings() const {
+  const zab::Membership& membership = replica_.zab().membership();
+  std::set<ServerId> voters_in_data;
+  if (membership.differs()) {
+    for (const zab::Voter& voter : membership.voters()) voters_in_data.insert(voter.id);
+  }
   return {.config = config_,
           .client_port = facts_.client_port,
           .secure_client_port = facts_.secure_client_port,
@@ -134,7 +139,8 @@ admin::Settings Administration::settings() const {
           .metrics_port = facts_.metrics_port,
           .metrics_https_port = facts_.metrics_https_port,
           .agreed = state::configuration_of(replica_.state()),
-          .guests = guests()};
+          .guests = guests(),
+          .voters_in_data = std::move(voters_in_data)};
 }
 
 admin::SessionsDump Administration::sessions() const {

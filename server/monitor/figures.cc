@@ -2,6 +2,7 @@
 // meanwhile.
 #include <algorithm>
 
+#include "server/admin/members_in_file.h"
 #include "server/monitor/administration.h"
 
 namespace topod::monitor {
@@ -75,6 +76,13 @@ std::vector<loop::PeerFigures> peers_of(const loop::PeerView* view,
   return peers;
 }
 
+bool file_differs(const config::Config& config, const replica::Replica& replica) {
+  const zab::Membership& membership = replica.zab().membership();
+  if (!membership.has_configuration()) return membership.differs();
+  const state::Configuration agreed = state::configuration_of(replica.state());
+  return !admin::differences_in(config.members, agreed.members).all().empty();
+}
+
 }  // namespace
 
 admin::Figures Administration::figures() const {
@@ -97,7 +105,9 @@ admin::Figures Administration::figures() const {
       .is_serving = replica_.serving(),
       .is_read_only = clients.is_read_only(),
       .votes = zab.membership().votes(),
-      .voters_differ = zab.membership().differs(),
+      .file_differs = file_differs(config_, replica_),
+      .awaits_answers = zab.membership().awaits_answers(),
+      .is_given_up = zab.membership().is_given_up(),
       .has_diverged = zab.diverged(),
       .members_change = !zab.membership().is_settled(),
       .leader = leader_number(zab),

@@ -62,6 +62,8 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   // The other members from now on, as the ensemble has agreed on them. So nobody compares the
   // voters of files any more.
   void set_members(std::vector<PeerMember> members);
+  // The ensemble is founded, and its voters are those of its data, whatever files say.
+  void compare_no_voters() { hello_.voters_hash = 0; }
   // Members that do not know this feature level are refused from now on.
   void require_level(uint32_t level) { required_level_ = level; }
   // The ensemble that is named in handshakes from now on; id 0: not known yet.

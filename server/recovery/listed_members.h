@@ -9,11 +9,14 @@
 #include "proto/error.h"
 #include "proto/ids.h"
 #include "server/config/config.h"
+#include "server/recovery/startup.h"
 
 namespace topod::recovery {
 
-// Nothing is new to a data directory that has no list: it begins with this one.
-[[nodiscard]] Result<std::set<ServerId>> newly_listed(const config::Config& config);
+// A data directory without a list begins with its founders, if it knows no later members; else with
+// the file. Before its state is taken out of `data`.
+[[nodiscard]] Result<std::set<ServerId>> newly_listed(const config::Config& config,
+                                                      const OpenedData& data);
 // They have joined.
 Result<> note_listed(const config::Config& config);
 

@@ -107,14 +107,14 @@ bool others_have_data(const config::Config& config, storage::FileSystem& log_fil
                      [&](const auto& voter) { return voter.server() != config.server_id.value(); });
 }
 
-std::string founding_alone(const storage::DirectoryIdentity& identity, EnsembleId ensemble) {
+entry::Founding founding_alone(const storage::DirectoryIdentity& identity, EnsembleId ensemble) {
   entry::Founding founding;
   founding.set_ensemble(ensemble.value());
   entry::Founding::Voter& self = *founding.add_voters();
   self.set_server(identity.server.value());
   self.set_weight(1);
   self.set_instance(to_bytes(identity.instance));
-  return founding.SerializeAsString();
+  return founding;
 }
 
 storage::DirectoryIdentity fresh_identity(ServerId server, system::Entropy& entropy) {

@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "proto/entry.pb.h"
 #include "proto/error.h"
 #include "proto/ids.h"
 #include "server/config/config.h"
@@ -36,8 +37,8 @@ namespace topod::recovery {
 
 // For the log of a server that goes on alone without what was damaged: another ensemble, which it
 // founds. What is lost may have been the news that others vote, and those serve as the one it was.
-[[nodiscard]] std::string founding_alone(const storage::DirectoryIdentity& identity,
-                                         EnsembleId ensemble);
+[[nodiscard]] entry::Founding founding_alone(const storage::DirectoryIdentity& identity,
+                                             EnsembleId ensemble);
 
 // An identity without a tree or a log has made promises that nobody remembers; the others would
 // still count its votes. Such a directory gets a new identity.

@@ -349,9 +349,10 @@ Result<std::optional<LogPosition>> Opening::cut_log(const LogDamage& damage,
   storage::FileSystem& files = *data_.log_files;
   const std::string parent = config_.log_dir.empty() ? data_.dir.path() : config_.log_dir;
   const auto aside = TRY(storage::make_damaged_folder(files, parent));
-  const std::string founding = options_.feature_level >= state::kConfigurationLevel
-                                   ? founding_alone(data_.identity, EnsembleId(entropy_.number()))
-                                   : std::string();
+  const std::string founding =
+      options_.feature_level >= state::kConfigurationLevel
+          ? founding_alone(data_.identity, EnsembleId(entropy_.number())).SerializeAsString()
+          : std::string();
   const auto from = storage::set_aside_damaged(files, data_.log_dir, aside, data_.log_identity,
                                                log_options_, damage, base, founding);
   if (!from) return log_failure(from.error());

@@ -52,6 +52,7 @@ Result<> apply_log(const storage::DataDir& dir, StoppedData& data, bool without_
   }
   promises.accepted_epoch = std::max(tree.meta.accepted_epoch, scan.contents.accepted_epoch());
   promises.current_epoch = std::max(tree.meta.current_epoch, scan.contents.current_epoch());
+  if (!promises.founding.ParseFromString(scan.contents.founding())) promises.founding.Clear();
   if (scan.batches == 0) return {};
   storage::LogReader reader(files, log_dir, identity, scan, from.value_or(scan.begin));
   while (true) {

@@ -15,6 +15,9 @@ namespace topod::recovery {
 
 namespace {
 
+// Each is named on every link and in every file of the log.
+constexpr int kPredecessorsMax = 16;
+
 const state::ConfiguredMember* find_member(const state::Configuration& agreed, ServerId id) {
   const auto found = std::find_if(agreed.members.begin(), agreed.members.end(),
                                   [&](const auto& member) { return member.id == id; });
@@ -43,6 +46,15 @@ Result<> name_only_voter(state::State& state, const storage::DirectoryIdentity& 
   state::evaluate(state, Zxid(state.applied.value() + 1), entry, effects);
   state.changes.clear();
   return {};
+}
+
+entry::Founding successor_of(const entry::Founding& given_up,
+                             const storage::DirectoryIdentity& identity) {
+  entry::Founding founding = founding_alone(identity, identity.ensemble);
+  auto& succeeds = *founding.mutable_succeeds() = given_up.succeeds();
+  if (given_up.ensemble() != 0) succeeds.Add(given_up.ensemble());
+  if (succeeds.size() > kPredecessorsMax) succeeds.erase(succeeds.begin());
+  return founding;
 }
 
 }  // namespace
@@ -75,11 +87,13 @@ Result<std::string> go_on_alone(const std::string& data_dir, uint32_t epochs_lef
   config::Config config;
   if (data.log_dir != dir.wal_path()) config.log_dir = data.log_dir;
   const auto aside = TRY(put_aside(config, files, dir, fresh));
-  TRY(storage::adopt_tree(dir, data.log_dir, draft,
-                          {.changes = {},
-                           .digest_low = state.digest.low(),
-                           .digest_high = state.digest.high(),
-                           .epochs_left_out = epochs_left_out}));
+  TRY(storage::adopt_tree(
+      dir, data.log_dir, draft,
+      {.changes = {},
+       .digest_low = state.digest.low(),
+       .digest_high = state.digest.high(),
+       .epochs_left_out = epochs_left_out,
+       .founding = successor_of(data.promises.founding, fresh).SerializeAsString()}));
   return aside;
 }
 

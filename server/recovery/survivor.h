@@ -26,9 +26,9 @@ struct Survivor {
 [[nodiscard]] Result<Survivor> examine_survivor(const std::string& data_dir);
 
 // All that its log holds counts as committed. The directory gets a new identity in an ensemble of
-// its own, in which this server is the only voter: whoever comes back from the old one is refused.
-// What was there moves into damaged-<n>/, whose path is returned. If it fails before that, nothing
-// has changed. `epochs_left_out`: see storage::Amendment.
+// its own, in which this server is the only voter: whoever comes back from the old one is told so,
+// and serves no more. What was there moves into damaged-<n>/, whose path is returned. If it fails
+// before that, nothing has changed. `epochs_left_out`: see storage::Amendment.
 [[nodiscard]] Result<std::string> go_on_alone(const std::string& data_dir, uint32_t epochs_left_out,
                                               int64_t wall_ms, system::Entropy& entropy);
 

@@ -80,21 +80,21 @@ void MemberChanges::resolve(entry::Entry& entry) {
   configuration.set_error(static_cast<int32_t>(error));
 }
 
-// Their addresses as the members tell them; all files agree about voters, weights and groups.
+// The voters that the ensemble was founded with, at the addresses that they tell.
 std::optional<entry::Entry> MemberChanges::first() const {
   zab::Reconfiguration& rules = zab_.leading()->reconfiguration();
   if (config_.members.empty() || !rules.needs_first()) return std::nullopt;
+  const std::vector<zab::PeerConfig>& listed = zab_.membership().members();
   const bool has_groups =
-      std::any_of(config_.members.begin(), config_.members.end(),
-                  [](const zab::PeerConfig& member) { return member.group != 0; });
+      std::ranges::any_of(listed, [](const zab::PeerConfig& member) { return member.group != 0; });
   // All at once: an observer's line alone would be an ensemble without voters.
   std::string lines;
-  for (const zab::PeerConfig& member : config_.members) lines += rules.lines_of(member);
+  for (const zab::PeerConfig& member : listed) lines += rules.lines_of(member);
   auto told = state::parse_configuration(lines);
-  if (!told || told->members.size() != config_.members.size()) return std::nullopt;
+  if (!told || told->members.size() != listed.size()) return std::nullopt;
   std::vector<state::ConfiguredMember>& members = told->members;
   for (size_t i = 0; i < members.size(); ++i) {
-    const zab::PeerConfig& member = config_.members[i];
+    const zab::PeerConfig& member = listed[i];
     state::ConfiguredMember& row = members[i];
     if (row.id != member.id) return std::nullopt;
     row.role = member.observer ? state::MemberRole::kObserver : state::MemberRole::kParticipant;

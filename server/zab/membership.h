@@ -6,9 +6,9 @@
 // directory. The founders' instances are in the FOUNDING record; later ones are admitted by an
 // entry.
 //
-// Who the voters are is told by the servers' files and FOUNDING, which must agree, until the state
-// has a configuration (from feature level 2 on). From then on that one counts, whatever files say,
-// and with it those behind it in the log (configurations.h).
+// The voters are those of the data. A file says who founds an ensemble; from then on FOUNDING tells
+// them, until the state has a configuration (from feature level 2 on). Then that one counts, and
+// with it those behind it in the log (configurations.h).
 //
 // Every server votes, promises and acknowledges, whatever it knows of all this. Whether that counts
 // is decided by who counts it.
@@ -19,7 +19,11 @@
 // does one that hears from a server which votes already; it votes if that server names its
 // directory. All must begin with the same data: none, or the same backup restored on each of them.
 // A directory that replaces lost data takes no part: were it so everywhere, they would found an
-// empty ensemble in the place of theirs.
+// empty ensemble in the place of theirs. Nor does an empty one that a member of some ensemble
+// calls; it waits for such a call before it says anything.
+//
+// An ensemble that an operator has let go on without a lost majority names the one that it
+// succeeds. A member of that one who hears it serves no more, and tells the others.
 #pragma once
 
 #include <limits>
@@ -41,8 +45,15 @@
 
 namespace topod::zab {
 
-// Differs between files with different voters, weights or groups. Never 0.
-[[nodiscard]] uint64_t voters_hash(const Config& config);
+// As the file names them.
+[[nodiscard]] std::vector<Voter> voters_of(const Config& config);
+// Differs between different voters, weights or groups. Never 0.
+[[nodiscard]] uint64_t voters_hash(const std::vector<Voter>& voters);
+[[nodiscard]] inline uint64_t voters_hash(const Config& config) {
+  return voters_hash(voters_of(config));
+}
+// In the place of those that it names.
+void set_voters(entry::Founding& founding, const std::vector<Voter>& voters);
 
 // What the applied state says about the ensemble.
 struct Standing {
@@ -60,10 +71,10 @@ class Membership {
  public:
   Membership(const Config& config, Journal& journal);
 
-  // Continues with what the journal's promises say was founded earlier. A single server founds its
-  // ensemble at once.
+  // Continues with what the journal's promises say was founded earlier. A single server that nobody
+  // can call founds its ensemble at once.
   void start();
-  // Founds an ensemble alone if nobody calls.
+  // Founds an ensemble if nobody calls.
   void tick(int64_t now_ms);
 
   // ---- founding ------------------------------------------------------------------------------
@@ -76,7 +87,17 @@ class Membership {
   [[nodiscard]] bool shares_ensemble(ServerId peer) const;
   // A member of some ensemble has called this server, which belongs to none: it waits for those who
   // vote there.
-  [[nodiscard]] bool is_missed() const { return is_missed_ && ensemble() == EnsembleId{}; }
+  [[nodiscard]] bool is_missed() const { return is_missed_ && !has_founders(); }
+  // The log names data directories that founded the ensemble, this one perhaps among them.
+  [[nodiscard]] bool has_founders() const;
+  // This server has always been alone, and its file names other voters now. It waits until it knows
+  // that none of them has data of its own: else each would serve another tree to the same clients.
+  [[nodiscard]] bool awaits_answers() const { return awaits_answers_; }
+  // This server's ensemble has gone on in the place of that one.
+  [[nodiscard]] bool succeeds(EnsembleId other) const;
+  [[nodiscard]] bool is_successor() const { return founding().succeeds_size() > 0; }
+  // Another ensemble has gone on in the place of this server's. It never serves again.
+  [[nodiscard]] bool is_given_up() const { return is_given_up_; }
   // Log records up to this one are on disk.
   void durable(uint64_t record);
   // Whether there is something new to tell since the last call.
@@ -91,13 +112,14 @@ class Membership {
   }
   // This server may lead.
   [[nodiscard]] bool may_lead() const {
-    return founding_durable_ && counts(config_.self, config_.instance);
+    return founding_durable_ && !awaits_answers_ && !is_given_up_ &&
+           counts(config_.self, config_.instance);
   }
   // This server votes for others. Where members are part of the state every server does: it may
   // not know yet that its vote counts.
   [[nodiscard]] bool takes_part() const {
-    return (feature_level_ >= kConfigurationLevel && !MUTANT(VotesByState)) ||
-           (is_voter(config_.self) && !differs_);
+    const bool all_do = feature_level_ >= kConfigurationLevel && !MUTANT(VotesByState);
+    return !is_given_up_ && (all_do || is_voter(config_.self));
   }
   // The state or the log say that others decide without this server.
   [[nodiscard]] bool has_left() const {
@@ -105,8 +127,8 @@ class Membership {
   }
   // It counts for good: the applied state says so.
   [[nodiscard]] bool votes() const;
-  // As the state says, else as configured, each with the data directory that votes for it if that
-  // is known.
+  // As the state says, else FOUNDING, else the file; each with the data directory that votes for it
+  // if that is known.
   [[nodiscard]] const std::vector<Voter>& voters() const { return voters_; }
   [[nodiscard]] bool is_voter(ServerId server) const;
   // Who votes, leads or has which address may have changed since this had another value.
@@ -114,9 +136,9 @@ class Membership {
   // Lines that tell addresses: of the configurations in the log that are not applied, and of those
   // that linked peers have applied.
   [[nodiscard]] std::vector<std::string_view> texts() const;
-  // The same of all members.
+  // All members. Without a configuration: the voters, and the observers of the file.
   [[nodiscard]] const std::vector<PeerConfig>& members() const {
-    return has_configuration() ? members_ : config_.members;
+    return has_configuration() ? members_ : listed_;
   }
   // Of the applied state.
   [[nodiscard]] uint32_t feature_level() const { return feature_level_; }
@@ -137,8 +159,8 @@ class Membership {
   // Nobody else's vote is ever needed.
   [[nodiscard]] bool is_alone() const;
   [[nodiscard]] EnsembleId ensemble() const;
-  // The configured voters are not those that the log names: this server does not vote.
-  [[nodiscard]] bool differs() const { return differs_ && !has_configuration(); }
+  // There is no configuration yet, and the file names other voters, weights or groups than count.
+  [[nodiscard]] bool differs() const;
   // This server has lost its data and has not met an ensemble yet that has them.
   [[nodiscard]] bool seeks_lost_data() const {
     return config_.only_joins && ensemble() == EnsembleId{};
@@ -167,16 +189,24 @@ class Membership {
   [[nodiscard]] Zxid known_committed() const { return configurations_.confirmed(); }
 
  private:
-  void log_founding(uint64_t ensemble, bool with_instances);
+  // founding.cc
+  [[nodiscard]] const entry::Founding& founding() const { return journal_.promises().founding; }
   void found(entry::Founding founding);
-  void found_if_all_agree();
+  void log_founding(uint64_t ensemble, bool with_instances);
+  void found_if_due();
+  [[nodiscard]] bool may_found() const;
+  [[nodiscard]] bool is_blank() const;
   [[nodiscard]] bool may_be_called() const;
-  [[nodiscard]] bool may_join(ServerId peer, const peer::Founded& told) const;
-  // The log names data directories that founded the ensemble, this one perhaps among them.
-  [[nodiscard]] bool has_founders() const;
+  [[nodiscard]] bool would_found_too(ServerId peer) const;
   [[nodiscard]] bool begins_like_this(const peer::Founded& told) const;
+  [[nodiscard]] bool may_join(ServerId peer, const peer::Founded& told) const;
   void adopt(const peer::Founded& told);
+  void look_at_answers();
+  void give_up();
+
+  // membership.cc
   void count_anew();
+  void list_members();
   void log_voters();
   [[nodiscard]] bool has_history() const {
     return journal_.promises().current_epoch > Epoch(0) || configurations_.has_changes();
@@ -185,6 +215,7 @@ class Membership {
   const Config& config_;
   Journal& journal_;
   std::vector<Voter> voters_;
+  std::vector<PeerConfig> listed_;  // the members until there is a configuration
   // Of the state.
   Zxid applied_;
   uint64_t digest_ = 0;
@@ -203,7 +234,8 @@ class Membership {
   bool is_missed_ = false;
   bool news_ = false;
   bool has_new_voters_ = false;  // FOUNDING may name others
-  bool differs_ = false;
+  bool awaits_answers_ = false;
+  bool is_given_up_ = false;
 };
 
 }  // namespace topod::zab

@@ -16,6 +16,9 @@ struct Peer {
   InstanceId instance{};
   Zxid applied;  // up to here, as it said with its view of the ensemble: so it is committed
   peer::Notification notification;
+  // Of an ensemble that this server's has succeeded. Nothing of it is heard; but the link stays
+  // until it has read that, and closes it.
+  bool is_given_up = false;
 };
 
 using Peers = std::map<ServerId, Peer>;

@@ -44,6 +44,7 @@ void Zab::peer_disconnected(ServerId server, Moment now) {
 
 bool Zab::peer_message(ServerId server, peer::Message& message, Moment now) {
   now_ = now;
+  if (peers_.at(server).is_given_up && !message.has_founded()) return true;
   switch (message.kind_case()) {
     case peer::Message::kFounded: heard_founded(server, message.founded()); return true;
     case peer::Message::kNotification:
@@ -95,8 +96,14 @@ bool Zab::heard_follower_info(ServerId server, const peer::FollowerInfo& info) {
 }
 
 void Zab::heard_founded(ServerId server, const peer::Founded& told) {
-  const std::string objection = membership_.heard(server, told);
   Peer& peer = peers_.at(server);
+  peer.is_given_up = membership_.succeeds(EnsembleId(told.ensemble()));
+  if (peer.is_given_up) {
+    peer.notification.Clear();
+    election_.peer_gone(server, now_.monotonic_ms());
+    return;
+  }
+  const std::string objection = membership_.heard(server, told);
   if (!objection.empty()) {
     output_.peers_closed.push_back({peer.link, objection});
     return;

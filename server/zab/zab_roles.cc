@@ -51,6 +51,11 @@ void Zab::advance(Moment now) {
 
 // Makes one role change; false if none is due.
 bool Zab::change_role() {
+  if (membership_.is_given_up()) {
+    if (role_ == Role::kLooking || (follower_ && follower_->is_installing())) return false;
+    look("another ensemble has gone on in the place of this one");
+    return true;
+  }
   switch (role_) {
     case Role::kLooking: {
       if (const auto server = whom_to_follow()) {

@@ -30,7 +30,7 @@ class AnySource : public AdminSource {
     figures.znodes = count();
     figures.last_change = text();
     figures.refused_peers.last = text();
-    figures.voters_differ = data_.ConsumeBool();
+    figures.awaits_answers = data_.ConsumeBool();
     for (size_t i = list_size(); i > 0; --i) {
       loop::PeerFigures& peer = figures.peers.emplace_back();
       peer.server = ServerId(data_.ConsumeIntegral<uint32_t>());

@@ -39,6 +39,11 @@ class DurableLogs {
     Zxid tree;                // everything up to here is in it
     std::vector<Zxid> zxids;  // of the transactions above
   };
+  // This data directory has these epochs from elsewhere.
+  void comes_with(const InstanceId& directory, Epoch accepted, Epoch current) {
+    logs_[directory].accepted = accepted;
+    logs_[directory].current = current;
+  }
   // From this data directory. What was on its way may be there or not; nothing else may differ.
   void started(ServerId member, const InstanceId& directory, Found found);
 
@@ -49,6 +54,11 @@ class DurableLogs {
   void established(ServerId leader, Epoch epoch, Zxid last);
   // A quorum of these voters has it on disk that they are confirmed.
   [[nodiscard]] bool is_confirmed(const Configuration& configuration) const;
+  // This data directory has the history of the leader of this epoch on its disk.
+  [[nodiscard]] bool is_synchronised(const InstanceId& directory, Epoch epoch) const {
+    const auto log = logs_.find(directory);
+    return log != logs_.end() && log->second.current >= epoch;
+  }
   // This server's log holds it, or may after a restart.
   [[nodiscard]] bool stands_in_log_of(ServerId server, Zxid zxid) const;
   // Nobody has applied it before. `followed`: of the leader that it is up to date with; 0: none.

@@ -149,6 +149,12 @@ void History::leads(ServerId member, Epoch epoch) {
                                     std::to_string(epoch.value()));
 }
 
+void History::votes(ServerId member, EnsembleId ensemble) {
+  if (ensemble_ == EnsembleId{} || ensemble_ == ensemble) return;
+  world_.violated("one ensemble", "server " + std::to_string(member.value()) +
+                                      " has founded an empty tree where there was one with data");
+}
+
 void History::serves(ServerId member, EnsembleId ensemble) {
   if (ensemble_ == EnsembleId{}) ensemble_ = ensemble;
   if (ensemble_ == ensemble) return;

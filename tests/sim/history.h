@@ -44,6 +44,10 @@ class History {
   void leads(ServerId member, Epoch epoch);
   // It serves clients: there is one ensemble only.
   void serves(ServerId member, EnsembleId ensemble);
+  // It had an empty disk once, and may lead in this ensemble.
+  void votes(ServerId member, EnsembleId ensemble);
+  // The one that has served; 0: none has yet.
+  [[nodiscard]] EnsembleId ensemble() const { return ensemble_; }
   // How many entries a state at this zxid has applied; nullopt: nobody has applied it.
   [[nodiscard]] std::optional<size_t> count_at(Zxid zxid) const;
   [[nodiscard]] size_t size() const { return committed_.size(); }

@@ -201,7 +201,6 @@ void Member::new_disk() {
 }
 
 void Member::wipe() {
-  knows_members_ = false;
   CHECK(process_ == nullptr);
   world_.note("wipe", id_);
   lost_directory_ = instance_;
@@ -213,7 +212,9 @@ void Member::wipe() {
   data_are_lost();
 }
 
-void Member::data_are_lost() { is_rotten_ = stays_voter_ = false; }
+void Member::data_are_lost() {
+  is_rotten_ = stays_voter_ = knows_founders_ = knows_members_ = is_foreign_ = false;
+}
 
 // ---- the network ---------------------------------------------------------------------------
 
@@ -358,7 +359,11 @@ void Member::schedule_tick() {
 
 // As server/server.cc does it.
 void Member::note_listed() {
-  knows_members_ |= process_->replica.zab().membership().has_configuration();
+  const zab::Membership& membership = process_->replica.zab().membership();
+  knows_members_ |= membership.has_configuration();
+  knows_founders_ |= process_->replica.serving();
+  if (knows_members_) dictated_.reset();
+  if (knows_founders_ && ensemble_.has_key) config_.begins_empty = false;
   const bool awaits = process_->replica.member_changes().awaits_listed();
   if (std::exchange(process_->awaits_listed, awaits) && !awaits) {
     CHECK(recovery::note_listed(config_).has_value());
@@ -405,7 +410,9 @@ void Member::observe() {
     broken("digests", replica.comparison().mismatches().last);
   const bool votes = replica.zab().membership().votes();
   if (votes) configurations_.founded(replica.zab().promises().founding);
-  if (replica.serving()) history_.serves(id_, replica.zab().membership().ensemble());
+  const EnsembleId ensemble = replica.zab().membership().ensemble();
+  if (votes && !is_foreign_) history_.votes(id_, ensemble);
+  if (replica.serving()) history_.serves(id_, ensemble);
   stays_voter_ |= votes && replica.zab().membership().is_settled();
   if (replica.zab().leading() != nullptr) observe_leader();
   if (const std::string what = process_->rules.look_at(replica.zab()); !what.empty()) {

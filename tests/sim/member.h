@@ -28,6 +28,7 @@
 #include "server/system/entropy.h"
 #include "storage/snapshot_stream.h"
 #include "tests/sim/durable_logs.h"
+#include "tests/sim/files.h"
 #include "tests/sim/history.h"
 #include "tests/sim/log_store.h"
 #include "tests/sim/network.h"
@@ -48,7 +49,10 @@ struct Ensemble {
   size_t founders = 0;  // of these: voters, then observers
   std::vector<zab::Voter> voters;  // of the founders, with their weights and groups
   bool changes = false;            // of members, while they serve
-  bool serves_etcd = false;        // all members know etcd's API
+  // Files say beginsEmpty=false from when a server has data. A single founder has them before its
+  // first start, and others join it as topoctl join does it.
+  bool has_key = false;
+  bool serves_etcd = false;  // all members know etcd's API
   int32_t tick_ms = 1'000;
   size_t segment_bytes = size_t{256} * 1024;
   size_t retain_bytes = size_t{1} * 1024 * 1024;
@@ -57,9 +61,6 @@ struct Ensemble {
   bool local_sessions = false;
   bool checks_every_turn = false;
 };
-
-// What files and configurations say of this server.
-[[nodiscard]] state::ConfiguredMember line_of(ServerId id);
 
 class Member final : public StreamHandler, private system::Clock, private system::Entropy {
  public:
@@ -73,6 +74,15 @@ class Member final : public StreamHandler, private system::Clock, private system
   // It is gone for good, and its disk with it.
   void destroy();
   [[nodiscard]] bool is_there() const { return is_there_; }
+  // Its file has these server lines at each start, until it knows a configuration.
+  void dictate(Lines lines) { dictated_ = std::move(lines); }
+  [[nodiscard]] bool has_no_lines() const { return dictated_ && dictated_->empty(); }
+  [[nodiscard]] Lines founders() const;
+  // It comes with a disk from elsewhere, that has served alone. `succeeded`: in the place of this
+  // ensemble.
+  void install_foreign(std::optional<EnsembleId> succeeded);
+  // It comes with a disk that holds nothing but a promise, as to a candidate that failed.
+  void install_with_promise(Epoch epoch);
 
   // ---- faults --------------------------------------------------------------------------------
   void start();
@@ -146,8 +156,10 @@ class Member final : public StreamHandler, private system::Clock, private system
   [[nodiscard]] Epoch followed_epoch() const;
 
   // start-up
-  [[nodiscard]] std::vector<state::ConfiguredMember> founders() const;
   void write_file();
+  [[nodiscard]] Lines draw_lines();
+  void prepare_disk(
+      const std::function<void(const storage::DirectoryIdentity&, storage::RecordBatch&)>& write);
   [[nodiscard]] Result<recovery::OpenedData> open_data();
   void refused(const Error& error);
   void look_for_rot(const recovery::OpenedData& data);
@@ -163,8 +175,7 @@ class Member final : public StreamHandler, private system::Clock, private system
   [[nodiscard]] Moment now() const override;
   [[nodiscard]] int64_t monotonic_us() const;
   void fill(std::span<uint8_t> bytes) override;
-  [[nodiscard]] replica::ReplicaConfig replica_config(
-      const storage::DirectoryIdentity& identity) const;
+  [[nodiscard]] replica::ReplicaConfig replica_config(const recovery::OpenedData& data) const;
 
   World& world_;
   Network& network_;
@@ -183,7 +194,10 @@ class Member final : public StreamHandler, private system::Clock, private system
   InstanceId lost_directory_{};
   Zxid lost_under_;  // the configuration of that moment
   bool is_there_ = false;
-  bool knows_members_ = false;  // its data do, so that its file may say what it likes
+  std::optional<Lines> dictated_;
+  bool knows_founders_ = false;  // its data do, so that its file may say what it likes
+  bool knows_members_ = false;   // they have a configuration
+  bool is_foreign_ = false;      // they are those of another ensemble
   bool is_full_ = false;
   int64_t wall_offset_ms_ = 0;
   int64_t drift_per_million_ = 0;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/recovery/listed_members.h"
+#include "server/recovery/lost_data.h"
 #include "server/recovery/replay.h"
 #include "server/recovery/replica_config.h"
 #include "server/state/etcd_requests.h"
@@ -18,26 +19,24 @@ constexpr uint64_t kUpgradePerMille = 500;
 // A founder has a binary that can change members; of the others, some are upgraded later.
 constexpr uint64_t kFoundsNewPerMille = 950;
 constexpr uint64_t kPresentFilePerMille = 400;
-// Somebody has added a server to the file.
-constexpr uint64_t kEditedFilePerMille = 100;
-constexpr uint16_t kQuorumPort = 2888;
-constexpr uint16_t kElectionPort = 3888;
-constexpr uint16_t kClientPort = 2181;
+constexpr uint64_t kEditedFilePerMille = 200;
+// Where it does no harm.
+constexpr uint64_t kFileOfItsOwnPerMille = 200;
 // A start changes the log's disk about so often.
 constexpr uint64_t kStartCallsMax = 16;
 }  // namespace
 
-replica::ReplicaConfig Member::replica_config(const storage::DirectoryIdentity& identity) const {
-  replica::ReplicaConfig config = recovery::replica_config(config_, identity);
+replica::ReplicaConfig Member::replica_config(const recovery::OpenedData& data) const {
+  replica::ReplicaConfig config = recovery::replica_config(config_, data.identity);
   config.can_be_called = true;  // there are no strangers here, and so no secret
   config.feature_level = feature_level_;
   if (feature_level_ >= state::kConfigurationLevel) {
-    config.newly_listed = recovery::newly_listed(config_).value();
+    config.newly_listed = recovery::newly_listed(config_, data).value();
   }
   return config;
 }
 
-Member::Process::Process(Member& member, recovery::OpenedData opened)
+Member::Process::Process(Member& member, replica::ReplicaConfig config, recovery::OpenedData opened)
     : data(std::move(opened)),
       deliver([&member](std::function<void()> input) { member.deliver(std::move(input)); }),
       sockets(member),
@@ -46,7 +45,7 @@ Member::Process::Process(Member& member, recovery::OpenedData opened)
           member.world_, member.network_, member.place(), data.identity.instance,
           5 * member.ensemble_.tick_ms * kMillisecond, [&member] { return member.monotonic_us(); },
           deliver),
-      replica(member.replica_config(data.identity), std::move(*data.state),
+      replica(std::move(config), std::move(*data.state),
               Incarnation(member.world_.random().next())),
       tree(io, std::move(*data.store), data.generation, member.config_, data.identity,
            {.log_trimmable = [this](storage::LogPosition keep) { log.trim(keep); },
@@ -107,17 +106,8 @@ Result<recovery::OpenedData> Member::open_data() {
                              *this);
 }
 
-state::ConfiguredMember line_of(ServerId id) {
-  state::ConfiguredMember line;
-  line.id = id;
-  const std::string host = "10.1.0." + std::to_string(id.value());
-  line.addresses = {{host, kQuorumPort, kElectionPort}};
-  line.client = HostPort{host, kClientPort};
-  return line;
-}
-
-std::vector<state::ConfiguredMember> Member::founders() const {
-  std::vector<state::ConfiguredMember> lines;
+Lines Member::founders() const {
+  Lines lines;
   for (size_t i = 0; i < ensemble_.founders; ++i) {
     state::ConfiguredMember& line = lines.emplace_back(line_of(ensemble_.machines[i]));
     if (i >= ensemble_.voters.size()) {
@@ -131,42 +121,75 @@ std::vector<state::ConfiguredMember> Member::founders() const {
 }
 
 // The founders, or the members of today. Whoever is not among them adds its own line, as an
-// observer. Who has founded alone and was removed must be told of others: with an empty disk it
-// would found another ensemble.
-void Member::write_file() {
-  const auto& agreed = configurations_.last().members;
-  const bool is_present = !agreed.empty() && world_.random().chance(kPresentFilePerMille);
-  config_.members = founders();
-  const bool is_removed = config_.members.size() == 1 && config_.members.front().id == id_ &&
-                          !agreed.empty() && !configurations_.last().names(id_);
-  if (is_present || is_removed) config_.members = agreed;
-  const auto place = std::lower_bound(config_.members.begin(), config_.members.end(), id_,
-                                      [](const auto& line, ServerId id) { return line.id < id; });
-  if (place == config_.members.end() || place->id != id_) {
-    config_.members.insert(place, line_of(id_))->role = state::MemberRole::kObserver;
+// observer. Without the key, a server with an empty disk must be told of a voter of today: else it
+// founds another ensemble if nobody reaches it in time.
+Lines Member::draw_lines() {
+  Random& random = world_.random();
+  const Configuration& today = configurations_.last();
+  Lines lines = founders();
+  if (!today.members.empty()) {
+    if (!config_.begins_empty && !knows_founders_ && random.chance(kFileOfItsOwnPerMille)) {
+      return {line_of(id_)};
+    }
+    const bool may_found = config_.begins_empty && !knows_founders_ &&
+                           std::ranges::none_of(ensemble_.voters, [&](const zab::Voter& voter) {
+                             return voter.id != id_ && today.names(voter.id);
+                           });
+    if (may_found || random.chance(kPresentFilePerMille)) lines = today.members;
   }
-  if (!knows_members_ || !world_.random().chance(kEditedFilePerMille)) return;
-  const auto& machines = ensemble_.machines;
-  const ServerId added = machines[world_.random().below(machines.size())];
-  if (std::any_of(config_.members.begin(), config_.members.end(),
-                  [&](const auto& line) { return line.id == added; })) {
-    return;
-  }
-  config_.members.push_back(line_of(added));
-  std::sort(config_.members.begin(), config_.members.end(),
-            [](const auto& a, const auto& b) { return a.id < b.id; });
+  lines = with_line(lines, id_, state::MemberRole::kObserver);
+  // A server that has always been alone would wait for whomever it is told of.
+  const bool may_differ = knows_members_ || (knows_founders_ && ensemble_.voters.size() > 1);
+  if (!may_differ || !random.chance(kEditedFilePerMille)) return lines;
+  return edited(lines, id_, ensemble_.machines, random);
 }
+
+void Member::write_file() { config_.members = dictated_ ? *dictated_ : draw_lines(); }
 
 // Who comes later brings the newest binary: the ensemble may have gone on to its level.
 void Member::install() {
   CHECK(!is_there_);
   is_there_ = true;
-  const bool is_founder = id_ <= ensemble_.machines[ensemble_.founders - 1];
+  const bool is_founder =
+      id_ <= ensemble_.machines[ensemble_.founders - 1] && history_.ensemble() == EnsembleId{};
   if (ensemble_.changes && (!is_founder || world_.random().chance(kFoundsNewPerMille))) {
     feature_level_ = state::kFeatureLevel;
   }
   if (ensemble_.serves_etcd) feature_level_ = state::kFeatureLevel;
+  const bool is_made_first = ensemble_.has_key && is_founder && ensemble_.founders == 1;
+  if (is_made_first) CHECK(open_data().has_value());
+  if (is_made_first || (ensemble_.has_key && !is_founder)) config_.begins_empty = false;
   start();
+}
+
+void Member::prepare_disk(
+    const std::function<void(const storage::DirectoryIdentity&, storage::RecordBatch&)>& write) {
+  const recovery::OpenedData data = open_data().value();
+  storage::RecordBatch batch;
+  write(data.identity, batch);
+  const std::string_view piece = batch.bytes();
+  CHECK(data.log->append({&piece, 1}).has_value());
+}
+
+void Member::install_foreign(std::optional<EnsembleId> succeeded) {
+  prepare_disk([&](const storage::DirectoryIdentity& identity, storage::RecordBatch& batch) {
+    entry::Founding founding = recovery::founding_alone(identity, identity.ensemble);
+    if (succeeded) founding.add_succeeds(succeeded->value());
+    batch.add(LogRecordKind::kFounding, Zxid(), 0, founding.SerializeAsString());
+    batch.add(LogRecordKind::kAcceptedEpoch, Zxid(), 1, {});
+    batch.add(LogRecordKind::kCurrentEpoch, Zxid(), 1, {});
+    durable_logs_.comes_with(identity.instance, Epoch(1), Epoch(1));
+  });
+  is_foreign_ = true;
+  install();
+}
+
+void Member::install_with_promise(Epoch epoch) {
+  prepare_disk([&](const storage::DirectoryIdentity& identity, storage::RecordBatch& batch) {
+    batch.add(LogRecordKind::kAcceptedEpoch, Zxid(), epoch.value(), {});
+    durable_logs_.comes_with(identity.instance, epoch, Epoch());
+  });
+  install();
 }
 
 void Member::start() {
@@ -178,7 +201,8 @@ void Member::start() {
   if (!data) return refused(data.error());
   look_for_rot(*data);
   ++life_;
-  process_ = std::make_unique<Process>(*this, std::move(*data));
+  replica::ReplicaConfig config = replica_config(*data);
+  process_ = std::make_unique<Process>(*this, std::move(config), std::move(*data));
   replay();
   Process& process = *process_;
   if (process.data.replay_from) process.log.trim(*process.data.replay_from);

@@ -20,6 +20,9 @@ constexpr uint64_t kAimsAtLeader = 300;
 constexpr uint64_t kRepeatsOldRequest = 100;
 constexpr uint64_t kNamesNoVersion = 200;
 constexpr uint64_t kNamesAll = 300;
+constexpr uint64_t kInvites = 700;
+constexpr uint64_t kReplacesByJoin = 300;
+constexpr uint64_t kComesWithSlowDisk = 300;
 constexpr uint64_t kLeaderDiesAtAnswer = 150;
 
 bool names(const std::vector<state::ConfiguredMember>& lines, ServerId id) {
@@ -45,7 +48,8 @@ std::string numbers_of(const std::vector<ServerId>& servers) {
 
 }  // namespace
 
-void Operator::begin() {
+void Operator::begin(bool invites) {
+  invites_ = invites;
   mischief_.set_operator([this] { do_something_if_idle(); });
   look_again();
 }
@@ -65,7 +69,8 @@ void Operator::do_something() {
   const Configuration& present = mischief_.configuration();
   if (present.members.empty()) return bring_or_take_guest();
   if (body_.empty() || !random().chance(kRepeatsOldRequest)) {
-    const Wish wish = draw_wish(present.members);
+    const bool invites = invites_ && random().chance(kInvites);
+    const Wish wish = invites ? next_of_a_join(present.members) : draw_wish(present.members);
     if (wish.joining.empty() && wish.leaving.empty()) return;
     body_ = request_of(wish, present);
     leaving_ = wish.leaving;
@@ -74,9 +79,30 @@ void Operator::do_something() {
   ask();
 }
 
+void Operator::remove_now(ServerId server) {
+  leaving_ = {server};
+  body_ = request_of({.joining = {}, .leaving = leaving_}, mischief_.configuration());
+  tries_left_ = 1;
+  ask();
+}
+
+// The same three lines for the server that has the data and for two new ones, in any order.
+void Operator::grow_by_files() {
+  constexpr size_t kGrown = 3;
+  const Members& members = mischief_.members();
+  if (!members.front()->has_no_lines() || !members.front()->is_voter()) return;
+  Lines lines;
+  for (size_t i = 0; i < kGrown; ++i) lines.push_back(line_of(members[i]->id()));
+  for (size_t i = 0; i < kGrown; ++i) members[i]->dictate(lines);
+  for (size_t i = 1; i < kGrown; ++i) bring(*members[i]);
+  for (size_t i = 0; i < kGrown; ++i) {
+    mischief_.away_for_a_while(*members[i], Stop::kProcess, 0, 3 * kSecond);
+  }
+}
+
 void Operator::bring_or_take_guest() {
   // A lone server has no port for others yet.
-  if (mischief_.configuration().quorum.voters().size() == 1) return;
+  if (mischief_.configuration().quorum.voters().size() == 1) return grow_by_files();
   const bool brings = random().chance(500);
   Member* const member = some_machine([&](const Member& one) {
     return brings ? !one.is_there() : one.is_there() && !mischief_.configuration().names(one.id());
@@ -129,6 +155,26 @@ Operator::Wish Operator::draw_wish(const Lines& present) {
   }
   // The last voter stays.
   if (voters_in(wish.joining) == 0 && wish.leaving.size() >= voters) wish.leaving.pop_back();
+  return wish;
+}
+
+Operator::Wish Operator::next_of_a_join(const Lines& present) {
+  Wish wish;
+  for (Line line : present) {
+    if (line.role == state::MemberRole::kParticipant) continue;
+    change_role(line);
+    wish.joining.push_back(line);
+  }
+  const bool has_observers = !wish.joining.empty();
+  if (has_observers && present.size() % 2 == 1) return wish;
+  if (has_observers && random().chance(kReplacesByJoin)) {
+    const ServerId replaced = present[random().index(present.size())].id;
+    if (!names(wish.joining, replaced)) wish.leaving = {replaced};
+    return wish;
+  }
+  wish.joining.clear();
+  add(wish, 1);
+  if (!wish.joining.empty()) change_role(wish.joining.front());
   return wish;
 }
 
@@ -265,6 +311,10 @@ void Operator::check(Zxid version) {
 void Operator::bring(Member& member) {
   mischief_.world().note("machine comes", member.id());
   member.install();
+  if (random().chance(kComesWithSlowDisk)) {
+    mischief_.slow_disk_for_a_while(member, {200 * kMillisecond, 600 * kMillisecond}, kSecond,
+                                    3 * kSecond);
+  }
   tell_clients();
 }
 

@@ -2,7 +2,7 @@
 // other members, and takes away the machines that an answer says are not needed any more.
 //
 // An ensemble of feature level 1 cannot change its members. There, machines come as observers that
-// only their own files name, and go. One thread.
+// only their own files name, and go. A single server without an address grows by files. One thread.
 #pragma once
 
 #include <cstdint>
@@ -29,18 +29,22 @@ class Operator {
         servers_(servers),
         changing_(std::move(changing)) {}
 
-  void begin();
+  // `invites`: as topoctl join does it, newcomers mostly become observers first, and vote when the
+  // members are odd in number.
+  void begin(bool invites);
+  // Asks once, whatever has ended.
+  void remove_now(ServerId server);
   // Something that it has asked for may still happen.
   [[nodiscard]] bool may_be_changing() const { return is_open_ || client_.is_waiting(); }
 
  private:
   using Line = state::ConfiguredMember;
-  using Lines = std::vector<Line>;
 
   void look_again();
   void do_something_if_idle();
   void do_something();
   void bring_or_take_guest();
+  void grow_by_files();
 
   // ---- what is wanted ------------------------------------------------------------------------
   struct Wish {
@@ -48,6 +52,7 @@ class Operator {
     std::vector<ServerId> leaving;
   };
   [[nodiscard]] Wish draw_wish(const Lines& present);
+  [[nodiscard]] Wish next_of_a_join(const Lines& present);
   void change_role(Line& line);
   [[nodiscard]] uint32_t some_group() { return static_cast<uint32_t>(random().index(3)); }
   void add(Wish& wish, size_t count);
@@ -73,6 +78,7 @@ class Operator {
   ReconfigClient client_;
   std::vector<Place>& servers_;
   std::function<bool()> changing_;
+  bool invites_ = false;
   // The request under way, or the last one.
   std::string body_;
   Zxid version_;  // that it is meant for; 0: any

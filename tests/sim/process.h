@@ -77,7 +77,7 @@ class Member::EtcdSockets final : public loop::EtcdNet {
 };
 
 struct Member::Process {
-  Process(Member& member, recovery::OpenedData opened);
+  Process(Member& member, replica::ReplicaConfig config, recovery::OpenedData opened);
 
   asio::io_context io;  // where the stored tree tells that a checkpoint is done
   asio::executor_work_guard<asio::io_context::executor_type> work = asio::make_work_guard(io);

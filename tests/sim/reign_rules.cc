@@ -1,5 +1,6 @@
 #include "tests/sim/reign_rules.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace topod::sim {
@@ -8,6 +9,7 @@ std::string ReignRules::look_at(const zab::Zab& zab) {
   if (has_left_too_early(zab)) {
     return "a leader leaves, but those who stay may not know that its change is committed";
   }
+  if (has_taken_unready_voter(zab)) return "a server is made a voter before it has the data";
   if (zab.leading() == nullptr) {
     guests_.clear();
   } else if (has_touched_a_guest(*zab.leading())) {
@@ -29,6 +31,18 @@ bool ReignRules::has_touched_a_guest(const zab::Leader& leader) {
   }
   guests_ = std::move(guests);
   return has_touched;
+}
+
+bool ReignRules::has_taken_unready_voter(const zab::Zab& zab) {
+  const bool leads = zab.leading() != nullptr && zab.leading()->established();
+  const Epoch epoch = leads ? zab.leading()->epoch() : Epoch{};
+  const std::vector<zab::Quorum>& all = zab.membership().in_force().all();
+  const Epoch was_quiet_in = std::exchange(quiet_in_, all.size() == 1 ? epoch : Epoch{});
+  if (!leads || was_quiet_in != epoch || all.size() < 2) return false;
+  const zab::Quorums before({all.front()});
+  return std::ranges::any_of(all.back().voters(), [&](const zab::Voter& voter) {
+    return !before.names(voter.id, voter.instance) && !logs_.is_synchronised(voter.instance, epoch);
+  });
 }
 
 bool ReignRules::has_left_too_early(const zab::Zab& zab) {

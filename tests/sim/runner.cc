@@ -235,6 +235,12 @@ class Runner {
   Clock::time_point shown_ = Clock::now();
 };
 
+// Where members change, the time before the first configuration is only a moment.
+bool needs_changes(Mutant mutant) {
+  return mutant >= Mutant::kAnswerBeforeConfirm && mutant <= Mutant::kLevelRisesAtOnce &&
+         mutant != Mutant::kFilesWinAtFirst;
+}
+
 }  // namespace
 
 bool run_seeds(const Runs& runs) { return Runner(runs).run(); }
@@ -249,6 +255,7 @@ bool run_mutants(const Runs& runs, const std::string& only) {
     Runs until_found = runs;
     until_found.failures_max = 1;
     if (text.name.starts_with("Etcd")) until_found.options.etcd = true;
+    if (needs_changes(text.mutant)) until_found.options.always.emplace_back("changes");
     Runner runner(until_found, true);
     static_cast<void>(runner.run());
     const bool is_found = !runner.failures().empty();

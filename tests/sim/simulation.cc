@@ -9,6 +9,7 @@
 
 #include "server/state/etcd_requests.h"
 #include "tests/sim/client.h"
+#include "tests/sim/epilogues.h"
 #include "tests/sim/etcd_client.h"
 #include "tests/sim/etcd_lock_client.h"
 #include "tests/sim/faults.h"
@@ -45,6 +46,14 @@ constexpr uint64_t kEtcdEvery = 3;               // where clients of etcd are se
 // Of those with changes: logs are short, so that voters need whole trees.
 constexpr uint64_t kShortLogsEvery = 3;
 constexpr size_t kShortLogBytes = size_t{128} * 1024;
+// Per mille of those with changes: one server begins; files say beginsEmpty=false; a single server
+// has no line at first.
+constexpr uint64_t kBeginsAlone = 200;
+constexpr uint64_t kHasKey = 400;
+constexpr uint64_t kHasNoLines = 500;
+// Founders that can be called wait for 5 s. Mostly nothing disturbs them until just before that.
+constexpr uint64_t kFoundersLeftAlone = 900;
+constexpr int64_t kFoundersWaitUs = 4'900 * kMillisecond;
 constexpr int64_t kStandstillMaxUs = 31 * kSecond;
 
 // All that is drawn before anything happens.
@@ -71,6 +80,13 @@ struct Shape {
     faults = FaultMenu::draw(random);
     for (const std::string& family : options.always) faults.turn_on(family);
     faults.changes &= !options.locks;
+    if (faults.changes && options.members == 0 && random.chance(kBeginsAlone)) {
+      members = 1;
+      observers = 0;
+      voters.resize(1);
+    }
+    has_key = faults.changes && random.chance(kHasKey);
+    has_no_lines = faults.changes && members == 1 && !has_key && random.chance(kHasNoLines);
     // Whoever has only one voter in its file refuses to start with damaged data.
     if (members == 1) faults.rot &= !faults.changes;
     if (!options.locks) return;
@@ -105,6 +121,8 @@ struct Shape {
   size_t retain_bytes = size_t{1} * 1024 * 1024;
   size_t batch_records = 256;
   bool read_only_service = false;
+  bool has_key = false;
+  bool has_no_lines = false;
   FaultMenu faults;
 };
 
@@ -128,6 +146,7 @@ class Simulation {
     ensemble_.local_sessions = options.local_sessions;
     if (seed % kInvariantsAlwaysEvery == 0) ensemble_.checks_every_turn = true;
     ensemble_.changes = shape_.faults.changes;
+    ensemble_.has_key = shape_.has_key;
     if (ensemble_.changes && seed % kShortLogsEvery == 0) {
       ensemble_.retain_bytes = ensemble_.segment_bytes = kShortLogBytes;
     }
@@ -172,14 +191,17 @@ class Simulation {
   Outcome run() {
     history_.set_calm(shape_.faults.is_empty());
     Faults faults(mischief_, shape_.faults);
+    if (shape_.has_no_lines) members_.front()->dictate({});
     for (size_t i = 0; i < ensemble_.founders; ++i) members_[i]->install();
+    const bool may_wait = ensemble_.changes || ensemble_.serves_etcd;
+    if (may_wait && world_.random().chance(kFoundersLeftAlone)) world_.run_until(kFoundersWaitUs);
     for (const auto& client : clients_) client->start();
     for (const auto& client : lock_clients_) client->start();
     for (const auto& client : etcd_clients_) client->start();
     for (const auto& client : etcd_lock_clients_) client->start();
     faults.begin();
-    for (const auto& one : operators_) one->begin();
-    if (world_.run_until(shape_.safety_us)) heal(faults);
+    for (const auto& one : operators_) one->begin(shape_.has_key);
+    if (world_.run_until(world_.now_us() + shape_.safety_us)) heal(faults);
     return outcome();
   }
 
@@ -206,6 +228,9 @@ class Simulation {
     expire_the_dead();
     compare_stored_trees();
     survive_blackout(faults);
+    if (world_.violation() || operators_.empty() || !has_configuration()) return;
+    if (!members_may_be_changing())
+      Epilogues(mischief_, ensemble_, history_, *operators_[0]).play();
   }
 
   // The sessions of those who are no more end within their timeout and two ticks; time in which the
@@ -257,7 +282,8 @@ class Simulation {
   // All, or fewer with a quorum of those who vote. While members may still change, nobody can tell
   // who that is.
   void draw_core() {
-    const bool may_change = members_may_be_changing();
+    const bool grows_by_files = shape_.has_no_lines && !has_configuration();
+    const bool may_change = members_may_be_changing() || grows_by_files;
     for (size_t i = 0; i < members_.size(); ++i) {
       if (!members_[i]->is_there()) continue;
       if (is_guest(members_[i]->id())) {
@@ -387,11 +413,12 @@ class Simulation {
   Outcome outcome() {
     Outcome outcome;
     outcome.violation = world_.violation();
-    outcome.shape = std::to_string(shape_.members) + " members, " +
-                    std::to_string(shape_.observers) + " observers" +
-                    (is_plain() ? "" : ", weighted") +
-                    (ensemble_.local_sessions ? ", local sessions" : "") +
-                    ", faults: " + shape_.faults.describe();
+    outcome.shape =
+        std::to_string(shape_.members) + " members, " + std::to_string(shape_.observers) +
+        " observers" + (is_plain() ? "" : ", weighted") +
+        (shape_.has_key ? ", beginsEmpty=false" : "") + (shape_.has_no_lines ? ", no lines" : "") +
+        (ensemble_.local_sessions ? ", local sessions" : "") +
+        ", faults: " + shape_.faults.describe();
     outcome.trace_hash = world_.trace().hash();
     outcome.events = world_.events();
     outcome.simulated_us = world_.now_us();

@@ -46,8 +46,10 @@ class Diagnosis : Findings {
 
   std::vector<Finding> run() {
     judge_presence();
+    const std::vector<Finding> of_data = compare_data(reports_);
+    findings_.insert(findings_.end(), of_data.begin(), of_data.end());
     if (!any([](const auto& report) { return report.answers(); })) {
-      judge_standstill();
+      if (of_data.empty()) judge_standstill();
       return std::move(findings_);
     }
     judge_leader();

@@ -280,7 +280,8 @@ bool read_srvr(std::string_view text, MemberReport& report) {
     } else if (line.find("not currently serving") != std::string::npos) {
       report.is_waiting = true;
     } else if (line.starts_with("Peer ") || line.starts_with("Lost ") ||
-               line.starts_with("Not voting") || line.starts_with("Last ")) {
+               line.starts_with("Not voting") || line.starts_with("Last ") ||
+               line.starts_with("Given up") || line.starts_with("Own data")) {
       report.peers.push_back(line);
     }
   }

@@ -9,6 +9,7 @@
 #include "tools/ctl/agreed_members.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/consent.h"
+#include "tools/ctl/founder_file.h"
 #include "tools/ctl/member_change.h"
 #include "tools/ctl/newcomers.h"
 #include "tools/ctl/operator_login.h"
@@ -192,6 +193,16 @@ Result<void> change_members(Context& context, Znodes& znodes, const state::Confi
   }
 }
 
+// Of the server on this machine that is asked; empty: that is none.
+std::string file_of_asked(const Znodes& znodes, const std::string& topod_config) {
+  if (!topod_config.empty()) return topod_config;
+  const auto servers = client::parse_addresses(znodes.addresses());
+  const bool is_here = servers && std::ranges::all_of(*servers, [](const client::Address& one) {
+                         return is_loopback(one.host);
+                       });
+  return is_here ? kUsualTopodConfig : "";
+}
+
 template <MemberAction action>
 Result<int> run_change(Context& context, const ChangeOptions& options) {
   if (!options.topod_config.empty()) context.set_topod_config(options.topod_config);
@@ -224,6 +235,11 @@ Result<int> run_change(Context& context, const ChangeOptions& options) {
         "empty "
         "tree if it loses its disk: " +
         lines.substr(0, lines.find('\n')));
+  }
+  if (is_new && wanted.members.size() > std::max<size_t>(present.members.size(), 1)) {
+    const std::string done =
+        keep_from_founding(file_of_asked(*znodes, options.topod_config), wanted);
+    if (!done.empty()) context.out().note(done);
   }
   if (is_new && wanted.members.size() < present.members.size()) {
     context.out().note(

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -32,6 +33,73 @@ bool has_same_members(const std::vector<ConfiguredMember>& a,
                     });
 }
 
+// Empty: its word conf has no such line.
+std::string told(const MemberReport& report, const std::string& key) {
+  const auto found = report.conf.find(key);
+  return found == report.conf.end() ? "" : found->second;
+}
+
+// A file only adds members by itself. What else it says may as well be out of date.
+std::string how_to_follow_file(const MemberReport& report) {
+  static constexpr std::pair<const char*, const char*> kCommands[] = {{"addedInFile", "add"},
+                                                                      {"votersInFile", "promote"},
+                                                                      {"observersInFile", "demote"},
+                                                                      {"missingInFile", "remove"},
+                                                                      {"movedInFile", "move"}};
+  std::string commands;
+  for (const auto& [key, command] : kCommands) {
+    const std::string ids = told(report, key);
+    if (ids.empty()) continue;
+    commands += fmt::format("{}topoctl member {}", commands.empty() ? "" : "; ", command);
+    for (const std::string& id : split(ids, ',')) {
+      commands += " " + id + (command == std::string_view("move") ? "=WHAT_ITS_LINE_SAYS" : "");
+    }
+  }
+  return commands.empty() ? "" : "if the file is right: " + commands;
+}
+
+// What follows in that line of its word srvr.
+std::optional<std::string> said(const MemberReport& report, std::string_view beginning) {
+  for (const std::string& line : report.peers) {
+    if (line.starts_with(beginning)) return line.substr(beginning.size());
+  }
+  return std::nullopt;
+}
+
+class DataComparison : Findings {
+ public:
+  std::vector<Finding> run(const std::vector<MemberReport>& reports) {
+    std::multimap<int64_t, const MemberReport*, std::greater<>> by_znodes;
+    for (const MemberReport& report : reports) {
+      if (said(report, "Given up")) {
+        add(Severity::kProblem, report,
+            "topoctl member recover has let another ensemble go on in the place of its own",
+            "stop it; with an empty data directory it can join that one");
+      }
+      if (const auto own = said(report, "Own data: ")) {
+        by_znodes.emplace(parse_number(own->substr(0, own->find(' '))).value_or(0), &report);
+      }
+    }
+    for (const auto& [znodes, report] : by_znodes) {
+      const auto& [most, kept] = *by_znodes.begin();
+      if (report == kept) {
+        add(Severity::kProblem, *report,
+            fmt::format("it has {} znodes from when it was alone, and waits until the other "
+                        "voters of its file have answered, none with data of its own",
+                        znodes),
+            "start them with empty data directories; doctor compares all that --servers names");
+        continue;
+      }
+      add(Severity::kProblem, *report,
+          fmt::format("it has data of its own, {} znodes, and {} has {}", znodes, name_of(*kept),
+                      most),
+          "unless these are the ones to keep: stop it, empty its data directory but for myid, and "
+          "start it");
+    }
+    return std::move(findings_);
+  }
+};
+
 class Comparison : Findings {
  public:
   Comparison(const std::vector<MemberReport>& reports,
@@ -41,6 +109,7 @@ class Comparison : Findings {
   std::vector<Finding> run() {
     judge_configurations();
     judge_changes();
+    judge_files();
     judge_versions();
     judge_clocks();
     judge_session_timeouts();
@@ -73,18 +142,38 @@ class Comparison : Findings {
         add(Severity::kWarning, "server " + id, "it is served as a guest, and is no member",
             "topoctl member add " + id + " lets it vote; or stop it", guest.id);
       }
-      if (report.conf.contains("beginsEmpty")) {
-        add(Severity::kWarning, report,
-            "its file names no other member: with a new disk it might begin an empty tree",
-            "write beginsEmpty=false into it, or the server lines of the ensemble");
-      }
-      const auto differs = report.conf.find("differsInFile");
-      if (differs == report.conf.end()) continue;
-      add(Severity::kGood, report,
-          "the ensemble knows its members better than this server's file, which differs in "
-          "server " +
-              differs->second);
     }
+  }
+
+  void judge_files() {
+    std::string without_key;
+    for (const MemberReport& report : reports_) {
+      if (const std::string voters = told(report, "votersInData"); !voters.empty()) {
+        add(Severity::kWarning, report,
+            "its file names other voters, weights or groups than its data, which count: servers " +
+                voters,
+            "members change from featureLevelMax=2 on: write it into every file, keep the lines "
+            "of these servers, and restart one after the other. Or undo the edit");
+      }
+      if (const std::string ids = told(report, "differsInFile"); !ids.empty()) {
+        add(Severity::kGood, report,
+            "the ensemble knows its members better than this server's file, which differs in "
+            "server " +
+                ids,
+            how_to_follow_file(report));
+      }
+      const std::string begins_empty = told(report, "beginsEmpty");
+      if (begins_empty == "true") {
+        add(Severity::kWarning, report, "it would begin empty if it lost its disk",
+            "write beginsEmpty=false into its configuration file");
+      } else if (begins_empty.empty() && report.id && report.has_agreed() &&
+                 report.version.find("topod") != std::string::npos) {
+        without_key += (without_key.empty() ? "" : ", ") + std::to_string(*report.id);
+      }
+    }
+    if (without_key.empty() || configured_.size() < 2) return;
+    add(Severity::kGood, kEnsemble, "it begins empty only if most of its voters lose their disks",
+        "beginsEmpty=false in the files of servers " + without_key + " rules out even that");
   }
 
   void judge_versions() {
@@ -176,6 +265,10 @@ class Comparison : Findings {
 std::vector<Finding> compare_members(const std::vector<MemberReport>& reports,
                                      const std::vector<ConfiguredMember>& configured) {
   return Comparison(reports, configured).run();
+}
+
+std::vector<Finding> compare_data(const std::vector<MemberReport>& reports) {
+  return DataComparison().run(reports);
 }
 
 }  // namespace topod::ctl

@@ -1,5 +1,5 @@
-// What must be alike on all members of an ensemble: their configurations, versions and clocks.
-// Pure.
+// What must be alike on all members of an ensemble: their data, configurations, versions and
+// clocks. Pure.
 #pragma once
 
 #include <vector>
@@ -12,5 +12,8 @@ namespace topod::ctl {
 // `configured`: the members as one of them has them.
 [[nodiscard]] std::vector<Finding> compare_members(const std::vector<MemberReport>& reports,
                                                    const std::vector<ConfiguredMember>& configured);
+
+// Why servers wait, where it is a matter of whose data they have.
+[[nodiscard]] std::vector<Finding> compare_data(const std::vector<MemberReport>& reports);
 
 }  // namespace topod::ctl

@@ -165,7 +165,8 @@ Result<int> run_recover(Context& context, const RecoverOptions& options) {
   context.out().print_done("server " + id + " is the only member now; its old data are in " + kept,
                            json);
   context.out().note(
-      "Start it. Then start the others with empty data directories, and topoctl member add them.");
+      "Start it. Then start the others with empty data directories, and topoctl member add them. "
+      "Give new machines new numbers: then the lost ones hear of it if they come back.");
   return kDone;
 }
 
@@ -178,7 +179,7 @@ Command recover_command() {
       "go on alone when a majority is gone for good",
       "Stop the servers that are left, and compare what --show says on each. On the one with\n"
       "the greatest epoch, and of these the greatest zxid, name the lost ones. What nobody else\n"
-      "had is lost with them; if they come back, they are refused.",
+      "had is lost with them; if they come back, they hear it from this one and serve no more.",
       "topoctl member recover --data-dir /var/lib/topod --show\n"
       "topoctl member recover --data-dir /var/lib/topod --lost 1,3 --yes",
       with_options(declare_recover, run_recover)};

@@ -1,129 +1,188 @@
 """Files that are edited as ZooKeeper's operators do it, and one server after the other restarted.
 
-Clients write all the time. Whom the files add becomes a member; whoever they take out stays one, as
-topoctl doctor says, until somebody removes it.
+Clients write all the time. Whom the files add becomes a member. All else stays as the data have it,
+and topoctl doctor says by which command it becomes as the files say.
 """
 
-import pathlib
-import shutil
-import tempfile
-import unittest
+import urllib.request
 
-from harness.ensemble import ENSEMBLE_CONFIG, Ensemble, Member
 from harness.server import LOOPBACK, free_ports
 from harness.wire import WireClient
-from upgrade.roving import RovingWriter
 
-from .changing import has_first_configuration
+from .by_files import FilesCase, await_that, voters
 
 
-class ByFilesTest(unittest.TestCase):
+class Edits(FilesCase):
 
     def setUp(self):
-        ports = free_ports(15)
-        self.lines = {
-            number: f'{LOOPBACK}:{peers}:{election}:participant;{LOOPBACK}:{clients}'
-            for number, (peers, election, clients) in enumerate(
-                zip(ports[::3], ports[1::3], ports[2::3]), 1)}
-        self.members = {}
-        # By it newcomers are let in before the others' files name them.
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.secret = folder / 'secret'
-        self.secret.write_text('what only members know\n')
-        self.secret.chmod(0o600)
+        super().setUp()
+        self.config['skipACL'] = 'yes'
 
-    def launch(self, number, listed, observers=()):
-        """With a file that names these servers."""
-        config = ENSEMBLE_CONFIG | {'peerSecretFile': self.secret}
-        for one in listed:
-            role = 'observer' if one in observers else 'participant'
-            config[f'server.{one}'] = self.lines[one].replace('participant', role)
-        member = self.members.get(number)
-        if member is None:
-            member = self.members[number] = Member(number, config)
-            member.port = int(self.lines[number].rpartition(':')[2])
-            self.addCleanup(member.close)
-            self.addCleanup(member.kill)
-        else:
-            member.stop()
-            member.config = config
-        member.launch()
-        return member
-
-    def agreed(self):
-        """What the ensemble has agreed on: role by number."""
-        serving = next(one for one in self.members.values() if one.mode())
-        with WireClient(serving) as client:
-            lines = client.get_data('/zookeeper/config')[0].decode().split('\n')
-        return {int(line[len('server.'):line.index('=')]): line.split(';')[0].rpartition(':')[2]
-                for line in lines if line.startswith('server.')}
-
-    def found(self, listed):
-        for number in listed:
-            self.launch(number, listed)
-        Ensemble.await_that(lambda: all(one.mode() for one in self.members.values()), 'they serve')
-        Ensemble.await_that(lambda: all(map(has_first_configuration, self.members.values())),
-                            'the first configuration')
-        self.writer = RovingWriter(list(self.members.values()), '/writer')
-        self.addCleanup(self.writer.close)
-        self.writer.start()
-
-    def edit(self, listed, order=None, **named):
-        """The same file on all of them, restarted in this order."""
-        for number in order or listed:
-            member = self.launch(number, listed, **named)
-            Ensemble.await_that(member.mode, f'{number} serves')
-            self.writer.await_progress()
-
-    def check(self, expected):
-        Ensemble.await_that(lambda: self.agreed() == expected,
-                            lambda: f'they agree on {expected}, not {self.agreed()}')
-        self.writer.await_progress()
-        self.writer.finish()
-        for member in self.members.values():
-            with WireClient(member) as client:
-                client.sync()
-                self.writer.check(client)
+    def follow_doctor(self, command):
+        self.assertIn(f'if the file is right: topoctl {command}', self.doctor())
+        self.tool(*command.split(), '--yes')
 
     def test_one_becomes_three(self):
         self.found([1])
         self.edit([1, 2, 3])
-        self.check(dict.fromkeys([1, 2, 3], 'participant'))
+        self.check(voters(1, 2, 3))
 
     def test_three_become_five(self):
         self.found([1, 2, 3])
         self.edit([1, 2, 3, 4, 5], order=[5, 2, 4, 1, 3])
-        self.check(dict.fromkeys([1, 2, 3, 4, 5], 'participant'))
+        self.check(voters(1, 2, 3, 4, 5))
+        self.assertNotIn('differs', self.doctor())
+
+    def test_three_become_five_whose_new_machines_come_last(self):
+        self.found([1, 2, 3])
+        self.edit([1, 2, 3, 4, 5], order=[3, 1, 2, 4, 5])
+        self.check(voters(1, 2, 3, 4, 5))
 
     def test_an_observer_joins(self):
         self.found([1, 2, 3])
         self.edit([1, 2, 3, 4], observers=[4])
-        self.check(dict.fromkeys([1, 2, 3], 'participant') | {4: 'observer'})
+        self.check(voters(1, 2, 3) | {4: 'observer'})
 
-    def test_a_founder_that_lost_its_disk_begins_no_empty_tree_though_nobody_calls_it(self):
-        self.found([1])
-        self.edit([1, 2, 3])
-        Ensemble.await_that(lambda: len(self.agreed()) == 3, 'three vote')
-        self.writer.finish()
-        for member in self.members.values():
-            member.kill()
-        founder = self.members[1]
-        shutil.rmtree(founder.data_dir)
-        founder.data_dir.mkdir()
-        founder.config = ENSEMBLE_CONFIG | {'peerSecretFile': self.secret, 'serverId': 1,
-                                            'beginsEmpty': 'false', 'server.1': self.lines[1]}
-        founder.launch()
-        Ensemble.await_that(lambda: 'waiting for members with data' in founder.log_text(),
-                            'it waits')
-        self.assertIsNone(founder.mode())
-        for number in (2, 3):
-            self.members[number].launch()
-        Ensemble.await_that(founder.mode, 'it has its data again')
-        with WireClient(founder) as client:
-            client.sync()
-            self.writer.check(client)
+    def test_five_become_three(self):
+        self.found([1, 2, 3, 4, 5])
+        self.edit([1, 2, 3], order=[2, 3, 1])
+        for number in (4, 5):
+            self.members[number].stop()
+        self.writer.await_progress(20)
+        self.assertEqual(self.agreed(), voters(1, 2, 3, 4, 5))
+        self.follow_doctor('member remove 4 5')
+        self.check(voters(1, 2, 3))
 
-    def test_whom_the_files_no_longer_name_stays_until_he_is_removed(self):
+    def test_one_is_replaced(self):
         self.found([1, 2, 3])
-        self.edit([1, 2])
-        self.check(dict.fromkeys([1, 2, 3], 'participant'))
+        self.edit([1, 2, 4], order=[1, 4, 2])
+        self.members[3].stop()
+        # The leader is one now whose file was edited.
+        self.await_agreed(voters(1, 2, 3, 4))
+        self.follow_doctor('member remove 3')
+        self.check(voters(1, 2, 4))
+
+    def test_one_turns_into_an_observer(self):
+        self.found([1, 2, 3])
+        self.edit([1, 2, 3], order=[3, 1, 2], observers=[3])
+        self.assertEqual(self.agreed(), voters(1, 2, 3))
+        self.follow_doctor('member demote 3')
+        self.check(voters(1, 2) | {3: 'observer'})
+
+    def test_all_get_other_addresses_and_ports_for_their_peers(self):
+        self.found([1, 2, 3])
+        for number in (1, 2, 3):
+            self.give_ports(number, host='localhost', keeps_client_port=True)
+        self.edit([1, 2, 3], order=[2, 1, 3])
+        self.assertIn('if the file is right: topoctl member move 1=', self.doctor())
+        self.tool('member', 'move', *(f'{one}={self.lines[one]}' for one in (1, 2, 3)))
+        self.check(voters(1, 2, 3))
+        self.assertNotIn('differs', self.doctor())
+
+    def test_one_gets_another_port_for_its_clients(self):
+        self.found([1, 2, 3])
+        self.lines[2] = f'{self.lines[2].rpartition(":")[0]}:{free_ports(1)[0]}'
+        self.edit([1, 2, 3])
+        self.check(voters(1, 2, 3))
+        self.assertIn('if the file is right: topoctl member move 2=', self.doctor())
+
+    def test_a_file_that_differs_is_told_in_the_log_and_by_a_metric(self):
+        self.found([1, 2, 3])
+        port, = free_ports(1)
+        self.config |= {'metricsProvider.httpHost': LOOPBACK, 'metricsProvider.httpPort': port}
+        for listed, differs in (([1, 2, 3], 0), ([1, 2], 1)):
+            self.edit(listed, order=[1])
+            with urllib.request.urlopen(f'http://{LOOPBACK}:{port}/metrics') as page:
+                self.assertIn(f'\ntopod_file_differs {differs}\n', page.read().decode())
+        self.await_log(1, 'differsIn=3')
+
+
+class BeforeMembersChange(FilesCase):
+    """The data have no configuration: those of the first release, or any in their first moments."""
+
+    def setUp(self):
+        super().setUp()
+        self.config['featureLevelMax'] = 1
+
+    def test_longer_lists_stop_nothing_and_count_once_the_level_allows_it(self):
+        self.found([1, 2, 3])
+        self.edit([1, 2, 3, 4, 5])
+        self.await_log(1, 'names other voters, weights or groups than the data')
+        self.assertRegex(self.doctor(), 'which count: servers 1,2,3(.|\n)*featureLevelMax')
+        self.config['featureLevelMax'] = 3
+        self.edit([1, 2, 3, 4, 5], order=[4, 2, 5, 1, 3])
+        self.check(voters(1, 2, 3, 4, 5))
+
+    def test_files_are_edited_and_the_level_is_raised_in_one_round(self):
+        self.found([1, 2, 3])
+        self.config['featureLevelMax'] = 3
+        self.edit([1, 2, 3, 4, 5], order=[2, 3, 1, 5, 4])
+        self.check(voters(1, 2, 3, 4, 5))
+
+    def test_a_voter_whose_file_calls_it_an_observer_goes_on_voting(self):
+        self.found([1, 2, 3])
+        self.edit([1, 2, 3], observers=[3])
+        self.members[1].stop()
+        self.writer.await_progress(20)
+        self.check_writes()
+
+
+class SingleServers(FilesCase):
+    """They have served without any server line, so their data do not know where they are."""
+
+    def serve_alone(self, number, *paths):
+        self.config['clientPort'] = self.client_port(number)
+        member = self.launch(number, [])
+        del self.config['clientPort']
+        await_that(member.mode, f'{number} serves')
+        with WireClient(member) as client:
+            for path in paths:
+                client.create(path)
+        member.kill()
+
+    def check_all_vote_and_have(self, path):
+        self.await_agreed(voters(1, 2, 3))
+        self.await_all_serve()
+        for member in self.running():
+            with WireClient(member) as client:
+                client.sync()
+                self.assertIn(path[1:], client.get_children('/'))
+
+    def test_one_serves_when_the_others_have_answered_and_they_get_its_data(self):
+        self.serve_alone(2, '/kept')
+        for number in (1, 2):
+            self.launch(number, [1, 2, 3])
+        self.await_log(1, 'a member of an ensemble knows this server')
+        self.await_log(2, 'has data from when it was alone')
+        self.assertIsNone(self.members[2].mode())
+        self.assertIn('waits until the other voters of its file have answered', self.doctor())
+        self.launch(3, [1, 2, 3])
+        self.check_all_vote_and_have('/kept')
+
+    def test_of_two_none_serves_until_one_is_emptied(self):
+        self.serve_alone(1)
+        self.serve_alone(3, '/kept', '/more')
+        for number in (1, 2, 3):
+            self.launch(number, [1, 2, 3])
+        self.await_log(2, 'a member of an ensemble knows this server')
+        await_that(lambda: any('another ensemble' in one.log_text() for one in self.running()),
+                   'they refuse each other')
+        await_that(lambda: all('Own data' in self.members[one].status() for one in (1, 3)),
+                   'both wait')
+        self.assertEqual([one.mode() for one in self.running()], [None] * 3)
+        self.assertRegex(self.doctor(), f'{self.members[1].address}.*it has data of its own')
+        self.lose_disk(1)
+        self.launch(1, [1, 2, 3])
+        self.check_all_vote_and_have('/kept')
+
+    def test_one_with_data_of_the_first_release_stays_the_only_voter_until_it_is_allowed_more(self):
+        self.config['featureLevelMax'] = 1
+        self.serve_alone(1, '/kept')
+        for number in (1, 2, 3):
+            self.launch(number, [1, 2, 3])
+        self.await_all_serve()
+        self.assertRegex(self.doctor(), 'which count: servers 1\\b')
+        self.config['featureLevelMax'] = 3
+        for number in (1, 2, 3):
+            self.launch(number, [1, 2, 3])
+        self.check_all_vote_and_have('/kept')

@@ -222,21 +222,22 @@ class RefusalTest(RefusalCase):
 
 
 class FilesDecide(RefusalCase):
-    """At level 1 the files say who the members are. Above it the ensemble agrees on them a moment
-    after its start, and no longer minds what a file says."""
+    """At level 1 only the files say where the members are, and who founds an ensemble."""
 
     config = {'featureLevelMax': 1}
 
-    def test_another_list_of_members(self):
+    def test_another_list_of_founders(self):
         one, _, three = self.ensemble.members
-        self.start_two()
+        for member in (one, three):
+            shutil.rmtree(member.data_dir)
+            member.data_dir.mkdir()
+            member.set_number(member.number)
         del three.config['server.2']
-        with self.data_unchanged(three):
-            three.launch()
-            for member in (three, one):
-                self.await_complaint(member, 'make their server, weight and group lines equal',
-                                     'server 1', 'server 3')
-            self.check_others_undisturbed()
+        for member in (one, three):
+            member.launch()
+        for member in (three, one):
+            self.await_complaint(member, 'make their server, weight and group lines equal',
+                                 'server 1', 'server 3')
 
     def test_alone_on_the_data_of_a_member(self):
         one = self.ensemble[1]

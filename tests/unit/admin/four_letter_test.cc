@@ -100,7 +100,7 @@ TEST(FourLetter, AMemberThatDoesNotServeSaysWhy) {
   source.now.role = Role::kFollower;
   source.now.last_change = "server 2 has been silent for syncLimit";
   source.now.refused_peers.last = "server 2 at b: wrong secret";
-  source.now.voters_differ = true;
+  source.now.is_given_up = true;
   source.now.peers.resize(2);
   source.now.peers[0].server = ServerId(2);
   source.now.peers[0].last_error = "wrong secret";
@@ -109,8 +109,7 @@ TEST(FourLetter, AMemberThatDoesNotServeSaysWhy) {
   const std::string status =
       "Peer 2: waiting (wrong secret)\n"
       "Peer 3: linked\n"
-      "Not voting: the configured voters are not those of the ensemble; configure those again, "
-      "and see topoctl member --help\n"
+      "Given up: another ensemble has gone on in the place of this server's\n"
       "Last change: server 2 has been silent for syncLimit\n"
       "Last refused: server 2 at b: wrong secret\n";
   EXPECT_EQ(ask(Word::kSrvr, source).text,

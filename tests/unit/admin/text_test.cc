@@ -131,6 +131,8 @@ TEST(AdminText, ConfShowsTheMembersThatWereAgreedOnAndWhereTheFileDiffers) {
                   .ends_with("guest.4=d:2888:3888:observer\n"
                              "guest.5=\n"
                              "differsInFile=2,3\n"
+                             "addedInFile=3\n"
+                             "movedInFile=2\n"
                              "membership: \n"
                              "server.1=a:2888:3888:participant;a:2181\n"
                              "server.2=x:2888:3888:participant;x:2181\n"

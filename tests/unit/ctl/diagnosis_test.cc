@@ -101,7 +101,7 @@ TEST(Diagnosis, AFileThatDiffersFromTheAgreedMembersIsNoTrouble) {
 
 TEST(Diagnosis, AFileThatNamesNobodyElseWouldBeginAnEmptyTreeOnANewDisk) {
   EXPECT_THAT(troubles(agreed_ensemble("beginsEmpty=true\n")),
-              Contains(HasSubstr("it might begin an empty tree")));
+              Contains(HasSubstr("it would begin empty if it lost its disk")));
 }
 
 TEST(MemberReport, IsReadFromTheWordsOfAServer) {

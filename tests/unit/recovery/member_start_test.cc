@@ -93,7 +93,10 @@ TEST_F(MemberStart, WhoWasLeftAloneKeepsItsDamagedTreeThoughItsFileNamesOthers) 
   feature_level_ = state::kConfigurationLevel;
   start();
   write_log();
-  append({{LogRecordKind::kFounding, {}, 0, founding_alone(data_->identity, EnsembleId(77))}});
+  append({{LogRecordKind::kFounding,
+           {},
+           0,
+           founding_alone(data_->identity, EnsembleId(77)).SerializeAsString()}});
   data_.reset();
   const std::string tree = config_.data_dir + "/tree.1/data.mdb";
   for (std::streamoff page = 2; page < 12; ++page) flip(tree, page * 4'096 + 20);

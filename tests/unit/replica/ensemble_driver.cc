@@ -52,6 +52,8 @@ EnsembleDriver::EnsembleDriver(Options options) : options_(options) {
     config.members = peers;
     if (id > listed) config.members.push_back(peer_config(id));
     config.feature_level = options.feature_level;
+    // Several founders begin at once, unless a test says that they have a secret.
+    config.can_be_called = listed == 1;
     config.instance = {static_cast<uint8_t>(id), 1};
     config.fresh_ensemble = EnsembleId(static_cast<uint64_t>(100 + id));
     config.tick_ms = static_cast<int32_t>(options.tick_ms);
