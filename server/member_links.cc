@@ -198,7 +198,7 @@ void MemberLinks::tell_role(const state::Configuration& agreed) {
 
 void MemberLinks::tell_about_file(const state::Configuration& agreed) {
   const std::string differing =
-      admin::text_of_ids(admin::differences_in(config_.members, agreed.members).all());
+      admin::text_of_ids(admin::differences_in(config_, agreed.members).all());
   if (std::exchange(told_differing_, differing) != differing && !differing.empty() &&
       !config_.members.empty()) {
     config::log_info("ensemble",

@@ -31,9 +31,11 @@ std::set<ServerId> FileDifferences::all() const {
   return ids;
 }
 
-FileDifferences differences_in(const std::vector<config::Member>& file,
+FileDifferences differences_in(const config::Config& config,
                                const std::vector<config::Member>& agreed) {
   FileDifferences differences;
+  if (config.own_id >= 0 && !config.begins_empty) return differences;
+  const std::vector<config::Member>& file = config.members;
   for (const config::Member& member : agreed) {
     if (line_in(file, member.id) == nullptr) differences.missing.insert(member.id);
   }

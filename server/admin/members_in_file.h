@@ -21,7 +21,9 @@ struct FileDifferences {
 
   [[nodiscard]] std::set<ServerId> all() const;
 };
-[[nodiscard]] FileDifferences differences_in(const std::vector<config::Member>& file,
+// None for a file as `topoctl init` and `join` write it, with serverId and beginsEmpty=false: its
+// lines were never meant to name the members.
+[[nodiscard]] FileDifferences differences_in(const config::Config& config,
                                              const std::vector<config::Member>& agreed);
 
 // With empty disks the voters of this file could found an empty ensemble, though half of those who

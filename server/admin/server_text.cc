@@ -95,7 +95,7 @@ void append_agreed(std::string& text, const Settings& settings) {
   for (const Guest& guest : settings.guests) {
     fmt::format_to(std::back_inserter(text), "guest.{}={}\n", guest.id.value(), guest.line);
   }
-  const FileDifferences file = differences_in(settings.config.members, settings.agreed.members);
+  const FileDifferences file = differences_in(settings.config, settings.agreed.members);
   append_ids(text, "differsInFile", file.all());
   append_ids(text, "addedInFile", file.added);
   append_ids(text, "missingInFile", file.missing);

@@ -80,7 +80,7 @@ bool file_differs(const config::Config& config, const replica::Replica& replica)
   const zab::Membership& membership = replica.zab().membership();
   if (!membership.has_configuration()) return membership.differs();
   const state::Configuration agreed = state::configuration_of(replica.state());
-  return !admin::differences_in(config.members, agreed.members).all().empty();
+  return !admin::differences_in(config, agreed.members).all().empty();
 }
 
 }  // namespace

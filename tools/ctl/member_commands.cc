@@ -198,7 +198,7 @@ std::string file_of_asked(const Znodes& znodes, const std::string& topod_config)
   if (!topod_config.empty()) return topod_config;
   const auto servers = client::parse_addresses(znodes.addresses());
   const bool is_here = servers && std::ranges::all_of(*servers, [](const client::Address& one) {
-                         return is_loopback(one.host);
+                         return one.is_local() || is_loopback(one.host);
                        });
   return is_here ? kUsualTopodConfig : "";
 }
@@ -238,7 +238,7 @@ Result<int> run_change(Context& context, const ChangeOptions& options) {
   }
   if (is_new && wanted.members.size() > std::max<size_t>(present.members.size(), 1)) {
     const std::string done =
-        keep_from_founding(file_of_asked(*znodes, options.topod_config), wanted);
+        keep_from_founding(file_of_asked(*znodes, context.options().topod_config), wanted);
     if (!done.empty()) context.out().note(done);
   }
   if (is_new && wanted.members.size() < present.members.size()) {
