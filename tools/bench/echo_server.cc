@@ -137,6 +137,7 @@ void EchoServer::serve() {
       }
       auto& connection = connections[static_cast<size_t>(descriptor)];
       if (!connection->answer(read_reply_)) connection.reset();
+      ++turns_;
     }
   }
   ::close(epoll);

@@ -23,6 +23,8 @@ class EchoServer {
 
   // Listens on a loopback port that the kernel picks, and returns it.
   tl::expected<uint16_t, std::string> start();
+  // How often it has taken what a client had sent.
+  [[nodiscard]] uint64_t turns() const { return turns_; }
 
  private:
   void serve();
@@ -30,6 +32,7 @@ class EchoServer {
   const std::string read_reply_;
   int listener_ = -1;
   std::atomic<bool> stopping_{false};
+  std::atomic<uint64_t> turns_{0};
   std::thread thread_;
 };
 
