@@ -145,6 +145,16 @@ void close_session(struct Session* session) {
   check_code(ZOK, zookeeper_close(session->handle), "zookeeper_close");
 }
 
+bool await_state(const struct Session* session, int state) {
+  const time_t give_up = deadline_from_now().tv_sec;
+  const struct timespec between_looks = {.tv_nsec = 5000000};
+  while (zoo_state(session->handle) != state) {
+    if (time(NULL) > give_up) return false;
+    nanosleep(&between_looks, NULL);
+  }
+  return true;
+}
+
 void check_end_of_node(struct Session* session, zhandle_t* other, const char* path) {
   struct Events events;
   init_events(&events);

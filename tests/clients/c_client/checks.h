@@ -78,6 +78,9 @@ void open_session(struct Session* session, const char* server);
 void open_session_as(struct Session* session, const char* server, const clientid_t* identity);
 void close_session(struct Session* session);
 
+// Looks again and again until the session is in this state; false if the deadline comes first.
+bool await_state(const struct Session* session, int state);
+
 // Closes a session and waits until its ephemeral node `path` is gone, as seen by another one. The
 // library waits for the server's answer to a close, but only for a moment.
 void check_end_of_node(struct Session* session, zhandle_t* other, const char* path);

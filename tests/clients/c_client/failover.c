@@ -19,11 +19,6 @@ static struct Session session;
 static bool acknowledged[kNumbersMax];
 static int last_number;
 
-static void pause_a_moment(void) {
-  const struct timespec moment = {.tv_sec = 0, .tv_nsec = 2000000};
-  nanosleep(&moment, NULL);
-}
-
 static double now_s(void) {
   struct timespec now;
   clock_gettime(CLOCK_MONOTONIC, &now);
@@ -48,7 +43,7 @@ static void write_nodes(const char* when) {
       ++done;
     } else {
       if (code != ZCONNECTIONLOSS && code != ZOPERATIONTIMEOUT) unexpected = code;
-      pause_a_moment();
+      if (!await_state(&session, ZOO_CONNECTED_STATE)) break;
     }
   }
   check_number(kWritesPerStep, done, when);

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "checks.h"
 
@@ -21,7 +20,6 @@ enum {
   kReads = 50,
   kLargeNode = 1000000,
   kTwoRecords = 20000,  // bytes; a record of TLS holds 16 KiB
-  kPollUs = 10000,
 };
 
 static void check_connected(struct Session* session, const char* call) {
@@ -155,10 +153,7 @@ static void check_login(char** login, const char* identity) {
 static void check_refusal(char** login) {
   struct Session session;
   open_by_sasl(&session, login);
-  for (int waited = 0; waited < kDeadlineS * 1000000 / kPollUs; ++waited) {
-    if (zoo_state(session.handle) == ZOO_AUTH_FAILED_STATE) break;
-    usleep(kPollUs);
-  }
+  await_state(&session, ZOO_AUTH_FAILED_STATE);
   check_number(ZOO_AUTH_FAILED_STATE, zoo_state(session.handle), "the state");
 }
 

@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <thread>
 
+#include "tests/unit/awaiting.h"
 #include "tools/bench/echo_server.h"
 #include "tools/bench/interruption.h"
 
@@ -97,8 +98,9 @@ TEST_F(Run, AnInterruptionEndsTheWarmUpToo) {
   options_.warmup_seconds = 3'600;
   const auto interrupted_run = [this] {
     end_early_at_signals();
-    std::thread interrupter([] {
-      std::this_thread::sleep_for(std::chrono::milliseconds(300));
+    std::thread interrupter([this] {
+      // Each connection is answered once before the warm-up begins.
+      if (!await_that([this] { return server_.turns() > options_.connections; })) std::_Exit(1);
       std::raise(SIGINT);
     });
     const auto result = run_prepared(options_);

@@ -4,10 +4,13 @@
 
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
+#include <asio/post.hpp>
 #include <asio/read.hpp>
 #include <asio/read_until.hpp>
+#include <asio/steady_timer.hpp>
 #include <asio/write.hpp>
 #include <atomic>
+#include <functional>
 #include <future>
 
 #include "server/net/listening_socket.h"
@@ -212,20 +215,34 @@ TEST_F(HttpServerTest, WhoTakesNothingOfHisAnswerIsCutOff) {
   EXPECT_LT(client.rest().size(), 50'000'000U);
 }
 
+// He takes it on the server's thread, by a timer that is due before the server's: whatever holds up
+// the one holds up the other.
 TEST_F(HttpServerTest, WhoTakesHisAnswerSlowlyGetsAllOfIt) {
-  constexpr milliseconds kSilence(5'000);  // longer than this thread may be held up
+  constexpr milliseconds kSilence(200);
   const uint16_t port = serve(server_, {.handler = long_answer, .patience = {.silence = kSilence}});
   Client client(port);
-  client.send(kAsk);
-  std::string piece(500'000, '\0');
+  std::string piece(200'000, '\0');
+  // The kernel doubles it. Each piece empties it, which the server notices.
+  client.socket().set_option(tcp::socket::receive_buffer_size(100'000));
+  client.socket().non_blocking(true);
+  asio::steady_timer pace(server_.io());
   size_t taken = 0;
-  asio::error_code error;
-  const auto began = std::chrono::steady_clock::now();
-  while (std::chrono::steady_clock::now() - began < 2 * kSilence) {
-    taken += asio::read(client.socket(), asio::buffer(piece), error);
-    std::this_thread::sleep_for(kSilence / 20);
-  }
-  EXPECT_GT(taken + client.rest().size(), 50'000'000U);
+  std::promise<void> ended;
+  const std::function<void(asio::error_code)> take = [&](asio::error_code error) {
+    taken += client.socket().read_some(asio::buffer(piece), error);
+    if (taken > 50'000'000 || (error && error != asio::error::would_block)) {
+      return ended.set_value();
+    }
+    pace.expires_after(kSilence / 40);
+    pace.async_wait(take);
+  };
+  const std::future<void> end = ended.get_future();
+  asio::post(server_.io(), [&] {
+    client.send(kAsk);
+    take({});
+  });
+  end.wait();
+  EXPECT_GT(taken, 50'000'000U);
 }
 
 TEST_F(HttpServerTest, WhoNeverFinishesHisRequestIsCutOff) {

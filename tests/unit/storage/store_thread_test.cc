@@ -9,10 +9,10 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "storage/loader.h"
+#include "tests/unit/awaiting.h"
 #include "tests/unit/storage/fillable_disk.h"
 #include "tests/unit/storage/rot.h"
 #include "tests/unit/storage/temporary_folder.h"
@@ -88,17 +88,8 @@ class StoreThreadTest : public ::testing::Test {
     }
     thread_->submit(std::move(checkpoint), model_.meta(zxid));
   }
-  // What the thread does without a callback.
-  template <class Holds>
-  [[nodiscard]] static bool await(Holds holds) {
-    const auto deadline = std::chrono::steady_clock::now() + kDeadline;
-    while (!holds() && std::chrono::steady_clock::now() < deadline) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    }
-    return holds();
-  }
   void expect_damage() {
-    ASSERT_TRUE(await([this] { return thread_->damage().has_value(); }));
+    ASSERT_TRUE(await_that([this] { return thread_->damage().has_value(); }));
     EXPECT_EQ(thread_->damage()->kind, Error::kDamaged);
   }
   void expect_stored(int64_t zxid) {
@@ -194,9 +185,9 @@ TEST_F(StoreThreadTest, ThatThereIsSpaceAgainIsNoticedWithoutACheckpoint) {
   auto store = Store::open(dir_, store_options);
   ASSERT_TRUE(store);
   run(std::move(*store), {.look_for_space_after = std::chrono::milliseconds(1)});
-  EXPECT_TRUE(await([this] { return thread_->store().is_full(); }));
+  EXPECT_TRUE(await_that([this] { return thread_->store().is_full(); }));
   disk.full = false;
-  EXPECT_TRUE(await([this] { return !thread_->store().is_full(); }));
+  EXPECT_TRUE(await_that([this] { return !thread_->store().is_full(); }));
   thread_.reset();  // it may still be asking the disk, which is gone at the end of the test
 }
 
@@ -228,7 +219,7 @@ TEST_F(StoreThreadTest, OnAFullDiskDeletesHereAndThereMakeSpace) {
     for (; id <= last_id && fewer.entries() < 100; id += 2) model_.remove_node(NodeId(id), fewer);
     write(std::move(fewer));
   }
-  EXPECT_TRUE(await([&] { return used_bytes() < before * 6 / 10; }));
+  EXPECT_TRUE(await_that([&] { return used_bytes() < before * 6 / 10; }));
   expect_stored(zxid);
 }
 

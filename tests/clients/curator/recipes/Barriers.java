@@ -24,7 +24,7 @@ final class Barriers {
         DistributedBarrier barrier = new DistributedBarrier(first, "/barriers/single");
         barrier.setBarrier();
         DistributedBarrier seen = new DistributedBarrier(second, "/barriers/single");
-        Checks.check(!seen.waitOnBarrier(100, TimeUnit.MILLISECONDS), "a barrier holds");
+        Checks.check(!seen.waitOnBarrier(0, TimeUnit.MILLISECONDS), "a barrier holds");
         Future<Boolean> passed = thread.submit(
                 () -> seen.waitOnBarrier(Checks.DEADLINE_MS, TimeUnit.MILLISECONDS));
         barrier.removeBarrier();
