@@ -50,6 +50,8 @@ KeyWalk::Step KeyWalk::next() {
   path_ += '/';
   path_ += state_->tree.name(slot);
   if (is_in_directory_) {
+    // What lay below it may have gone since, and left its mark here instead.
+    if (has_paused_) last_loss_ = std::max(last_loss_, loss_at(slot));
     open(slot, item.is_covered);
     return Step::kNone;
   }

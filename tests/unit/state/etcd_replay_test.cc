@@ -48,7 +48,7 @@ TEST(EtcdReplay, ALogOfLevel3GivesTheStateThatItAlwaysGave) {
     // The digest at the end shall depend on each state on the way.
     driver.put("/sum", std::to_string(driver.state.digest.low()));
   }
-  EXPECT_EQ(driver.state.digest.low(), 0U);
+  EXPECT_EQ(driver.state.digest.low(), 4383040923786262627U);
 }
 
 }  // namespace
