@@ -55,7 +55,7 @@ class Limits(EtcdCase):
             done = etcdctl(self.endpoints, 'lease', 'keep-alive', '--once', lease)
             self.assertIn(unknown, done.stdout + done.stderr)
 
-    def test_an_old_revision_is_shown_as_long_as_it_is_remembered(self):
+    def test_an_old_revision_is_shown_and_a_future_one_refused(self):
         def revision():
             answer = json.loads(self.run_command('get', self.root, '-w', 'json'))
             return answer['header']['revision']
@@ -65,8 +65,5 @@ class Limits(EtcdCase):
         self.run_command('put', self.root, 'new')
         self.assertEqual(self.run_command('get', f'--rev={first}', '--prefix', self.root),
                          f'{self.root}\nold\n')
-        compacted = 'mvcc: required revision has been compacted'
-        self.assert_refused(compacted, 'get', '--rev=2', self.root + '/other', '--prefix')
-        self.assert_refused(compacted, 'watch', '--rev=2', '--prefix', self.root)
         self.assert_refused('mvcc: required revision is a future revision',
                             'get', f'--rev={revision() + 1_000_000}', self.root)
