@@ -128,12 +128,11 @@ class BeforeMembersChange(FilesCase):
 
 
 class SingleServers(FilesCase):
-    """They have served without any server line, so their data do not know where they are."""
+    """Their data do not know where they are: they have served without a server line, which makes
+    them server 1, or at feature level 1."""
 
     def serve_alone(self, number, *paths):
-        self.config['clientPort'] = self.client_port(number)
-        member = self.launch(number, [])
-        del self.config['clientPort']
+        member = self.launch(number, [] if number == 1 else [number])
         await_that(member.mode, f'{number} serves')
         with WireClient(member) as client:
             for path in paths:
@@ -149,19 +148,21 @@ class SingleServers(FilesCase):
                 self.assertIn(path[1:], client.get_children('/'))
 
     def test_one_serves_when_the_others_have_answered_and_they_get_its_data(self):
-        self.serve_alone(2, '/kept')
+        self.serve_alone(1, '/kept')
         for number in (1, 2):
             self.launch(number, [1, 2, 3])
-        self.await_log(1, 'a member of an ensemble knows this server')
-        self.await_log(2, 'has data from when it was alone')
-        self.assertIsNone(self.members[2].mode())
+        self.await_log(2, 'a member of an ensemble knows this server')
+        self.await_log(1, 'has data from when it was alone')
+        self.assertIsNone(self.members[1].mode())
         self.assertIn('waits until the other voters of its file have answered', self.doctor())
         self.launch(3, [1, 2, 3])
         self.check_all_vote_and_have('/kept')
 
     def test_of_two_none_serves_until_one_is_emptied(self):
-        self.serve_alone(1)
-        self.serve_alone(3, '/kept', '/more')
+        self.serve_alone(1, '/kept', '/more')
+        self.config['featureLevelMax'] = 1
+        self.serve_alone(3)
+        del self.config['featureLevelMax']
         for number in (1, 2, 3):
             self.launch(number, [1, 2, 3])
         self.await_log(2, 'a member of an ensemble knows this server')
@@ -170,9 +171,9 @@ class SingleServers(FilesCase):
         await_that(lambda: all('Own data' in self.members[one].status() for one in (1, 3)),
                    'both wait')
         self.assertEqual([one.mode() for one in self.running()], [None] * 3)
-        self.assertRegex(self.doctor(), f'{self.members[1].address}.*it has data of its own')
-        self.lose_disk(1)
-        self.launch(1, [1, 2, 3])
+        self.assertRegex(self.doctor(), f'{self.members[3].address}.*it has data of its own')
+        self.lose_disk(3)
+        self.launch(3, [1, 2, 3])
         self.check_all_vote_and_have('/kept')
 
     def test_one_with_data_of_the_first_release_stays_the_only_voter_until_it_is_allowed_more(self):
