@@ -90,7 +90,10 @@ class RollingUpgrade(unittest.TestCase):
         self.ensemble.await_that(lambda: 'feature level raised' in member.log_text(),
                                  'the level is raised')
         member.stop()
-        done = subprocess.run([self.released, '--config', member.folder / 'zoo.cfg'], timeout=60,
+        # Whoever goes back takes his old file, too: that program would refuse the level in this one.
+        file = member.folder / 'zoo.cfg'
+        file.write_text(file.read_text().replace(f'featureLevelMax={self.highest_level}\n', ''))
+        done = subprocess.run([self.released, '--config', file], timeout=60,
                               capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 1)
         self.assertIn('newer topod (feature level', done.stderr)
