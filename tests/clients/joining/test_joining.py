@@ -83,7 +83,8 @@ class Joining(MachinesCase):
             lost.await_serving()
             self.assertEqual(lost.tool('get', '/owner').out.strip(), 'shop')
             # It votes again before the next disk goes.
-            await_that(lambda: 'Not voting' not in lost.tool('four', 'srvr').out, 'it votes')
+            await_that(lambda: any('zk_synced_followers\t2' in machine.tool('four', 'mntr').out
+                                   for machine in machines), 'it votes')
             lost.tool('put', '/owner', 'shop')
 
     def test_a_join_that_is_killed_goes_on_when_it_is_typed_again(self):
