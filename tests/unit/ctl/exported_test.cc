@@ -35,7 +35,8 @@ void expect_same(const Exported& a, const Exported& b) {
 
 TEST(Export, IsReadAsItWasWritten) {
   for (const bool decode : {false, true}) {
-    const auto again = from_json(Json::parse(to_json(sample_subtree(), decode, "now").dump()), "f");
+    const auto again =
+        ctl::from_json(Json::parse(to_json(sample_subtree(), decode, "now").dump()), "f");
     ASSERT_TRUE(again) << again.error().what;
     expect_same(sample_subtree(), *again);
   }
@@ -49,7 +50,7 @@ TEST(Export, ShowsRecordsDecodedIfThatIsWished) {
 
 TEST(Export, ThatMakesNoSenseIsRefusedWithItsZnode) {
   const auto refused = [](const char* text) {
-    const auto result = from_json(Json::parse(text), "f");
+    const auto result = ctl::from_json(Json::parse(text), "f");
     return result ? "" : result.error().what;
   };
   EXPECT_EQ(refused("{}"), "f: it is no export of topoctl's");

@@ -117,7 +117,7 @@ TEST_F(EtcdClients, AreKnownByTheirFirstBytesAndAnswered) {
   EXPECT_EQ(etcd_.streams[0].stream, stream);
   EXPECT_THAT(etcd_.opened, ElementsAre(etcd_.streams[0].connection));
   EXPECT_EQ(listener_->socket_count(), 1U);
-  listener_->etcd().answer_etcd({etcd_.streams[0], replica::ClientBytes("answer"), {{}}});
+  listener_->etcd().answer_etcd({etcd_.streams[0], replica::ClientBytes("answer"), etcd::Status{}});
   EXPECT_TRUE(talk_until([&] { return client_.heard(stream).closed.has_value(); }));
   EXPECT_EQ(client_.heard(stream).body, grpc::framed("answer"));
   EXPECT_TRUE(listener_->all_sent());
@@ -180,7 +180,7 @@ TEST_F(EtcdClients, TheLoopHearsWhoTakesNoAnswers) {
   is_reading_nothing_ = true;
   const int32_t stream = client_.call(grpc::kRange, grpc::framed("request"));
   ASSERT_TRUE(talk_until([&] { return !etcd_.messages.empty(); }));
-  listener_->etcd().answer_etcd({etcd_.streams[0], long_answer(3'000'000), {{}}});
+  listener_->etcd().answer_etcd({etcd_.streams[0], long_answer(3'000'000), etcd::Status{}});
   EXPECT_EQ(etcd_.full, 1);
   is_reading_nothing_ = false;
   EXPECT_TRUE(talk_until([&] { return client_.heard(stream).closed.has_value(); }));
@@ -194,7 +194,7 @@ TEST_F(EtcdClients, OneThatDoesNotReadIsClosed) {
   is_reading_nothing_ = true;
   client_.call(grpc::kRange, grpc::framed("request"));
   ASSERT_TRUE(talk_until([&] { return !etcd_.messages.empty(); }));
-  listener_->etcd().answer_etcd({etcd_.streams[0], long_answer(1'000'000), {{}}});
+  listener_->etcd().answer_etcd({etcd_.streams[0], long_answer(1'000'000), etcd::Status{}});
   EXPECT_TRUE(talk_until([&] { return !etcd_.closed.empty(); }));
   EXPECT_EQ(listener_->port_figures().slow_readers_closed, 1U);
   EXPECT_EQ(listener_->port_figures().unsent_bytes, 0U);
@@ -236,7 +236,7 @@ TEST_F(EtcdClients, AServerThatStopsFinishesWhatRunsAndCloses) {
   listener_->stop_reading();
   ASSERT_TRUE(talk_until([&] { return client_.last_stream().has_value(); }));
   EXPECT_THAT(etcd_.closed, IsEmpty());
-  listener_->etcd().answer_etcd({etcd_.streams[0], replica::ClientBytes("answer"), {{}}});
+  listener_->etcd().answer_etcd({etcd_.streams[0], replica::ClientBytes("answer"), etcd::Status{}});
   EXPECT_TRUE(talk_until([&] { return is_ended_; }));
   EXPECT_EQ(client_.heard(stream).body, grpc::framed("answer"));
   EXPECT_EQ(listener_->socket_count(), 0U);
