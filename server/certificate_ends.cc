@@ -53,10 +53,12 @@ void CertificateEnds::warn_of_certificate(std::string_view port, int64_t end_s, 
   if (mark == std::end(kWarnDays) || *mark >= warned_days) return;
   warned_days = *mark;
   if (left_s <= 0) {
-    config::log_error("tls", "a certificate has ended: nobody who checks it connects any more",
-                      {{"port", port}, {"ended", date_of(end_s)}});
+    config::log(config::Event::kCertificateEnds, config::LogLevel::kError, "tls",
+                "a certificate has ended: nobody who checks it connects any more",
+                {{"port", port}, {"ended", date_of(end_s)}});
   } else {
-    config::log_warn("tls", "a certificate ends soon", {{"port", port}, {"ends", date_of(end_s)}});
+    config::log(config::Event::kCertificateEnds, config::LogLevel::kWarn, "tls",
+                "a certificate ends soon", {{"port", port}, {"ends", date_of(end_s)}});
   }
 }
 
@@ -69,13 +71,14 @@ void CertificateEnds::warn_of_list(std::string_view port, const tls::Expiry& exp
   }
   if (std::exchange(warned, age) == age) return;
   if (age == ListAge::kEnded) {
-    config::log_error("tls", "a revocation list has ended: all certificates of its CA are refused",
-                      {{"port", port}, {"ended", date_of(expiry.list_s)}});
+    config::log(config::Event::kCertificateEnds, config::LogLevel::kError, "tls",
+                "a revocation list has ended: all certificates of its CA are refused",
+                {{"port", port}, {"ended", date_of(expiry.list_s)}});
   } else if (age == ListAge::kOld) {
-    config::log_warn("tls",
-                     "a revocation list ends soon: from then on all certificates of its CA are "
-                     "refused",
-                     {{"port", port}, {"ends", date_of(expiry.list_s)}});
+    config::log(config::Event::kCertificateEnds, config::LogLevel::kWarn, "tls",
+                "a revocation list ends soon: from then on all certificates of its CA are "
+                "refused",
+                {{"port", port}, {"ends", date_of(expiry.list_s)}});
   }
 }
 

@@ -1,10 +1,24 @@
 #include "server/ensemble_log.h"
 
 #include <string>
+#include <utility>
 
 #include "server/config/logging.h"
 
 namespace topod::server {
+
+namespace {
+
+std::pair<config::Event, const char*> told_as(zab::Role role) {
+  switch (role) {
+    case zab::Role::kLeading: return {config::Event::kLeading, "leading"};
+    case zab::Role::kFollowing: return {config::Event::kFollowing, "following"};
+    case zab::Role::kLooking: break;
+  }
+  return {config::Event::kLooking, "looking for a leader"};
+}
+
+}  // namespace
 
 void EnsembleLog::log_role() {
   if (replica_.zab().membership().is_alone() && !has_told_role_) return;
@@ -17,18 +31,34 @@ void EnsembleLog::log_role() {
   }
   logged_role_ = replica_.zab().role();
   logged_leader_ = leader;
+  const config::LogField previous = last_leader_
+                                        ? config::LogField("previous", last_leader_->value())
+                                        : config::LogField("previous", "");
+  if (leader && serving) last_leader_ = leader;
   logged_serving_ = serving;
-  const char* role = logged_role_ == zab::Role::kLeading     ? "leading"
-                     : logged_role_ == zab::Role::kFollowing ? "following"
-                                                             : "looking for a leader";
-  config::log_info("ensemble", role,
-                   {{"serving", serving},
-                    {"leader", administration_.figures().leader},
-                    {"epoch", replica_.zab().promises().current_epoch.value()},
-                    {"zxid", config::hex(replica_.state().applied.value())},
-                    {"votes", replica_.zab().membership().votes()},
-                    {"why", replica_.zab().last_change()}});
+  const auto [event, role] = told_as(logged_role_);
+  config::log(event, config::LogLevel::kInfo, "ensemble", role,
+              {{"serving", serving},
+               {"leader", administration_.figures().leader},
+               {"epoch", replica_.zab().promises().current_epoch.value()},
+               {"zxid", config::hex(replica_.state().applied.value())},
+               {"votes", replica_.zab().membership().votes()},
+               {"why", replica_.zab().last_change()}},
+              {previous});
   service_manager_.tell(std::string("STATUS=") + role + (serving ? "" : ", not serving"));
+}
+
+// The first ones that the state has are no change.
+void EnsembleLog::log_members() {
+  const zab::Membership& membership = replica_.zab().membership();
+  const Zxid before = std::exchange(logged_members_, membership.version());
+  if (before == logged_members_ || before == Zxid()) return;
+  std::string ids;
+  for (const zab::PeerConfig& member : membership.members()) {
+    ids += (ids.empty() ? "" : ",") + std::to_string(member.id.value());
+  }
+  config::log(config::Event::kMembersChanged, config::LogLevel::kInfo, "ensemble",
+              "the members have changed", {{"members", ids}});
 }
 
 // Needs an operator: replicas can only differ because of broken hardware or a bug.
@@ -36,8 +66,9 @@ void EnsembleLog::log_mismatch() {
   const replica::StateComparison::Mismatches& mismatches = replica_.comparison().mismatches();
   if (mismatches.count == logged_mismatches_) return;
   logged_mismatches_ = mismatches.count;
-  config::log_error("ensemble", "servers are not in the same state",
-                    {{"what", mismatches.last}, {"mismatches", mismatches.count}});
+  config::log(config::Event::kDiverged, config::LogLevel::kError, "ensemble",
+              "servers are not in the same state",
+              {{"what", mismatches.last}, {"mismatches", mismatches.count}});
 }
 
 // Until then an upgrade can be taken back.

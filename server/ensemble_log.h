@@ -18,16 +18,19 @@ class EnsembleLog {
       : replica_(replica),
         administration_(administration),
         service_manager_(service_manager),
+        logged_members_(replica.zab().membership().version()),
         logged_level_(replica.state().feature_level) {}
 
   void tick() {
     log_role();
+    log_members();
     log_mismatch();
     log_feature_level();
   }
 
  private:
   void log_role();
+  void log_members();
   void log_mismatch();
   void log_feature_level();
 
@@ -37,7 +40,9 @@ class EnsembleLog {
   zab::Role logged_role_ = zab::Role::kLooking;
   bool logged_serving_ = false;
   std::optional<ServerId> logged_leader_;
-  bool has_told_role_ = false;  // it was not always alone
+  std::optional<ServerId> last_leader_;  // under whom it has served
+  Zxid logged_members_;                  // their version
+  bool has_told_role_ = false;           // it was not always alone
   uint64_t logged_mismatches_ = 0;
   uint32_t logged_level_;
 };

@@ -64,7 +64,8 @@ void KeyWatch::looked(Port& port, const Look& look) {
                       {{"port", port.name}, {"why", look.error}});
     ends_.set_outdated(port.name, true);
   } else if (look.is_renewed) {
-    config::log_info("tls", "new keys are in use", {{"port", port.name}});
+    config::log(config::Event::kKeysRenewed, config::LogLevel::kInfo, "tls", "new keys are in use",
+                {{"port", port.name}});
     ends_.set_outdated(port.name, false);
     port.renewed();
   }

@@ -50,7 +50,8 @@ constexpr int kExitFailed = 1;
 constexpr int kExitDamaged = 3;
 
 int fail(const topod::Error& error) {
-  topod::config::log_error("start", "topod does not start", {{"why", error.text()}});
+  topod::config::log(topod::config::Event::kStartFailed, topod::config::LogLevel::kError, "start",
+                     "topod does not start", {{"why", error.text()}});
   return error.kind == topod::Error::kDamaged ? kExitDamaged : kExitFailed;
 }
 

@@ -11,6 +11,7 @@ subdir('replica')
 subdir('grpc')
 subdir('recovery')
 subdir('loop')
+subdir('record')
 subdir('admin')
 subdir('net')
 

@@ -6,6 +6,7 @@
 #include "server/config/logging.h"
 #include "server/net/listening_socket.h"
 #include "server/options.h"
+#include "server/record/record_file.h"
 
 namespace topod::server {
 
@@ -40,10 +41,9 @@ Monitoring::Monitoring(asio::io_context& io, const config::Config& config)
       gate_(io),
       status_(
           admin::Whitelist(config.four_letter_words),
-          [this](admin::HttpStatus::Question question) { return ask_status(std::move(question)); }),
-      metrics_([this] { return ask_metrics(); }) {
-  if (has_metrics(config)) meters_.emplace(config.metrics_path_depth);
-}
+          [this](admin::HttpStatus::Question question) { return ask_status(std::move(question)); },
+          record::files_in(config.data_dir)),
+      metrics_([this] { return ask_metrics(); }) {}
 
 Monitoring::~Monitoring() { stop(); }
 

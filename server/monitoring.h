@@ -20,7 +20,6 @@
 #include "server/admin/metrics_page.h"
 #include "server/http/server.h"
 #include "server/loop/loop_gate.h"
-#include "server/monitor/meters.h"
 #include "server/monitor/metrics_source.h"
 #include "server/tls/port_keys.h"
 
@@ -39,8 +38,6 @@ class Monitoring {
   // Of the metrics, as bound; 0: there is none.
   [[nodiscard]] uint16_t metrics_port() const { return metrics_port_; }
   [[nodiscard]] uint16_t metrics_https_port() const { return metrics_https_port_; }
-  // For the event loop to tell; null: metrics are not served.
-  [[nodiscard]] monitor::Meters* meters() { return meters_ ? &*meters_ : nullptr; }
   void serve(const monitor::MetricsSource& source);
   void stop();
   // The configuration has other four-letter words.
@@ -61,7 +58,6 @@ class Monitoring {
 
   const config::Config& config_;
   loop::LoopGate gate_;
-  std::optional<monitor::Meters> meters_;
   std::optional<monitor::MetricsSource> source_;  // read by the gate's answers alone, on the loop
 
   admin::HttpStatus status_;

@@ -36,7 +36,8 @@ constexpr auto kStopMax = milliseconds(5'000);
 
 // The disk's content is unknown after an error; the next start reads it again.
 [[noreturn]] void die(const char* part, const std::string& why) {
-  config::log_error(part, "fatal error, the process ends", {{"why", why}});
+  config::log(config::Event::kFatal, config::LogLevel::kError, part,
+              "fatal error, the process ends", {{"why", why}});
   std::abort();
 }
 
@@ -48,7 +49,13 @@ Server::Server(config::Config config, ConfigReader::Read read_config, bool disca
       config_reader_(io_, std::move(read_config),
                      [this](const config::LoadResult& result) { take_config(result); }) {}
 
-Server::~Server() = default;
+// A start that has failed goes on with a record that is there, and begins none.
+Server::~Server() {
+  std::error_code ignored;
+  if (std::filesystem::exists(record::files_in(config_.data_dir).back(), ignored)) {
+    record_.open(config_.data_dir);
+  }
+}
 
 Result<> Server::start() {
   open_files_max_ = net::raise_open_file_limit();
@@ -64,6 +71,7 @@ Result<> Server::start() {
       {.discard_damaged = discard_damaged_,
        .feature_level = is_level_given ? config_.feature_level_max : state::kFeatureLevel},
       entropy_));
+  record_.open(config_.data_dir);
   if (!is_level_given) {
     config_.feature_level_max = TRY(recovery::feature_level_of(data));
   }
@@ -250,31 +258,34 @@ void Server::join(recovery::OpenedData data) {
 }
 
 void Server::serve_monitoring() {
-  monitor::Meters* meters = monitoring_.meters();
-  if (meters != nullptr) {
-    meters->state_replaced(replica_->state(), clock_.now().monotonic_us);
-    loop_->set_observer(*meters);
-  }
-  monitoring_.serve(
-      {.administration = *administration_, .loop = *loop_, .tree = *tree_, .meters = meters});
+  meters_.emplace(*replica_, config_.metrics_path_depth, clock_.now().monotonic_us);
+  loop_->set_observer(*meters_);
+  recorder_.emplace(monitor::Recorder::Parts{config_, record_, log_copy_, *meters_, [this] {
+                                               return monitor::Reading{
+                                                   administration_->figures(), loop_->rejections(),
+                                                   administration_->free_bytes()};
+                                             }});
+  administration_->set_recorder(*recorder_);
+  monitoring_.serve({*administration_, *loop_, *tree_, *meters_, *recorder_});
 }
 
 void Server::log_summary(const recovery::OpenedData& data,
                          const recovery::Replayed& replayed) const {
   const storage::LogScan& scan = data.log->recovered();
-  config::log_info("start", "loaded",
-                   {{"version", config::topod_version()},
-                    {"dataDir", config_.data_dir},
-                    {"new", data.created},
-                    {"znodes", replica_->state().tree.size()},
-                    {"sessions", replica_->state().sessions.size()},
-                    {"treeMs", data.load_ms},
-                    {"replayed", replayed.transactions},
-                    {"uncommitted", replayed.uncommitted},
-                    {"replayMs", replayed.milliseconds},
-                    {"tornTail", scan.verdict == storage::LogVerdict::kTornTail},
-                    {"zxid", config::hex(replica_->state().applied.value())},
-                    {"openFilesMax", open_files_max_}});
+  config::log(config::Event::kStart, config::LogLevel::kInfo, "start", "loaded",
+              {{"version", config::topod_version()},
+               {"dataDir", config_.data_dir},
+               {"new", data.created},
+               {"znodes", replica_->state().tree.size()},
+               {"sessions", replica_->state().sessions.size()},
+               {"treeMs", data.load_ms},
+               {"replayed", replayed.transactions},
+               {"uncommitted", replayed.uncommitted},
+               {"replayMs", replayed.milliseconds},
+               {"tornTail", scan.verdict == storage::LogVerdict::kTornTail},
+               {"zxid", config::hex(replica_->state().applied.value())},
+               {"openFilesMax", open_files_max_}},
+              {{"server", config_.server_id.value()}});
 }
 
 bool Server::write_port_file(const std::string& path) const {
@@ -303,11 +314,14 @@ void Server::turn() {
   for (int handlers = 1; handlers < limits::kMaxHandlersPerTurn; ++handlers) {
     if (io_.poll_one() == 0 || system::coarse_ms() - began_ms >= limits::kFrameBudgetMs) break;
   }
+  const int64_t began_us = loop_->now().monotonic_us;
   more_to_do_ = loop_->end_turn();
   links_.end_turn(*replica_);
   follow_clients();
   tree_->set_position(log_->restart_position(replica_->state().applied));
-  const int64_t now_ms = clock_.now().monotonic_ms();
+  const Moment now = clock_.now();
+  recorder_->turn_took(now.monotonic_us - began_us);
+  const int64_t now_ms = now.monotonic_ms();
   tree_->checkpoint_if_due(*replica_, now_ms);
   replica_->set_disk_space(disk_watch_->look(now_ms));
 }
@@ -318,6 +332,7 @@ int Server::run() {
   while (!stopped()) turn();
   finish();
   // All is on disk. Taking the parts down would wait for a name server that may never answer.
+  record_.flush(kStopMax);
   if (links_.await_name()) std::_Exit(0);
   return 0;
 }
@@ -330,6 +345,7 @@ void Server::schedule_tick() {
     loop_->tick();
     if (logins_) logins_->tick(clock_.now().monotonic_ms());
     links_.tick(*replica_);
+    recorder_->tick(clock_.now(), replica_->serving());
     ensemble_log_->tick();
     note_listed();
     note_certificates();
@@ -417,7 +433,8 @@ void Server::take_config(const config::LoadResult& result) {
   monitoring_.words_changed();
   // What has changed is told by the level that tells more.
   config::set_log_level(std::min(level, config_.log_level));
-  config::log_info("config", "read again", {{"changed", config::listed(changes.taken)}});
+  config::log(config::Event::kConfigRead, config::LogLevel::kInfo, "config", "read again",
+              {{"changed", config::listed(changes.taken)}});
   if (!changes.need_restart.empty()) {
     config::log_warn("config", "some changed keys have no effect before the next start",
                      {{"keys", config::listed(changes.need_restart)}});
@@ -426,7 +443,8 @@ void Server::take_config(const config::LoadResult& result) {
 }
 
 void Server::begin_stop(int signal) {
-  config::log_info("stop", "asked to stop: answering what was read", {{"signal", signal}});
+  config::log(config::Event::kStop, config::LogLevel::kInfo, "stop",
+              "asked to stop: answering what was read", {{"signal", signal}});
   stopping_ = true;
   administration_->set_stopping();
   service_manager_.tell("STOPPING=1");
@@ -447,6 +465,7 @@ bool Server::stopped() const {
 }
 
 void Server::finish() {
+  recorder_->stop();
   listener_->close_after_sending_all();
   while (listener_->socket_count() > 0 && !stop_overdue_) turn();
   tick_timer_.cancel();

@@ -28,6 +28,7 @@
 #include "server/member_links.h"
 #include "server/monitor/administration.h"
 #include "server/monitor/quota_warning.h"
+#include "server/monitor/recorder.h"
 #include "server/monitoring.h"
 #include "server/net/client_listener.h"
 #include "server/recovery/replay.h"
@@ -82,6 +83,8 @@ class Server {
   bool discard_damaged_;
   asio::io_context io_{1};
   system::SystemClock clock_;
+  record::Record record_;
+  record::LogCopy log_copy_{record_, clock_, config_.metrics_path_depth};
   system::SystemEntropy entropy_;
   system::ServiceManager service_manager_ = system::ServiceManager::of_environment();
   uint64_t open_files_max_ = 0;
@@ -100,6 +103,8 @@ class Server {
   std::unique_ptr<loop::LoginAdapter> logins_;  // null: everybody is believed
   std::optional<loop::EventLoop> loop_;
   std::optional<monitor::Administration> administration_;
+  std::optional<monitor::Meters> meters_;
+  std::optional<monitor::Recorder> recorder_;
   std::optional<EnsembleLog> ensemble_log_;
   MemberLinks links_{io_, config_, entropy_};
   std::unique_ptr<audit::AuditLog> audit_log_;

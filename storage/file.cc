@@ -274,6 +274,15 @@ Result<> exchange(const std::string& first, const std::string& second) {
   return files.rename(moving, second);
 }
 
+Result<> reserve(const std::string& path, uint64_t bytes) {
+  const Descriptor file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+  if (file.get() >= 0 &&
+      ::fallocate(file.get(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(bytes)) == 0) {
+    return {};
+  }
+  return io_failure("allocate", path);
+}
+
 std::string parent_of(const std::string& path) {
   const size_t slash = path.rfind('/');
   if (slash == std::string::npos) return ".";

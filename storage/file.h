@@ -87,6 +87,9 @@ class FileSystem {
 inline constexpr std::string_view kMovingSuffix = ".moving";
 [[nodiscard]] Result<> exchange(const std::string& first, const std::string& second);
 
+// Gives a file of the real file system blocks up to this size, and leaves its size as it is.
+[[nodiscard]] Result<> reserve(const std::string& path, uint64_t bytes);
+
 // The folder that holds this name: what `sync_dir` takes to make it durable.
 [[nodiscard]] std::string parent_of(const std::string& path);
 

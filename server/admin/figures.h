@@ -99,6 +99,7 @@ struct Figures {
   loop::ClientPortFigures port;
   replica::ClientFigures clients;
   replica::RequestFigures requests;
+  Histogram etcd_writes_us;
   uint64_t watches = 0;
   uint64_t watches_refused = 0;
   std::vector<CertificateFigures> certificates;

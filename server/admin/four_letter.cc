@@ -1,7 +1,10 @@
 #include "server/admin/four_letter.h"
 
+#include <charconv>
+
 #include "proto/jute.h"
 #include "server/admin/text.h"
+#include "server/config/text.h"
 #include "server/config/version.h"
 
 namespace topod::admin {
@@ -9,6 +12,7 @@ namespace {
 
 static_assert(config::kFourLetterWords.size() == kWordCount);
 
+constexpr int64_t kPastMs = 15 * 60'000;  // without a time
 constexpr std::string_view kNotServing =
     "This ZooKeeper instance is not currently serving requests\n";
 
@@ -56,7 +60,8 @@ std::string text_of(Word word, const Figures& figures, const AdminSource& source
     case Word::kSrvr: return srvr_text(version, figures) + status_text(figures);
     case Word::kStat:
       return stat_text(version, figures, source.connections()) + status_text(figures);
-    case Word::kStmk: return {};  // needs its argument
+    case Word::kPast:
+    case Word::kStmk: return {};  // they have an argument
     case Word::kWchc: return wchc_text(source.watches_by_path());
     case Word::kWchp: return wchp_text(source.watches_by_path());
     case Word::kWchs: return wchs_text(source.watch_summary());
@@ -69,6 +74,15 @@ Answer set_trace_mask(std::string_view argument) {
   const int64_t mask = in.read_long();
   if (!in.ok()) return {};
   return {std::to_string(mask), Request::kSetTraceMask, mask};
+}
+
+std::string past_text(std::string_view argument, const AdminSource& source) {
+  argument = config::trimmed(argument.substr(0, argument.find('\n')));
+  if (argument.empty()) return source.past(-kPastMs);
+  int64_t since_ms = 0;
+  const auto [end, error] = std::from_chars(argument.begin(), argument.end(), since_ms);
+  if (error == std::errc() && end == argument.end()) return source.past(since_ms);
+  return "past takes a time in milliseconds, since 1970 or before now: past -900000\n";
 }
 
 Request request_of(Word word) {
@@ -105,6 +119,7 @@ Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
     return {std::string(name_of(word)) + " is not executed because it is not in the whitelist.\n"};
   }
   if (word == Word::kStmk) return set_trace_mask(argument);
+  if (word == Word::kPast) return {past_text(argument, source)};
   const Figures figures = source.figures();
   if (needs_serving(word) && !serves_clients(figures)) return {not_serving_text(word, figures)};
   return {text_of(word, figures, source), request_of(word)};

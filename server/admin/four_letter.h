@@ -29,6 +29,7 @@ enum class Word {
   kHash,
   kIsro,
   kMntr,
+  kPast,
   kRuok,
   kSrst,
   kSrvr,
@@ -80,7 +81,8 @@ struct Answer {
   int64_t trace_mask = 0;
 };
 
-// `argument` holds argument_bytes(word) bytes; if it is shorter, the answer is empty.
+// `argument` is what has come with the word: at least argument_bytes(word) bytes, or the answer is
+// empty. That of `past` is the rest of its line, and is not waited for: many send a word alone.
 [[nodiscard]] Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
                             const AdminSource& source);
 

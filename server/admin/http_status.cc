@@ -1,5 +1,9 @@
 #include "server/admin/http_status.h"
 
+#include <deque>
+#include <fstream>
+#include <memory>
+
 #include "server/admin/command_json.h"
 
 namespace topod::admin {
@@ -7,6 +11,7 @@ namespace topod::admin {
 namespace {
 
 constexpr std::string_view kCommandsPath = "/commands";
+constexpr std::streamsize kRecordPieceBytes = 256 * 1024;
 constexpr const char* kJson = "application/json; charset=utf-8";
 
 http::Answer unavailable(LoopSilence silence) {
@@ -41,13 +46,14 @@ http::Answer readiness(const AdminSource& source) {
 http::Answer HttpStatus::answer(std::string_view path) const {
   if (path == "/healthz") return healthz();
   if (path == "/readyz") return readyz();
+  if (path == "/record") return record();
   if (path == kCommandsPath || path == "/commands/") {
     return {.type = "text/html; charset=utf-8", .body = command_links(words_)};
   }
   if (path.starts_with(kCommandsPath) && path[kCommandsPath.size()] == '/') {
     return command(path.substr(kCommandsPath.size() + 1));
   }
-  return {.status = 404, .body = "served are /healthz, /readyz and /commands\n"};
+  return {.status = 404, .body = "served are /healthz, /readyz, /commands and /record\n"};
 }
 
 http::Answer HttpStatus::healthz() const {
@@ -62,6 +68,25 @@ http::Answer HttpStatus::healthz() const {
 http::Answer HttpStatus::readyz() const {
   auto answer = loop_(readiness);
   return answer ? std::move(*answer) : unavailable(answer.error());
+}
+
+// The loop is not asked: that of a server which hangs is wanted most.
+http::Answer HttpStatus::record() const {
+  if (!words_.allows(Word::kPast)) {
+    return {.status = 403, .body = "past is not in 4lw.commands.whitelist\n"};
+  }
+  // All are opened now, for one may get the name of the other meanwhile.
+  auto files = std::make_shared<std::deque<std::ifstream>>();
+  for (const std::string& path : record_files_) files->emplace_back(path, std::ios::binary);
+  const auto more = [files]() -> std::optional<std::string> {
+    std::string piece(kRecordPieceBytes, '\0');
+    for (; !files->empty(); files->pop_front()) {
+      const auto bytes = files->front().read(piece.data(), kRecordPieceBytes).gcount();
+      if (bytes > 0) return piece.substr(0, static_cast<size_t>(bytes));
+    }
+    return std::nullopt;
+  };
+  return {.type = "application/x-ndjson", .more = more};
 }
 
 http::Answer HttpStatus::command(std::string_view name) const {

@@ -3,6 +3,7 @@
 //   /healthz           200 while the event loop answers (or the server is starting): it lives
 //   /readyz            200 while it serves clients with a quorum behind it, else 503 and why
 //   /commands          the commands; /commands/NAME in the JSON of ZooKeeper's AdminServer
+//   /record            the files of the recorder, if the word `past` is answered
 //
 // Nothing here changes anything. Every answer that needs the server's state is asked of the loop,
 // through `HttpStatus::Loop`, and is 503 when the loop does not answer in time. Any thread.
@@ -12,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/admin/four_letter.h"
 #include "server/admin/view.h"
@@ -29,7 +31,8 @@ class HttpStatus {
   using Loop = std::function<tl::expected<http::Answer, LoopSilence>(Question)>;
 
   // Commands with a four-letter word are answered if the word is.
-  HttpStatus(const Whitelist& words, Loop loop) : words_(words), loop_(std::move(loop)) {}
+  HttpStatus(const Whitelist& words, Loop loop, std::vector<std::string> record_files = {})
+      : words_(words), loop_(std::move(loop)), record_files_(std::move(record_files)) {}
 
   [[nodiscard]] http::Answer answer(std::string_view path) const;
   void set_words(std::span<const std::string> names) { words_.set(names); }
@@ -38,9 +41,11 @@ class HttpStatus {
   [[nodiscard]] http::Answer healthz() const;
   [[nodiscard]] http::Answer readyz() const;
   [[nodiscard]] http::Answer command(std::string_view name) const;
+  [[nodiscard]] http::Answer record() const;
 
   Whitelist words_;
   Loop loop_;
+  std::vector<std::string> record_files_;  // the oldest first
 };
 
 }  // namespace topod::admin

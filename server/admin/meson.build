@@ -18,16 +18,20 @@ admin_lib = static_library('admin',
   'tls_metrics.cc',
   'zookeeper_metrics.cc',
   '../monitor/administration.cc',
+  '../monitor/census.cc',
   '../monitor/figures.cc',
   '../monitor/load_meter.cc',
   '../monitor/lock_watch.cc',
+  '../monitor/meters.cc',
   '../monitor/metrics_source.cc',
   '../monitor/namespace_quotas.cc',
+  '../monitor/period.cc',
   '../monitor/quota_warning.cc',
+  '../monitor/recorder.cc',
   include_directories : root_include,
   implicit_include_directories : false,
-  dependencies : [loop_dep, http_server_dep, prometheus_dep, zlib_dep, json_dep])
+  dependencies : [loop_dep, record_dep, http_server_dep, prometheus_dep, zlib_dep, json_dep])
 admin_dep = declare_dependency(
   link_with : admin_lib,
   include_directories : root_include,
-  dependencies : [loop_dep, http_server_dep, prometheus_dep, json_dep])
+  dependencies : [loop_dep, record_dep, http_server_dep, prometheus_dep, json_dep])

@@ -208,7 +208,7 @@ std::vector<prometheus::MetricFamily> Metrics::Collect() const {
   add_etcd_metrics(view->figures, families);
   add_ensemble_metrics(view->figures, families);
   add_storage_metrics(view->figures, view->tree, families);
-  add_zookeeper_metrics(*view, process.open_files, recent_, families);
+  add_zookeeper_metrics(*view, process.open_files, families);
   return families.take();
 }
 

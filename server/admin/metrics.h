@@ -15,7 +15,6 @@
 
 #include "server/admin/metric_families.h"
 #include "server/admin/metrics_view.h"
-#include "server/admin/recent_histograms.h"
 
 namespace topod::admin {
 
@@ -30,7 +29,6 @@ class Metrics final : public prometheus::Collectable {
 
  private:
   Ask ask_;
-  mutable RecentHistograms recent_;
 };
 
 // metrics.cc
@@ -43,8 +41,7 @@ void add_tls_metrics(const Figures& figures, MetricFamilies& families);
 // etcd_metrics.cc
 void add_etcd_metrics(const Figures& figures, MetricFamilies& families);
 // zookeeper_metrics.cc
-void add_zookeeper_metrics(const MetricsView& view, uint64_t open_files, RecentHistograms& recent,
-                           MetricFamilies& families);
+void add_zookeeper_metrics(const MetricsView& view, uint64_t open_files, MetricFamilies& families);
 
 // process_metrics.cc. Read from the system, not for the loop.
 struct ProcessFigures {

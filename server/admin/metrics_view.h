@@ -51,6 +51,13 @@ struct TreeMetrics {
   uint64_t map_bytes = 0;
 };
 
+// Quantiles are of what has come since: one of everything since the start would hardly move when a
+// server becomes slow after a month.
+struct EarlierMetrics {
+  Figures figures;
+  std::map<std::string, NamespaceMetrics> by_namespace;
+};
+
 struct MetricsView {
   Figures figures;
   std::vector<NamespaceQuota> quotas;
@@ -61,6 +68,7 @@ struct MetricsView {
   std::map<std::string, NamespaceMetrics> by_namespace;
   std::vector<LockMetrics> locks;
   uint64_t locks_not_followed = 0;
+  EarlierMetrics a_minute_ago;
 };
 
 }  // namespace topod::admin

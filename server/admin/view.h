@@ -133,6 +133,8 @@ class AdminSource {
   [[nodiscard]] virtual std::map<std::string, std::set<SessionId>> watches_by_path() const = 0;
   // Oldest first; those that the server remembers.
   [[nodiscard]] virtual std::vector<DigestEntry> digest_log() const = 0;
+  // Lines of the record. A negative time is so long before now.
+  [[nodiscard]] virtual std::string past(int64_t since_ms) const = 0;
 };
 
 }  // namespace topod::admin

@@ -1,5 +1,7 @@
 // The metrics that have a name in ZooKeeper 3.9 and mean the same here, under that name: without a
 // prefix, counters without _total, times in milliseconds. For dashboards and alerts that exist.
+#include <algorithm>
+
 #include "server/admin/metrics.h"
 #include "server/admin/mntr_figures.h"
 
@@ -35,14 +37,19 @@ void add_summary(const Summary& summary, const Histogram& recent, MetricFamilies
   families.add(std::move(shown));
 }
 
-void add_traffic(const std::map<std::string, NamespaceMetrics>& namespaces, const char* name,
-                 Histogram NamespaceMetrics::*bytes, int64_t now_ms, RecentHistograms& recent,
+void add_traffic(const MetricsView& view, const char* name, Histogram NamespaceMetrics::*bytes,
                  MetricFamilies& families) {
   families.family(name, MetricType::Summary, "Bytes, estimated; as in ZooKeeper.");
-  for (const auto& [key, one] : namespaces) {
+  for (const auto& [key, one] : view.by_namespace) {
     const Histogram& all = one.*bytes;
     if (all.count() == 0) continue;
-    const Histogram now = recent.recent(std::string(name) + "/" + key, all, now_ms);
+    Histogram now = all;
+    const auto earlier = view.a_minute_ago.by_namespace.find(key);
+    // It has less than it had where an idle prefix has lost its place.
+    if (earlier != view.a_minute_ago.by_namespace.end() &&
+        (earlier->second.*bytes).count() <= all.count()) {
+      now -= earlier->second.*bytes;
+    }
     families.add({.count = all.count() * one.weight,
                   .sum = static_cast<double>(all.sum() * one.weight),
                   .quantiles = {{0.5, static_cast<double>(now.quantile(0.5))}}},
@@ -52,8 +59,7 @@ void add_traffic(const std::map<std::string, NamespaceMetrics>& namespaces, cons
 
 }  // namespace
 
-void add_zookeeper_metrics(const MetricsView& view, uint64_t open_files, RecentHistograms& recent,
-                           MetricFamilies& families) {
+void add_zookeeper_metrics(const MetricsView& view, uint64_t open_files, MetricFamilies& families) {
   for (const MntrFigure& figure : server_figures(view.figures, nullptr)) {
     const auto* whole = std::get_if<int64_t>(&figure.value);
     const double value =
@@ -63,17 +69,15 @@ void add_zookeeper_metrics(const MetricsView& view, uint64_t open_files, RecentH
   }
   add_quotas(view.quotas, families);
   families.gauge("open_file_descriptor_count", kHelp, number(open_files));
-  const int64_t now_ms = view.figures.uptime_ms;
+  const auto earlier = summaries_of(view.a_minute_ago.figures);
   for (const Summary& summary : summaries_of(view.figures)) {
-    add_summary(
-        summary,
-        summary.lasts ? summary.values : recent.recent(summary.name, summary.values, now_ms),
-        families);
+    Histogram recent = summary.values;
+    const auto before = std::ranges::find(earlier, summary.name, &Summary::name);
+    if (!summary.lasts && before != earlier.end()) recent -= before->values;
+    add_summary(summary, recent, families);
   }
-  add_traffic(view.by_namespace, "read_per_namespace", &NamespaceMetrics::read_bytes, now_ms,
-              recent, families);
-  add_traffic(view.by_namespace, "write_per_namespace", &NamespaceMetrics::written_bytes, now_ms,
-              recent, families);
+  add_traffic(view, "read_per_namespace", &NamespaceMetrics::read_bytes, families);
+  add_traffic(view, "write_per_namespace", &NamespaceMetrics::written_bytes, families);
 }
 
 }  // namespace topod::admin

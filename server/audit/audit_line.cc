@@ -39,9 +39,8 @@ std::string_view type_of(const replica::Audited::Item& item) {
   return mode < kNames.size() ? kNames[mode] : std::string_view();
 }
 
-// A digest's hash is as good as the password where it is tried out.
 std::string shown(const std::string& scheme, const std::string& id) {
-  return scheme == state::kSchemeDigest ? id.substr(0, id.find(':')) : id;
+  return std::string(replica::without_secret(scheme, id));
 }
 
 std::string permissions(int32_t perms) {

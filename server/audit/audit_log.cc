@@ -106,7 +106,8 @@ void AuditLog::write(const std::vector<Waiting>& batch) {
   }
   for (size_t begin = 0; begin < lines.size();) {
     const size_t end = lines.find('\n', begin);
-    config::log_info("audit", std::string_view(lines).substr(begin, end - begin));
+    config::log_of_client(config::LogLevel::kInfo, "audit",
+                          std::string_view(lines).substr(begin, end - begin));
     begin = end + 1;
   }
 }

@@ -30,9 +30,9 @@ namespace topod::config {
 
 inline constexpr std::string_view kEveryWord = "*";
 // All four-letter words there are.
-inline constexpr std::array<std::string_view, 18> kFourLetterWords = {
-    "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro",
-    "mntr", "ruok", "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs"};
+inline constexpr std::array<std::string_view, 19> kFourLetterWords = {
+    "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "mntr",
+    "past", "ruok", "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs"};
 
 // Where ZooKeeper serves its metrics and its AdminServer, unless it is told otherwise.
 inline constexpr int32_t kMetricsPort = 7000;
@@ -135,7 +135,7 @@ struct Config : ConnectionLimits {
   // ---- administration ----------------------------------------------------------------------
   // Four-letter words that are answered; kEveryWord stands for all.
   std::vector<std::string> four_letter_words = {"srvr", "stat", "ruok", "isro", "envi", "mntr",
-                                                "conf", "wchs", "dirs", "cons", "hash"};
+                                                "conf", "wchs", "dirs", "cons", "hash", "past"};
   LogLevel log_level = LogLevel::kInfo;
   // Port of the metrics for Prometheus; 0: the kernel picks one; -1: not served.
   int32_t metrics_port = -1;

@@ -11,6 +11,7 @@
 #include <climits>
 #include <memory>
 #include <mutex>
+#include <shared_mutex>
 #include <utility>
 #include <vector>
 
@@ -97,10 +98,13 @@ class StandardError final : public spdlog::sinks::base_sink<std::mutex> {
 // thread is writing meanwhile keeps its logger. There are as many as calls of start_logging.
 std::atomic<spdlog::logger*> current_logger{nullptr};
 
+std::shared_mutex reader_mutex;
+LogReader* current_reader = nullptr;
+
 }  // namespace
 
 LogField::LogField(std::string_view name, double number)
-    : key(name), value(fmt::format("{:.3f}", number)) {}
+    : key(name), value(fmt::format("{:.3f}", number)), is_text(false) {}
 
 std::string_view name_of(LogLevel level) {
   switch (level) {
@@ -159,7 +163,27 @@ std::string log_line(LogLevel level, std::string_view part, std::string_view sen
   return line;
 }
 
+void set_log_reader(LogReader* reader) {
+  const std::lock_guard lock(reader_mutex);
+  current_reader = reader;
+}
+
 void log(LogLevel level, std::string_view part, std::string_view sentence, LogFields fields) {
+  log(Event::kNone, level, part, sentence, fields);
+}
+
+void log(Event event, LogLevel level, std::string_view part, std::string_view sentence,
+         LogFields fields, LogFields codes) {
+  log_of_client(level, part, sentence, fields);
+  if (level < LogLevel::kInfo) return;
+  const std::shared_lock lock(reader_mutex);
+  if (current_reader != nullptr) {
+    current_reader->logged({event, level, part, sentence, fields, codes});
+  }
+}
+
+void log_of_client(LogLevel level, std::string_view part, std::string_view sentence,
+                   LogFields fields) {
   if (!is_logged(level)) return;
   spdlog::logger* logger = current_logger.load(std::memory_order_acquire);
   logger->log(to_spdlog(level), spdlog::string_view_t(log_line(level, part, sentence, fields)));
@@ -167,15 +191,23 @@ void log(LogLevel level, std::string_view part, std::string_view sentence, LogFi
 
 void RateLimitedLog::log(int64_t now_ms, LogLevel level, std::string_view sentence,
                          LogFields fields) {
-  if (!is_logged(level)) return;
+  if (is_logged(level) && has_room(now_ms)) log_of_client(level, part_, sentence, fields);
+}
+
+void RateLimitedLog::log(int64_t now_ms, Event event, LogLevel level, std::string_view sentence,
+                         LogFields fields, LogFields codes) {
+  if (has_room(now_ms)) config::log(event, level, part_, sentence, fields, codes);
+}
+
+bool RateLimitedLog::has_room(int64_t now_ms) {
   tick(now_ms);
   if (!second_began_ms_) second_began_ms_ = now_ms;
   if (lines_ >= lines_per_second_) {
     ++left_out_;
-    return;
+    return false;
   }
   ++lines_;
-  config::log(level, part_, sentence, fields);
+  return true;
 }
 
 void RateLimitedLog::tick(int64_t now_ms) {
@@ -186,7 +218,8 @@ void RateLimitedLog::tick(int64_t now_ms) {
 }
 
 void RateLimitedLog::write_summary() {
-  config::log(LogLevel::kWarn, part_, "left out lines of the last second", {{"lines", left_out_}});
+  log_of_client(LogLevel::kWarn, part_, "left out lines of the last second",
+                {{"lines", left_out_}});
   left_out_ = 0;
 }
 

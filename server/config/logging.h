@@ -31,16 +31,63 @@ enum class LogLevel { kTrace, kDebug, kInfo, kWarn, kError };
 struct LogField {
   std::string_view key;
   std::string value;
+  bool is_text = true;  // else a number or a truth
 
   LogField(std::string_view name, std::string_view text) : key(name), value(text) {}
   LogField(std::string_view name, const char* text) : key(name), value(text) {}
   LogField(std::string_view name, const std::string& text) : key(name), value(text) {}
-  LogField(std::string_view name, bool truth) : key(name), value(truth ? "true" : "false") {}
+  LogField(std::string_view name, bool truth)
+      : key(name), value(truth ? "true" : "false"), is_text(false) {}
   LogField(std::string_view name, std::integral auto number)
-      : key(name), value(std::to_string(number)) {}
+      : key(name), value(std::to_string(number)), is_text(false) {}
   LogField(std::string_view name, double number);
 };
 using LogFields = std::initializer_list<LogField>;
+
+// What a line means, where `topoctl doctor` judges by it: nobody has to recognise a sentence.
+enum class Event : uint8_t {
+  kNone,
+  kStart,
+  kStartFailed,
+  kStop,
+  kFatal,
+  kLeading,
+  kFollowing,
+  kLooking,
+  kLinkMade,
+  kLinkLost,
+  kMemberRefused,
+  kFlushSlow,
+  kDiskFull,
+  kDiskSpace,
+  kDamage,
+  kDiverged,
+  kCertificateEnds,
+  kKeysRenewed,
+  kConfigRead,
+  kMembersChanged,
+  kClockJumped,
+  kPaused,
+};
+
+struct LogLine {
+  Event event;
+  LogLevel level;
+  std::string_view part;
+  std::string_view sentence;
+  LogFields fields;
+  LogFields codes;  // for programs, what the fields tell people; the log does not show them
+};
+
+// Is given each line from `info` on, whatever the level of the log, on the thread that logs it. But
+// none about single clients, who cause those at will.
+class LogReader {
+ public:
+  virtual ~LogReader() = default;
+  virtual void logged(const LogLine& line) = 0;
+};
+// Null: none. The one before is not in use any more when this returns.
+void set_log_reader(LogReader* reader);
 
 // "0x1f", the form in which ZooKeeper's people read zxids and session ids.
 [[nodiscard]] std::string hex(int64_t number);
@@ -53,6 +100,11 @@ void set_log_level(LogLevel level);
 [[nodiscard]] bool is_logged(LogLevel level);
 
 void log(LogLevel level, std::string_view part, std::string_view sentence, LogFields fields = {});
+void log(Event event, LogLevel level, std::string_view part, std::string_view sentence,
+         LogFields fields = {}, LogFields codes = {});
+// No reader is given it.
+void log_of_client(LogLevel level, std::string_view part, std::string_view sentence,
+                   LogFields fields = {});
 
 inline void log_debug(std::string_view part, std::string_view sentence, LogFields fields = {}) {
   log(LogLevel::kDebug, part, sentence, fields);
@@ -80,10 +132,14 @@ class RateLimitedLog {
       : part_(part), lines_per_second_(lines_per_second) {}
 
   void log(int64_t now_ms, LogLevel level, std::string_view sentence, LogFields fields = {});
+  // Of these few a reader is given a copy.
+  void log(int64_t now_ms, Event event, LogLevel level, std::string_view sentence, LogFields fields,
+           LogFields codes);
   // Writes the summary once its second is over; to be called now and then.
   void tick(int64_t now_ms);
 
  private:
+  [[nodiscard]] bool has_room(int64_t now_ms);
   void write_summary();
 
   std::string part_;

@@ -52,7 +52,7 @@ bool EventLoop::client_frame(ConnectionId id, std::string_view frame) {
   const uint64_t sent = figures.sent;
   replica_.frame(id, frame, now());
   if (is_observed) {
-    observer_->client_frame(id, frame, figures.sent == sent ? 0 : figures.last_reply_bytes,
+    observer_->client_frame(frame, figures.sent == sent ? 0 : figures.last_reply_bytes,
                             now().monotonic_ms());
   }
   if (may_read(id)) return true;
@@ -101,10 +101,10 @@ bool EventLoop::may_write() const {
 void EventLoop::client_closed(ConnectionId id, std::string_view reason) {
   if (!reason.empty())
     log_about(id, config::LogLevel::kWarn, "closed connection", {"reason", reason});
+  if (observer_ != nullptr) observer_->client_closes(id);
   replica_.connection_closed(id);
   audited_supers_.erase(id);
   if (logins_ != nullptr) logins_->forget(id);
-  if (observer_ != nullptr) observer_->client_closed(id);
 }
 
 void EventLoop::client_drained(ConnectionId id) {
@@ -127,6 +127,7 @@ bool EventLoop::has_session(ConnectionId id) const {
 void EventLoop::connection_rejected(std::string_view address, uint16_t port,
                                     std::string_view limit) {
   ++rejections_.try_emplace(std::string(limit)).first->second;
+  if (observer_ != nullptr) observer_->client_refused(address);
   client_log_.log(now().monotonic_ms(), config::LogLevel::kWarn, "refused connection",
                   {{"limit", limit}, {"peer", peer_text(address, port)}});
 }
@@ -146,6 +147,7 @@ replica::EtcdClients& EventLoop::etcd() {
 void EventLoop::etcd_opened(ConnectionId id, std::string_view address, uint16_t port,
                             std::string url) {
   etcd().opened(id, address, port, std::move(url));
+  if (observer_ != nullptr) observer_->client_opened(id, address, now().monotonic_ms());
 }
 
 void EventLoop::etcd_proved(ConnectionId id, std::vector<state::AuthId> ids) {
@@ -173,7 +175,10 @@ void EventLoop::etcd_full(ConnectionId id, bool is_full) { etcd().set_full(id, i
 
 size_t EventLoop::etcd_shared_bytes() const { return replica_.etcd().watches().shared_bytes(); }
 
-void EventLoop::etcd_closed(ConnectionId id) { etcd().closed(id); }
+void EventLoop::etcd_closed(ConnectionId id) {
+  if (observer_ != nullptr) observer_->client_closes(id);
+  etcd().closed(id);
+}
 
 void EventLoop::login_answered(replica::LoginAnswer answer) {
   if (!answer.refusal.empty()) {

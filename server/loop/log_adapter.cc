@@ -102,8 +102,9 @@ void LogAdapter::durable(const storage::LogDurable& durable) {
   flushes_.bytes.add(static_cast<int64_t>(durable.bytes));
   book_.durable(durable.last_sequence, durable.end);
   if (durable.flush_ns / 1'000'000 > warning_ms_) {
-    config::log_warn("log", "a flush took long; is the disk shared or slow?",
-                     {{"ms", durable.flush_ns / 1'000'000}});
+    config::log(config::Event::kFlushSlow, config::LogLevel::kWarn, "log",
+                "a flush took long; is the disk shared or slow?",
+                {{"ms", durable.flush_ns / 1'000'000}});
   }
   events_.durable(durable);
 }

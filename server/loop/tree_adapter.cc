@@ -109,8 +109,8 @@ void TreeAdapter::replace_damaged(const replica::Replica& replica, const std::st
   const auto free = files_.free_bytes(config_.data_dir);
   const uint64_t needed_bytes = stored_bytes(replica.state().tree);
   if (free && *free < needed_bytes) return put_off_replacement(why, needed_bytes, now_ms);
-  config::log_error(
-      "store",
+  config::log(
+      config::Event::kDamage, config::LogLevel::kError, "store",
       "the stored tree is damaged, and is written anew from memory. Nothing is lost; clients "
       "wait meanwhile, some seconds per million znodes. Examine the disk",
       {{"why", why}, {"znodes", replica.state().tree.size()}});
@@ -135,8 +135,8 @@ void TreeAdapter::replace_damaged(const replica::Replica& replica, const std::st
 void TreeAdapter::put_off_replacement(const std::string& why, uint64_t needed_bytes,
                                       int64_t now_ms) {
   no_space_ms_ = now_ms;
-  config::log_error(
-      "store",
+  config::log(
+      config::Event::kDamage, config::LogLevel::kError, "store",
       "the stored tree is damaged, and there is no space to write it anew. Make some before "
       "the next restart",
       {{"why", why}, {"neededBytes", needed_bytes}});

@@ -60,7 +60,7 @@ loop::WordAnswer Administration::answer(std::string_view word, std::string_view 
   if (!known) return {};
   const size_t needed = whitelist_.allows(*known) ? admin::argument_bytes(*known) : 0;
   if (argument.size() < needed) return {loop::WordAnswer::Kind::kNeedsArgument, {}};
-  admin::Answer answer = admin::answer(*known, argument.substr(0, needed), whitelist_, *this);
+  admin::Answer answer = admin::answer(*known, argument, whitelist_, *this);
   switch (answer.request) {
     case admin::Request::kNothing: break;
     case admin::Request::kResetConnectionStats:
@@ -82,6 +82,11 @@ admin::MachineFigures Administration::machine_figures() const {
   return {.data_disk = system::disk_size(config_.data_dir),
           .log_disk = system::disk_size(facts_.log_dir),
           .open_files = open_files()};
+}
+
+int64_t Administration::free_bytes() const {
+  return std::min(system::disk_size(config_.data_dir).free_bytes,
+                  system::disk_size(facts_.log_dir).free_bytes);
 }
 
 std::vector<admin::NamespaceQuota> Administration::quotas() const {

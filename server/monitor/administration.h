@@ -15,6 +15,7 @@
 #include "server/loop/event_loop.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/peer_figures.h"
+#include "server/monitor/recorder.h"
 #include "server/replica/replica.h"
 #include "server/system/clock.h"
 
@@ -40,6 +41,9 @@ class Administration final : public loop::Administrator, public admin::AdminSour
 
   // Of a member of an ensemble; a single server has none.
   void set_peers(const loop::PeerView& peers) { peers_ = &peers; }
+
+  // Before the first word.
+  void set_recorder(const Recorder& recorder) { recorder_ = &recorder; }
 
   // Of the ports with TLS, as they are now and later.
   void set_certificates(const std::vector<admin::CertificateFigures>& certificates) {
@@ -68,6 +72,11 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   [[nodiscard]] state::Watches::Summary watch_summary() const override;
   [[nodiscard]] std::map<std::string, std::set<SessionId>> watches_by_path() const override;
   [[nodiscard]] std::vector<admin::DigestEntry> digest_log() const override;
+  [[nodiscard]] std::string past(int64_t since_ms) const override {
+    return recorder_->past(since_ms, clock_.now());
+  }
+  // Of the fuller one of its disks.
+  [[nodiscard]] int64_t free_bytes() const;
 
  private:
   [[nodiscard]] std::vector<admin::Guest> guests() const;
@@ -79,6 +88,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   const loop::LogStore& log_;
   const loop::TreeStore& tree_;
   const system::Clock& clock_;
+  const Recorder* recorder_ = nullptr;
   const loop::PeerView* peers_ = nullptr;
   const std::vector<admin::CertificateFigures>* certificates_ = nullptr;
   admin::Whitelist whitelist_;

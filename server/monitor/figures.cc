@@ -130,6 +130,7 @@ admin::Figures Administration::figures() const {
       .port = net_.port_figures(),
       .clients = clients.figures(),
       .requests = clients.request_figures(),
+      .etcd_writes_us = replica_.etcd().writes_us(),
       .watches = clients.watches().watch_count(),
       .watches_refused = clients.watches().refusals(),
       .certificates =

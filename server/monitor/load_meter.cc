@@ -1,8 +1,10 @@
 #include "server/monitor/load_meter.h"
 
+#include <utility>
+
 #include "proto/codes.h"
 #include "proto/jute.h"
-#include "server/monitor/path_prefix.h"
+#include "proto/path_prefix.h"
 #include "server/state/path.h"
 
 namespace topod::monitor {
@@ -54,6 +56,13 @@ void LoadMeter::opened(ConnectionId id, std::string_view address, int64_t now_ms
   places_.emplace(id, place);
 }
 
+void LoadMeter::used(ConnectionId id, uint64_t requests, uint64_t bytes) {
+  const auto found = places_.find(id);
+  if (found == places_.end()) return;
+  addresses_[found->second].requests += requests;
+  addresses_[found->second].bytes += bytes;
+}
+
 void LoadMeter::closed(ConnectionId id) {
   const auto found = places_.find(id);
   if (found == places_.end()) return;
@@ -69,15 +78,7 @@ uint32_t LoadMeter::next_distance() {
   return 1 + random_ % (2 * sample_every_ - 1);
 }
 
-void LoadMeter::request(ConnectionId id, std::string_view frame, int64_t now_ms,
-                        int64_t answer_bytes) {
-  const auto found = places_.find(id);
-  if (found == places_.end()) return;
-  const auto count = [&](Load& load) {
-    load.requests += sample_every_;
-    load.bytes += sample_every_ * frame.size();
-  };
-  count(addresses_[found->second]);
+void LoadMeter::request(std::string_view frame, int64_t now_ms, int64_t answer_bytes) {
   if (path_depth_ == 0) return;
   const std::string_view path = path_in_request(frame);
   if (path.empty()) return;
@@ -87,13 +88,37 @@ void LoadMeter::request(ConnectionId id, std::string_view frame, int64_t now_ms,
   // It becomes a label, and one that is not UTF-8 would spoil the whole page of metrics.
   if (!state::is_valid_path(prefix)) return;
   Load& load = prefixes_[prefixes_.place_of(prefix, now_ms)];
-  count(load);
+  load.requests += sample_every_;
+  load.bytes += sample_every_ * frame.size();
+  load.new_requests += sample_every_;
+  load.new_bytes += sample_every_ * (frame.size() + static_cast<size_t>(answer_bytes));
   // There are few bytes in them besides path and data.
   if (is_write(op)) {
     load.written_bytes.add(static_cast<int64_t>(frame.size() - kHeaderBytes));
   } else if (answer_bytes > 0) {
     load.read_bytes.add(answer_bytes);
   }
+}
+
+void LoadMeter::take_paths(const std::function<void(std::string_view, uint64_t, uint64_t)>& take) {
+  for (size_t place = 0; place < prefixes_.slots().size(); ++place) {
+    Load& load = prefixes_[place];
+    take(prefixes_.slots()[place].name, std::exchange(load.new_requests, 0),
+         std::exchange(load.new_bytes, 0));
+  }
+}
+
+LoadMeter::Traffic LoadMeter::traffic() const {
+  Traffic all;
+  for (const auto& slot : prefixes_.slots()) {
+    const std::string_view top = first_components(slot.name, 1);
+    admin::NamespaceMetrics& one = all[std::string(top.substr(top.starts_with('/') ? 1 : 0))];
+    one.read_bytes += slot.figures.read_bytes;
+    one.written_bytes += slot.figures.written_bytes;
+    one.weight = sample_every_;
+  }
+  all.erase("");  // the root's own
+  return all;
 }
 
 }  // namespace topod::monitor

@@ -1,14 +1,18 @@
 // Who causes how much load, and where: requests and their bytes by client address and by path
-// prefix. An estimate: it samples requests at random distances, because looking at every request
-// would slow reads down. Loop thread only.
+// prefix. Those of paths are estimates: it samples requests at random distances, because looking
+// at every request would slow reads down. Loop thread only.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 
 #include "proto/histogram.h"
 #include "proto/ids.h"
+#include "server/admin/metrics_view.h"
 #include "server/monitor/bounded_labels.h"
 
 namespace topod::monitor {
@@ -22,7 +26,11 @@ class LoadMeter {
     // among no reads.
     Histogram read_bytes;
     Histogram written_bytes;
+    uint64_t new_requests = 0;  // since `take_paths`
+    uint64_t new_bytes = 0;
   };
+  // By the child of the root below which a path lies.
+  using Traffic = std::map<std::string, admin::NamespaceMetrics>;
   static constexpr size_t kAddressesMax = 100;
   static constexpr size_t kPrefixesMax = 100;
   static constexpr uint32_t kSampleEvery = 16;
@@ -32,6 +40,7 @@ class LoadMeter {
       : path_depth_(path_depth), sample_every_(sample_every) {}
 
   void opened(ConnectionId id, std::string_view address, int64_t now_ms);
+  void used(ConnectionId id, uint64_t requests, uint64_t bytes);
   void closed(ConnectionId id);
   // Called for each request: whether it is sampled.
   [[nodiscard]] bool takes_next() {
@@ -39,7 +48,10 @@ class LoadMeter {
     until_next_ = next_distance();
     return true;
   }
-  void request(ConnectionId id, std::string_view frame, int64_t now_ms, int64_t answer_bytes = 0);
+  void request(std::string_view frame, int64_t now_ms, int64_t answer_bytes = 0);
+  // Hands over each prefix with its requests and their bytes since the last call.
+  void take_paths(const std::function<void(std::string_view, uint64_t, uint64_t)>& take);
+  [[nodiscard]] Traffic traffic() const;
 
   // A slot's users are its open connections.
   [[nodiscard]] const BoundedLabels<Load>& addresses() const { return addresses_; }

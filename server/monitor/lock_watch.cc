@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "server/monitor/path_prefix.h"
+#include "proto/path_prefix.h"
 
 namespace topod::monitor {
 
@@ -45,6 +45,7 @@ void LockWatch::restart(const state::State& state, int64_t now_us) {
   for (const auto& [directory, queue] : queues_) labels_.release(queue.label);
   queues_.clear();
   parents_.clear();
+  held_.clear();
   restarted_us_ = now_us;
   std::vector<NodeId> present;
   for (const auto& [id, session] : state.sessions) {
@@ -116,6 +117,7 @@ void LockWatch::gone(const state::State& state, const state::Changes& changes, N
       if (contender.since_us) figures.hold_us.add(now_us - *contender.since_us);
     }
   }
+  if (contender.holds && --held_.at(contender.session) == 0) held_.erase(contender.session);
   parents_.erase(id);
   const auto next = queue.contenders.erase(it);
   if (queue.contenders.empty()) {
@@ -139,11 +141,17 @@ void LockWatch::grant(Queue& queue, std::map<NodeId, Contender>::iterator from,
       if (!may_share) return;
     }
     contender.holds = true;
+    ++held_[contender.session];
     if (counts && now_us && contender.since_us) {
       labels_[queue.label].wait_us.add(*now_us - *contender.since_us);
     }
     contender.since_us = now_us;
   }
+}
+
+uint64_t LockWatch::held_by(SessionId session) const {
+  const auto found = held_.find(session);
+  return found == held_.end() ? 0 : found->second;
 }
 
 std::vector<LockWatch::Present> LockWatch::present(int64_t now_us) const {

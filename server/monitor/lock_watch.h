@@ -56,6 +56,7 @@ class LockWatch {
   [[nodiscard]] const BoundedLabels<Figures>& labels() const { return labels_; }
   // Indexed like the slots of `labels`.
   [[nodiscard]] std::vector<Present> present(int64_t now_us) const;
+  [[nodiscard]] uint64_t held_by(SessionId session) const;
   [[nodiscard]] uint64_t not_followed() const { return not_followed_; }
 
  private:
@@ -84,6 +85,7 @@ class LockWatch {
   BoundedLabels<Figures> labels_;
   std::unordered_map<NodeId, NodeId> parents_;  // of the contenders
   std::unordered_map<NodeId, Queue> queues_;    // by directory
+  std::unordered_map<SessionId, uint32_t> held_;
   uint64_t not_followed_ = 0;
   int64_t restarted_us_ = 0;
 };

@@ -1,30 +1,41 @@
-// Estimates load and watches locks for the metrics. Loop thread only.
+// Measures who uses this server, and where. Connections count for themselves; a *look* visits each
+// of them once, some with every tick, and each once more when it closes: who connects and leaves 60
+// times a second would else hardly ever be seen.
+//
+// Loop thread only.
 #pragma once
 
-#include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "server/loop/interfaces.h"
+#include "server/monitor/census.h"
 #include "server/monitor/load_meter.h"
 #include "server/monitor/lock_watch.h"
+#include "server/replica/replica.h"
 
 namespace topod::monitor {
 
 class Meters final : public loop::Observer {
  public:
+  static constexpr int64_t kLookMs = 5'000;
+
   // `path_depth`: leading components by which paths are grouped; 0: load is not grouped by path.
-  explicit Meters(int path_depth) : load_(path_depth), locks_(std::max(path_depth, 1)) {}
+  Meters(const replica::Replica& replica, int path_depth, int64_t now_us);
 
   void client_opened(ConnectionId id, std::string_view address, int64_t now_ms) override {
     load_.opened(id, address, now_ms);
   }
-  bool takes_next_frame() override { return load_.takes_next(); }
-  void client_frame(ConnectionId id, std::string_view frame, int64_t answer_bytes,
-                    int64_t now_ms) override {
-    load_.request(id, frame, now_ms, answer_bytes);
+  void client_refused(std::string_view address) override {
+    census_.sketches[Census::kRefused].add(address, 1);
   }
-  void client_closed(ConnectionId id) override { load_.closed(id); }
+  bool takes_next_frame() override { return load_.takes_next(); }
+  void client_frame(std::string_view frame, int64_t answer_bytes, int64_t now_ms) override {
+    load_.request(frame, now_ms, answer_bytes);
+  }
+  void client_closes(ConnectionId id) override;
   void state_changed(const state::State& state, const state::Changes& changes, bool leads,
                      int64_t now_us) override {
     // Every member sees every lock: only the leader counts.
@@ -34,12 +45,28 @@ class Meters final : public loop::Observer {
     locks_.restart(state, now_us);
   }
 
+  // Visits as few connections as lets the look end in so long a time: what it tells is fresh then,
+  // and no turn is long.
+  void go_on_looking(int64_t left_ms);
+  // Visits the rest, and begins the next look.
+  [[nodiscard]] Census end_look();
+
   [[nodiscard]] const LoadMeter& load() const { return load_; }
   [[nodiscard]] const LockWatch& locks() const { return locks_; }
 
  private:
+  // False: all have been visited.
+  bool visit_next();
+  void name(const replica::Connection& connection);
+  void take_usage(replica::Connection& connection);
+
+  const replica::Replica& replica_;
   LoadMeter load_;
   LockWatch locks_;
+  Census census_;
+  ConnectionId visited_;  // the last one; those of both protocols are numbered together
+  size_t visits_ = 0;
+  std::string who_;  // of the connection at hand
 };
 
 }  // namespace topod::monitor

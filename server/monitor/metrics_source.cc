@@ -1,7 +1,5 @@
 #include "server/monitor/metrics_source.h"
 
-#include "server/monitor/path_prefix.h"
-
 namespace topod::monitor {
 
 namespace {
@@ -12,20 +10,6 @@ std::vector<admin::LoadMetrics> load_of(const BoundedLabels<LoadMeter::Load>& la
     loads.push_back({name, load.requests, load.bytes, users});
   }
   return loads;
-}
-
-// By the child of the root below which a path lies.
-std::map<std::string, admin::NamespaceMetrics> traffic_of(const LoadMeter& load) {
-  std::map<std::string, admin::NamespaceMetrics> all;
-  for (const auto& slot : load.prefixes().slots()) {
-    const std::string_view top = first_components(slot.name, 1);
-    admin::NamespaceMetrics& one = all[std::string(top.substr(top.starts_with('/') ? 1 : 0))];
-    one.read_bytes += slot.figures.read_bytes;
-    one.written_bytes += slot.figures.written_bytes;
-    one.weight = LoadMeter::kSampleEvery;
-  }
-  all.erase("");  // the root's own
-  return all;
 }
 
 // Only the leader reports current values, so that the sum over all members is right.
@@ -65,13 +49,13 @@ admin::MetricsView MetricsSource::view() const {
                .checkpoint_pending_bytes = tree.pending_bytes(),
                .used_bytes = store->used_bytes(),
                .map_bytes = store->map_bytes()};
-  if (meters == nullptr) return view;
   const bool is_leader = view.figures.role == admin::Role::kStandalone || view.figures.leading;
-  view.by_address = load_of(meters->load().addresses());
-  view.by_path = load_of(meters->load().prefixes());
-  view.by_namespace = traffic_of(meters->load());
-  view.locks = locks_of(meters->locks(), is_leader, now.monotonic_us);
-  view.locks_not_followed = meters->locks().not_followed();
+  view.by_address = load_of(meters.load().addresses());
+  view.by_path = load_of(meters.load().prefixes());
+  view.by_namespace = meters.load().traffic();
+  view.a_minute_ago = recorder.a_minute_ago();
+  view.locks = locks_of(meters.locks(), is_leader, now.monotonic_us);
+  view.locks_not_followed = meters.locks().not_followed();
   return view;
 }
 

@@ -6,6 +6,7 @@
 #include "server/loop/event_loop.h"
 #include "server/loop/tree_adapter.h"
 #include "server/monitor/meters.h"
+#include "server/monitor/recorder.h"
 
 namespace topod::monitor {
 
@@ -13,7 +14,8 @@ struct MetricsSource {
   const admin::AdminSource& administration;
   const loop::EventLoop& loop;
   const loop::TreeAdapter& tree;
-  const Meters* meters = nullptr;  // null: load is not measured
+  const Meters& meters;
+  const Recorder& recorder;
 
   [[nodiscard]] admin::MetricsView view() const;
 };

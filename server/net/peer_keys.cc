@@ -149,14 +149,16 @@ void PeerKeys::take(const News& news) {
   was_rekeyed_ |= news.is_rekeyed && context() != nullptr;
   if (news.secrets != secrets_) {
     secrets_ = news.secrets;
-    config::log_info("peer", "new secrets are in force for new links",
-                     {{"file", secret_file_}, {"acceptsNext", !secrets_.next.empty()}});
+    config::log(config::Event::kKeysRenewed, config::LogLevel::kInfo, "peer",
+                "new secrets are in force for new links",
+                {{"file", secret_file_}, {"acceptsNext", !secrets_.next.empty()}});
     if (was_rekeyed_) trust_changed_();
   }
   expiry_ = news.expiry;
   if (news.has_new_keys) {
-    config::log_info("peer", "new keys of TLS are in force",
-                     {{"expiresS", news.expiry.value_or(tls::Expiry{}).certificate_s}});
+    config::log(config::Event::kKeysRenewed, config::LogLevel::kInfo, "peer",
+                "new keys of TLS are in force",
+                {{"expiresS", news.expiry.value_or(tls::Expiry{}).certificate_s}});
     trust_changed_();
   }
   if (is_asked_again_) refresh();

@@ -275,11 +275,12 @@ void PeerMesh::link_open(PeerLink& link) {
   member.figures.since_ms = opened->began_ms();
   ++member.figures.links;
   const bool dialed = link.side() == PeerHandshake::Side::kDialer;
-  config::log_info("peer", "linked",
-                   {{"peer", name_of(member.config.id)},
-                    {"address", link.address()},
-                    {"tls", link.session() != nullptr},
-                    {"dialedBy", name_of(dialed ? options_.self : member.config.id)}});
+  config::log(config::Event::kLinkMade, config::LogLevel::kInfo, "peer", "linked",
+              {{"peer", name_of(member.config.id)},
+               {"address", link.address()},
+               {"tls", link.session() != nullptr},
+               {"dialedBy", name_of(dialed ? options_.self : member.config.id)}},
+              {{"member", member.config.id.value()}});
   handler_->peer_connected(opened->id(), {.server = member.config.id,
                                           .instance = link.peer().instance,
                                           .feature_level = link.peer().feature_level});
@@ -319,9 +320,9 @@ void PeerMesh::lose(Member& member, std::string_view reason) {
   member.figures.since_ms = now;
   CHECK(member.lost == LinkId{});
   member.lost = link->id();
-  config::log_info(
-      "peer", "link lost",
-      {{"peer", name_of(member.config.id)}, {"address", link->address()}, {"why", reason}});
+  config::log(config::Event::kLinkLost, config::LogLevel::kInfo, "peer", "link lost",
+              {{"peer", name_of(member.config.id)}, {"address", link->address()}, {"why", reason}},
+              {{"member", member.config.id.value()}});
   if (now - link->began_ms() < kPeerWorkedMs) {
     retry(member);
     return;
@@ -338,14 +339,16 @@ void PeerMesh::report_lost(Member& member) {
 void PeerMesh::note_refusal(const PeerLink& link, const Member* dialed, std::string_view reason) {
   const int64_t now = link_clock_ms();
   const PeerHandshake& handshake = link.handshake();
+  const auto member = dialed == nullptr ? std::nullopt : std::optional(dialed->config.id);
   if (link.is_refused_by_tls()) {
     const std::string who = dialed == nullptr ? "" : name_of(dialed->config.id) + ": ";
-    refusals_.note("no TLS with another server", who + std::string(reason), link.address(), now);
+    refusals_.note("no TLS with another server", who + std::string(reason), link.address(), now,
+                   member);
   } else if (handshake.refusal() != Refusal::kNone &&
              handshake.refusal() != Refusal::kAlreadyLinked) {  // normal: two connections crossed
     refusals_.note(
         handshake.refused_by_peer() ? "refused by another server" : "refused another server",
-        handshake.explanation(), link.address(), now);
+        handshake.explanation(), link.address(), now, member);
   }
 }
 

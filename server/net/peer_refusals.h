@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,9 +17,9 @@ class PeerRefusals {
  public:
   PeerRefusals();
 
-  // `what` has happened, for the log; `address` is that of the other end.
+  // `what` has happened, for the log; `address` is that of the other end, `member` who was dialed.
   void note(std::string_view what, const std::string& explanation, const std::string& address,
-            int64_t now_ms);
+            int64_t now_ms, std::optional<ServerId> member);
   // To be called now and then: tells how many lines were left out.
   void tick(int64_t now_ms) { log_.tick(now_ms); }
   [[nodiscard]] const loop::RefusalFigures& figures() const { return figures_; }

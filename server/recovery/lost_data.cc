@@ -135,8 +135,8 @@ Result<> begin_anew(const config::Config& config, storage::FileSystem& log_files
   }
   storage::FileSystem& files = storage::posix_file_system();
   const auto aside = TRY(storage::make_damaged_folder(files, dir.path()));
-  config::log_error(
-      "start",
+  config::log(
+      config::Event::kDamage, config::LogLevel::kError, "start",
       "this server has lost what it had stored. The rest is put aside; it begins as a blank "
       "learner, and votes again once the others have brought it up to date",
       {{"why", why}, {"kept", aside}});

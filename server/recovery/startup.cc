@@ -281,8 +281,9 @@ Result<> Opening::open_behind_rest(Salvaged rest) {
       data_.dir.path(), data_.generation, store_options(), *data_.state,
       checkpoint_meta(*data_.state, data_.promises, data_.identity, position)));
   data_.store = std::move(replaced.store);
-  config::log_warn("start", "going on with what is left of the damaged tree, as ordered",
-                   {{"why", tree_damage_}, {"kept", replaced.kept}});
+  config::log(config::Event::kDamage, config::LogLevel::kWarn, "start",
+              "going on with what is left of the damaged tree, as ordered",
+              {{"why", tree_damage_}, {"kept", replaced.kept}});
   rest.log_losses();
   return open_behind_tree();
 }
@@ -328,8 +329,9 @@ Result<> Opening::refuse_without_tree(const std::optional<LogDamage>& damage) co
 
 Result<> Opening::set_aside_tree() {
   const auto aside = TRY(data_.dir.set_aside("tree." + std::to_string(data_.generation)));
-  config::log_warn("start", "going on without the damaged tree, as ordered",
-                   {{"why", tree_damage_}, {"kept", aside}});
+  config::log(config::Event::kDamage, config::LogLevel::kWarn, "start",
+              "going on without the damaged tree, as ordered",
+              {{"why", tree_damage_}, {"kept", aside}});
   return {};
 }
 
@@ -356,8 +358,9 @@ Result<std::optional<LogPosition>> Opening::cut_log(const LogDamage& damage,
   const auto from = storage::set_aside_damaged(files, data_.log_dir, aside, data_.log_identity,
                                                log_options_, damage, base, founding);
   if (!from) return log_failure(from.error());
-  config::log_warn("start", "going on without the damaged part of the log, as ordered",
-                   {{"why", damage.describe()}, {"kept", aside}});
+  config::log(config::Event::kDamage, config::LogLevel::kWarn, "start",
+              "going on without the damaged part of the log, as ordered",
+              {{"why", damage.describe()}, {"kept", aside}});
   return *from;
 }
 

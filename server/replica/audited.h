@@ -39,6 +39,12 @@ struct Audited {
   std::vector<Item> items;  // a multi that failed has none
 };
 
+// An identity as others may see it: a digest's hash is as good as the password where it is tried
+// out.
+[[nodiscard]] inline std::string_view without_secret(std::string_view scheme, std::string_view id) {
+  return scheme == state::kSchemeDigest ? id.substr(0, id.find(':')) : id;
+}
+
 // `entry` is a write of a client and has been evaluated.
 [[nodiscard]] Audited audited_change(const entry::Entry& entry, Zxid zxid,
                                      const state::Effects& effects);

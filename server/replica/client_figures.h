@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 
 #include "proto/codes.h"
@@ -33,6 +34,44 @@ struct ConnectionFigures {
   int64_t established_wall_ms = 0;
   int64_t last_latency_us = 0;
   LatencyFigures latency;
+};
+
+// What a connection has done since the recorder last took this.
+struct Usage {
+  // Operations are numbered as `OpCode`; from here on as `EtcdMethod`.
+  static constexpr int32_t kEtcdOps = 1'000;
+  struct Peak {
+    int64_t value = 0;
+    int32_t op = 0;
+    void note(int32_t its_op, int64_t its_value) {
+      if (its_value > value) *this = {its_value, its_op};
+    }
+  };
+
+  uint64_t requests = 0;
+  uint64_t bytes_in = 0;
+  uint64_t bytes_out = 0;
+  int64_t znodes = 0;  // by which its writes have made the tree grow
+  Peak slowest_us;
+  Peak largest_bytes;
+  // The operation of more than half of the requests, if there is one (Boyer and Moore's vote).
+  int32_t mostly = 0;
+  uint32_t lead = 0;
+  bool has_begun = false;  // its session, be it new or attached again
+
+  void asked(size_t bytes) {
+    ++requests;
+    bytes_in += bytes;
+  }
+  void vote(int32_t op) {
+    if (lead == 0) mostly = op;
+    lead = op == mostly ? lead + 1 : lead - 1;
+  }
+  void answered(int32_t op, int64_t latency_us, int64_t bytes) {
+    bytes_out += static_cast<uint64_t>(bytes);
+    slowest_us.note(op, latency_us);
+    largest_bytes.note(op, bytes);
+  }
 };
 
 // Sums over all connections since start, or since `reset`.

@@ -53,6 +53,7 @@ void Clients::frame(ConnectionId id, std::string_view bytes, Moment now) {
   if (connection == nullptr) return;
   now_ = now;
   ++connection->figures.received;
+  connection->usage.asked(bytes.size());
   ++replies_.figures().received;
   switch (connection->phase) {
     case Connection::Phase::kAwaitingConnect: connect(*connection, bytes); break;
@@ -152,6 +153,7 @@ void Clients::answer_write(const entry::Entry& entry, const state::Effects& effe
     unconfirmed_.push_back({state_.applied, connection->id, effects.error, effects.body});
     return;
   }
+  connection->usage.znodes += growth_by(effects);
   replies_.answer(*connection, front, effects.error, effects.body);
   connection->pop_pending(outstanding_);
   // Nothing is answered after closeSession.

@@ -7,6 +7,15 @@
 
 namespace topod::replica {
 
+int64_t growth_by(const state::Effects& effects) {
+  int64_t znodes = 0;
+  for (const state::TreeEvent& event : effects.events) {
+    if (event.type == EventType::kNodeCreated) ++znodes;
+    if (event.type == EventType::kNodeDeleted) --znodes;
+  }
+  return znodes;
+}
+
 PendingRequest& Connection::enqueue(int32_t xid, OpCode op, size_t request_bytes, Moment now,
                                     Outstanding& total) {
   PendingRequest& request = pending.emplace_back();

@@ -15,6 +15,7 @@
 #include "server/replica/client_figures.h"
 #include "server/replica/output.h"
 #include "server/state/acl.h"
+#include "server/state/evaluate.h"
 #include "server/state/read.h"
 #include "server/state/sessions.h"
 
@@ -61,6 +62,9 @@ struct ActivityReport {
     return sent_us <= contact_us ? sent_us : heard_us;
   }
 };
+
+// By so many znodes an entry has made the tree grow.
+[[nodiscard]] int64_t growth_by(const state::Effects& effects);
 
 // The unanswered requests of all connections together.
 struct Outstanding {
@@ -125,6 +129,7 @@ struct Connection {
   CloseReason close_reason = CloseReason::kNone;  // in phase kClosing
   std::optional<OpCode> undecodable;              // of this turn; see `ClientOutput`
   ConnectionFigures figures;
+  Usage usage;
 
   // The session as its client knows it.
   [[nodiscard]] SessionId shown_session() const {

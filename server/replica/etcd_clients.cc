@@ -15,6 +15,8 @@ namespace {
 constexpr uint64_t kEtcdNumbers = uint64_t{1} << 63;
 constexpr int64_t kEndAgainMs = 1'000;
 constexpr int64_t kAskForDeletionsMs = 1'000;
+
+int32_t op_of(EtcdMethod method) { return Usage::kEtcdOps + static_cast<int32_t>(method); }
 }  // namespace
 
 EtcdClients::EtcdClients(const Parts& parts)
@@ -46,9 +48,11 @@ void EtcdClients::proved(ConnectionId id, std::vector<state::AuthId> ids) {
 
 void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::string_view bytes,
                           Moment now) {
-  const Connection* const connection = connections_.find(stream.connection);
+  Connection* const connection = connections_.find(stream.connection);
   if (connection == nullptr) return;
   now_ = now;
+  connection->usage.asked(bytes.size());
+  connection->usage.vote(op_of(method));
   Call& call = calls_[stream];
   call.method = method;
   ++call.unanswered;
@@ -106,6 +110,17 @@ void EtcdClients::closed(ConnectionId id) {
   connections_.remove(id);
 }
 
+void EtcdClients::collect(std::vector<EtcdAnswer>& answers) {
+  answers_.take(answers);
+  for (const EtcdAnswer& answer : answers) {
+    Connection* const connection = connections_.find(answer.stream.connection);
+    if (connection == nullptr || !answer.message) continue;
+    // Its call may be forgotten by now. What is long is a range, or events.
+    const EtcdMethod method = answer.end ? EtcdMethod::kRange : EtcdMethod::kWatch;
+    connection->usage.answered(op_of(method), 0, static_cast<int64_t>(answer.message->size()));
+  }
+}
+
 void EtcdClients::set_full(ConnectionId id, bool is_full) {
   full_.erase(id);
   if (is_full) full_.insert(id);
@@ -156,7 +171,7 @@ void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::stri
   }
   write.set_skip_acl(parts_.config.skip_acl || connection.is_super);
   write.set_enforce_quota(parts_.config.enforce_quota);
-  writes_[number] = {stream, bytes.size()};
+  writes_[number] = {stream, bytes.size(), now_.monotonic_us};
   write_bytes_ += bytes.size();
   calls_.at(stream).write = number;
   parts_.forwarding.submit(entry_, ConnectionId(kEtcdNumbers | number), now_);
@@ -197,8 +212,14 @@ void EtcdClients::answer_write(const entry::Entry& entry, const state::Effects& 
     return;
   }
   const EtcdStream stream = found->second.stream;
+  const int64_t took_us = now_.monotonic_us - found->second.arrived_us;
   forget_write(found->first);
-  calls_.at(stream).write = 0;
+  Call& call = calls_.at(stream);
+  call.write = 0;
+  writes_us_.add(took_us);
+  Usage& usage = connections_.find(stream.connection)->usage;
+  usage.slowest_us.note(op_of(call.method), took_us);
+  usage.znodes += growth_by(effects);
   if (is_queued) {
     locks_.queued(stream, entry.etcd_write(), effects.body, now_);
     return answer_locks();

@@ -18,6 +18,7 @@
 
 #include "proto/entry.pb.h"
 #include "proto/etcd.pb.h"
+#include "proto/histogram.h"
 #include "proto/ids.h"
 #include "proto/moment.h"
 #include "server/replica/config.h"
@@ -84,12 +85,17 @@ class EtcdClients {
   // The state was replaced by a later one.
   void state_replaced() { watches_.begin(); }
 
-  void collect(std::vector<EtcdAnswer>& answers) { answers_.take(answers); }
+  void collect(std::vector<EtcdAnswer>& answers);
   // The client takes no answers, or does so again: its reads wait meanwhile.
   void set_full(ConnectionId id, bool is_full);
 
   // ---- for the driver's decisions and the administrator ---------------------------------------
   [[nodiscard]] const Connection* find(ConnectionId id) const { return connections_.find(id); }
+  [[nodiscard]] const std::map<ConnectionId, Connection*>& by_id() const {
+    return connections_.by_id();
+  }
+  // From the turn that read a write to its answer, since the start.
+  [[nodiscard]] const Histogram& writes_us() const { return writes_us_; }
   // Writes that wait for the log, and their bytes.
   [[nodiscard]] size_t outstanding() const { return writes_.size(); }
   [[nodiscard]] size_t outstanding_bytes() const { return write_bytes_; }
@@ -117,6 +123,7 @@ class EtcdClients {
   struct Write {
     EtcdStream stream;
     size_t bytes = 0;
+    int64_t arrived_us = 0;
   };
 
   // etcd_clients.cc
@@ -172,6 +179,7 @@ class EtcdClients {
   std::map<EtcdStream, Call> calls_;
   std::map<uint64_t, Write> writes_;  // by their forward numbers
   size_t write_bytes_ = 0;
+  Histogram writes_us_;
   std::vector<Read> gathered_;                   // in this turn
   std::map<uint64_t, std::vector<Read>> asked_;  // by the number that the leader was given
   std::deque<Read> confirmed_;                   // and not answered yet

@@ -48,6 +48,10 @@ class EtcdWatches {
   [[nodiscard]] bool are_behind() const { return !behind_.empty(); }
   void tick(Moment now);
 
+  [[nodiscard]] uint64_t count_of(ConnectionId id) const {
+    const auto found = counts_.find(id);
+    return found == counts_.end() ? 0 : found->second;
+  }
   [[nodiscard]] const EtcdHistory& history() const { return history_; }
   // Of what several clients are told, and some have yet to be sent; each counted once.
   [[nodiscard]] size_t shared_bytes() const {

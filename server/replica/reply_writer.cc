@@ -45,6 +45,8 @@ void ReplyWriter::finish(Connection& connection, size_t frame_place, int32_t xid
   mine.last_latency_us = latency_us;
   mine.latency.add(latency_us);
   figures_.add_reply(latency_us, bytes);
+  connection.usage.vote(static_cast<int32_t>(op));
+  connection.usage.answered(static_cast<int32_t>(op), latency_us, bytes);
 }
 
 void ReplyWriter::count_request(Connection& connection, OpCode op, int64_t arrived_us,
@@ -74,6 +76,7 @@ void ReplyWriter::accept_session(Connection& connection, const state::Secret& se
   ++connection.figures.sent;
   ++figures_.sent;
   ++requests_.sessions_begun;
+  connection.usage.has_begun = true;
 }
 
 void ReplyWriter::refuse_session(Connection& connection) {
@@ -84,6 +87,7 @@ void ReplyWriter::refuse_session(Connection& connection) {
 void ReplyWriter::send_event(Connection& connection, std::string_view event) {
   mark(connection);
   connection.out.own += event;
+  connection.usage.bytes_out += event.size();
   ++connection.figures.sent;
   ++figures_.sent;
   ++figures_.notifications;

@@ -100,6 +100,7 @@ class AnySource : public AdminSource {
     for (DigestEntry& entry : entries) entry = {Zxid(number()), count()};
     return entries;
   }
+  [[nodiscard]] std::string past(int64_t /*since_ms*/) const override { return "{}\n"; }
 
  private:
   [[nodiscard]] int64_t number() const { return data_.ConsumeIntegral<int64_t>(); }
@@ -127,7 +128,8 @@ void run(FuzzedDataProvider& data) {
   });
   CHECK(whitelist.allows(*word) == is_listed);
 
-  const std::string argument = data.ConsumeRandomLengthString(argument_bytes(*word));
+  const std::string argument =
+      data.ConsumeRandomLengthString(*word == Word::kPast ? kTextMax : argument_bytes(*word));
   const AnySource source(data);
   const Answer told = answer(*word, argument, whitelist, source);
   const bool may_be_empty = *word == Word::kStmk || *word == Word::kHash;

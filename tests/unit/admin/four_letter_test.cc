@@ -184,5 +184,21 @@ TEST(FourLetter, EveryWordTellsWhatItsSourceKnows) {
   EXPECT_THAT(ask(Word::kWchs, source).text, HasSubstr("Total watches:1\n"));
 }
 
+TEST(FourLetter, PastTakesTheRestOfItsLineAndIsAnsweredWithoutALeader) {
+  SampleSource source;
+  source.now.is_serving = false;
+  const Whitelist whitelist(std::vector<std::string>{"past"});
+  const auto told = [&](const char* rest) {
+    return answer(Word::kPast, rest, whitelist, source).text;
+  };
+  EXPECT_EQ(told(""), "since -900000\n");
+  EXPECT_EQ(told("\r\n5"), "since -900000\n");
+  EXPECT_EQ(told(" -60000"), "since -60000\n");
+  EXPECT_EQ(told(" 1797900480000\r\n"), "since 1797900480000\n");
+  for (const char* wrong : {" 03:00\n", " 99999999999999999999\n", " -"}) {
+    EXPECT_TRUE(told(wrong).starts_with("past takes a time")) << wrong;
+  }
+}
+
 }  // namespace
 }  // namespace topod::admin

@@ -155,18 +155,17 @@ TEST_F(MetricsTest, QuantilesAreThoseOfTheLastMinutes) {
     }
   };
   const Metrics metrics([&] { return std::optional(view); });
-  const auto median_after_ms = [&](int64_t passed_ms) {
-    view.figures.uptime_ms += passed_ms;
+  const auto median = [&] {
     const std::string text = text_of(metrics);
     const std::string name = "\nreadlatency{quantile=\"0.5\"} ";
     return std::stod(text.substr(text.find(name) + name.size()));
   };
   ask(1'000, 1'000);
-  EXPECT_EQ(median_after_ms(60'000), 1);
-  EXPECT_EQ(median_after_ms(30'000), 1);
+  EXPECT_EQ(median(), 1);
+  view.a_minute_ago.figures = view.figures;
+  EXPECT_EQ(median(), 0);
   ask(10, 1'000'000);
-  EXPECT_EQ(median_after_ms(30'000), 1'000);
-  EXPECT_EQ(median_after_ms(120'000), 0);
+  EXPECT_EQ(median(), 1'000);
   EXPECT_THAT(text_of(metrics), HasSubstr("\nreadlatency_count 1010\n"));
 }
 

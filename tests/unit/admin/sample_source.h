@@ -104,6 +104,9 @@ class SampleSource : public AdminSource {
   [[nodiscard]] std::vector<DigestEntry> digest_log() const override {
     return {{Zxid(0x80), 55156810721}};
   }
+  [[nodiscard]] std::string past(int64_t since_ms) const override {
+    return "since " + std::to_string(since_ms) + "\n";
+  }
 };
 
 }  // namespace topod::admin

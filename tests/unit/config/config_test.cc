@@ -33,8 +33,9 @@ TEST(Config, DirectoryAndPortSufficeAndTheRestHasDefaults) {
   EXPECT_EQ(config.max_connections_per_address, 0U);
   EXPECT_TRUE(config.extended_types);
   EXPECT_FALSE(config.skip_acl);
-  EXPECT_THAT(config.four_letter_words, ElementsAre("srvr", "stat", "ruok", "isro", "envi", "mntr",
-                                                    "conf", "wchs", "dirs", "cons", "hash"));
+  EXPECT_THAT(config.four_letter_words,
+              ElementsAre("srvr", "stat", "ruok", "isro", "envi", "mntr", "conf", "wchs", "dirs",
+                          "cons", "hash", "past"));
 }
 
 TEST(Config, ZooKeepersSampleFileIsUnderstood) {

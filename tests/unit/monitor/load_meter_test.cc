@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "proto/jute.h"
-#include "server/monitor/path_prefix.h"
+#include "proto/path_prefix.h"
 #include "tests/unit/state/state_driver.h"
 
 namespace topod::monitor {
@@ -36,31 +36,38 @@ TEST(PathPrefix, IsTheFirstComponentsOfTheParent) {
   EXPECT_EQ(first_components("/", 2), "/");
 }
 
-TEST(LoadMeter, ARequestCountsForItsClientAndForTheParentOfItsPath) {
+TEST(LoadMeter, WhatAConnectionHasUsedCountsForItsAddress) {
   LoadMeter meter(2, 1);
-  meter.opened(ConnectionId(1), "10.0.0.1", 0);
-  meter.opened(ConnectionId(2), "10.0.0.2", 0);
-  const std::string get = frame_of(OpCode::kGetData, "/a/b/c");
-  meter.request(ConnectionId(1), get, 0);
-  meter.request(ConnectionId(1), frame_of(OpCode::kGetChildren2, "/a/b"), 0);
-  meter.request(ConnectionId(2), frame_of(OpCode::kDelete, "/a/x"), 0);
-  EXPECT_EQ(requests_of(meter.addresses(), "10.0.0.1"), 2U);
-  EXPECT_EQ(requests_of(meter.addresses(), "10.0.0.2"), 1U);
+  for (const uint64_t id : {1U, 2U}) {
+    meter.opened(ConnectionId(id), "10.0.0.1", 0);
+    meter.used(ConnectionId(id), 3, 100);
+  }
+  meter.closed(ConnectionId(2));
+  meter.used(ConnectionId(2), 3, 100);  // of nobody any more
+  EXPECT_EQ(requests_of(meter.addresses(), "10.0.0.1"), 6U);
+}
+
+TEST(LoadMeter, ARequestCountsForTheParentOfItsPathAndIsTakenOnce) {
+  LoadMeter meter(2, 1);
+  meter.request(frame_of(OpCode::kGetData, "/a/b/c"), 0);
+  meter.request(frame_of(OpCode::kGetChildren2, "/a/b"), 0);
+  meter.request(frame_of(OpCode::kDelete, "/a/x"), 0);
+  uint64_t taken = 0;
+  for (int i = 0; i < 2; ++i) {
+    meter.take_paths([&](std::string_view, uint64_t requests, uint64_t) { taken += requests; });
+  }
+  EXPECT_EQ(taken, 3U);
   EXPECT_EQ(requests_of(meter.prefixes(), "/a/b"), 2U);  // a directory counts for itself
   EXPECT_EQ(requests_of(meter.prefixes(), "/a"), 1U);
-  meter.closed(ConnectionId(2));
-  meter.request(ConnectionId(2), get, 0);  // of nobody any more
-  EXPECT_EQ(requests_of(meter.addresses(), "10.0.0.2"), 1U);
 }
 
 TEST(LoadMeter, BytesReadAndWrittenCountForThePath) {
   LoadMeter meter(2, 1);
-  meter.opened(ConnectionId(1), "10.0.0.1", 0);
   const std::string get = frame_of(OpCode::kGetData, "/a/b/c");
   const std::string remove = frame_of(OpCode::kDelete, "/a/x");
-  meter.request(ConnectionId(1), get, 0, 1'000);
-  meter.request(ConnectionId(1), get, 0);  // answered later
-  meter.request(ConnectionId(1), remove, 0);
+  meter.request(get, 0, 1'000);
+  meter.request(get, 0);  // answered later
+  meter.request(remove, 0);
   const auto& slots = meter.prefixes().slots();
   ASSERT_EQ(slots.size(), 3U);  // with that of all others
   EXPECT_EQ(slots[1].figures.read_bytes.count(), 1U);
@@ -71,26 +78,21 @@ TEST(LoadMeter, BytesReadAndWrittenCountForThePath) {
 // It becomes a label of Prometheus, which must be UTF-8.
 TEST(LoadMeter, WhatNoZnodeCanBeCalledIsNoPrefix) {
   LoadMeter meter(2, 1);
-  meter.opened(ConnectionId(1), "10.0.0.1", 0);
-  meter.request(ConnectionId(1), frame_of(OpCode::kExists, "/caf\xe9/x"), 0);
-  EXPECT_EQ(requests_of(meter.addresses(), "10.0.0.1"), 1U);
+  meter.request(frame_of(OpCode::kExists, "/caf\xe9/x"), 0);
   EXPECT_EQ(requests_of(meter.prefixes(), "/caf\xe9"), 0U);
 }
 
 TEST(LoadMeter, OneInSoManyIsLookedAtAndCountsForAll) {
   LoadMeter meter(1);
-  meter.opened(ConnectionId(1), "10.0.0.1", 0);
   constexpr int kRequests = 160'000;
   int taken = 0;
   // Two kinds in turn, which looking at every 16th would not tell apart.
   for (int i = 0; i < kRequests; ++i) {
     if (!meter.takes_next()) continue;
     ++taken;
-    meter.request(ConnectionId(1), frame_of(OpCode::kGetData, i % 2 == 0 ? "/a/x" : "/b/x"), i);
+    meter.request(frame_of(OpCode::kGetData, i % 2 == 0 ? "/a/x" : "/b/x"), i);
   }
   EXPECT_NEAR(taken, kRequests / 16.0, 500);
-  EXPECT_EQ(requests_of(meter.addresses(), "10.0.0.1"),
-            uint64_t{16} * static_cast<uint64_t>(taken));
   EXPECT_NEAR(static_cast<double>(requests_of(meter.prefixes(), "/a")), kRequests / 2.0, 5'000);
   EXPECT_NEAR(static_cast<double>(requests_of(meter.prefixes(), "/b")), kRequests / 2.0, 5'000);
 }
@@ -130,10 +132,9 @@ TEST(LoadMeter, WhatIsNoRequestAboutAPathHasNone) {
 
 TEST(BoundedLabels, ManyNamesShareAPlaceAndTheSumStaysRight) {
   LoadMeter meter(1, 1);
-  meter.opened(ConnectionId(1), "10.0.0.1", 0);
   constexpr int kPaths = 1'000;
   for (int i = 0; i < kPaths; ++i) {
-    meter.request(ConnectionId(1), frame_of(OpCode::kGetData, "/" + std::to_string(i) + "/x"), i);
+    meter.request(frame_of(OpCode::kGetData, "/" + std::to_string(i) + "/x"), i);
   }
   const auto& slots = meter.prefixes().slots();
   ASSERT_EQ(slots.size(), LoadMeter::kPrefixesMax + 1);

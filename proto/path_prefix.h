@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-namespace topod::monitor {
+namespace topod {
 
 // The first `depth` components: "/vitess/zone1/tablets" of "/vitess/zone1/tablets/zone1-1/Tablet".
 // Of a shorter path all of it; of the root "/".
@@ -23,4 +23,4 @@ namespace topod::monitor {
   return first_components(path.substr(0, end), depth);
 }
 
-}  // namespace topod::monitor
+}  // namespace topod

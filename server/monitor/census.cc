@@ -1,0 +1,97 @@
+#include "server/monitor/census.h"
+
+#include <set>
+
+#include <nlohmann/json.hpp>
+
+#include "server/config/logging.h"
+#include "server/replica/client_figures.h"
+#include "server/replica/etcd_calls.h"
+
+namespace topod::monitor {
+
+namespace {
+
+using record::Json;
+using record::Sketch;
+
+constexpr size_t kPaths = 5;
+constexpr std::array<const char*, Census::kMeasures> kKeys = {
+    "requests", "bytes", "new", "left", "refused", "znodes", "sessions", "watches", "locks"};
+
+std::string_view name_of_op(int64_t op) {
+  using replica::EtcdMethod;
+  if (op < replica::Usage::kEtcdOps) return name_of(static_cast<OpCode>(op));
+  switch (static_cast<EtcdMethod>(op - replica::Usage::kEtcdOps)) {
+    case EtcdMethod::kRange: return "Range";
+    case EtcdMethod::kPut: return "Put";
+    case EtcdMethod::kDeleteRange: return "DeleteRange";
+    case EtcdMethod::kTxn: return "Txn";
+    case EtcdMethod::kWatch: return "Watch";
+    case EtcdMethod::kLeaseGrant: return "LeaseGrant";
+    case EtcdMethod::kLeaseRevoke: return "LeaseRevoke";
+    case EtcdMethod::kLeaseKeepAlive: return "LeaseKeepAlive";
+    case EtcdMethod::kLeaseTimeToLive: return "LeaseTimeToLive";
+    case EtcdMethod::kLeaseLeases: return "LeaseLeases";
+    case EtcdMethod::kLock: return "Lock";
+    default: return "Status";  // of the server, in one of its forms
+  }
+}
+
+Json json_of(const Census& census, std::string_view who) {
+  Json client = {{"who", who}};
+  for (size_t measure = 0; measure < Census::kMeasures; ++measure) {
+    const Sketch::Counter* counter = census.sketches[measure].find(who);
+    if (counter == nullptr) continue;
+    client[kKeys[measure]] = counter->told;
+    if (measure == Census::kRequests && counter->tag != 0) {
+      client["mostly"] = name_of_op(counter->tag);
+    }
+    if (measure == Census::kSessions && counter->told == 1) {
+      client["session"] = config::hex(counter->tag);
+    }
+  }
+  return client;
+}
+
+Json json_of(const Census::Peak& peak, const char* key, int64_t value) {
+  return {{"op", name_of_op(peak.op)}, {"who", peak.who}, {key, value}};
+}
+
+}  // namespace
+
+void Census::add(const Census& later) {
+  for (size_t measure = 0; measure < kMeasures; ++measure) {
+    if (measure < kSessions) {
+      sketches[measure] += later.sketches[measure];
+    } else {
+      sketches[measure] = later.sketches[measure];
+    }
+  }
+  path_requests += later.path_requests;
+  path_bytes += later.path_bytes;
+  if (later.slowest_us.value > slowest_us.value) slowest_us = later.slowest_us;
+  if (later.largest_bytes.value > largest_bytes.value) largest_bytes = later.largest_bytes;
+}
+
+void Census::write(size_t count, Json& line) const {
+  if (slowest_us.value > 0) line["slowest"] = json_of(slowest_us, "ms", whole_ms(slowest_us.value));
+  if (largest_bytes.value > 0) {
+    line["largest"] = json_of(largest_bytes, "bytes", largest_bytes.value);
+  }
+  std::set<std::string_view> named;
+  for (const Sketch& sketch : sketches) {
+    for (const Sketch::Counter* counter : sketch.first(count)) {
+      if (!named.insert(counter->name).second) continue;
+      line["clients"].push_back(json_of(*this, counter->name));
+    }
+  }
+  for (const Sketch::Counter* path : path_requests.first(kPaths)) {
+    const Sketch::Counter* bytes = path_bytes.find(path->name);
+    line["paths"].push_back({{"path", path->name},
+                             {"requests", path->told},
+                             {"bytes", bytes == nullptr ? 0 : bytes->told}});
+  }
+}
+
+}  // namespace topod::monitor

@@ -1,0 +1,37 @@
+// How a server was over a look or a minute, as a line of its record. Most of it is the difference
+// of two `admin::Figures`. Plain values.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "server/admin/figures.h"
+#include "server/monitor/census.h"
+#include "server/record/record.h"
+
+namespace topod::monitor {
+
+// At one moment.
+struct Reading {
+  admin::Figures figures;
+  std::map<std::string, uint64_t, std::less<>> rejections;  // of connections, by the limit
+  int64_t free_bytes = 0;                                   // of the fuller disk
+};
+
+// What only the time between two readings tells.
+struct Period {
+  Census census;
+  int64_t busy_us = 0;  // in turns of the loop
+  int64_t longest_turn_us = 0;
+  int64_t leaderless_us = 0;
+
+  void add(const Period& later);
+};
+
+// `clients`: so many of each measure are named. What is 0 is left out.
+[[nodiscard]] record::Json json_of(const Reading& before, const Period& period, const Reading& now,
+                                   size_t clients);
+
+}  // namespace topod::monitor

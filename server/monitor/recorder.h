@@ -1,0 +1,65 @@
+// Writes down once a minute how the server was and who used it, and answers the word `past`. A
+// minute is the sum of its looks; after each of them the unfinished one is written, for the minute
+// before a crash matters most. Looks and minutes end with those of the wall clock, so the lines of
+// all members are of the same times.
+//
+// Loop thread only.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "server/config/config.h"
+#include "server/monitor/meters.h"
+#include "server/monitor/period.h"
+#include "server/record/log_copy.h"
+#include "server/record/record.h"
+
+namespace topod::monitor {
+
+class Recorder {
+ public:
+  struct Parts {
+    const config::Config& config;
+    record::Record& record;
+    record::LogCopy& log_copy;
+    Meters& meters;
+    std::function<Reading()> read;
+  };
+  explicit Recorder(Parts parts);
+
+  void turn_took(int64_t us) {
+    look_.busy_us += us;
+    look_.longest_turn_us = std::max(look_.longest_turn_us, us);
+  }
+  void tick(Moment now, bool has_leader);
+  // Ends the minute early. Clients that the server sends away from now on have not left.
+  void stop();
+
+  // A line about the server, the lines that end at this time or later, the unfinished minute, and
+  // the last look. A negative time is so long before now.
+  [[nodiscard]] std::string past(int64_t since_ms, Moment now) const;
+
+  // How it was one to two minutes ago, or at the start.
+  [[nodiscard]] const admin::EarlierMetrics& a_minute_ago() const { return minute_before_; }
+
+ private:
+  void end_look(bool ends_minute);
+  void plan_look();
+
+  Parts parts_;
+  Reading look_began_;
+  Period look_;
+  Reading minute_began_;
+  Period minute_;
+  LoadMeter::Traffic minute_traffic_;  // at its beginning
+  admin::EarlierMetrics minute_before_;
+  std::string last_look_;
+  Moment ticked_;
+  int64_t look_ends_ms_ = 0;  // monotonic
+  bool has_stopped_ = false;
+};
+
+}  // namespace topod::monitor

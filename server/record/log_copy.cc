@@ -1,0 +1,127 @@
+#include "server/record/log_copy.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "proto/path_prefix.h"
+
+namespace topod::record {
+
+namespace {
+
+using config::Event;
+
+constexpr size_t kTextBytesMax = 400;
+// A fatal error ends the process next. A disk that hangs must not keep it from that.
+constexpr auto kFatalPatience = std::chrono::milliseconds(100);
+
+// Programs go by these: they never change.
+std::string_view id_of(Event event) {
+  switch (event) {
+    case Event::kNone: break;
+    case Event::kStart: return "start";
+    case Event::kStartFailed: return "start.failed";
+    case Event::kStop: return "stop";
+    case Event::kFatal: return "fatal";
+    case Event::kLeading: return "leading";
+    case Event::kFollowing: return "following";
+    case Event::kLooking: return "looking";
+    case Event::kLinkMade: return "link.made";
+    case Event::kLinkLost: return "link.lost";
+    case Event::kMemberRefused: return "member.refused";
+    case Event::kFlushSlow: return "flush.slow";
+    case Event::kDiskFull: return "disk.full";
+    case Event::kDiskSpace: return "disk.space";
+    case Event::kDamage: return "damage";
+    case Event::kDiverged: return "diverged";
+    case Event::kCertificateEnds: return "certificate.ends";
+    case Event::kKeysRenewed: return "keys.renewed";
+    case Event::kConfigRead: return "config.read";
+    case Event::kMembersChanged: return "members.changed";
+    case Event::kClockJumped: return "clock.jumped";
+    case Event::kPaused: return "paused";
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string discreet(std::string_view text, int path_depth) {
+  text = text.substr(0, kTextBytesMax);
+  // Of a value that is a path it is not known where that ends: names may have spaces.
+  if (text.starts_with('/') && text.find(": ") == std::string_view::npos) {
+    return std::string(first_components(text, path_depth));
+  }
+  std::string kept;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find_first_of(" \"'=(:,"), text.size());
+    const std::string_view word = text.substr(0, end);
+    kept += word.starts_with('/') ? first_components(word, path_depth) : word;
+    kept += text.substr(end, 1);
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return kept;
+}
+
+LogCopy::LogCopy(Record& record, const system::Clock& clock, int path_depth)
+    : record_(record), clock_(clock), path_depth_(path_depth) {
+  config::set_log_reader(this);
+}
+
+LogCopy::~LogCopy() {
+  config::set_log_reader(nullptr);
+  end_minute();
+}
+
+Json LogCopy::json_of(const config::LogLine& line) const {
+  Json json = {{"t", clock_.now().wall_ms}, {"severity", name_of(line.level)}, {"part", line.part}};
+  if (line.event != Event::kNone) json["event"] = id_of(line.event);
+  json["text"] = discreet(line.sentence, path_depth_);
+  for (const config::LogFields& fields : {line.fields, line.codes}) {
+    for (const config::LogField& field : fields) {
+      if (field.value.empty()) continue;
+      Json value = field.is_text ? Json() : Json::parse(field.value, nullptr, false);
+      if (!value.is_number() && !value.is_boolean()) value = discreet(field.value, path_depth_);
+      json.emplace(std::string(field.key), std::move(value));
+    }
+  }
+  return json;
+}
+
+void LogCopy::logged(const config::LogLine& line) {
+  const bool is_event = line.event != Event::kNone;
+  // A link that comes and goes must not hide the loss of another.
+  std::string key(line.sentence);
+  for (const config::LogField& code : line.codes) key += " " + code.value;
+  {
+    const std::lock_guard lock(mutex_);
+    const bool has_room = is_event || bytes_ < kBytesPerMinute;
+    Sentence& sentence = sentences_[has_room || sentences_.contains(key) ? key : ""];
+    std::string text = line_of(json_of(line));
+    if (!has_room || sentence.kept == (is_event ? kEventsPerSentence : kLinesPerSentence)) {
+      ++sentence.left_out;
+      sentence.last = std::move(text);
+      return;
+    }
+    ++sentence.kept;
+    if (!is_event) bytes_ += text.size();
+    record_.add(std::move(text));
+  }
+  if (line.event == Event::kFatal) record_.flush(kFatalPatience);
+}
+
+// The last of each stands for the others: it tells how things were left.
+void LogCopy::end_minute() {
+  const std::lock_guard lock(mutex_);
+  for (auto& [key, sentence] : std::exchange(sentences_, {})) {
+    if (sentence.left_out == 0) continue;
+    Json last = Json::parse(sentence.last);
+    last["more"] = sentence.left_out;
+    record_.add(line_of(last));
+  }
+  bytes_ = 0;
+}
+
+}  // namespace topod::record

@@ -1,0 +1,82 @@
+// What a server has written down about itself, a JSON object a line: the last days in memory, from
+// where questions are answered, and the last weeks on disk. A thread of its own writes, so nobody
+// waits for a disk that is slow, full or dead; lines wait in memory meanwhile.
+//
+// Any thread. Times are of the wall clock, in milliseconds.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "server/record/record_file.h"
+
+namespace topod::record {
+
+using Json = nlohmann::ordered_json;
+
+// With its end. Clients choose some of the texts: what is no UTF-8 is replaced.
+[[nodiscard]] std::string line_of(const Json& json);
+
+class Record {
+ public:
+  static constexpr size_t kMemoryBytes = size_t{4} * 1024 * 1024;
+
+  explicit Record(storage::FileSystem& files = storage::posix_file_system()) : files_(files) {}
+  // Writes the rest.
+  ~Record();
+  Record(const Record&) = delete;
+  Record& operator=(const Record&) = delete;
+
+  // Reads what earlier runs have left there, and writes from now on; also what was added so far.
+  // Further calls do nothing.
+  void open(const std::string& data_dir);
+
+  // It begins with its time, "t", and then its seconds, "s", if it lasts.
+  void add(std::string line);
+  // In the place of the last such line. `is_whole`: there will be no later one of this time.
+  void set_minute(std::string line, bool is_whole);
+  // The clock was set forward by so much: what was a minute ago still is.
+  void shift(int64_t ms);
+  // Returns when all is written, or has failed to be, or after this time.
+  void flush(std::chrono::milliseconds patience);
+
+  // The lines that end at this time or later, then the unfinished one.
+  void append_since(int64_t wall_ms, std::string& text) const;
+  // Of the oldest line in memory.
+  [[nodiscard]] std::optional<int64_t> begin_ms() const;
+
+ private:
+  struct Line {
+    int64_t begin_ms = 0;
+    int64_t end_ms = 0;
+    std::string text;
+  };
+  [[nodiscard]] static std::optional<Line> parse(std::string text);
+  void keep(std::string text);
+  void write_until_stopped(RecordFile file);
+
+  storage::FileSystem& files_;
+  mutable std::mutex mutex_;
+  std::condition_variable changed_;
+  std::deque<Line> lines_;
+  size_t bytes_ = 0;
+  std::string unfinished_;
+  // Lines are numbered as they are added.
+  uint64_t added_ = 0;
+  uint64_t written_ = 0;
+  bool has_news_ = false;
+  bool is_writing_ = false;
+  bool is_stopping_ = false;
+  std::thread thread_;
+};
+
+}  // namespace topod::record

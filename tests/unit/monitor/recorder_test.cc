@@ -1,0 +1,195 @@
+#include "server/monitor/recorder.h"
+
+#include <sstream>
+
+#include <gmock/gmock.h>
+#include <nlohmann/json.hpp>
+
+#include "tests/unit/replica/replica_driver.h"
+
+namespace topod::monitor {
+namespace {
+
+using record::Json;
+
+constexpr int64_t kNoonMs = 1'797'940'800'000;
+
+// A replica with clients, under a recorder whose clock the test sets.
+class RecorderTest : public testing::Test, system::Clock {
+ protected:
+  [[nodiscard]] Moment now() const override { return now_; }
+
+  void pass(int64_t ms, int64_t tick_ms = 100) {
+    for (int64_t passed = 0; passed < ms; passed += tick_ms) {
+      now_.monotonic_us += tick_ms * 1'000;
+      now_.wall_ms += tick_ms;
+      recorder_.tick(now_, has_leader_);
+    }
+  }
+  ConnectionId connect(const std::string& address) {
+    const ConnectionId id = driver_.open(address);
+    driver_.send_connect(id, 0, {});
+    driver_.flush();
+    return id;
+  }
+  void drop(ConnectionId id) {
+    meters_.client_closes(id);
+    driver_.drop(id);
+  }
+  // Those of `past` that have this key.
+  [[nodiscard]] std::vector<Json> with(const char* key, int64_t since_ms = 0) const {
+    std::vector<Json> found;
+    std::istringstream in(recorder_.past(since_ms, now_));
+    for (std::string line; std::getline(in, line);) {
+      if (const Json json = Json::parse(line); json.contains(key)) found.push_back(json);
+    }
+    return found;
+  }
+  [[nodiscard]] static Json client_in(const Json& line, const std::string& who) {
+    for (const Json& client : line.value("clients", Json::array())) {
+      if (client["who"] == who) return client;
+    }
+    return Json::object();
+  }
+  Reading read() {
+    Reading reading = reading_;
+    reading.figures.now = now_;
+    reading.figures.requests = driver_.replica().clients().request_figures();
+    return reading;
+  }
+
+  Moment now_{.monotonic_us = 1'000'000, .wall_ms = kNoonMs + 50};
+  bool has_leader_ = true;
+  Reading reading_;
+  config::Config config_;
+  replica::ReplicaDriver driver_;
+  record::Record record_;
+  record::LogCopy log_copy_{record_, *this, 3};
+  Meters meters_{driver_.replica(), 3, 0};
+  Recorder recorder_{{config_, record_, log_copy_, meters_, [this] { return read(); }}};
+};
+
+TEST_F(RecorderTest, MinutesEndWithThoseOfTheClockAndTheUnfinishedOneIsTold) {
+  pass(130'000);
+  const auto lines = with("s");
+  ASSERT_EQ(lines.size(), 4U);
+  EXPECT_EQ(lines[1]["t"], kNoonMs + 60'050);
+  EXPECT_EQ(lines[1]["s"], 60);
+  EXPECT_FALSE(lines[1].contains("open") || lines[1].contains("requests"));
+  EXPECT_EQ(lines[2]["open"], true);
+  EXPECT_EQ(lines[2]["s"], 10);
+  EXPECT_EQ(lines[3]["look"], true);
+  EXPECT_EQ(with("s", -20'000).size(), 3U);
+  EXPECT_EQ(with("now").at(0)["since"], kNoonMs + 50);
+}
+
+TEST_F(RecorderTest, EachRequestCountsOnceWhateverHappensToItsConnection) {
+  const ConnectionId stays = connect("10.0.0.1");
+  int requests = 1;
+  for (int round = 0; round < 40; ++round) {
+    const ConnectionId goes = connect("10.0.0.2");
+    for (const ConnectionId id : {stays, goes}) driver_.exists(id, round, "/");
+    if (round % 7 == 0) driver_.replica().clients().reset_connection_figures();
+    if (round % 2 == 0) pass(1'300);
+    drop(goes);
+    requests += 3;
+  }
+  pass(40'000);
+  const Json minute = with("s").at(0);
+  EXPECT_EQ(minute["requests"], requests);
+  EXPECT_EQ(minute["read"][0], 80);
+  const Json one = client_in(minute, "10.0.0.1");
+  EXPECT_EQ(one["requests"], 41);
+  EXPECT_EQ(one["mostly"], "exists");
+  EXPECT_EQ(one["session"], config::hex(driver_.session(stays).value()));
+  const Json other = client_in(minute, "10.0.0.2");
+  EXPECT_EQ(other["requests"], 80);
+  EXPECT_EQ(other["new"], 40);
+  EXPECT_EQ(other["left"], 40);
+  EXPECT_FALSE(other.contains("sessions"));
+}
+
+TEST_F(RecorderTest, WhoClosesHisSessionHasNotLeftIt) {
+  const ConnectionId id = connect("10.0.0.1");
+  driver_.request(id, 1, OpCode::kCloseSession);
+  driver_.flush();
+  meters_.client_closes(id);
+  pass(5'000);
+  EXPECT_FALSE(with("look").at(0).contains("left"));
+}
+
+TEST_F(RecorderTest, WhatIsHeldIsNotAddedUpAndAClientIsNamedWithoutItsSecret) {
+  const ConnectionId id = connect("10.0.0.1");
+  driver_.authenticate(id, -4, "digest", "report:secret");
+  for (int node = 1; node <= 3; ++node) {
+    driver_.create(id, node, "/lock-", CreateMode::kEphemeralSequential);
+    driver_.exists(id, node + 10, "/absent" + std::to_string(node), true);
+  }
+  driver_.flush();
+  meters_.state_replaced(driver_.replica().state(), 0);
+  meters_.client_refused("10.0.0.9");
+  pass(60'000);
+  const Json minute = with("s").at(0);
+  const Json client = client_in(minute, "10.0.0.1 digest:report");
+  EXPECT_EQ(client["sessions"], 1);
+  EXPECT_EQ(client["watches"], 3);
+  EXPECT_EQ(client["znodes"], 3);
+  EXPECT_EQ(client["locks"], 1);
+  EXPECT_EQ(client_in(minute, "10.0.0.9")["refused"], 1);
+}
+
+TEST_F(RecorderTest, ALookAtManyConnectionsIsSpreadOverItsTicks) {
+  constexpr size_t kConnections = 20'000;
+  for (size_t i = 0; i < kConnections; ++i) {
+    const ConnectionId id(1'000 + i);
+    driver_.replica().open_connection(id, "10.0.0.1", 1, {}, now_);
+    driver_.replica().clients().by_id().at(id)->usage.asked(1);
+  }
+  const auto unvisited = [&] {
+    return std::ranges::count_if(driver_.replica().clients().by_id(),
+                                 [](const auto& one) { return one.second->usage.requests > 0; });
+  };
+  for (int tick = 0; tick < 50; ++tick) {
+    const auto before = unvisited();
+    pass(100);
+    EXPECT_LE(before - unvisited(), 2 * kConnections / 50) << tick;
+  }
+  EXPECT_EQ(with("look").at(0)["requests"], kConnections);
+}
+
+TEST_F(RecorderTest, FiguresAreThoseOfTheirOwnMinute) {
+  reading_.figures.flushes.duration_us.add(1'900'000);
+  reading_.rejections["maxClientCnxns"] = 5;
+  has_leader_ = false;
+  pass(3'000);
+  has_leader_ = true;
+  recorder_.turn_took(30'000'000);
+  pass(57'000);
+  reading_.figures.flushes.duration_us.add(900);
+  pass(60'000);
+  const auto lines = with("s");
+  EXPECT_EQ(lines[0]["flush"], Json({1, 1'900, 1'900}));
+  EXPECT_EQ(lines[0]["refused"], Json({{"maxClientCnxns", 5}}));
+  EXPECT_EQ(lines[0]["noLeaderMs"], 3'000);
+  EXPECT_EQ(lines[0]["busy"], 50);
+  EXPECT_EQ(lines[1]["flush"], Json({1, 2, 2}));
+  for (const char* key : {"refused", "noLeaderMs", "busy"}) EXPECT_FALSE(lines[1].contains(key));
+  EXPECT_EQ(recorder_.a_minute_ago().figures.flushes.duration_us.count(), 1U);
+}
+
+TEST_F(RecorderTest, AJumpOfTheClockEndsTheMinuteAndAPauseIsTold) {
+  pass(20'000);
+  now_.wall_ms += 3'600'000;
+  pass(100);
+  pass(3'000, 3'000);
+  const auto events = with("event");
+  ASSERT_EQ(events.size(), 2U);
+  EXPECT_EQ(events[0]["event"], "clock.jumped");
+  EXPECT_EQ(events[0]["ms"], 3'600'000);
+  EXPECT_EQ(events[1]["event"], "paused");
+  EXPECT_EQ(events[1]["ms"], 3'000);
+  EXPECT_EQ(with("s", -10'000).at(0)["s"], 20.1);
+}
+
+}  // namespace
+}  // namespace topod::monitor
