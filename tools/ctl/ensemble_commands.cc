@@ -1,4 +1,4 @@
-// Commands on the servers themselves: status, doctor, four.
+// Commands on the servers themselves: status, doctor, record, four.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,6 +13,8 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/diagnosis.h"
 #include "tools/ctl/member.h"
+#include "tools/ctl/past/moments.h"
+#include "tools/ctl/past/sources.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/text.h"
 
@@ -226,6 +228,35 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   return trouble ? kFound : kDone;
 }
 
+// ---- record ------------------------------------------------------------------------------------
+
+struct RecordOptions {
+  std::string since;
+};
+
+void declare_record(CLI::App& app, RecordOptions& options) {
+  app.add_option("--since", options.since, "03:00, '2026-12-24 03:00Z', -2h: not what is older")
+      ->type_name("TIME");
+}
+
+Result<int> run_record(Context& context, const RecordOptions& options) {
+  int64_t since_ms = 0;
+  if (!options.since.empty()) since_ms = TRY(past::parse_moment(options.since, wall_ms()));
+  const auto servers = TRY(find_servers(context));
+  const auto reports = ask_members(servers.addresses, servers.asking);
+  const std::string text = past::ask_past(reports, since_ms, servers.asking);
+  bool is_told = false;
+  for (const past::Record& record : past::read_records(text)) {
+    is_told = is_told || record.is_told;
+    if (record.is_told) continue;
+    const std::string why = record.silent + record.untold;
+    context.warn(record.address + ": " + (why.empty() ? "it keeps no record" : why));
+  }
+  if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
+  context.out().print_raw(text);
+  return is_told ? kDone : static_cast<int>(ExitCode::kFailed);
+}
+
 // ---- four --------------------------------------------------------------------------------------
 
 struct FourOptions {
@@ -307,6 +338,14 @@ std::vector<Command> ensemble_commands() {
        "topoctl doctor\n"
        "topoctl --cell zone1 doctor --quiet",
        with_options(declare_doctor, run_doctor)},
+      {"record", group::kServers,
+       "what all members have recorded, for somebody who helps from afar",
+       "One to three days, a JSON object a line; it also says who was silent. It has names of "
+       "users\n"
+       "and lines of the log, but no data, passwords or keys.",
+       "topoctl record > zone1.record\n"
+       "topoctl doctor --record zone1.record --since 03:00",
+       with_options(declare_record, run_record)},
       {"four", group::kServers, "a four-letter word to each server", "",
        "topoctl four ruok\n"
        "topoctl --servers topo1:2181 four mntr | grep zk_synced",

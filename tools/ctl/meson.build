@@ -1,3 +1,4 @@
+subdir('past')
 subdir('setup')
 subdir('ui')
 
@@ -72,6 +73,7 @@ ctl_lib = static_library('ctl',
   'written_text.cc',
   'znodes.cc',
   setup_sources,
+  past_sources,
   implicit_include_directories : false,
   include_directories : root_include,
   dependencies : [client_dep, http_server_dep, join_dep, sasl_dep, topodata_dep, storage_dep, state_dep, recovery_dep, zookeeper_dep, crypto_dep,

@@ -1,0 +1,19 @@
+// Whatever a server tells or a file holds as a record: it is read, and can be passed on.
+#include <cstdint>
+#include <string_view>
+
+#include "proto/check.h"
+#include "tools/ctl/past/records.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace topod::ctl::past;
+  const auto records = read_records({reinterpret_cast<const char*>(data), size});
+  for (const Record& record : records) {
+    for (const Minute& minute : record.minutes) {
+      CHECK(minute.from_ms <= minute.to_ms && minute.seconds() > 0);
+      CHECK(read_records(minute.json.dump()).size() <= 1);
+    }
+    for (const Event& event : record.events) CHECK(!event.json.dump().empty());
+  }
+  return 0;
+}

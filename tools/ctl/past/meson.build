@@ -1,0 +1,5 @@
+past_sources = files(
+  'moments.cc',
+  'records.cc',
+  'sources.cc',
+)

@@ -1,0 +1,133 @@
+// What servers have recorded, as values: a line for each minute, and events. Pure; any thread.
+//
+// Times are milliseconds since 1970 by the clock of who asked, whatever the servers' clocks say.
+// What a line leaves out, or has of a wrong type, is 0 or empty.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/ctl/record.h"
+
+namespace topod::ctl::past {
+
+// Of how many, and bounds of a histogram by powers of two: at most twice the truth.
+struct Durations {
+  int64_t count = 0;
+  int64_t p99_ms = 0;
+  int64_t max_ms = 0;
+};
+
+// At one server.
+struct ClientUse {
+  std::string who;      // "10.0.1.12 x509:vtgate"
+  std::string mostly;   // the operation
+  std::string session;  // if it has only one
+  // Sums over the time.
+  int64_t requests = 0;
+  int64_t bytes = 0;
+  int64_t begun = 0;  // sessions; "new" in the line
+  int64_t left = 0;   // connections that ended without closing their session
+  int64_t refused = 0;
+  int64_t znodes = 0;  // added
+  // Held at its end.
+  int64_t sessions = 0;
+  int64_t watches = 0;
+  int64_t locks = 0;
+};
+
+struct PathUse {
+  std::string path;
+  int64_t requests = 0;
+  int64_t bytes = 0;
+};
+
+// The first and the last one of a run are shorter, and so is a look.
+struct Minute {
+  int64_t from_ms = 0;
+  int64_t to_ms = 0;
+  bool is_open = false;  // it has not ended yet, or the process was killed in it
+  // At its end.
+  std::string role;  // looking, standalone, leader, follower, observer
+  int64_t leader = 0;
+  std::vector<int64_t> linked;
+  int64_t lag = 0;
+  int64_t free_bytes = 0;
+  bool is_full = false;
+  int64_t connections = 0;
+  int64_t sessions = 0;  // of the whole ensemble
+  int64_t watches = 0;
+  int64_t znodes = 0;
+  // Over it.
+  int64_t no_leader_ms = 0;
+  int64_t requests = 0;
+  Durations reads;
+  Durations writes;
+  Durations flushes;
+  int64_t begun = 0;
+  int64_t left = 0;
+  int64_t added = 0;
+  int64_t expired = 0;
+  std::map<std::string, int64_t> refused;  // by reason
+  int64_t busy_percent = 0;
+  std::vector<ClientUse> clients;
+  std::vector<PathUse> paths;
+  Json json;  // the whole line, with "t" by our clock
+
+  // Never 0, so that it can divide.
+  [[nodiscard]] double seconds() const;
+};
+
+struct Event {
+  int64_t at_ms = 0;
+  std::string name;  // "link.lost"; empty: any other line of the log
+  std::string text;
+  Json json;  // the whole line, with "t" by our clock
+
+  [[nodiscard]] int64_t number(const char* key) const;
+  [[nodiscard]] std::string word(const char* key) const;
+  [[nodiscard]] bool holds(const char* key) const;
+};
+
+// Of one server.
+struct Record {
+  std::string address;  // empty: it was read from a disk
+  int64_t server = 0;   // 0: not known
+  std::string silent;   // why it did not answer at all; empty: it did
+  std::string untold;   // why one that answers has told no record, if there is more to say
+  // It has told one: ZooKeeper and older servers do not.
+  bool is_told = false;
+  std::string version;
+  std::string cell;
+  std::string file;      // where it keeps what is older than `since_ms`
+  int64_t since_ms = 0;  // of what was before it knows nothing
+  int64_t until_ms = 0;  // when it was asked, or the end of a file
+  int64_t clock_ahead_ms = 0;
+  std::vector<Minute> minutes;  // oldest first
+  std::vector<Event> events;    // oldest first
+  std::optional<Minute> look;   // the last five seconds, which the minutes have too
+};
+
+// In what `ask_past` returns, this stands before the answer of each member.
+struct Asked {
+  std::string address;
+  int64_t server = 0;
+  int64_t sent_ms = 0;
+  int64_t received_ms = 0;
+  std::string silent = {};
+  std::string untold = {};
+};
+[[nodiscard]] std::string line_of(const Asked& asked);
+
+// Of what `ask_past` returns, of one answer to the word `past`, or of a server's file. Cut and
+// foreign lines are skipped; if there are no others, there is no record.
+[[nodiscard]] std::vector<Record> read_records(std::string_view text);
+
+// The moment up to which they tell.
+[[nodiscard]] int64_t end_of(const std::vector<Record>& records);
+
+}  // namespace topod::ctl::past

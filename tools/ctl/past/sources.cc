@@ -1,0 +1,99 @@
+#include "tools/ctl/past/sources.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <future>
+#include <utility>
+
+#include "tools/client/four_letter.h"
+#include "tools/ctl/context.h"
+#include "tools/ctl/text.h"
+
+namespace topod::ctl::past {
+
+namespace {
+
+std::string ask_one(const MemberReport& member, int64_t since_ms, const Asking& asking) {
+  Asked asked{member.address, member.id.value_or(0), wall_ms(), wall_ms()};
+  const auto address = client::parse_addresses(member.address);
+  if (!member.runs || !address) {
+    // One that may well run is not to be called dead later.
+    (member.is_unknown() ? asked.untold : asked.silent) = member.unreachable;
+    return line_of(asked);
+  }
+  // ZooKeeper would write a warning into its log each time.
+  if (!member.version.empty() && member.version.find("topod") == std::string::npos) {
+    return line_of(asked);
+  }
+  // As a time before its now: its clock may be wrong.
+  const int64_t ago_ms = std::max<int64_t>(asked.sent_ms - since_ms, 1);
+  const auto answer =
+      client::four_letter_word(address->front(), "past -" + std::to_string(ago_ms) + "\n",
+                               std::chrono::milliseconds(asking.timeout_ms), asking.tls);
+  asked.received_ms = wall_ms();
+  if (answer && answer->starts_with('{')) {
+    return line_of(asked) + *answer + (answer->ends_with('\n') ? "" : "\n");
+  }
+  // Who does not know the word ends the connection, in one way or another, and at once.
+  if (answer && answer->find("not in the whitelist") != std::string::npos) {
+    asked.untold = "past is not in its 4lw.commands.whitelist";
+  } else if (asked.received_ms - asked.sent_ms >= asking.timeout_ms) {
+    asked.untold = "no answer in time";
+  }
+  return line_of(asked);
+}
+
+Result<std::string> text_at(const std::string& path) {
+  std::error_code ignored;
+  if (!std::filesystem::is_directory(path, ignored)) return read_option_file(path);
+  std::string text;
+  for (const char* name : {"record.old", "record"}) {
+    const std::string file = std::filesystem::path(path) / name;
+    if (!std::filesystem::exists(file, ignored) && !ignored) continue;
+    text += TRY(read_option_file(file)) + "\n";
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string ask_past(const std::vector<MemberReport>& members, int64_t since_ms,
+                     const Asking& asking) {
+  std::vector<std::future<std::string>> answers;
+  answers.reserve(members.size());
+  for (const MemberReport& member : members) {
+    answers.push_back(std::async(std::launch::async, ask_one, std::cref(member), since_ms, asking));
+  }
+  std::string text;
+  for (auto& answer : answers) text += answer.get();
+  return text;
+}
+
+Result<std::vector<Record>> load_records(const std::vector<std::string>& paths) {
+  std::vector<Record> records;
+  for (const std::string& path : paths) {
+    const std::string text = TRY(text_at(path));
+    std::vector<Record> read = read_records(text);
+    if (read.empty()) {
+      return failure(ExitCode::kUsage,
+                     path + " has no record: name a file of `topoctl record`, or a dataDir");
+    }
+    for (Record& record : read) {
+      // The disk of one that was silent tells what it could not.
+      const auto silent = std::find_if(records.begin(), records.end(), [&](const Record& known) {
+        return known.server == record.server && known.is_told != record.is_told;
+      });
+      if (silent == records.end() || record.server == 0) {
+        records.push_back(std::move(record));
+        continue;
+      }
+      if (record.is_told) std::swap(*silent, record);
+      silent->silent = record.silent;
+      silent->address = record.address;
+    }
+  }
+  return records;
+}
+
+}  // namespace topod::ctl::past

@@ -1,0 +1,23 @@
+// Where records come from: the members, or files. Blocking; any thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tools/ctl/member.h"
+#include "tools/ctl/past/records.h"
+#include "tools/ctl/result.h"
+
+namespace topod::ctl::past {
+
+// What they have recorded since that moment of our clock, as `topoctl record` prints it and
+// `read_records` reads it: a record for each, in their order. They are asked all at once; those
+// that were silent in `members` not again.
+[[nodiscard]] std::string ask_past(const std::vector<MemberReport>& members, int64_t since_ms,
+                                   const Asking& asking);
+
+// Each is a file of `topoctl record`, a server's file `record`, or its dataDir.
+[[nodiscard]] Result<std::vector<Record>> load_records(const std::vector<std::string>& paths);
+
+}  // namespace topod::ctl::past
