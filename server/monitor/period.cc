@@ -94,6 +94,8 @@ void put_requests(Json& line, const Figures& before, const Census& census, const
 
 void put_disk(Json& line, const Figures& before, const Reading& now) {
   put(line, "flush", now.figures.flushes.duration_us, before.flushes.duration_us);
+  put(line, "flushMs",
+      whole_ms(now.figures.flushes.duration_us.sum() - before.flushes.duration_us.sum()));
   Histogram checkpoints_us = now.figures.checkpoint_us;
   checkpoints_us -= before.checkpoint_us;
   put(line, "checkpointMs", whole_ms(checkpoints_us.quantile(1)));
