@@ -62,6 +62,7 @@ void add_ensemble(const Figures& figures, MntrList& list) {
                                             return peer.state == loop::PeerState::kLinked;
                                           }));
   list.ours("refused_peers", figures.refused_peers.count);
+  list.ours("votes", figures.votes);
   list.ours("members_changing", figures.members_change);
   if (figures.leading) add_leader(*figures.leading, figures.pending_syncs, list);
 }
@@ -187,6 +188,9 @@ std::vector<MntrFigure> mntr_figures(std::string_view version, const Figures& fi
   for (const NamespaceQuota& quota : quotas) {
     for (const auto& [name, value] : figures_of(quota)) {
       list.push_back({quota.name + "_" + name, value});
+    }
+    if (quota.fullest_percent > 0) {
+      list.push_back({quota.name + "_quota_fullest_percent", quota.fullest_percent});
     }
   }
   for (const Summary& summary : summaries_of(figures)) add_summary(summary, list);

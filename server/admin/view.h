@@ -62,6 +62,7 @@ struct DigestEntry {
 struct DirectorySizes {
   uint64_t data_bytes = 0;
   uint64_t log_bytes = 0;
+  std::string backups = {};  // what `topoctl backup` has noted there: when it made its last ones
 };
 
 // A server that is no member, as its leader knows it.
@@ -112,6 +113,7 @@ struct NamespaceQuota {
   int64_t bytes_limit = -1;
   int64_t count_usage = 0;
   int64_t bytes_usage = 0;
+  int64_t fullest_percent = 0;  // of any one limit: sums hide that
 };
 
 class AdminSource {

@@ -1,6 +1,7 @@
 #include "server/monitor/administration.h"
 
 #include <filesystem>
+#include <fstream>
 
 #include "server/monitor/namespace_quotas.h"
 #include "server/system/disk.h"
@@ -23,6 +24,17 @@ uint64_t directory_bytes(const std::string& directory) {
     if (!file_error) bytes += size;
   }
   return bytes;
+}
+
+// Numbers and commas, whatever the file holds.
+std::string noted_backups(const std::string& data_dir) {
+  constexpr size_t kBytesMax = 64;
+  const std::string path = data_dir + "/backup-times";
+  std::error_code error;
+  if (!std::filesystem::is_regular_file(path, error)) return {};
+  std::string text(kBytesMax, '\0');
+  std::ifstream(path).read(text.data(), kBytesMax - 1);
+  return text.substr(0, text.find_first_not_of("0123456789,"));
 }
 
 // Where a guest is; empty if its file does not say it.
@@ -115,7 +127,8 @@ std::vector<admin::ConnectionInfo> Administration::connections() const {
 
 admin::DirectorySizes Administration::directory_sizes() const {
   return {.data_bytes = directory_bytes(tree_.path()),
-          .log_bytes = directory_bytes(facts_.log_dir)};
+          .log_bytes = directory_bytes(facts_.log_dir),
+          .backups = noted_backups(config_.data_dir)};
 }
 
 // Servers that the ensemble serves though no configuration names them.

@@ -12,9 +12,11 @@ namespace topod::monitor {
 namespace {
 
 // A hard limit replaces the soft one, as it does when writes are judged.
-void add_limit(int64_t soft, int64_t hard, int64_t& sum) {
-  const int64_t limit = hard >= 0 ? hard : soft;
+int64_t limit_of(int64_t soft, int64_t hard) { return hard >= 0 ? hard : soft; }
+
+void add_limit(int64_t limit, int64_t usage, int64_t& sum, int64_t& fullest_percent) {
   if (limit >= 0) sum = std::max<int64_t>(sum, 0) + limit;
+  if (limit > 0) fullest_percent = std::max(fullest_percent, 100 * usage / limit);
 }
 
 }  // namespace
@@ -28,8 +30,10 @@ std::vector<admin::NamespaceQuota> quotas_by_namespace(const state::State& state
     if (!by_name.contains(name) && by_name.size() >= kNamespacesShownMax) continue;
     admin::NamespaceQuota& sum = by_name[name];
     sum.name = name;
-    add_limit(quota.limits.count, quota.limits.count_hard, sum.count_limit);
-    add_limit(quota.limits.bytes, quota.limits.bytes_hard, sum.bytes_limit);
+    add_limit(limit_of(quota.limits.count, quota.limits.count_hard), quota.usage.count,
+              sum.count_limit, sum.fullest_percent);
+    add_limit(limit_of(quota.limits.bytes, quota.limits.bytes_hard), quota.usage.bytes,
+              sum.bytes_limit, sum.fullest_percent);
     sum.count_usage += quota.usage.count;
     sum.bytes_usage += quota.usage.bytes;
   }
