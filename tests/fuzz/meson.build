@@ -26,9 +26,7 @@ fuzzed = {
     dependencies : storage_dep),
   'peer_link_fuzz.cc' : net_dep,
   'peer_tls_fuzz.cc' : net_dep,
-  'record_fuzz.cc' : declare_dependency(
-    sources : files('../../tools/ctl/past/records.cc'),
-    dependencies : [fmt_dep, json_dep]),
+  'record_fuzz.cc' : ctl_dep,
   'snapshot_rows_fuzz.cc' : storage_dep,
   'tls_fuzz.cc' : config_dep,
   'zookeeper_log_fuzz.cc' : declare_dependency(dependencies : [zookeeper_dep, zlib_dep]),

@@ -1,9 +1,9 @@
-// Whatever a server tells or a file holds as a record: it is read, and can be passed on.
+// Whatever a server tells or a file holds as a record: it is read and judged, and can be passed on.
 #include <cstdint>
 #include <string_view>
 
 #include "proto/check.h"
-#include "tools/ctl/past/records.h"
+#include "tools/ctl/past/judgement.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace topod::ctl::past;
@@ -14,6 +14,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       CHECK(read_records(minute.json.dump()).size() <= 1);
     }
     for (const Event& event : record.events) CHECK(!event.json.dump().empty());
+  }
+  const int64_t end_ms = end_of(records);
+  for (const auto& finding : as_of_now(judge(records, {}, {0, end_ms}, false))) {
+    CHECK(!to_json(finding).dump().empty());
   }
   return 0;
 }

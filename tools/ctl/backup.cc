@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <openssl/evp.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <array>
@@ -207,6 +208,29 @@ Result<void> remove_unfinished(const std::string& folder) {
   return {};
 }
 
+// The times of the last ones, which the server passes on: so doctor sees when a series ends. A
+// directory that cannot be written to is none the worse for a backup.
+void note_backup(const std::string& data_dir) {
+  constexpr size_t kEarlierMax = 2;
+  const std::string path = data_dir + "/backup-times";
+  std::error_code ignored;
+  const bool is_plain = fs::is_regular_file(fs::symlink_status(path, ignored));
+  const auto earlier = split(trimmed(is_plain ? read_file(path).value_or("") : ""), ',');
+  std::string text = std::to_string(wall_ms() / 1'000);
+  for (size_t i = 0; i < std::min(earlier.size(), kEarlierMax) && parse_number(earlier[i]); ++i) {
+    text += "," + earlier[i];
+  }
+  // This may be root in the server's folder: it follows no link, and the server can read it.
+  const std::string draft = path + ".new";
+  fs::remove(draft, ignored);
+  std::FILE* file = std::fopen(draft.c_str(), "wx");
+  if (file == nullptr) return;
+  const bool is_written =
+      fchmod(fileno(file), 0644) == 0 && std::fputs((text + "\n").c_str(), file) >= 0;
+  if (std::fclose(file) == 0 && is_written) fs::rename(draft, path, ignored);
+  fs::remove(draft, ignored);
+}
+
 }  // namespace
 
 Result<Manifest> make_backup(const std::string& data_dir, const std::string& out,
@@ -230,6 +254,7 @@ Result<Manifest> make_backup(const std::string& data_dir, const std::string& out
   TRY(files.rename(unfinished, out).and_then([&] {
     return files.sync_dir(storage::parent_of(out));
   }));
+  note_backup(data_dir);
   return manifest;
 }
 

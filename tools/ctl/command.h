@@ -109,6 +109,8 @@ CLI::Option* add_path(CLI::App& app, std::string& path);
 [[nodiscard]] std::vector<Command> lock_commands();
 [[nodiscard]] std::vector<Command> setup_commands();
 [[nodiscard]] std::vector<Command> ensemble_commands();
+[[nodiscard]] Command doctor_command();
+[[nodiscard]] Command record_command();
 [[nodiscard]] std::vector<Command> member_commands();
 [[nodiscard]] Command recover_command();
 [[nodiscard]] std::vector<Command> backup_commands();

@@ -1,8 +1,7 @@
 #include "tools/ctl/diagnosis.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <map>
 #include <set>
@@ -10,32 +9,38 @@
 #include "server/tls/expiry.h"
 #include "tools/ctl/losses.h"
 #include "tools/ctl/members_compared.h"
+#include "tools/ctl/past/causes.h"
 #include "tools/ctl/text.h"
 
 namespace topod::ctl {
 
 namespace {
 
-using Severity = Finding::Severity;
-
 constexpr int64_t kFreeProblemBytes = int64_t{256} * 1024 * 1024;
 constexpr int64_t kFreeWarningBytes = int64_t{2} * 1024 * 1024 * 1024;
 constexpr double kFreeWarningShare = 0.1;
-constexpr double kAgreementWarningMs = 100;
 constexpr double kFlushWarningMs = 50;
 constexpr int64_t kLagWarning = 10'000;
 constexpr int64_t kDayS = 24 * 3'600;
 constexpr int64_t kCertificateWarningDays = 30;
 
-constexpr const char* kRestoreAll =
-    "restore the ensemble: stop it, `topoctl backup` on every member that has its data, "
-    "`topoctl restore` of the backup with the greatest zxid on each voter (see its --help)";
+bool is_short_of_space(const MemberReport& report) {
+  return std::min(report.number("data_disk_free_bytes").value_or(kFreeProblemBytes),
+                  report.number("log_disk_free_bytes").value_or(kFreeProblemBytes)) <
+         kFreeProblemBytes;
+}
 
-constexpr const char* kStartAnother =
-    "start another; if a majority is gone for good, let one of the others go on alone: see "
-    "`topoctl member recover --help`";
+// It names other members, and is linked with none.
+bool is_cut_off(const MemberReport& report) {
+  const auto any_line = [&](std::string_view part) {
+    return std::any_of(report.peers.begin(), report.peers.end(), [&](const std::string& line) {
+      return line.starts_with("Peer ") && line.find(part) != std::string::npos;
+    });
+  };
+  return any_line(": ") && !any_line(": linked");
+}
 
-class Diagnosis : Findings {
+class Diagnosis : past::Findings {
  public:
   Diagnosis(const std::vector<MemberReport>& reports, bool is_global)
       : reports_(reports), is_global_(is_global) {
@@ -70,9 +75,6 @@ class Diagnosis : Findings {
   [[nodiscard]] bool any(const std::function<bool(const MemberReport&)>& holds) const {
     return std::any_of(reports_.begin(), reports_.end(), holds);
   }
-  [[nodiscard]] bool answers(uint32_t id) const {
-    return any([id](const auto& report) { return report.id == id && report.answers(); });
-  }
   [[nodiscard]] bool knows_all() const {
     return !any([](const auto& report) { return report.is_unknown(); });
   }
@@ -86,24 +88,49 @@ class Diagnosis : Findings {
   }
   [[nodiscard]] bool is_up(uint32_t id) const { return who_is_up().contains(id); }
 
+  // Where too many disks are full, those with room refuse writes too.
+  [[nodiscard]] bool has_full_disk(const MemberReport& report) const {
+    const auto is_cause = [](const MemberReport& one) {
+      return one.refuses_writes() && is_short_of_space(one);
+    };
+    return is_cause(report) || (report.refuses_writes() && !any(is_cause));
+  }
+  // Who could take the place of one that fails: it is up, it votes, and it can write.
+  [[nodiscard]] std::set<uint32_t> who_is_able() const {
+    std::set<uint32_t> able = who_is_up();
+    for (const MemberReport& report : reports_) {
+      if (report.id && (has_full_disk(report) || report.number("votes") == 0)) {
+        able.erase(*report.id);
+      }
+    }
+    return able;
+  }
+  [[nodiscard]] std::vector<int64_t> voters_but(const std::set<uint32_t>& these) const {
+    std::vector<int64_t> others;
+    for (const ConfiguredMember& member : configured_) {
+      if (!member.is_observer && !these.contains(member.id)) others.push_back(member.id);
+    }
+    return others;
+  }
+
   // ---- the ensemble ------------------------------------------------------------------------
 
   void judge_presence() {
     for (const MemberReport& report : reports_) {
       if (report.answers()) continue;
-      if (report.is_unknown()) {
-        const bool is_linked = report.link == MemberReport::Link::kUp;
-        add(Severity::kWarning, report,
-            "it could not be asked, so how it is is not known: " + report.unreachable,
-            report.is_refused ? "mend the certificate, and ask again"
-            : is_linked
-                ? "others are linked with it: run topoctl where it can be reached, or correct "
-                  "its address with `topoctl member move`"
-                : "name it with --servers, or run topoctl where it can be reached");
-        continue;
+      const char* key = "server.silent";
+      if (report.is_waiting) {
+        key = is_cut_off(report) ? "server.cut_off" : "server.waits";
+      } else if (report.is_unknown()) {
+        key = report.is_refused                        ? "server.unasked/refused"
+              : report.link == MemberReport::Link::kUp ? "server.unasked/linked"
+                                                       : "server.unasked";
       }
-      add(Severity::kProblem, report, "it does not serve: " + report.unreachable,
-          report.runs ? "" : "look whether it runs, at its log, and at the network between");
+      add(key, report, {{"why", report.unreachable}});
+    }
+    if (reports_.size() > 1 &&
+        !any([](const auto& one) { return one.runs || one.answers() || one.is_unknown(); })) {
+      add("cell.silent", kEnsemble, {{"members", reports_.size()}});
     }
   }
 
@@ -126,36 +153,21 @@ class Diagnosis : Findings {
       members = std::max(members, peers + 1);
     }
     if (running == 0) return;
-    const auto problem = [this](const std::string& what, const std::string& advice) {
-      add(Severity::kProblem, kEnsemble, what, advice);
-    };
+    Json numbers = {{"running", running}, {"members", members}};
+    const char* key = "quorum.lost/running";
     if (voters_differ) {
-      return problem("its configured voters are not those that it was founded with",
-                     std::string("configure those again; then `topoctl member` changes them. "
-                                 "Where it cannot, ") +
-                         kRestoreAll);
+      key = "voters.differ/all";
+    } else if (any_refusal()) {
+      key = "quorum.lost/refused";  // a server that refuses another one runs, and has its data
+    } else if (2 * running <= members) {
+      key = "quorum.unseen";
+    } else if (with_data > 0 && 2 * (members - blank) <= members) {
+      key = "data.lost";
+      numbers.update({{"withData", with_data}, {"blank", blank}});
     }
-    // A server that refuses another one runs, and has its data.
-    if (any_refusal()) {
-      for (const MemberReport& report : reports_) judge_links(report);
-      return problem("it has no leader, and members refuse each other",
-                     "mend what is said of their links; their data are as they were");
-    }
-    const std::string who_runs = fmt::format("{} of {} members run", running, members);
-    if (2 * running <= members) {
-      return problem("the ensemble has no quorum: " + who_runs, kStartAnother);
-    }
-    if (with_data > 0 && 2 * (members - blank) <= members) {
-      return problem(fmt::format("a majority has lost its data: {}, {} with data and {} blank",
-                                 who_runs, with_data, blank),
-                     std::string("if the data of the others are gone for good, ") + kRestoreAll);
-    }
+    add(key, kEnsemble, std::move(numbers));
+    if (!std::string_view(key).starts_with("quorum.")) return;
     for (const MemberReport& report : reports_) judge_links(report);
-    problem("it has no leader, though " + who_runs,
-            std::string("an election takes a second, the first start needs all voters. If it "
-                        "lasts, look at their logs and at the network between their peer ports; "
-                        "if a majority has lost its data directories, ") +
-                kRestoreAll);
   }
 
   void judge_leader() {
@@ -167,16 +179,12 @@ class Diagnosis : Findings {
     const bool is_followed =
         !knows_all() && any([](const auto& report) { return report.has_leader(); });
     if (leaders == 1 || (leaders == 0 && is_followed)) {
-      return add(Severity::kGood, kEnsemble, "it has a leader");
+      add("good.leader", kEnsemble);
+    } else if (leaders > 1) {
+      add("leaders.several", kEnsemble, {{"leaders", leaders}});
+    } else if (!lacks_quorum()) {  // else that is said below
+      add("quorum.lost/nobody", kEnsemble);
     }
-    if (leaders > 1) {
-      return add(Severity::kProblem, kEnsemble, fmt::format("{} of these servers lead", leaders),
-                 "they belong to different ensembles, or leadership is changing: look again, and "
-                 "correct --servers");
-    }
-    if (lacks_quorum()) return;  // which is said below
-    add(Severity::kProblem, kEnsemble, "nobody leads: writes wait or are refused",
-        "start enough members for a majority");
   }
 
   [[nodiscard]] bool lacks_quorum() const {
@@ -187,45 +195,38 @@ class Diagnosis : Findings {
 
   void judge_quorum() {
     if (is_alone()) {
-      return add(Severity::kWarning, kEnsemble,
-                 "it is one server: if it fails, everything waits for it",
-                 "three members survive the loss of one, five of two");
+      add("server.alone", kEnsemble);
+      return;
     }
     const zab::Quorum quorum = quorum_of(configured_);
     const size_t voters = quorum.voters().size();
-    const auto without = [&](uint32_t lost) {
-      return quorum.reached([&](ServerId id) { return id.value() != lost && is_up(id.value()); });
-    };
     if (lacks_quorum()) {
-      const auto serving =
-          std::count_if(quorum.voters().begin(), quorum.voters().end(),
-                        [this](const zab::Voter& voter) { return answers(voter.id.value()); });
-      return add(Severity::kProblem, kEnsemble,
-                 fmt::format("the ensemble has no quorum: {} of {} voters serve", serving, voters),
-                 kStartAnother);
+      const auto running = static_cast<size_t>(
+          std::count_if(reports_.begin(), reports_.end(),
+                        [](const auto& report) { return report.answers() || report.is_waiting; }));
+      add(2 * running <= configured_.size() ? "quorum.unseen" : "quorum.lost/running", kEnsemble,
+          {{"running", running}, {"members", configured_.size()}});
+      return;
     }
+    const std::set<uint32_t> able = who_is_able();
+    const auto without = [&](ServerId lost) {
+      return quorum.reached([&](ServerId id) { return id != lost && able.contains(id.value()); });
+    };
     std::string critical;
     for (const zab::Voter& voter : quorum.voters()) {
-      if (is_up(voter.id.value()) && !without(voter.id.value())) {
+      if (able.contains(voter.id.value()) && !without(voter.id)) {
         critical += (critical.empty() ? "" : ", ") + std::to_string(voter.id.value());
       }
     }
     if (!critical.empty()) {
-      add(Severity::kWarning, kEnsemble,
-          "the loss of one more voter would stop it (any of servers " + critical + ")",
-          "bring back those that are down, or add voters");
-    } else if (knows_all()) {
+      add("quorum.thin", kEnsemble, {{"critical", critical}}).blames = voters_but(able);
+    } else if (knows_all() && voters_but(able).size() < voters) {
       FailingParts parts;
       for (const zab::Voter& voter : quorum.voters()) parts.push_back({voter.id.value()});
-      add(Severity::kGood, kEnsemble,
-          fmt::format("any {} of its {} voters may fail now",
-                      losses_text(quorum, parts, who_is_up()), voters));
+      add("good.quorum", kEnsemble,
+          {{"losses", losses_text(quorum, parts, able)}, {"voters", voters}});
     }
-    if (voters % 2 == 0) {
-      add(Severity::kWarning, kEnsemble,
-          fmt::format("{} voters survive no more losses than {} would", voters, voters - 1),
-          "use an odd number of voters; others may be observers");
-    }
+    if (voters % 2 == 0) add("voters.even", kEnsemble, {{"voters", voters}, {"fewer", voters - 1}});
   }
 
   // ---- cells -------------------------------------------------------------------------------
@@ -252,51 +253,38 @@ class Diagnosis : Findings {
         cells[member.cell].insert(member.id);
       }
     }
-    if (cells.empty()) {
-      if (!is_global_) return;
-      return add(Severity::kWarning, "cells",
-                 "no cell.N says where members stand: it cannot be told whether the ensemble "
-                 "survives the loss of a cell",
-                 how_to_name_cells());
-    }
-    if (!homeless.empty()) {
-      add(Severity::kWarning, "cells", "no cell.N for server " + homeless, how_to_name_cells());
+    if (!homeless.empty() && (is_global_ || !cells.empty())) {
+      add(cells.empty() ? "cells.unnamed/all" : "cells.unnamed", "cells",
+          {{"homeless", homeless}, {"remedy", how_to_name_cells()}});
     }
     if (!is_global_) return;
-    if (cells.size() == 1) {
-      if (!homeless.empty()) return;
-      return add(
-          Severity::kGood, "cells",
-          fmt::format("all voters stand in {}, as those of a local topology do; a global one "
-                      "would be lost with that cell",
-                      cells.begin()->first));
+    if (cells.size() < 2) {
+      if (homeless.empty() && !cells.empty()) {
+        add("good.cells/one", "cells", {{"cell", cells.begin()->first}});
+      }
+      return;
     }
     const zab::Quorum quorum = quorum_of(configured_);
-    const auto serves = [&](ServerId id) { return is_up(id.value()); };
+    const std::set<uint32_t> able = who_is_able();
+    const auto serves = [&](ServerId id) { return able.contains(id.value()); };
     bool survives_all = quorum.reached(serves);
     for (const auto& [cell, members] : cells) {
       const auto outside = [&, &lost = members](ServerId id) { return !lost.contains(id.value()); };
       const auto left = [&](ServerId id) { return outside(id) && serves(id); };
       if (quorum.reached(outside) && quorum.reached(serves) && !quorum.reached(left)) {
         survives_all = false;
-        add(Severity::kWarning, "cell " + cell,
-            "its loss would stop the ensemble now, while other members do not serve",
-            "bring those back");
-        findings_.back().is_next_loss = true;
+        add("cell.at_risk", "cell " + cell).blames = voters_but(able);
       }
       if (quorum.reached(outside)) continue;
       survives_all = false;
-      add(Severity::kProblem, "cell " + cell,
-          fmt::format("the ensemble does not survive its loss: {} of {} voters stand in it",
-                      members.size(), quorum.voters().size()),
-          "spread the voters over at least three cells, so that no cell holds half of them");
+      add("cell.vital", "cell " + cell,
+          {{"inCell", members.size()}, {"voters", quorum.voters().size()}});
     }
     if (survives_all && homeless.empty() && knows_all()) {
       FailingParts parts;
       for (const auto& [cell, members] : cells) parts.push_back(members);
-      add(Severity::kGood, "cells",
-          fmt::format("the ensemble survives the loss of any {} of its {} cells",
-                      losses_text(quorum, parts, who_is_up()), cells.size()));
+      add("good.cells", "cells",
+          {{"losses", losses_text(quorum, parts, able)}, {"cells", cells.size()}});
     }
   }
 
@@ -312,36 +300,27 @@ class Diagnosis : Findings {
   void judge_links(const MemberReport& report) {
     for (const std::string& line : report.peers) {
       if (!line.starts_with("Peer ") || line.find(": linked") != std::string::npos) continue;
-      const std::string peer = line.substr(5, line.find(':') - 5);
-      if (const auto refusal = refusal_in(line)) {
-        add(Severity::kWarning, name_of(report),
-            "it is not connected with server " + peer + ": " + refusal->why, refusal->advice,
-            parse_number(peer));
-        continue;
-      }
-      add(Severity::kWarning, name_of(report), "it is not connected with a member: " + line,
-          "look whether that one runs, and at firewalls between their peer ports",
-          parse_number(peer));
+      const int64_t peer = parse_number(line.substr(5, line.find(':') - 5)).value_or(0);
+      const auto refusal = refusal_in(line);
+      Finding& finding =
+          refusal ? add("members.refuse", report,
+                        {{"member", peer}, {"why", refusal->why}, {"remedy", refusal->advice}})
+                  : add("link.lost", report, {{"member", peer}, {"line", line}});
+      finding.servers.push_back(peer);
     }
   }
 
   void judge_member(const MemberReport& report) {
     for (const std::string& line : report.peers) {
-      if (!line.starts_with("Not voting")) continue;
-      add(Severity::kProblem, report,
-          "it does not vote: its configured voters are not those of the ensemble",
-          std::string("give it the server.N lines that it had; then `topoctl member` changes the "
-                      "voters. Where it cannot, ") +
-              kRestoreAll);
+      if (line.starts_with("Not voting")) add("voters.differ", report);
     }
     judge_links(report);
-    if (report.mode == "read-only") {
-      add(Severity::kProblem, report, "it has no quorum, and serves reads only", "");
-    }
+    if (report.mode == "read-only") add("server.waits/reads", report);
     if (report.mntr.empty()) {
-      return add(Severity::kWarning, report, "it does not answer mntr, so its health is not known",
-                 "add mntr to 4lw.commands.whitelist");
+      add("server.unasked/mntr", report);
+      return;
     }
+    judge_vote(report);
     judge_refusals(report);
     judge_disk(report, "data");
     judge_disk(report, "log");
@@ -351,17 +330,23 @@ class Diagnosis : Findings {
     judge_latency(report);
   }
 
+  void judge_vote(const MemberReport& report) {
+    const bool is_voter = std::any_of(configured_.begin(), configured_.end(), [&](const auto& one) {
+      return one.id == report.id && !one.is_observer;
+    });
+    if (is_voter && report.number("votes") == 0) add("server.no_vote", report);
+  }
+
   // What is so now; how much is free says only what may come.
   void judge_refusals(const MemberReport& report) {
-    if (report.number("writes_refused").value_or(0) == 0) return;
+    if (!report.refuses_writes()) return;
     is_short_of_disk_ = true;
+    if (!has_full_disk(report)) {
+      add("writes.refused", report).blames = voters_but(who_is_able());
+      return;
+    }
     const bool refuses_sessions = report.number("sessions_refused").value_or(0) != 0;
-    add(Severity::kProblem, report,
-        std::string("it refuses ") +
-            (refuses_sessions ? "writes and new sessions" : "writes, but for deletes") +
-            ": its disk is full, or those of too many members are",
-        std::string(refuses_sessions ? "" : "delete data, or ") +
-            "make space on the disk: service returns by itself");
+    add(refuses_sessions ? "disk.full/sessions" : "disk.full", report);
   }
 
   void judge_disk(const MemberReport& report, const std::string& disk) {
@@ -380,38 +365,31 @@ class Diagnosis : Findings {
     // A small part of a large disk is a lot all the same.
     if (!grave && *free >= 10 * kFreeWarningBytes) return;
     is_short_of_disk_ = true;
-    add(grave ? Severity::kProblem : Severity::kWarning, report,
-        fmt::format("its {} disk has {} free of {}", disk, size_text(static_cast<uint64_t>(*free)),
-                    size_text(static_cast<uint64_t>(*total))),
-        grave ? "free some now: writes are refused when it is full" : "free some, or enlarge it");
+    add(grave ? "disk.low/grave" : "disk.low", report,
+        {{"disk", disk}, {"freeBytes", *free}, {"totalBytes", *total}});
   }
 
   void judge_load(const MemberReport& report) {
     if (report.number("digest_mismatches_count").value_or(0) > 0) {
-      add(Severity::kProblem, report, "its data have differed from those of the others",
-          "keep its damaged-* folders for a report, and check its memory and its disk");
+      add("diverged", report);
     }
     const auto open = report.number("open_file_descriptor_count");
     const auto most = report.number("max_file_descriptor_count");
     if (open && most && *most > 0 && *open * 10 > *most * 8) {
-      add(Severity::kWarning, report,
-          fmt::format("{} of its {} file descriptors are in use", *open, *most),
-          "raise the limit of open files, or find who leaks connections: topoctl four cons");
+      add("files.short", report, {{"open", *open}, {"most", *most}});
     }
     for (const auto& [key, value] : report.mntr) {
       if (!key.starts_with("learner_lag_")) continue;
       const int64_t lag = parse_number(value).value_or(0);
       if (lag < kLagWarning) continue;
       const std::string id = key.substr(12);
-      add(Severity::kWarning, "server " + id,
-          fmt::format("it is {} transactions behind the leader", lag),
-          "its disk or the network to it is too slow", parse_number(id));
+      add("server.lags", "server " + id, {{"lag", lag}}).servers = {parse_number(id).value_or(0)};
     }
     const double flush_ms = figure(report, "avg_fsynctime");
-    if (flush_ms > kFlushWarningMs) {
-      add(Severity::kWarning, report,
-          fmt::format("its disk takes {:.0f} ms on average to make a write durable", flush_ms),
-          "put dataLogDir on a disk of its own, or a faster one");
+    if (report.flush_ms > kAgreementWarningMs / 2) {
+      add("disk.slow/now", report, {{"flushMs", std::round(*report.flush_ms)}});
+    } else if (flush_ms > kFlushWarningMs) {
+      add("disk.slow/mean", report, {{"flushMs", std::round(flush_ms)}});
     }
   }
 
@@ -419,14 +397,13 @@ class Diagnosis : Findings {
     constexpr std::string_view kKey = "tls_certificate_expiry_seconds_";
     for (const auto& [key, value] : report.mntr) {
       if (!key.starts_with(kKey)) continue;
-      const int64_t days = parse_number(value).value_or(0) / kDayS;
+      const int64_t left_s = parse_number(value).value_or(0);
+      const int64_t days = left_s / kDayS;
       if (days >= kCertificateWarningDays) continue;
-      const std::string port = key.substr(kKey.size());
-      const bool has_ended = value.starts_with('-');
-      add(has_ended || days == 0 ? Severity::kProblem : Severity::kWarning, report,
-          has_ended ? fmt::format("the certificate of its {} port has ended", port)
-                    : fmt::format("the certificate of its {} port ends in {} days", port, days),
-          "put a new one into its files: it is read within ten seconds, without a restart");
+      add(left_s < 0  ? "certificate.ended"
+          : days == 0 ? "certificate.ends/today"
+                      : "certificate.ends",
+          report, {{"port", key.substr(kKey.size())}, {"days", days}, {"leftMs", left_s * 1'000}});
     }
   }
 
@@ -438,15 +415,8 @@ class Diagnosis : Findings {
       const int64_t left_s = parse_number(value).value_or(0);
       const double lifetime_s = figure(report, "tls_revocation_list_lifetime_seconds_" + port);
       if (left_s > tls::list_reserve_s(static_cast<int64_t>(lifetime_s))) continue;
-      const bool has_ended = left_s <= 0;
-      add(has_ended ? Severity::kProblem : Severity::kWarning, report,
-          has_ended ? fmt::format("a revocation list of its {} port has ended: all certificates of "
-                                  "its CA are refused",
-                                  port)
-                    : fmt::format("a revocation list of its {} port ends in {}: then all "
-                                  "certificates of its CA are refused",
-                                  port, age_text(left_s * 1'000)),
-          "put the CA's next list into its file: it is read within ten seconds, without a restart");
+      add(left_s <= 0 ? "revocations.ended" : "revocations.end", report,
+          {{"port", port}, {"leftMs", left_s * 1'000}});
     }
   }
 
@@ -454,21 +424,19 @@ class Diagnosis : Findings {
     if (!report.agreement_ms || is_alone()) return;
     farthest_ms_ = std::max(farthest_ms_.value_or(0), *report.agreement_ms);
     if (*report.agreement_ms > kAgreementWarningMs) {
-      add(Severity::kWarning, report,
-          fmt::format("the others are {:.0f} ms away from it: every write waits for that",
-                      *report.agreement_ms),
-          "place a majority of the voters, the leader among them, closer to each other");
+      // Any slow disk may be what it waits for.
+      add("members.far", report, {{"agreementMs", std::round(*report.agreement_ms)}}).blames =
+          voters_but({});
     }
   }
 
   void say_what_is_well() {
     if (least_free_bytes_ && !is_short_of_disk_) {
-      add(Severity::kGood, "disks",
-          "at least " + size_text(static_cast<uint64_t>(*least_free_bytes_)) + " are free");
+      add("good.disks", "disks", {{"freeBytes", *least_free_bytes_}});
     }
     if (farthest_ms_ && *farthest_ms_ <= kAgreementWarningMs) {
-      add(Severity::kGood, "latency",
-          fmt::format("the members agree within {:.1f} ms", std::max(*farthest_ms_, 0.1)));
+      add("good.latency", "latency",
+          {{"agreementMs", std::max(std::round(*farthest_ms_ * 10) / 10, 0.1)}});
     }
   }
 

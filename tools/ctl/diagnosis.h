@@ -1,5 +1,5 @@
-// Doctor's judgement: from what the members of one ensemble say to sentences about what is wrong
-// and what to do. Pure.
+// How things stand: from what the members of one ensemble say now to all that is wrong, each thing
+// for itself. past/judgement.h adds their records, and tells it once. Pure.
 #pragma once
 
 #include <string>
@@ -9,6 +9,9 @@
 #include "tools/ctl/member.h"
 
 namespace topod::ctl {
+
+// Members that take longer to agree are far from each other, or have a slow disk.
+inline constexpr double kAgreementWarningMs = 100;
 
 // `is_global`: of the ensemble that has to survive the loss of any cell.
 [[nodiscard]] std::vector<Finding> diagnose(const std::vector<MemberReport>& reports,

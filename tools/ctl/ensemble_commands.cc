@@ -1,4 +1,4 @@
-// Commands on the servers themselves: status, doctor, record, four.
+// Commands on the servers themselves: status, four.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -6,35 +6,17 @@
 #include <chrono>
 #include <cmath>
 #include <functional>
-#include <future>
 
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
 #include "tools/ctl/command.h"
-#include "tools/ctl/diagnosis.h"
 #include "tools/ctl/member.h"
-#include "tools/ctl/past/moments.h"
-#include "tools/ctl/past/sources.h"
-#include "tools/ctl/setup/commands.h"
+#include "tools/ctl/servers.h"
 #include "tools/ctl/text.h"
 
 namespace topod::ctl {
 
 namespace {
-
-struct Servers {
-  std::vector<client::Address> addresses;
-  std::shared_ptr<client::Tls> tls;
-  Asking asking;
-};
-
-Result<Servers> find_servers(Context& context) {
-  const auto list = TRY(context.addresses());
-  auto addresses = client::parse_addresses(list);
-  if (!addresses) return failure(ExitCode::kUsage, addresses.error());
-  const auto tls = TRY(context.tls());
-  return Servers{std::move(*addresses), tls, {context.timeout_ms(), tls.get()}};
-}
 
 // ---- status ------------------------------------------------------------------------------------
 
@@ -68,15 +50,10 @@ std::string figure(const MemberReport& report, const char* key) {
   return found == report.mntr.end() ? "" : found->second;
 }
 
-// For want of disk space; deletes go on.
-bool refuses_writes(const MemberReport& report) {
-  return report.number("writes_refused").value_or(0) != 0;
-}
-
 std::string free_text(const MemberReport& report) {
   const auto free = report.number("data_disk_free_bytes");
   if (!free) return "";
-  return size_text(static_cast<uint64_t>(*free)) + (refuses_writes(report) ? ", no writes" : "");
+  return size_text(static_cast<uint64_t>(*free)) + (report.refuses_writes() ? ", no writes" : "");
 }
 
 // Also of one that does not serve, if it tells: zero where the data are lost.
@@ -95,11 +72,6 @@ Cell mode_cell(const std::vector<MemberReport>& reports, const MemberReport& rep
   if (!report.answers()) return Cell("down", Colour::kBad);
   if (report.mode == "read-only") return Cell(report.mode, Colour::kWarning);
   return Cell(role_of(reports, report), report.mode == "leader" ? Colour::kGood : Colour::kNone);
-}
-
-bool nobody_runs(const std::vector<MemberReport>& reports) {
-  return std::none_of(reports.begin(), reports.end(),
-                      [](const auto& report) { return report.runs; });
 }
 
 Json report_json(const std::vector<MemberReport>& reports, const MemberReport& report) {
@@ -127,7 +99,7 @@ Json report_json(const std::vector<MemberReport>& reports, const MemberReport& r
   for (const auto& [name, key] : figures) {
     if (const auto value = report.number(key)) json[name] = *value;
   }
-  if (report.number("writes_refused")) json["refusesWrites"] = refuses_writes(report);
+  if (report.number("writes_refused")) json["refusesWrites"] = report.refuses_writes();
   return json;
 }
 
@@ -161,100 +133,6 @@ Result<int> run_status(Context& context, const NoOptions& options) {
   }
   if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
   return answer == reports.size() && lead == 1 ? kDone : kFound;
-}
-
-// ---- doctor ------------------------------------------------------------------------------------
-
-struct DoctorOptions {
-  bool quiet = false;
-};
-
-void declare_doctor(CLI::App& app, DoctorOptions& options) {
-  app.add_flag("-q,--quiet", options.quiet, "only what is wrong");
-}
-
-// The quickest of a few: what the way takes, not what it waits for.
-template <class Call>
-std::optional<double> quickest_ms(const Call& call) {
-  using std::chrono::steady_clock;
-  constexpr int kAttempts = 5;
-  std::optional<double> best;
-  for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    const auto began = steady_clock::now();
-    if (!call()) return std::nullopt;
-    const double took =
-        std::chrono::duration<double, std::milli>(steady_clock::now() - began).count();
-    best = std::min(best.value_or(took), took);
-  }
-  return best;
-}
-
-// How far the members are from each other: what a sync takes longer than a read.
-void measure_agreement(MemberReport& report, const Servers& servers) {
-  if (!report.answers()) return;
-  client::Options options;
-  options.servers = report.address;
-  options.call_timeout_ms = static_cast<int32_t>(servers.asking.timeout_ms);
-  options.tls = servers.tls;
-  auto client = client::Client::connect(std::move(options));
-  if (!client) return;
-  report.read_ms = quickest_ms([&] { return (*client)->exists("/").has_value(); });
-  const auto sync_ms = quickest_ms([&] { return (*client)->sync("/").has_value(); });
-  if (report.read_ms && sync_ms) report.agreement_ms = std::max(0.0, *sync_ms - *report.read_ms);
-}
-
-Result<int> run_doctor(Context& context, const DoctorOptions& options) {
-  const auto servers = TRY(find_servers(context));
-  auto reports = ask_members(servers.addresses, servers.asking);
-  std::vector<std::future<void>> measurements;
-  measurements.reserve(reports.size());
-  for (MemberReport& report : reports) {
-    measurements.push_back(std::async(std::launch::async,
-                                      [&report, &servers] { measure_agreement(report, servers); }));
-  }
-  for (auto& measurement : measurements) measurement.get();
-  std::vector<Finding> findings = diagnose(reports, context.options().cell.empty());
-  if (servers.addresses.front().is_local()) {
-    for (Finding& finding : ending_clients(context)) findings.push_back(std::move(finding));
-  }
-  const bool trouble = any_trouble(findings);
-  if (options.quiet) {
-    std::erase_if(findings, [](const Finding& finding) {
-      return finding.severity == Finding::Severity::kGood;
-    });
-  }
-  print_findings(context.out(), findings);
-  if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
-  return trouble ? kFound : kDone;
-}
-
-// ---- record ------------------------------------------------------------------------------------
-
-struct RecordOptions {
-  std::string since;
-};
-
-void declare_record(CLI::App& app, RecordOptions& options) {
-  app.add_option("--since", options.since, "03:00, '2026-12-24 03:00Z', -2h: not what is older")
-      ->type_name("TIME");
-}
-
-Result<int> run_record(Context& context, const RecordOptions& options) {
-  int64_t since_ms = 0;
-  if (!options.since.empty()) since_ms = TRY(past::parse_moment(options.since, wall_ms()));
-  const auto servers = TRY(find_servers(context));
-  const auto reports = ask_members(servers.addresses, servers.asking);
-  const std::string text = past::ask_past(reports, since_ms, servers.asking);
-  bool is_told = false;
-  for (const past::Record& record : past::read_records(text)) {
-    is_told = is_told || record.is_told;
-    if (record.is_told) continue;
-    const std::string why = record.silent + record.untold;
-    context.warn(record.address + ": " + (why.empty() ? "it keeps no record" : why));
-  }
-  if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
-  context.out().print_raw(text);
-  return is_told ? kDone : static_cast<int>(ExitCode::kFailed);
 }
 
 // ---- four --------------------------------------------------------------------------------------
@@ -331,21 +209,8 @@ std::vector<Command> ensemble_commands() {
        "topoctl --cell zone1 status\n"
        "topoctl status -o json | jq '.[] | select(.role == \"leader\").address'",
        with_options(declare_nothing, run_status)},
-      {"doctor", group::kServers, "what is wrong with the ensemble, in plain words, and what to do",
-       "Members, leader, how many failures it survives and whether that of any one cell (cell.N\n"
-       "in the configuration), clocks, versions, disks, latency between members. Exit code 7 if\n"
-       "anything is wrong. With --cell the cell's own ensemble.",
-       "topoctl doctor\n"
-       "topoctl --cell zone1 doctor --quiet",
-       with_options(declare_doctor, run_doctor)},
-      {"record", group::kServers,
-       "what all members have recorded, for somebody who helps from afar",
-       "One to three days, a JSON object a line; it also says who was silent. It has names of "
-       "users\n"
-       "and lines of the log, but no data, passwords or keys.",
-       "topoctl record > zone1.record\n"
-       "topoctl doctor --record zone1.record --since 03:00",
-       with_options(declare_record, run_record)},
+      doctor_command(),
+      record_command(),
       {"four", group::kServers, "a four-letter word to each server", "",
        "topoctl four ruok\n"
        "topoctl --servers topo1:2181 four mntr | grep zk_synced",

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/member.h"
+#include "tools/ctl/past/moments.h"
 #include "tools/ctl/text.h"
 
 namespace topod::ctl {
@@ -13,9 +13,45 @@ Colour colour_of(Finding::Severity severity) {
   switch (severity) {
     case Finding::Severity::kProblem: return Colour::kBad;
     case Finding::Severity::kWarning: return Colour::kWarning;
+    case Finding::Severity::kNote: return Colour::kDim;
     case Finding::Severity::kGood: return Colour::kGood;
   }
   return Colour::kNone;
+}
+
+// "02:47:15 to 02:47:37", "since 02:47:15"; empty if it is not known.
+std::string when_of(const Finding& finding) {
+  if (finding.from_ms == 0) return "";
+  std::string from = past::moment_text(finding.from_ms, wall_ms());
+  if (!finding.is_over) return "since " + from;
+  if (finding.to_ms - finding.from_ms < 1'000) return from;
+  return from + " to " + past::moment_text(finding.to_ms, finding.from_ms);
+}
+
+std::string what_and_when(const Finding& finding) {
+  const std::string when = when_of(finding);
+  return escaped(finding.what) + (when.empty() ? "" : " (" + when + ")");
+}
+
+std::string with_it(const Finding& effect) {
+  return "with it: " + escaped(effect.where) + ": " + what_and_when(effect);
+}
+
+void print_for_people(Output& out, const Finding& finding) {
+  const std::string severity = name_of(finding.severity);
+  const std::string when = when_of(finding);
+  out.print_line(out.coloured(severity, colour_of(finding.severity)) +
+                 std::string(8 - severity.size(), ' ') + (when.empty() ? "" : when + "  ") +
+                 escaped(finding.where) + ": " + escaped(finding.what));
+  if (!finding.advice.empty()) out.print_line("        -> " + escaped(finding.advice));
+  for (const Finding& effect : finding.with) out.print_line("        " + with_it(effect));
+}
+
+void print_as_text(Output& out, const Finding& finding) {
+  std::string what = what_and_when(finding);
+  for (const Finding& effect : finding.with) what += "; " + with_it(effect);
+  out.print_line(std::string(name_of(finding.severity)) + "\t" + escaped(finding.where) + "\t" +
+                 what + "\t" + escaped(finding.advice));
 }
 
 }  // namespace
@@ -24,19 +60,27 @@ const char* name_of(Finding::Severity severity) {
   switch (severity) {
     case Finding::Severity::kProblem: return "problem";
     case Finding::Severity::kWarning: return "warning";
+    case Finding::Severity::kNote: return "note";
     case Finding::Severity::kGood: return "good";
   }
   return "unknown";
 }
 
-void Findings::add(Finding::Severity severity, const std::string& where, const std::string& what,
-                   const std::string& advice, std::optional<int64_t> server) {
-  findings_.push_back({severity, where, what, advice, server});
-}
-
-void Findings::add(Finding::Severity severity, const MemberReport& member, const std::string& what,
-                   const std::string& advice) {
-  add(severity, name_of(member), what, advice, member.id);
+Json to_json(const Finding& finding) {
+  Json json = {{"severity", name_of(finding.severity)},
+               {"where", finding.where},
+               {"what", finding.what},
+               {"advice", finding.advice}};
+  if (finding.key.empty()) return json;
+  json["id"] = finding.id();
+  json["from"] = finding.from_ms == 0 ? Json() : Json(finding.from_ms);
+  json["to"] = finding.is_over ? Json(finding.to_ms) : Json();
+  json["servers"] = finding.servers;
+  if (!finding.client.empty()) json["client"] = finding.client;
+  json["numbers"] = finding.numbers;
+  json["with"] = Json::array();
+  for (const Finding& effect : finding.with) json["with"].push_back(to_json(effect));
+  return json;
 }
 
 void print_findings(Output& out, const std::vector<Finding>& findings) {
@@ -45,27 +89,16 @@ void print_findings(Output& out, const std::vector<Finding>& findings) {
                    [](const Finding& a, const Finding& b) { return a.severity < b.severity; });
   Json json = Json::array();
   for (const Finding& finding : sorted) {
-    const std::string severity = name_of(finding.severity);
-    json.push_back({{"severity", severity},
-                    {"where", finding.where},
-                    {"what", finding.what},
-                    {"advice", finding.advice}});
-    if (out.format() == Format::kText) {
-      out.print_line(severity + "\t" + escaped(finding.where) + "\t" + escaped(finding.what) +
-                     "\t" + escaped(finding.advice));
-    } else if (out.format() == Format::kTable) {
-      const std::string padding(8 - severity.size(), ' ');
-      out.print_line(out.coloured(severity, colour_of(finding.severity)) + padding +
-                     escaped(finding.where) + ": " + escaped(finding.what));
-      if (!finding.advice.empty()) out.print_line("        -> " + escaped(finding.advice));
-    }
+    json.push_back(to_json(finding));
+    if (out.format() == Format::kText) print_as_text(out, finding);
+    if (out.format() == Format::kTable) print_for_people(out, finding);
   }
   if (out.is_json()) out.print_json(json);
 }
 
 bool any_trouble(const std::vector<Finding>& findings) {
   return std::any_of(findings.begin(), findings.end(), [](const Finding& finding) {
-    return finding.severity != Finding::Severity::kGood;
+    return finding.severity < Finding::Severity::kNote;
   });
 }
 

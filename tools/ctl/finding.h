@@ -2,43 +2,44 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tools/ctl/output.h"
 
 namespace topod::ctl {
 
-struct MemberReport;
-
 // Where a finding is about all members.
 inline constexpr const char* kEnsemble = "the ensemble";
 
 struct Finding {
-  enum class Severity { kProblem, kWarning, kGood };
+  enum class Severity { kProblem, kWarning, kNote, kGood };
   Severity severity = Severity::kProblem;
   std::string where;   // a path, a server, kEnsemble
   std::string what;    // a sentence without a full stop
   std::string advice;  // what to do; empty if there is nothing
-  // What programs ask for, as sentences change.
-  std::optional<int64_t> server = {};  // the member that it is about
   std::string unreadable_cell = {};
-  bool is_next_loss = false;  // of a cell: the ensemble would not survive it now
-};
 
-// What doctor has found so far.
-class Findings {
- protected:
-  void add(Finding::Severity severity, const std::string& where, const std::string& what,
-           const std::string& advice = "", std::optional<int64_t> server = {});
-  void add(Finding::Severity severity, const MemberReport& member, const std::string& what,
-           const std::string& advice = "");
+  // The rest is doctor's: what programs ask for, as sentences change.
+  std::string_view key = {};          // of its row in past/causes.cc
+  Json numbers = Json::object();      // what its sentence is made of
+  std::vector<int64_t> servers = {};  // the members that it is about
+  std::string client = {};
+  // Whose fault it would be, if not that of `servers`: of a new leader, the one before.
+  std::vector<int64_t> blames = {};
+  int64_t from_ms = 0;  // 0: so it stands, and nobody tells since when
+  int64_t to_ms = 0;
+  bool is_by_minutes = false;  // it began somewhere in its first minute
+  bool is_over = false;
+  std::vector<Finding> with = {};  // what follows from it
 
-  std::vector<Finding> findings_;
+  // "disk.slow". Sentences may change, this never does.
+  [[nodiscard]] std::string_view id() const { return key.substr(0, key.find('/')); }
 };
 
 [[nodiscard]] const char* name_of(Finding::Severity severity);
+[[nodiscard]] Json to_json(const Finding& finding);
 
 // Problems first. Prints nothing but JSON's "[]" if there are none.
 void print_findings(Output& out, const std::vector<Finding>& findings);

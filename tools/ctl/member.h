@@ -57,6 +57,8 @@ struct MemberReport {
   // for a leader, to a quorum.
   std::optional<double> read_ms;
   std::optional<double> agreement_ms;
+  // Where that is long: the mean of its flushes meanwhile, which it may have waited for.
+  std::optional<double> flush_ms;
 
   [[nodiscard]] bool answers() const { return unreachable.empty(); }
   // It serves under a leader, so there is one, and a quorum.
@@ -65,6 +67,8 @@ struct MemberReport {
   [[nodiscard]] bool is_unknown() const;
   // `configured` is what the ensemble has agreed on, whatever its files say.
   [[nodiscard]] bool has_agreed() const;
+  // For want of disk space; deletes go on.
+  [[nodiscard]] bool refuses_writes() const { return number("writes_refused").value_or(0) != 0; }
   [[nodiscard]] std::optional<int64_t> number(const std::string& mntr_key) const;
 };
 

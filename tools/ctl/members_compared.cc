@@ -10,17 +10,19 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/past/causes.h"
 #include "tools/ctl/text.h"
 
 namespace topod::ctl {
 
 namespace {
 
-using Severity = Finding::Severity;
-
 constexpr double kClockWarningMs = 500;
 constexpr double kClockProblemMs = 10'000;
 constexpr int64_t kSessionTimeoutOfVitessMs = 30'000;
+constexpr int64_t kQuotaWarningPercent = 90;
+// Backups that follow each other sooner are no schedule.
+constexpr int64_t kBackupsApartMinS = 600;
 
 // Client addresses are each member's own business.
 bool has_same_members(const std::vector<ConfiguredMember>& a,
@@ -66,16 +68,12 @@ std::optional<std::string> said(const MemberReport& report, std::string_view beg
   return std::nullopt;
 }
 
-class DataComparison : Findings {
+class DataComparison : past::Findings {
  public:
   std::vector<Finding> run(const std::vector<MemberReport>& reports) {
     std::multimap<int64_t, const MemberReport*, std::greater<>> by_znodes;
     for (const MemberReport& report : reports) {
-      if (said(report, "Given up")) {
-        add(Severity::kProblem, report,
-            "topoctl member recover has let another ensemble go on in the place of its own",
-            "stop it; with an empty data directory it can join that one");
-      }
+      if (said(report, "Given up")) add("server.given_up", report);
       if (const auto own = said(report, "Own data: ")) {
         by_znodes.emplace(parse_number(own->substr(0, own->find(' '))).value_or(0), &report);
       }
@@ -83,24 +81,16 @@ class DataComparison : Findings {
     for (const auto& [znodes, report] : by_znodes) {
       const auto& [most, kept] = *by_znodes.begin();
       if (report == kept) {
-        add(Severity::kProblem, *report,
-            fmt::format("it has {} znodes from when it was alone, and waits until the other "
-                        "voters of its file have answered, none with data of its own",
-                        znodes),
-            "start them with empty data directories; doctor compares all that --servers names");
+        add("data.own/awaits", *report, {{"znodes", znodes}});
         continue;
       }
-      add(Severity::kProblem, *report,
-          fmt::format("it has data of its own, {} znodes, and {} has {}", znodes, name_of(*kept),
-                      most),
-          "unless these are the ones to keep: stop it, empty its data directory but for myid, and "
-          "start it");
+      add("data.own", *report, {{"znodes", znodes}, {"other", name_of(*kept)}, {"most", most}});
     }
     return std::move(findings_);
   }
 };
 
-class Comparison : Findings {
+class Comparison : past::Findings {
  public:
   Comparison(const std::vector<MemberReport>& reports,
              const std::vector<ConfiguredMember>& configured)
@@ -113,6 +103,8 @@ class Comparison : Findings {
     judge_versions();
     judge_clocks();
     judge_session_timeouts();
+    judge_quotas();
+    judge_backups();
     return std::move(findings_);
   }
 
@@ -122,25 +114,18 @@ class Comparison : Findings {
       // What was agreed on reaches all of them, if not in the same moment.
       if (!report.answers() || report.has_agreed()) continue;
       if (has_same_members(report.configured, configured_)) continue;
-      add(Severity::kProblem, report,
-          "its configuration has other members, addresses, weights, groups or cells than " +
-              std::string("that of the first one that answers"),
-          "give all members the same server.N, weight.N, group.N and cell.N, then restart them "
-          "one after the other");
+      add("file.other_members", report);
     }
   }
 
   void judge_changes() {
     if (std::any_of(reports_.begin(), reports_.end(), changes_members)) {
-      add(Severity::kWarning, kEnsemble, "a change of its members is under way",
-          "look again; if it stays, start the old and the new members: it takes a majority of "
-          "both");
+      add("members.changing", kEnsemble);
     }
     for (const MemberReport& report : reports_) {
       for (const ConfiguredMember& guest : report.guests) {
-        const std::string id = std::to_string(guest.id);
-        add(Severity::kWarning, "server " + id, "it is served as a guest, and is no member",
-            "topoctl member add " + id + " lets it vote; or stop it", guest.id);
+        add("server.guest", "server " + std::to_string(guest.id), {{"guest", guest.id}}).servers = {
+            guest.id};
       }
     }
   }
@@ -149,31 +134,21 @@ class Comparison : Findings {
     std::string without_key;
     for (const MemberReport& report : reports_) {
       if (const std::string voters = told(report, "votersInData"); !voters.empty()) {
-        add(Severity::kWarning, report,
-            "its file names other voters, weights or groups than its data, which count: servers " +
-                voters,
-            "members change from featureLevelMax=2 on: write it into every file, keep the lines "
-            "of these servers, and restart one after the other. Or undo the edit");
+        add("file.other_voters", report, {{"voters", voters}});
       }
       if (const std::string ids = told(report, "differsInFile"); !ids.empty()) {
-        add(Severity::kGood, report,
-            "the ensemble knows its members better than this server's file, which differs in "
-            "server " +
-                ids,
-            how_to_follow_file(report));
+        add("good.members", report, {{"differs", ids}, {"remedy", how_to_follow_file(report)}});
       }
       const std::string begins_empty = told(report, "beginsEmpty");
       if (begins_empty == "true") {
-        add(Severity::kWarning, report, "it would begin empty if it lost its disk",
-            "write beginsEmpty=false into its configuration file");
+        add("file.begins_empty", report);
       } else if (begins_empty.empty() && report.id && report.has_agreed() &&
                  report.version.find("topod") != std::string::npos) {
         without_key += (without_key.empty() ? "" : ", ") + std::to_string(*report.id);
       }
     }
     if (without_key.empty() || configured_.size() < 2) return;
-    add(Severity::kGood, kEnsemble, "it begins empty only if most of its voters lose their disks",
-        "beginsEmpty=false in the files of servers " + without_key + " rules out even that");
+    add("good.beginning", kEnsemble, {{"without", without_key}});
   }
 
   void judge_versions() {
@@ -185,14 +160,14 @@ class Comparison : Findings {
     }
     if (versions.empty()) return;
     if (versions.size() == 1) {
-      return add(Severity::kGood, "versions", "all run " + versions.begin()->first);
+      add("good.versions", "versions", {{"version", versions.begin()->first}});
+      return;
     }
     std::string list;
     for (const auto& [version, who] : versions) {
       list += (list.empty() ? "" : "; ") + version + " on " + who;
     }
-    add(Severity::kWarning, "versions", "members run different ones: " + list,
-        "finish the upgrade");
+    add("versions.differ", "versions", {{"versions", list}});
   }
 
   void judge_session_timeouts() {
@@ -203,10 +178,45 @@ class Comparison : Findings {
       if (most_ms) least_ms = std::min(least_ms.value_or(*most_ms), *most_ms);
     }
     if (!least_ms || *least_ms >= kSessionTimeoutOfVitessMs) return;
-    add(Severity::kWarning, kEnsemble,
-        fmt::format("it grants sessions of {} ms at most; Vitess asks for {}", *least_ms,
-                    kSessionTimeoutOfVitessMs),
-        "raise maxSessionTimeout or tickTime");
+    add("sessions.short", kEnsemble,
+        {{"granted", *least_ms}, {"asked", kSessionTimeoutOfVitessMs}});
+  }
+
+  // All have the same tree.
+  void judge_quotas() {
+    constexpr std::string_view kKey = "_quota_fullest_percent";
+    const auto first = std::find_if(reports_.begin(), reports_.end(),
+                                    [](const MemberReport& one) { return !one.mntr.empty(); });
+    if (first == reports_.end()) return;
+    for (const auto& [key, value] : first->mntr) {
+      const int64_t percent = parse_number(value).value_or(0);
+      if (!key.ends_with(kKey) || percent < kQuotaWarningPercent) continue;
+      const std::string path = "/" + key.substr(0, key.size() - kKey.size());
+      add("quota.near", path, {{"percent", percent}, {"path", path}});
+    }
+  }
+
+  // Three at even distances are a schedule; one before an upgrade is not. One member is enough.
+  void judge_backups() {
+    std::optional<Finding> overdue;
+    for (const MemberReport& report : reports_) {
+      std::vector<int64_t> ages_s;
+      const int64_t now_s = report.number("wall_clock").value_or(0) / 1'000;
+      for (const std::string& time : split(told(report, "backups"), ',')) {
+        if (const auto time_s = parse_number(time); time_s > 0) ages_s.push_back(now_s - *time_s);
+      }
+      if (ages_s.size() < 3 || ages_s[0] < 0) continue;
+      const int64_t every_s = ages_s[1] - ages_s[0];
+      if (every_s < kBackupsApartMinS || ages_s[2] < ages_s[1] ||
+          4 * std::abs(ages_s[2] - ages_s[1] - every_s) > every_s) {
+        continue;
+      }
+      if (ages_s[0] <= 2 * every_s) return;
+      overdue = past::finding_of("backup.old", name_of(report),
+                                 {{"ageMs", ages_s[0] * 1'000}, {"everyMs", every_s * 1'000}});
+      if (report.id) overdue->servers = {*report.id};
+    }
+    if (overdue) findings_.push_back(std::move(*overdue));
   }
 
   // By how much the clock in the middle is ahead of ours, which has a say where they would be even.
@@ -217,16 +227,20 @@ class Comparison : Findings {
     return *middle;
   }
 
-  // Whose clocks are not as the usual one.
-  [[nodiscard]] std::string who_deviates(double usual_ms, double error_ms) const {
+  // With whose clocks are not as the usual one.
+  void add_apart(double apart_ms, double usual_ms, double error_ms) {
     std::string who;
+    std::vector<int64_t> servers;
     for (const MemberReport& report : reports_) {
       const double off_ms = report.clock_ahead_ms.value_or(usual_ms) - usual_ms;
       if (std::abs(off_ms) - 2 * error_ms <= kClockWarningMs) continue;
       who += fmt::format(", {} is {:.1f} s {}", name_of(report), std::abs(off_ms) / 1000,
                          off_ms > 0 ? "ahead" : "behind");
+      if (report.id) servers.push_back(*report.id);
     }
-    return who;
+    add(apart_ms - 2 * error_ms > kClockProblemMs ? "clocks.apart/far" : "clocks.apart", "clocks",
+        {{"apartMs", std::llround(apart_ms)}, {"who", who}})
+        .servers = servers;
   }
 
   void judge_clocks() {
@@ -239,21 +253,14 @@ class Comparison : Findings {
     }
     if (ahead.empty()) return;
     const auto [least, most] = std::minmax_element(ahead.begin(), ahead.end());
-    const double apart = *most - *least - 2 * error;
-    if (apart > kClockWarningMs) {
-      return add(apart > kClockProblemMs ? Severity::kProblem : Severity::kWarning, "clocks",
-                 fmt::format("those of the members are {:.1f} s apart{}: times in locks, records "
-                             "and logs mislead",
-                             (*most - *least) / 1000, who_deviates(usual_ahead_ms(ahead), error)),
-                 "run NTP or chrony on all of them");
-    }
     const double ours = std::max(std::abs(*most), std::abs(*least)) - error;
-    if (ours > kClockWarningMs) {
-      return add(Severity::kWarning, "clocks",
-                 fmt::format("the members agree, but this machine's is {:.1f} s away", ours / 1000),
-                 "run NTP or chrony here");
+    if (*most - *least - 2 * error > kClockWarningMs) {
+      add_apart(*most - *least, usual_ahead_ms(ahead), error);
+    } else if (ours > kClockWarningMs) {
+      add("clocks.here", "clocks", {{"apartMs", std::llround(ours)}});
+    } else {
+      add("good.clocks", "clocks");
     }
-    add(Severity::kGood, "clocks", "those of the members agree");
   }
 
   const std::vector<MemberReport>& reports_;

@@ -39,6 +39,24 @@ class OneServer(ToolCase):
         both = f'{self.server.address},127.0.0.1:{free_port()}'
         self.assertIn('imok', run_tool('--servers', both, 'four', 'ruok', code=3).out)
 
+    def test_doctor_tells_of_a_quota_that_is_nearly_used_up(self):
+        client = self.client()
+        for name, limits in (('a', b'count=10,bytes=-1'), ('b', b'count=1000,bytes=-1')):
+            make_path(client, f'/shop/{name}')
+            make_path(client, f'/zookeeper/quota/shop/{name}/zookeeper_limits', limits)
+            make_path(client, f'/zookeeper/quota/shop/{name}/zookeeper_stats', b'count=0,bytes=0')
+        for number in range(8):
+            self.assertNotIn('quota', self.tool('doctor', code=7).out)
+            client.create(f'/shop/a/{number}')
+        self.assertIn('/shop: 90 % of a quota', self.tool('doctor', code=7).out)
+
+    def test_doctor_refuses_what_is_no_time_and_no_record(self):
+        for words in (['--at', 'noon'], ['--since', ''], ['--at', '03:00', '--since', '02:00'],
+                      ['--between', '03:00'], ['--between', '-1h', '-2h'],
+                      ['--at', '2999-01-01 00:00'], ['--record', __file__],
+                      ['--record', '/nonexistent']):
+            self.assertEqual(self.tool('doctor', *words, code=2).out, '', words)
+
     def test_status_and_doctor_of_one_server(self):
         status = self.tool('status', '-o', 'json').json[0]
         self.assertEqual((status['role'], status['lag'], status['answers']),
@@ -118,7 +136,8 @@ class Members(ToolCase):
         self.assertEqual((status[0]['answers'], status[0]['runs']), (False, True))
         self.assertIn('not serving', run_tool('--servers', left.address, 'status', code=7).out)
         found = run_tool('--servers', left.address, 'doctor', code=7).out
-        self.assertIn('the ensemble has no quorum: 1 of 3 members run', found)
+        self.assertIn('no quorum can be seen from here: 1 of 3 members run', found)
+        self.assertNotIn('recover', found)
         refused = run_tool('--servers', left.address, '--request-timeout', '1', 'put', '/x', 'y',
                            code=3).err
         self.assertIn(f'{left.address} runs, but has no leader', refused)
@@ -231,6 +250,18 @@ class Backups(ToolCase):
         super().setUp()
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix='topoctl-'))
         self.addCleanup(subprocess.run, ['rm', '-rf', self.folder])
+
+    def test_doctor_misses_backups_that_were_made_every_night(self):
+        def is_missed():
+            return 'backup.old' in [one['id'] for one in
+                                    self.tool('doctor', '-o', 'json', code=7).json]
+
+        noted = self.server.data_dir / 'backup-times'
+        noted.write_text(','.join(str(int(time.time()) - days * 86_400) for days in (3, 4, 5)))
+        self.assertTrue(is_missed())
+        self.tool('backup', '--data-dir', self.server.data_dir, self.folder / 'tonight')
+        self.assertFalse(is_missed())
+        self.assertEqual(len(noted.read_text().split(',')), 3)
 
     def test_a_backup_under_write_load_restores_to_exactly_the_state_of_its_zxid(self):
         writers = [Writer(self.server, number) for number in range(3)]

@@ -6,6 +6,8 @@
 
 #include <string>
 
+#include "tools/ctl/past/judgement.h"
+
 namespace topod::ctl {
 namespace {
 
@@ -329,14 +331,14 @@ MemberReport waiting(const std::string& address, const std::string& more = "") {
 TEST(Doctor, SaysThatThereIsNoQuorumWhereNobodyServes) {
   EXPECT_TRUE(waiting("h1:2181").is_waiting);
   EXPECT_THAT(troubles({waiting("h1:2181")}),
-              Contains(HasSubstr("the ensemble has no quorum: 1 of 3 members run")));
+              Contains(HasSubstr("no quorum can be seen from here: 1 of 3 members run")));
   EXPECT_THAT(troubles({waiting("h1:2181"), waiting("h2:2181")}),
               Contains(HasSubstr("it has no leader, though 2 of 3 members run")));
   auto reports = healthy();
   reports[0].unreachable = reports[1].unreachable = "connect: refused";
   reports[2].mode = "read-only";
   EXPECT_THAT(troubles(reports),
-              Contains(HasSubstr("the ensemble has no quorum: 1 of 3 voters serve")));
+              Contains(HasSubstr("no quorum can be seen from here: 1 of 3 members run")));
   EXPECT_THAT(troubles(reports), Not(Contains(HasSubstr("nobody leads"))));
 }
 
@@ -344,6 +346,71 @@ std::vector<std::string> advice(const std::vector<MemberReport>& reports) {
   std::vector<std::string> texts;
   for (const Finding& finding : diagnose(reports, true)) texts.push_back(finding.advice);
   return texts;
+}
+
+// Causes by their ids, each with the number of what follows from it.
+std::vector<std::string> told_once(const std::vector<MemberReport>& reports) {
+  std::vector<std::string> ids;
+  for (const Finding& finding : past::judge({}, reports, {1, 2}, true)) {
+    if (finding.severity == Finding::Severity::kGood) continue;
+    ids.push_back(std::string(finding.id()) + " " + std::to_string(finding.with.size()));
+  }
+  return ids;
+}
+
+TEST(Doctor, TellsOneDeadServerOnceAlsoWithoutARecord) {
+  auto reports = healthy();
+  reports[2].unreachable = "connect: refused";
+  for (const size_t other : {0U, 1U}) read_srvr("Peer 3: connecting (refused)\n", reports[other]);
+  // Two links, a thin quorum, two cells.
+  EXPECT_THAT(told_once(reports), testing::ElementsAre("server.silent 5"));
+  reports[0].unreachable = reports[1].unreachable = "connect: refused";
+  EXPECT_THAT(told_once(reports), testing::ElementsAre("cell.silent 3"));
+}
+
+TEST(Doctor, FromAMemberThatIsCutOffAdvisesNothingThatCouldFoundASecondEnsemble) {
+  auto read_only = healthy();
+  read_only[0].unreachable = read_only[1].unreachable = "no answer in time";
+  read_only[2].mode = "read-only";
+  for (const auto& reports : {read_only, std::vector{waiting("h1:2181", "Zxid: 0x100000007\n")}}) {
+    EXPECT_THAT(told_once(reports), testing::ElementsAre(HasSubstr("quorum.unseen")));
+    EXPECT_THAT(advice(reports), Contains(HasSubstr("run `topoctl doctor` on theirs")));
+    EXPECT_THAT(advice(reports), Not(Contains(testing::ContainsRegex("recover|restore|empty"))));
+  }
+}
+
+TEST(Doctor, DoesNotCountOnAMemberWithAFullDiskOrWithoutAVote) {
+  for (const auto& [figures, cause] : {std::pair("zk_writes_refused\t1\n", "disk.full 3"),
+                                       {"zk_votes\t0\n", "server.no_vote 3"}}) {
+    auto reports = healthy();
+    read_mntr(figures, reports[1]);
+    EXPECT_THAT(troubles(reports), Contains(HasSubstr("would stop it (any of servers 1, 3)")));
+    EXPECT_THAT(goods(reports), Not(Contains(testing::ContainsRegex("may fail|survives"))));
+    EXPECT_THAT(told_once(reports), testing::ElementsAre(cause));
+  }
+}
+
+TEST(Doctor, MissesBackupsOnlyWhereTheyWereMadeRegularlyAndNowhereAreAnyMore) {
+  auto reports = healthy();
+  const auto made = [&](size_t member, const std::vector<int64_t>& hours_ago) {
+    constexpr int64_t kNowS = 1'800'000'000;
+    reports[member].mntr["wall_clock"] = std::to_string(kNowS * 1'000);
+    std::string& times = reports[member].conf["backups"] = "";
+    for (const int64_t hours : hours_ago) times += std::to_string(kNowS - hours * 3'600) + ",";
+    return told_once(reports);
+  };
+  EXPECT_THAT(made(0, {900}), IsEmpty());
+  EXPECT_THAT(made(0, {900, 901, 2'000}), IsEmpty());
+  EXPECT_THAT(made(0, {30, 55, 78}), IsEmpty());
+  EXPECT_THAT(made(0, {60, 85, 108}), testing::ElementsAre("backup.old 0"));
+  EXPECT_THAT(made(1, {3, 27, 51}), IsEmpty());
+}
+
+TEST(Doctor, JudgesDisksBeforeDistances) {
+  auto reports = healthy();
+  reports[0].flush_ms = 400;
+  reports[1].agreement_ms = reports[2].agreement_ms = 396;
+  EXPECT_THAT(told_once(reports), testing::ElementsAre("disk.slow 2"));
 }
 
 TEST(Doctor, SaysThatMembersRefuseEachOther) {

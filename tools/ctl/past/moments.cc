@@ -109,9 +109,9 @@ Result<int64_t> parse_moment(std::string_view text, int64_t now_ms) {
   if (const auto ago_ms = ago_ms_of(text)) return now_ms - *ago_ms;
   const auto typed = typed_of(text);
   if (!typed) {
-    return failure(ExitCode::kUsage,
-                   fmt::format("'{}' is no time: write 03:00, 03:00:15Z, '2026-12-24 03:00' or -15m",
-                               text));
+    return failure(
+        ExitCode::kUsage,
+        fmt::format("'{}' is no time: write 03:00, 03:00:15Z, '2026-12-24 03:00' or -15m", text));
   }
   const int64_t today_ms = moment_of(*typed, now_ms, 0);
   if (today_ms <= now_ms) return today_ms;

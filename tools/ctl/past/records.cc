@@ -97,11 +97,13 @@ Minute minute_of(Json line) {
   minute.sessions = count_in(line, "sessions");
   minute.watches = count_in(line, "watches");
   minute.znodes = count_in(line, "znodes");
+  minute.data_bytes = count_in(line, "dataBytes");
   minute.no_leader_ms = count_in(line, "noLeaderMs");
   minute.requests = count_in(line, "requests");
   minute.reads = durations_in(line, "read");
   minute.writes = durations_in(line, "write");
   minute.flushes = durations_in(line, "flush");
+  minute.flushing_ms = count_in(line, "flushMs");
   minute.begun = count_in(line, "new");
   minute.left = count_in(line, "left");
   minute.added = count_in(line, "added");
@@ -143,27 +145,13 @@ int64_t ahead_ms_of(const Lines& lines) {
   return now_ms - sent_ms;
 }
 
-// From the newest line back, as that clock was ahead then. Returns how far it was at the oldest.
-int64_t move_to_our_clock(std::vector<Json>& timed, int64_t ahead_ms) {
-  Json* next_minute = nullptr;
+// From the newest line back, as that clock was ahead then.
+void move_to_our_clock(std::vector<Json>& timed, int64_t ahead_ms) {
   for (auto line = timed.rbegin(); line != timed.rend(); ++line) {
-    const int64_t at_ms = whole(field(*line, "t")) - ahead_ms;
-    (*line)["t"] = at_ms;
-    if (is_minute(*line)) next_minute = &*line;
+    (*line)["t"] = whole(field(*line, "t")) - ahead_ms;
     if (field(*line, "event") != "clock.jumped") continue;
-    const int64_t jump_ms = whole(field(*line, "ms"));
-    ahead_ms = bounded(ahead_ms - jump_ms);
-    // The minute in which it jumped is written later, and may have begun by the old clock.
-    if (next_minute == nullptr) continue;
-    const int64_t by_new_ms = whole(field(*next_minute, "t"));
-    const auto misses_ms = [&](int64_t from_ms) {
-      return std::max({from_ms - at_ms, at_ms - from_ms - length_ms(*next_minute), int64_t{0}});
-    };
-    if (misses_ms(by_new_ms + jump_ms) < misses_ms(by_new_ms)) {
-      (*next_minute)["t"] = by_new_ms + jump_ms;
-    }
+    ahead_ms = bounded(ahead_ms - whole(field(*line, "ms")));
   }
-  return ahead_ms;
 }
 
 void take(Json line, Record& record) {
@@ -198,15 +186,16 @@ Record record_of(Lines lines) {
   record.silent = word_in(lines.asked, "silent");
   record.untold = word_in(lines.asked, "untold");
   record.is_told = !lines.head.is_null() || !lines.timed.empty();
+  record.runs = !lines.head.is_null();
   record.server = count_in(lines.head.is_null() ? lines.asked : lines.head, "server");
   record.version = word_in(lines.head, "version");
   record.cell = word_in(lines.head, "cell");
   record.file = word_in(lines.head, "file");
   record.clock_ahead_ms = ahead_ms_of(lines);
-  const int64_t first_ahead_ms = move_to_our_clock(lines.timed, record.clock_ahead_ms);
+  move_to_our_clock(lines.timed, record.clock_ahead_ms);
   for (Json& line : lines.timed) take(std::move(line), record);
   if (!lines.head.is_null()) {
-    record.since_ms = count_in(lines.head, "since") - first_ahead_ms;
+    record.since_ms = count_in(lines.head, "since") - record.clock_ahead_ms;
     record.until_ms = count_in(lines.head, "now") - record.clock_ahead_ms;
   } else if (record.is_told) {
     measure_extent(record);

@@ -62,12 +62,14 @@ struct Minute {
   int64_t sessions = 0;  // of the whole ensemble
   int64_t watches = 0;
   int64_t znodes = 0;
+  int64_t data_bytes = 0;
   // Over it.
   int64_t no_leader_ms = 0;
   int64_t requests = 0;
   Durations reads;
   Durations writes;
   Durations flushes;
+  int64_t flushing_ms = 0;  // all of them together
   int64_t begun = 0;
   int64_t left = 0;
   int64_t added = 0;
@@ -101,6 +103,7 @@ struct Record {
   std::string untold;   // why one that answers has told no record, if there is more to say
   // It has told one: ZooKeeper and older servers do not.
   bool is_told = false;
+  bool runs = false;  // it has told it itself, at `until_ms`; of a file that is not known
   std::string version;
   std::string cell;
   std::string file;      // where it keeps what is older than `since_ms`

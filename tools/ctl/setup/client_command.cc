@@ -14,6 +14,7 @@
 #include "server/tls/secrets.h"
 #include "storage/file.h"
 #include "tools/ctl/agreed_members.h"
+#include "tools/ctl/past/causes.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/text.h"
 
@@ -296,10 +297,8 @@ std::vector<Finding> ending_clients(Context& context) {
       [](const auto& session) { return session->get(join::kClientsPath); });
   for (const auto& [name, client] : join::ClientList::parse(node ? node->bytes() : "").clients) {
     if (!client.ends_soon(wall_ms() / 1'000)) continue;
-    findings.push_back(
-        {Finding::Severity::kWarning, "client " + name,
-         "its certificate ends at " + time_text(client.until_s),
-         "give it a new one: topoctl client " + name + "; or --revoke, if it is gone"});
+    findings.push_back(past::finding_of("certificate.ends/client", "client " + name,
+                                        {{"until", time_text(client.until_s)}, {"name", name}}));
   }
   return findings;
 }

@@ -38,8 +38,8 @@ std::string server_name(const Json& member) {
 }
 
 bool is_about(const Finding& finding, const Json& member) {
-  return finding.server ? member["id"] == *finding.server
-                        : finding.where == string_of(member, "address");
+  return !finding.servers.empty() ? member["id"] == finding.servers.back()
+                                  : finding.where == string_of(member, "address");
 }
 
 class Grouping {
@@ -131,7 +131,7 @@ class Grouping {
     // Where one more loss would stop it, that of a cell would, too.
     std::vector<Finding> of_cells;
     std::erase_if(left, [&](const Finding& finding) {
-      if (!finding.is_next_loss) return false;
+      if (finding.id() != "cell.at_risk") return false;
       of_cells.push_back(finding);
       return true;
     });

@@ -12,9 +12,9 @@ namespace topod::ctl::past {
 namespace {
 
 TEST(Records, AnAnswerHasMinutesEventsAndTheLook) {
-  const auto records = read_records(
-      line_of({"h2:2181", 2, 200'000, 200'004}) +
-      R"({"now":200002,"server":2,"cell":"zone1","since":60000,"file":"/d/record"}
+  const auto records =
+      read_records(line_of({"h2:2181", 2, 200'000, 200'004}) +
+                   R"({"now":200002,"server":2,"cell":"zone1","since":60000,"file":"/d/record"}
 {"t":61000,"event":"flush.slow","ms":3000,"text":"a flush took long"}
 {"t":60000,"s":60,"flush":[9,2,3000],"refused":{"quota":4},"clients":[{"who":"a","new":7}]}
 {"t":180000,"s":20.002,"open":true,"role":"leader"}
@@ -40,19 +40,19 @@ TEST(Records, AnAnswerHasMinutesEventsAndTheLook) {
 TEST(Records, TimesAreMovedByTheClockAndByItsJumps) {
   // It was right until 70,000, and has been 95 s ahead since.
   const auto records = read_records(line_of({"h:1", 1, 200'000, 200'001}) +
-                                    R"({"now":295000,"since":1000}
+                                    R"({"now":295000,"since":96000}
 {"t":1000,"text":"before"}
+{"t":60000,"s":10}
 {"t":165000,"event":"clock.jumped","ms":95000,"text":"jumped"}
-{"t":60000,"s":25}
-{"t":180000,"s":60})");
+{"t":165000,"s":15})");
   const Record& record = records.at(0);
   EXPECT_EQ(record.clock_ahead_ms, 95'000);
   EXPECT_EQ(record.since_ms, 1'000);
   EXPECT_EQ(record.events.at(0).at_ms, 1'000);
   EXPECT_EQ(record.events.at(1).at_ms, 70'000);
   EXPECT_EQ(record.minutes.at(0).from_ms, 60'000);
-  EXPECT_EQ(record.minutes.at(1).from_ms, 85'000);
-  EXPECT_EQ(record.minutes.at(1).json["t"], 85'000);
+  EXPECT_EQ(record.minutes.at(1).from_ms, 70'000);
+  EXPECT_EQ(record.minutes.at(1).json["t"], 70'000);
 }
 
 TEST(Records, CutAndForeignLinesAreSkippedAndWrongValuesAreNone) {

@@ -1,0 +1,214 @@
+// Commands on what is wrong, and on what was: doctor, record.
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <future>
+
+#include "tools/client/four_letter.h"
+#include "tools/ctl/command.h"
+#include "tools/ctl/diagnosis.h"
+#include "tools/ctl/past/judgement.h"
+#include "tools/ctl/past/sources.h"
+#include "tools/ctl/servers.h"
+#include "tools/ctl/setup/commands.h"
+#include "tools/ctl/text.h"
+
+namespace topod::ctl {
+
+namespace {
+
+// ---- doctor ------------------------------------------------------------------------------------
+
+struct DoctorOptions {
+  bool quiet = false;
+  past::SpanOptions when;
+  std::vector<std::string> records;
+};
+
+void declare_doctor(CLI::App& app, DoctorOptions& options) {
+  app.add_flag("-q,--quiet", options.quiet, "only what is wrong");
+  // A script with a variable that is not set must not be told of another time.
+  const auto not_empty = [](const std::string& text) -> std::string {
+    return text.empty() ? "a time is expected, and this one is empty" : "";
+  };
+  auto* at = app.add_option("--at", options.when.at, "five minutes before and after it")
+                 ->type_name("TIME")
+                 ->check(not_empty);
+  auto* since = app.add_option("--since", options.when.since, "from then on, and how things stand")
+                    ->type_name("TIME")
+                    ->check(not_empty)
+                    ->excludes(at);
+  app.add_option("--between", options.when.between, "from the first to the next such second one")
+      ->type_name("TIME")
+      ->expected(2)
+      ->excludes(at)
+      ->excludes(since);
+  app.add_option("--record", options.records,
+                 "ask no server: a file of `topoctl record`, or the dataDir of each")
+      ->type_name(kFileType);
+}
+
+// The quickest of a few: what the way takes, not what it waits for.
+template <class Call>
+std::optional<double> quickest_ms(const Call& call) {
+  using std::chrono::steady_clock;
+  constexpr int kAttempts = 5;
+  std::optional<double> best;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const auto began = steady_clock::now();
+    if (!call()) return std::nullopt;
+    const double took =
+        std::chrono::duration<double, std::milli>(steady_clock::now() - began).count();
+    best = std::min(best.value_or(took), took);
+  }
+  return best;
+}
+
+// How far the members are from each other: what a sync takes longer than a read.
+void measure_agreement(MemberReport& report, const Servers& servers) {
+  if (!report.answers()) return;
+  client::Options options;
+  options.servers = report.address;
+  options.call_timeout_ms = static_cast<int32_t>(servers.asking.timeout_ms);
+  options.tls = servers.tls;
+  auto client = client::Client::connect(std::move(options));
+  if (!client) return;
+  report.read_ms = quickest_ms([&] { return (*client)->exists("/").has_value(); });
+  const auto sync_ms = quickest_ms([&] { return (*client)->sync("/").has_value(); });
+  if (report.read_ms && sync_ms) report.agreement_ms = std::max(0.0, *sync_ms - *report.read_ms);
+}
+
+// Of those that it has made since `report` was asked for.
+void measure_flushes(MemberReport& report, const Servers& servers) {
+  const auto address = client::parse_addresses(report.address);
+  if (!report.answers() || !address) return;
+  const auto mntr = client::four_letter_word(
+      address->front(), "mntr", std::chrono::milliseconds(servers.asking.timeout_ms),
+      servers.asking.tls);
+  MemberReport later;
+  if (!mntr || !read_mntr(*mntr, later)) return;
+  const auto grown = [&](const char* key) {
+    return static_cast<double>(later.number(key).value_or(0) - report.number(key).value_or(0));
+  };
+  if (grown("cnt_fsynctime") > 0) report.flush_ms = grown("sum_fsynctime") / grown("cnt_fsynctime");
+}
+
+void measure(std::vector<MemberReport>& reports, const Servers& servers) {
+  const auto at_all = [&](void (*measure_one)(MemberReport&, const Servers&)) {
+    std::vector<std::future<void>> measurements;
+    measurements.reserve(reports.size());
+    for (MemberReport& report : reports) {
+      measurements.push_back(
+          std::async(std::launch::async, measure_one, std::ref(report), std::cref(servers)));
+    }
+    for (auto& measurement : measurements) measurement.get();
+  };
+  at_all(measure_agreement);
+  const auto is_far = [](const auto& report) { return report.agreement_ms > kAgreementWarningMs; };
+  if (std::any_of(reports.begin(), reports.end(), is_far)) at_all(measure_flushes);
+}
+
+int tell(Context& context, const DoctorOptions& options, std::vector<Finding> findings) {
+  if (options.quiet) {
+    std::erase_if(findings, [](const Finding& finding) {
+      return finding.severity >= Finding::Severity::kNote;
+    });
+  }
+  print_findings(context.out(), findings);
+  return any_trouble(findings) ? kFound : kDone;
+}
+
+Result<int> judge_files(Context& context, const DoctorOptions& options) {
+  if (!context.options().cell.empty()) {
+    return failure(ExitCode::kUsage, "--record asks no server, so --cell means nothing with it");
+  }
+  const auto records = TRY(past::load_records(options.records));
+  const past::Span span = TRY(past::parse_span(options.when, past::end_of(records)));
+  return tell(context, options, past::judge(records, {}, span, false));
+}
+
+Result<int> run_doctor(Context& context, const DoctorOptions& options) {
+  if (!options.records.empty()) return judge_files(context, options);
+  past::Span span = TRY(past::parse_span(options.when, wall_ms()));
+  const auto servers = TRY(find_servers(context));
+  auto reports = ask_members(servers.addresses, servers.asking);
+  const bool is_unreachable = nobody_runs(reports);
+  const bool is_of_now = is_unreachable || (options.when.at.empty() && options.when.between.empty());
+  // Before the measurements, which can take long: both tell of the same moment.
+  const auto records = past::read_records(
+      past::ask_past(reports, span.from_ms - past::kComparedWithMs, servers.asking));
+  if (is_of_now) {
+    span.to_ms = wall_ms();
+    measure(reports, servers);
+  } else {
+    reports.clear();
+  }
+  std::vector<Finding> findings =
+      past::judge(records, std::move(reports), span, context.options().cell.empty());
+  if (is_of_now && servers.addresses.front().is_local()) {
+    for (Finding& finding : ending_clients(context)) findings.push_back(std::move(finding));
+  }
+  if (!options.when.is_given()) findings = past::as_of_now(std::move(findings));
+  const int code = tell(context, options, std::move(findings));
+  return is_unreachable ? static_cast<int>(ExitCode::kUnreachable) : code;
+}
+
+// ---- record ------------------------------------------------------------------------------------
+
+struct RecordOptions {
+  std::string since;
+};
+
+void declare_record(CLI::App& app, RecordOptions& options) {
+  app.add_option("--since", options.since, "03:00, '2026-12-24 03:00Z', -2h: not what is older")
+      ->type_name("TIME");
+}
+
+Result<int> run_record(Context& context, const RecordOptions& options) {
+  int64_t since_ms = 0;
+  if (!options.since.empty()) since_ms = TRY(past::parse_moment(options.since, wall_ms()));
+  const auto servers = TRY(find_servers(context));
+  const auto reports = ask_members(servers.addresses, servers.asking);
+  const std::string text = past::ask_past(reports, since_ms, servers.asking);
+  bool is_told = false;
+  for (const past::Record& record : past::read_records(text)) {
+    is_told = is_told || record.is_told;
+    if (record.is_told) continue;
+    const std::string why = record.silent + record.untold;
+    context.warn(record.address + ": " + (why.empty() ? "it keeps no record" : why));
+  }
+  if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
+  context.out().print_raw(text);
+  return is_told ? kDone : static_cast<int>(ExitCode::kFailed);
+}
+
+}  // namespace
+
+Command doctor_command() {
+  return {
+      "doctor", group::kServers, "what is wrong with the ensemble, or was, and what to do",
+      "Members, leader, how many failures it survives and whether that of any one cell (cell.N\n"
+      "in the configuration), clocks, versions, disks, clients that take too much. Exit code 7 if\n"
+      "anything is wrong; what was in the last 15 minutes and is over is a note. With a TIME, 7 if\n"
+      "anything was wrong then: 03:00, 03:00:15Z for UTC, '2026-12-24 03:00', -2h. With --cell the\n"
+      "cell's own ensemble.",
+      "topoctl doctor\n"
+      "topoctl --cell zone1 doctor --quiet\n"
+      "topoctl doctor --at 03:00\n"
+      "topoctl doctor --between 02:50 03:20\n"
+      "topoctl doctor --record /var/lib/topod --since -2h",
+      with_options(declare_doctor, run_doctor)};
+}
+
+Command record_command() {
+  return {"record", group::kServers,
+       "what all members have recorded, for somebody who helps from afar",
+       "One to three days, a JSON object a line; it also says who was silent. It has names of "
+       "users\n"
+       "and lines of the log, but no data, passwords or keys.",
+       "topoctl record > zone1.record\n"
+       "topoctl doctor --record zone1.record --since 03:00",
+       with_options(declare_record, run_record)};
+}
+
+}  // namespace topod::ctl

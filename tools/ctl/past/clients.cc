@@ -1,0 +1,284 @@
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <set>
+
+#include "tools/ctl/past/finders.h"
+#include "tools/ctl/past/moments.h"
+
+namespace topod::ctl::past {
+
+namespace {
+
+constexpr double kManySessions = 200;
+constexpr double kManyWatches = 5'000;
+constexpr double kManyZnodes = 5'000;
+constexpr double kZnodesPerSecond = 1;
+constexpr double kSessionsPerSecond = 10;
+// A program that starts opens many sessions at once, and one that ends leaves them.
+constexpr int64_t kChurnMs = 3 * kMinuteMs;
+constexpr double kRequestsPerSecond = 1'000;
+constexpr int64_t kBusyPercent = 70;
+// Members end their minutes at about the same time.
+constexpr int64_t kSliceMinMs = 1'000;
+
+// Of one client or of all, at all servers together. Doubles, as nothing in a file can overflow them.
+struct Use {
+  double sessions = 0;
+  double watches = 0;
+  // A second.
+  double begun = 0;
+  double left = 0;
+  double znodes = 0;
+};
+
+// A time in which no member has begun a new minute.
+struct Slice {
+  int64_t from_ms = 0;
+  int64_t to_ms = 0;
+  Use all = {};
+  std::map<std::string, Use> clients = {};
+  double znodes = 0;  // of the tree
+  double data_bytes = 0;
+  double free_bytes = 0;
+
+  [[nodiscard]] double seconds() const { return static_cast<double>(to_ms - from_ms) / 1'000; }
+  [[nodiscard]] Use of(const std::string& who) const {
+    const auto found = clients.find(who);
+    return found == clients.end() ? Use() : found->second;
+  }
+
+  void add(const Minute& minute) {
+    const auto real = [](int64_t number) { return static_cast<double>(number); };
+    const auto rate = [&](int64_t number) { return real(number) / minute.seconds(); };
+    all = {std::max(all.sessions, real(minute.sessions)), all.watches + real(minute.watches),
+           all.begun + rate(minute.begun), all.left + rate(minute.left),
+           all.znodes + rate(minute.added)};
+    znodes = std::max(znodes, real(minute.znodes));
+    data_bytes = std::max(data_bytes, real(minute.data_bytes));
+    if (free_bytes == 0 || real(minute.free_bytes) < free_bytes) free_bytes = real(minute.free_bytes);
+    for (const ClientUse& client : minute.clients) {
+      Use& use = clients[client.who];
+      use = {use.sessions + real(client.sessions), use.watches + real(client.watches),
+             use.begun + rate(client.begun), use.left + rate(client.left),
+             use.znodes + rate(client.znodes)};
+    }
+  }
+};
+
+std::vector<Slice> slices_of(const std::vector<Record>& records) {
+  std::set<int64_t> bounds;
+  for (const Record& record : records) {
+    for (const Minute& minute : record.minutes) bounds.insert({minute.from_ms, minute.to_ms});
+  }
+  std::vector<Slice> slices;
+  int64_t from_ms = bounds.empty() ? 0 : *bounds.begin();
+  for (const int64_t bound_ms : bounds) {
+    if (bound_ms - from_ms < kSliceMinMs) continue;
+    slices.push_back({std::exchange(from_ms, bound_ms), bound_ms});
+  }
+  const auto middle_ms = [](const Slice& slice) { return (slice.from_ms + slice.to_ms) / 2; };
+  for (const Record& record : records) {
+    auto slice = slices.begin();
+    for (const Minute& minute : record.minutes) {
+      for (; slice != slices.end() && middle_ms(*slice) <= minute.to_ms; ++slice) {
+        if (middle_ms(*slice) >= minute.from_ms) slice->add(minute);
+      }
+    }
+  }
+  return slices;
+}
+
+class Clients : RecordedFindings {
+ public:
+  explicit Clients(const std::vector<Record>& records)
+      : records_(records), slices_(slices_of(records)) {
+    for (const Record& record : records_) {
+      if (record.look) now_.add(*record.look);
+      for (const Event& event : record.events) {
+        if (event.name == "start" && event.holds("new")) ++blank_;
+      }
+    }
+  }
+
+  std::vector<Finding> run() {
+    find_holders("client.sessions", &Use::sessions, kManySessions);
+    find_holders("client.watches", &Use::watches, kManyWatches);
+    for (const Episode& episode : episodes_of(&Use::left, kSessionsPerSecond)) {
+      judge_churn("client.left", episode);
+    }
+    for (const Episode& episode : episodes_of(&Use::begun, kSessionsPerSecond)) {
+      judge_churn("client.new", episode);
+    }
+    for (const Episode& episode : episodes_of(&Use::znodes, kZnodesPerSecond)) {
+      judge_growth(episode);
+    }
+    for (const Record& record : records_) {
+      for (const Minute& minute : record.minutes) judge_requests(record, minute, false);
+      if (record.look) judge_requests(record, *record.look, true);
+    }
+    return std::move(findings_);
+  }
+
+ private:
+  using Measure = double Use::*;
+
+  Finding& add_client(std::string_view key, const std::string& who, int64_t from_ms, int64_t to_ms,
+                      Json numbers) {
+    Finding& finding = add_past(key, "client " + who, from_ms, to_ms, std::move(numbers));
+    finding.client = who;
+    finding.is_by_minutes = true;
+    return finding;
+  }
+
+  static bool has_half(const Slice& slice, const std::string& who, Measure measure, double least) {
+    const double own = slice.of(who).*measure;
+    return own >= least && 2 * own >= slice.all.*measure;
+  }
+
+  // ---- what is held --------------------------------------------------------------------------
+
+  // A day before, or as long before as is known. Null: then the ensemble did not exist.
+  [[nodiscard]] const Slice* usual_for(const Slice& slice) const {
+    auto usual = std::partition_point(slices_.begin(), slices_.end(), [&](const Slice& earlier) {
+      return earlier.to_ms < slice.to_ms - kDayMs;
+    });
+    const auto told = std::count_if(records_.begin(), records_.end(),
+                                    [](const Record& record) { return record.is_told; });
+    if (usual == slices_.begin() && blank_ >= told) return nullptr;
+    // Who starts has no clients in its first seconds.
+    const int64_t settled_ms = slices_.front().from_ms + kMinuteMs / 2;
+    while (&*usual != &slice && usual->to_ms < settled_ms) ++usual;
+    return &*usual;
+  }
+
+  // What it held at a member that is silent now is not known, and has moved to the others.
+  [[nodiscard]] bool may_have_moved(const Slice& slice, const std::string& who, Measure measure) const {
+    return std::any_of(records_.begin(), records_.end(), [&](const Record& record) {
+      const auto lost_ms = record.is_told ? std::nullopt : lost_at(records_, record.server);
+      if (!lost_ms || slice.to_ms < *lost_ms) return false;
+      const auto after = std::partition_point(
+          slices_.begin(), slices_.end() - 1,
+          [&](const Slice& one) { return one.to_ms < *lost_ms + kMinuteMs / 4; });
+      return slice.of(who).*measure < 2 * (after->of(who).*measure);
+    });
+  }
+
+  void find_holders(std::string_view key, Measure measure, double least) {
+    std::set<std::string> holders;  // in the slice before
+    for (const Slice& slice : slices_) {
+      const std::set<std::string> before = std::exchange(holders, {});
+      for (const auto& [who, use] : slice.clients) {
+        if (!has_half(slice, who, measure, least)) continue;
+        const Slice* usual = usual_for(slice);
+        const double usually = usual == nullptr ? 0 : usual->of(who).*measure;
+        if (use.*measure < 2 * usually) continue;
+        if (!before.contains(who) && may_have_moved(slice, who, measure)) continue;
+        holders.insert(who);
+        add_client(key, who, slice.from_ms, slice.to_ms,
+                   {{"held", std::llround(use.*measure)},
+                    {"all", std::llround(std::max(use.*measure, slice.all.*measure))},
+                    {"before", std::llround(usually)}})
+            .is_over = !is_recent(slice) || !has_half(now_, who, measure, least);
+      }
+    }
+  }
+
+  [[nodiscard]] bool is_recent(const Slice& slice) const {
+    return slices_.back().to_ms - slice.to_ms < kMinuteMs / 4;
+  }
+
+  // ---- what goes on --------------------------------------------------------------------------
+
+  // Slices that follow each other, in which one client did half of it.
+  struct Episode {
+    std::string who;
+    const Slice* first = nullptr;
+    const Slice* last = nullptr;
+    double sum = 0;
+    double most_per_second = 0;
+    bool goes_on = false;
+  };
+
+  [[nodiscard]] std::vector<Episode> episodes_of(Measure measure, double least) const {
+    std::vector<Episode> episodes;
+    for (const Slice& slice : slices_) {
+      for (const auto& [who, use] : slice.clients) {
+        if (!has_half(slice, who, measure, least)) continue;
+        if (episodes.empty() || episodes.back().who != who ||
+            slice.from_ms - episodes.back().last->to_ms >= kMinuteMs / 4) {
+          episodes.push_back({who, &slice});
+        }
+        Episode& episode = episodes.back();
+        episode.last = &slice;
+        episode.sum += use.*measure * slice.seconds();
+        episode.most_per_second = std::max(episode.most_per_second, use.*measure);
+        episode.goes_on = is_recent(slice) && has_half(now_, who, measure, least);
+      }
+    }
+    return episodes;
+  }
+
+  Finding& add_episode(std::string_view key, const Episode& episode, Json numbers) {
+    Finding& finding = add_client(key, episode.who, episode.first->from_ms, episode.last->to_ms,
+                                  std::move(numbers));
+    finding.is_over = !episode.goes_on;
+    return finding;
+  }
+
+  void judge_churn(std::string_view key, const Episode& episode) {
+    if (episode.last->to_ms - episode.first->from_ms < kChurnMs) return;
+    add_episode(key, episode, {{"perSecond", std::llround(episode.most_per_second)}});
+  }
+
+  void judge_growth(const Episode& episode) {
+    if (episode.sum < kManyZnodes) return;
+    const Slice& after = *episode.last;
+    const Slice* before = episode.first;
+    // What is in the tree at the beginning of a minute stands in the one before.
+    while (before != slices_.data() && before->znodes >= episode.first->znodes &&
+           episode.first->to_ms - before->to_ms <= kMinuteMs) {
+      --before;
+    }
+    const bool is_first = before == slices_.data() && before->znodes >= episode.first->znodes;
+    // Of a queue others take away what it adds.
+    if (2 * (after.znodes - (is_first ? 0 : before->znodes)) < episode.sum) return;
+    const double grown_bytes = after.data_bytes - before->data_bytes;
+    // Data are written to the log and to the tree, whose pages are not full.
+    const bool fills = grown_bytes > 0 && 4 * grown_bytes >= before->free_bytes;
+    add_episode(fills ? "client.znodes/filling" : "client.znodes", episode,
+                {{"znodes", std::llround(episode.sum)},
+                 {"all", std::llround(after.znodes)},
+                 {"grownBytes", std::llround(std::max(grown_bytes, 0.0))}});
+  }
+
+  // It is one server's loop that a client keeps busy.
+  void judge_requests(const Record& record, const Minute& minute, bool is_now) {
+    for (const ClientUse& client : minute.clients) {
+      const double per_second = static_cast<double>(client.requests) / minute.seconds();
+      if (per_second < kRequestsPerSecond || 2 * client.requests < minute.requests) continue;
+      Finding& finding = add_client(
+          minute.busy_percent >= kBusyPercent ? "client.requests" : "client.requests/borne",
+          client.who, minute.from_ms, minute.to_ms,
+          {{"perSecond", std::llround(per_second)},
+           {"mostly", client.mostly},
+           {"percent", 100 * client.requests / std::max(minute.requests, client.requests)},
+           {"busyPercent", minute.busy_percent}});
+      finding.servers = {record.server};
+      finding.is_over = !is_now;
+    }
+  }
+
+  const std::vector<Record>& records_;
+  const std::vector<Slice> slices_;
+  Slice now_;            // the last looks
+  ptrdiff_t blank_ = 0;  // starts with an empty data directory
+};
+
+}  // namespace
+
+std::vector<Finding> find_clients(const std::vector<Record>& records) {
+  return Clients(records).run();
+}
+
+}  // namespace topod::ctl::past

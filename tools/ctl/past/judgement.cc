@@ -1,0 +1,265 @@
+#include "tools/ctl/past/judgement.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "tools/ctl/diagnosis.h"
+#include "tools/ctl/past/finders.h"
+
+namespace topod::ctl::past {
+
+namespace {
+
+using Severity = Finding::Severity;
+
+// Between a cause and the events that follow from it, as various servers see them.
+constexpr int64_t kFollowsWithinMs = 15'000;
+
+// Whether these last, members say themselves. Their records may have missed the end.
+constexpr std::array<std::string_view, 11> kSeenInReports = {
+    "server.silent", "server.cut_off", "server.waits",      "link.lost",       "quorum.lost",
+    "quorum.unseen", "members.refuse", "disk.full",         "diverged",        "start.failed",
+"certificate.ended"};
+
+bool share(const std::vector<int64_t>& a, const std::vector<int64_t>& b) {
+  return std::find_first_of(a.begin(), a.end(), b.begin(), b.end()) != a.end();
+}
+
+std::vector<Finding> find_all(const std::vector<Record>& records) {
+  std::vector<Finding> found = find_absences(records);
+  const auto append = [&](std::vector<Finding> more) {
+    std::move(more.begin(), more.end(), std::back_inserter(found));
+  };
+  append(find_clients(records));
+  for (const Record& record : records) append(find_ailments(record));
+  return found;
+}
+
+// ---- one of many -------------------------------------------------------------------------------
+
+// The numbers are those of the worst part; what is counted is added.
+void join(Finding& whole, Finding part) {
+  const auto weight = [](const Finding& finding) {
+    const Json first = finding.numbers.empty() ? Json() : finding.numbers.front();
+    return std::pair(-static_cast<int>(finding.severity),
+                     first.is_number() ? first.get<double>() : 0);
+  };
+  const bool is_worse = weight(part) >= weight(whole);
+  Json numbers = is_worse ? part.numbers : whole.numbers;
+  for (const char* sum : {"count", "times"}) {
+    if (!numbers.contains(sum)) continue;
+    numbers[sum] = whole.numbers.value(sum, 0.0) + part.numbers.value(sum, 0.0);
+    numbers[sum] = static_cast<int64_t>(std::min(numbers[sum].get<double>(), 1e15));
+  }
+  Finding joined = finding_of(is_worse ? part.key : whole.key, whole.where, std::move(numbers));
+  whole.key = joined.key;
+  whole.severity = joined.severity;
+  whole.what = std::move(joined.what);
+  whole.advice = std::move(joined.advice);
+  whole.numbers = std::move(joined.numbers);
+  whole.to_ms = std::max(whole.to_ms, part.to_ms);
+  whole.is_over = whole.is_over && part.is_over;
+  for (auto [all, more] : {std::pair(&whole.servers, &part.servers), {&whole.blames, &part.blames}}) {
+    for (const int64_t server : *more) {
+      if (!share(*all, {server})) all->push_back(server);
+    }
+  }
+}
+
+// The same at the same place, at most a minute apart.
+std::vector<Finding> joined(std::vector<Finding> parts) {
+  std::stable_sort(parts.begin(), parts.end(),
+                   [](const Finding& a, const Finding& b) { return a.from_ms < b.from_ms; });
+  std::vector<Finding> wholes;
+  std::map<std::tuple<std::string_view, std::string, std::vector<int64_t>>, size_t> last;
+  for (Finding& part : parts) {
+    const auto servers = part.client.empty() ? part.servers : std::vector<int64_t>();
+    const auto [known, is_new] = last.try_emplace({part.id(), part.where, servers});
+    if (!is_new && part.from_ms - wholes[known->second].to_ms <= kMinuteMs) {
+      join(wholes[known->second], std::move(part));
+      continue;
+    }
+    known->second = wholes.size();
+    wholes.push_back(std::move(part));
+  }
+  for (Finding& whole : wholes) {
+    const auto times = whole.numbers.value("times", int64_t{0});
+    if (times > 1) whole.what += " (" + std::to_string(times) + " times)";
+  }
+  return wholes;
+}
+
+// What members say of now has the sentence, the records since when it is so.
+void add_recorded(std::vector<Finding> recorded, bool has_reports, std::vector<Finding>& findings) {
+  const size_t standing = findings.size();
+  for (Finding& one : recorded) {
+    bool stands = false;
+    for (size_t i = 0; i < standing && !one.is_over; ++i) {
+      Finding& same = findings[i];
+      if (same.id() != one.id() ||
+          !std::is_permutation(same.servers.begin(), same.servers.end(), one.servers.begin(),
+                               one.servers.end())) {
+        continue;
+      }
+      same.from_ms = one.from_ms;
+      same.is_by_minutes = one.is_by_minutes;
+      stands = true;
+    }
+    if (stands) continue;
+    const bool would_be_seen =
+        std::find(kSeenInReports.begin(), kSeenInReports.end(), one.id()) != kSeenInReports.end();
+    if (has_reports && would_be_seen) one.is_over = true;
+    if (one.from_ms != 0 || !one.is_over) findings.push_back(std::move(one));
+  }
+}
+
+// ---- told once ---------------------------------------------------------------------------------
+
+bool is_in_its_time(const Finding& cause, const Finding& effect, int64_t now_ms) {
+  const bool is_recent = now_ms - cause.to_ms <= kFollowsWithinMs;
+  // What is still wrong is not hidden below a note.
+  if (!effect.is_over) return !cause.is_over || (is_recent && cause.severity < Severity::kNote);
+  const int64_t from_ms = cause.from_ms != 0 ? cause.from_ms : now_ms;
+  const int64_t to_ms = cause.is_over ? cause.to_ms : now_ms;
+  // Sessions expire a while after their clients are gone.
+  const int64_t slack_ms = effect.is_by_minutes ? kMinuteMs : kFollowsWithinMs;
+  const bool names_nobody = effect.servers.empty() && effect.blames.empty();
+  if (names_nobody && !cause.servers.empty() && effect.from_ms > from_ms + slack_ms) return false;
+  return effect.from_ms >= from_ms - slack_ms && effect.from_ms <= to_ms + slack_ms;
+}
+
+// Time alone would blame a slow disk for whatever comes next.
+bool follows_from(const Finding& cause, const Finding& effect, int64_t now_ms) {
+  if (!cause.client.empty() && !effect.client.empty()) {
+    const bool overlap = effect.from_ms <= cause.to_ms + kMinuteMs &&
+                         cause.from_ms <= effect.to_ms + kMinuteMs;
+    return cause.client == effect.client && overlap;
+  }
+  if (!explains(cause_of(cause.key), effect.id())) return false;
+  if (!cause.client.empty() && effect.id() == "connections.refused") return false;
+  const std::vector<int64_t>& blamed = effect.blames.empty() ? effect.servers : effect.blames;
+  return (cause.servers.empty() || blamed.empty() || share(cause.servers, blamed)) &&
+         is_in_its_time(cause, effect, now_ms);
+}
+
+void put_below(Finding& cause, Finding effect) {
+  if (!effect.is_over) {
+    cause.severity = std::min(cause.severity, effect.severity);
+    cause.is_over = false;
+    if (cause.from_ms == 0) cause.from_ms = effect.from_ms;
+  }
+  cause.with.push_back(std::move(effect));
+}
+
+std::vector<Finding> told_once(std::vector<Finding> findings, int64_t now_ms) {
+  std::vector<std::pair<const Cause*, Finding*>> by_rank;
+  by_rank.reserve(findings.size());
+  for (Finding& finding : findings) by_rank.emplace_back(&cause_of(finding.key), &finding);
+  std::sort(by_rank.begin(), by_rank.end());
+  std::vector<Finding> causes;
+  for (const auto& [rank, effect] : by_rank) {
+    const auto is_its_cause = [&, effect = effect](const Finding& cause) {
+      return follows_from(cause, *effect, now_ms);
+    };
+    auto cause = std::find_if(causes.begin(), causes.end(), is_its_cause);
+    if (cause == causes.end()) {
+      cause = std::find_if(causes.begin(), causes.end(), [&, effect = effect](const Finding& one) {
+        return (effect->is_over || one.severity < Severity::kNote) &&
+               std::any_of(one.with.begin(), one.with.end(), is_its_cause);
+      });
+    }
+    if (cause == causes.end()) {
+      causes.push_back(std::move(*effect));
+    } else {
+      put_below(*cause, std::move(*effect));
+    }
+  }
+  return causes;
+}
+
+// ---- what is not known -------------------------------------------------------------------------
+
+void add_gaps(const std::vector<Record>& records, Span span, std::vector<Finding>& findings) {
+  for (const Record& record : records) {
+    const bool is_from_its_birth =
+        std::any_of(record.events.begin(), record.events.end(),
+                    [](const Event& event) { return event.name == "start" && event.holds("new"); });
+    if (record.is_told && (is_from_its_birth || record.since_ms <= span.from_ms)) continue;
+    const std::string why = record.silent + record.untold;
+    Finding gap = !record.is_told ? finding_of("record.short/none", name_of(record),
+                                               {{"why", why.empty() ? "it keeps no record" : why}})
+                  : record.file.empty()
+                      ? finding_of("record.short/file", name_of(record))
+                      : finding_of("record.short", name_of(record), {{"file", record.file}});
+    gap.servers = {record.server};
+    gap.is_over = record.is_told;
+    if (record.is_told) gap.from_ms = gap.to_ms = record.since_ms;
+    findings.push_back(std::move(gap));
+  }
+}
+
+void sort_gravest_first(std::vector<Finding>& findings) {
+  std::stable_sort(findings.begin(), findings.end(), [](const Finding& a, const Finding& b) {
+    return std::pair(a.severity, a.is_over ? a.from_ms : 0) <
+           std::pair(b.severity, b.is_over ? b.from_ms : 0);
+  });
+}
+
+}  // namespace
+
+std::vector<Finding> judge(const std::vector<Record>& records, std::vector<MemberReport> reports,
+                           Span span, bool is_global) {
+  const int64_t now_ms = std::max(span.to_ms, end_of(records));
+  for (MemberReport& report : reports) {
+    for (const Record& record : records) {
+      if (record.address != report.address || !record.is_told) continue;
+      // One that does not serve tells its number nowhere else.
+      if (!report.id) report.id = static_cast<uint32_t>(record.server);
+      // A mean since the start says less than the last minutes.
+      report.mntr.erase("avg_fsynctime");
+    }
+  }
+  std::vector<Finding> findings;
+  if (!reports.empty()) findings = diagnose(reports, is_global);
+  std::vector<Finding> recorded = joined(find_all(records));
+  const auto is_outside = [&](int64_t margin_ms) {
+    return [=](const Finding& finding) {
+      return finding.from_ms > span.to_ms + margin_ms ||
+             (finding.is_over && finding.to_ms < span.from_ms - margin_ms);
+    };
+  };
+  // A cause may lie just before the span, and what follows from it inside.
+  std::erase_if(recorded, is_outside(kMinuteMs));
+  add_recorded(std::move(recorded), !reports.empty(), findings);
+  add_gaps(records, span, findings);
+  findings = told_once(std::move(findings), now_ms);
+  std::erase_if(findings, [&](const Finding& finding) {
+    return finding.id() != "record.short" && is_outside(0)(finding) &&
+           std::all_of(finding.with.begin(), finding.with.end(), is_outside(0));
+  });
+  const bool is_recorded =
+      std::any_of(records.begin(), records.end(), [&](const Record& record) {
+        return record.is_told && record.since_ms <= span.to_ms;
+      });
+  if (reports.empty() && is_recorded && !any_trouble(findings)) {
+    findings.push_back(finding_of("good.past", kEnsemble));
+  }
+  sort_gravest_first(findings);
+  return findings;
+}
+
+std::vector<Finding> as_of_now(std::vector<Finding> findings) {
+  const auto is_gap = [](const Finding& finding) { return finding.id() == "record.short"; };
+  std::erase_if(findings, is_gap);
+  for (Finding& finding : findings) {
+    std::erase_if(finding.with, is_gap);
+    if (finding.is_over) finding.severity = std::max(finding.severity, Severity::kNote);
+  }
+  sort_gravest_first(findings);
+  return findings;
+}
+
+}  // namespace topod::ctl::past
