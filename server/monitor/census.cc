@@ -21,6 +21,7 @@ constexpr std::array<const char*, Census::kMeasures> kKeys = {
 
 std::string_view name_of_op(int64_t op) {
   using replica::EtcdMethod;
+  if (op == 0) return "other";  // a login, or a refusal
   if (op < replica::Usage::kEtcdOps) return name_of(static_cast<OpCode>(op));
   switch (static_cast<EtcdMethod>(op - replica::Usage::kEtcdOps)) {
     case EtcdMethod::kRange: return "Range";

@@ -111,6 +111,7 @@ CLI::Option* add_path(CLI::App& app, std::string& path);
 [[nodiscard]] std::vector<Command> ensemble_commands();
 [[nodiscard]] Command doctor_command();
 [[nodiscard]] Command record_command();
+[[nodiscard]] Command top_command();
 [[nodiscard]] std::vector<Command> member_commands();
 [[nodiscard]] Command recover_command();
 [[nodiscard]] std::vector<Command> backup_commands();

@@ -120,6 +120,7 @@ std::vector<Command> all_commands() {
   add_group(all, lock_commands());
   add_group(all, setup_commands());
   add_group(all, ensemble_commands());
+  all.push_back(top_command());
   add_group(all, member_commands());
   add_group(all, backup_commands());
   add_group(all, help_commands());

@@ -1,5 +1,6 @@
 subdir('past')
 subdir('setup')
+subdir('top')
 subdir('ui')
 
 ctl_lib = static_library('ctl',
@@ -74,6 +75,7 @@ ctl_lib = static_library('ctl',
   'written_text.cc',
   'znodes.cc',
   setup_sources,
+  top_sources,
   past_sources,
   implicit_include_directories : false,
   include_directories : root_include,

@@ -15,7 +15,7 @@ COMMANDS = {
     'validate': [], 'locks': [], 'locks break': ['/x'], 'lock': ['/x', '--', 'true'],
     'init': [], 'join': [], 'invite': [], 'client': [], 'leave': [], 'rekey': [],
     'ui': [], 'member list': [],
-    'elect': ['x'], 'status': [], 'doctor': [], 'record': [],
+    'elect': ['x'], 'status': [], 'doctor': [], 'record': [], 'top': [],
     'backup': ['/tmp/x', '--data-dir', '/nonexistent'],
     'restore': ['/nonexistent', '--check'], 'four': ['ruok'], 'help': [], 'completion': ['bash'],
 }

@@ -16,7 +16,11 @@ namespace {
 
 constexpr auto kForEver = std::chrono::hours(1);
 
-std::string event_at(int64_t ms) { return R"({"t":)" + std::to_string(ms) + R"(,"text":"x"})" "\n"; }
+std::string event_at(int64_t ms) {
+  return R"({"t":)" + std::to_string(ms) +
+         R"(,"text":"x"})"
+         "\n";
+}
 
 std::string minute_at(int64_t ms, const std::string& more = "") {
   return R"({"t":)" + std::to_string(ms) + R"(,"s":60.0)" + more + "}\n";

@@ -13,7 +13,8 @@ constexpr int kCrowd = 20'000;
 TEST(Sketch, AHundredNamesAreCountedExactly) {
   Sketch sketch;
   for (int round = 0; round < 3; ++round) {
-    for (uint64_t name = 1; name <= Sketch::kCounters; ++name) sketch.add(std::to_string(name), name);
+    for (uint64_t name = 1; name <= Sketch::kCounters; ++name)
+      sketch.add(std::to_string(name), name);
   }
   EXPECT_EQ(sketch.find("1")->told, 3U);
   ASSERT_EQ(sketch.first(2).size(), 2U);

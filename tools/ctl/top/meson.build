@@ -1,0 +1,6 @@
+top_sources = files(
+  'command.cc',
+  'estimate.cc',
+  'terminal.cc',
+  'view.cc',
+)

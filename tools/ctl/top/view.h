@@ -1,0 +1,66 @@
+// One screen of `topoctl top`: the servers, their clients added up, and the busiest paths. Pure.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/ctl/output.h"
+#include "tools/ctl/past/records.h"
+
+namespace topod::ctl::top {
+
+// What clients are sorted by.
+struct Measure {
+  char key;               // on the keyboard
+  std::string_view name;  // on the command line
+  std::string_view heading;
+  std::string_view json_key;
+  int64_t past::ClientUse::*figure;
+  bool is_rate;
+};
+inline constexpr std::array<Measure, 9> kMeasures = {{
+    {'r', "requests", "REQ/s", "requestsPerSecond", &past::ClientUse::requests, true},
+    {'k', "bytes", "BYTES/s", "bytesPerSecond", &past::ClientUse::bytes, true},
+    {'s', "sessions", "SESS", "sessions", &past::ClientUse::sessions, false},
+    {'n', "new", "NEW/s", "newPerSecond", &past::ClientUse::begun, true},
+    {'l', "left", "LEFT/s", "leftPerSecond", &past::ClientUse::left, true},
+    {'f', "refused", "REFUSED", "refused", &past::ClientUse::refused, false},
+    {'w', "watches", "WATCH", "watches", &past::ClientUse::watches, false},
+    {'z', "znodes", "ZNODES", "znodes", &past::ClientUse::znodes, false},
+    {'o', "locks", "LOCKS", "locks", &past::ClientUse::locks, false},
+}};
+// The place of the one that has this name or key.
+[[nodiscard]] std::optional<size_t> measure_named(std::string_view word);
+
+struct Server {
+  std::string cell;  // of its ensemble
+  int64_t id = 0;    // 0: not known
+  std::string address;
+  std::optional<past::Minute> time = {};
+  std::string why = {};  // there is none, in a word or two
+  bool is_estimated = false;
+};
+
+// Each with its minute of that moment.
+[[nodiscard]] std::vector<Server> servers_at(const std::string& cell,
+                                             const std::vector<past::Record>& records,
+                                             int64_t at_ms);
+
+struct View {
+  std::vector<Server> servers;
+  size_t sorted_by = 0;
+  bool is_by_cells = false;  // a line for each ensemble
+  bool is_past = false;
+  size_t clients_max = 20;
+};
+
+// Also gives the page of `topoctl ui` the clients of a minute.
+[[nodiscard]] Json to_json(const View& view);
+// As text only the clients.
+void print(Output& out, const View& view);
+
+}  // namespace topod::ctl::top
