@@ -7,10 +7,12 @@ import pathlib
 import socketserver
 import tempfile
 import threading
+import time
 
 from harness.awaiting import await_that
 from harness.codes import Flags
-from harness.server import LOOPBACK, Topod, free_ports
+from harness.server import Topod
+from harness.wire import WireClient
 from topoctl.tool import ToolCase, make_path, write_topology
 
 from .site import PROMISED_S, PageCase
@@ -108,18 +110,38 @@ class Site(PageCase, ToolCase):
         await_that(lambda: not file.exists(), 'who has come in needs it no more')
         site.close()
 
-    def test_latencies_are_p99_where_metrics_can_be_read(self):
-        page = self.page(self.site(), 'servers')
+    def test_latencies_are_means_where_no_record_is_told(self):
+        server = self.enterContext(Topod(config={'4lw.commands.whitelist': 'mntr,conf'}))
+        page = self.page(self.site(environment={'TOPOCTL_SERVERS': server.address}), 'servers')
         page.await_text('mean, until a majority')
-        port, = free_ports(1)
-        server = Topod(config={'metricsProvider.httpHost': LOOPBACK,
-                               'metricsProvider.httpPort': port})
-        self.addCleanup(server.close)
-        server.start()
-        write_topology(server)
-        site = self.site(environment={'TOPOCTL_SERVERS': server.address})
-        page = self.page(site, 'servers')
+        page.await_text('These servers tell no record')
+
+    def test_what_was_before_the_page_began_is_shown_with_its_clients(self):
+        server = self.enterContext(Topod())
+        with WireClient(server) as client:
+            client.auth('digest', f'{MARKUP}:secret'.encode())
+            for _ in range(100):
+                client.exists('/')
+        await_that(lambda: MARKUP in (server.data_dir / 'record').read_text(), 'it is recorded')
+        server.restart(graceful=False)
+        page = self.page(self.site(environment={'TOPOCTL_SERVERS': server.address}), 'servers')
         page.await_text('p99, until a majority')
+        page.await_text('ended without being asked to')
+        began = json.loads((server.data_dir / 'record').read_text().splitlines()[0])['t']
+        day = time.strftime('%Y-%m-%d', time.gmtime(began // 1000))
+        page.ask(f'''{{ const day = document.querySelector("input[type=date]");
+                       day.value = "{day}"; day.dispatchEvent(new Event("change")); }}''')
+        page.await_text('23:59')
+        page.ask(f'import("/past.js").then(past => past.choose_minute({began + 1}))')
+        page.await_text(f'127.0.0.1 digest:{MARKUP}')
+        self.assertIsNone(page.ask('document.querySelector(".clients img")'))
+        page.ask('document.querySelector(".plot").dispatchEvent(new MouseEvent("click"))')
+        page.await_that('!document.querySelector(".clients").textContent.includes("digest")')
+        saved = page.ask('fetch(document.querySelector(".download").href).then(it => it.text())')
+        file = server.folder / 'saved'
+        file.write_text(saved)
+        self.assertIn('server.died', self.tool('doctor', '--record', file, '--since=-1h',
+                                               '-o', 'json', code=7).out)
 
     def test_search_finds_names_and_decoded_values(self):
         page = self.page(self.site())

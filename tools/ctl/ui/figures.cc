@@ -1,14 +1,14 @@
 #include "tools/ctl/ui/figures.h"
 
+#include <algorithm>
 #include <cmath>
 #include <utility>
+
+#include "tools/ctl/past/moments.h"
 
 namespace topod::ctl::ui {
 
 namespace {
-
-// One that answers, but not with metrics, has none any more.
-constexpr int kMissesMax = 6;
 
 // By how much a counter has grown; nothing if the server has started anew.
 std::optional<double> growth(const MemberReport& before, const MemberReport& now,
@@ -53,65 +53,70 @@ Figures::Point Figures::point_of(const MemberReport& before, const MemberReport&
           per_second(growth(before, now, "watch_events_sent"), passed_ms)};
 }
 
-Figures::Point Figures::point_of(const Scrape& before, const Scrape& now) {
-  const int64_t passed_ms = now.at_ms - before.at_ms;
-  const auto rate = [&](double then, double here) {
-    return per_second(here < then ? std::nullopt : Value(here - then), passed_ms);
+Figures::Point Figures::point_of(const past::Minute& time) {
+  const auto p99 = [](const past::Durations& durations) {
+    return durations.count > 0 ? Value(static_cast<double>(durations.p99_ms)) : std::nullopt;
   };
-  return {rate(before.requests, now.requests),
-          p99_ms(before.reads, now.reads),
-          p99_ms(before.writes, now.writes),
-          p99_ms(before.flushes, now.flushes),
-          now.watches,
-          rate(before.watch_events, now.watch_events)};
+  const auto events = time.json.find("watchEvents");
+  const bool has_events = events != time.json.end() && events->is_number();
+  return {static_cast<double>(time.requests) / time.seconds(),
+          p99(time.reads),
+          p99(time.writes),
+          p99(time.flushes),
+          static_cast<double>(time.watches),
+          has_events ? events->get<double>() / time.seconds() : 0};
 }
 
-bool Figures::take(const std::vector<MemberReport>& reports, Scrapes scrapes, int64_t now_ms) {
+// Each point is the minute in which the middle of its step lies.
+Figures::Member Figures::member_of(const past::Record& record, int64_t from_ms, int64_t step_ms,
+                                   size_t points) {
+  Member member{std::deque<Point>(points), true};
+  for (const past::Minute& minute : record.minutes) {
+    const int64_t first = std::max<int64_t>((minute.from_ms - from_ms + step_ms / 2) / step_ms, 0);
+    for (auto at = static_cast<size_t>(first); at < points; ++at) {
+      if (from_ms + static_cast<int64_t>(at) * step_ms + step_ms / 2 > minute.to_ms) break;
+      member.points[at] = point_of(minute);
+    }
+  }
+  return member;
+}
+
+bool Figures::take(const std::vector<MemberReport>& reports,
+                   const std::vector<past::Record>& records, int64_t now_ms) {
   bool is_other = false;
-  std::map<uint32_t, MemberReport> now;
+  std::map<int64_t, MemberReport> now;
+  std::map<int64_t, Point> points;
   for (const MemberReport& report : reports) {
-    if (!report.id) continue;
-    // A member that is new here has no past.
-    const auto [member, is_new] = members_.try_emplace(*report.id);
+    const auto record = std::ranges::find(records, report.address, &past::Record::address);
+    const bool has_record = record != records.end() && record->is_told;
+    if (!report.id && !has_record) continue;
+    const int64_t id = has_record ? record->server : *report.id;
+    const auto [member, is_new] = members_.try_emplace(id);
     is_other = is_other || is_new;
-    if (!report.answers()) continue;
-    now[*report.id] = report;
-    Member& known = member->second;
-    const bool has_metrics = scrapes.contains(*report.id);
-    known.misses = has_metrics ? 0 : known.misses + 1;
-    if (has_metrics == known.has_metrics || (!has_metrics && known.misses < kMissesMax)) continue;
-    // Means and quantiles do not belong in one line.
-    known = {};
-    known.has_metrics = has_metrics;
-    is_other = true;
+    if (has_record && !member->second.has_record) {
+      // Means and quantiles do not belong in one line.
+      member->second = member_of(*record, now_ms - kHourMs - 2 * kStepMs, kStepMs, kPoints);
+      is_other = true;
+    }
+    if (has_record && record->look) points[id] = point_of(*record->look);
+    if (member->second.has_record || !report.answers()) continue;
+    now[id] = report;
+    if (before_.contains(id)) points[id] = point_of(before_[id], report, now_ms - at_ms_);
   }
   for (auto& [id, member] : members_) {
-    Point point;
-    if (member.has_metrics) {
-      const auto then = scraped_before_.find(id);
-      const auto here = scrapes.find(id);
-      const bool is_known = then != scraped_before_.end() && here != scrapes.end();
-      if (is_known) point = point_of(then->second, here->second);
-    } else {
-      const auto then = before_.find(id);
-      const auto here = now.find(id);
-      const bool is_known = then != before_.end() && here != now.end();
-      if (is_known) point = point_of(then->second, here->second, now_ms - at_ms_);
-    }
-    member.points.push_back(point);
+    member.points.push_back(points[id]);
     member.points.pop_front();
   }
   before_ = std::move(now);
-  scraped_before_ = std::move(scrapes);
   at_ms_ = now_ms;
   return is_other;
 }
 
-Json Figures::history(const std::string& ensemble) const {
+Json Figures::json_of(const Members& members, int64_t from_ms, int64_t step_ms) {
   Json series = Json::object();
   for (size_t i = 0; i < kNames.size(); ++i) {
     Json lists = Json::array();
-    for (const auto& [id, member] : members_) {
+    for (const auto& [id, member] : members) {
       Json list = Json::array();
       for (const Point& point : member.points) list.push_back(number(point[i]));
       lists.push_back(std::move(list));
@@ -120,17 +125,31 @@ Json Figures::history(const std::string& ensemble) const {
   }
   Json ids = Json::array();
   Json quantiles = Json::array();
-  for (const auto& [id, member] : members_) {
+  for (const auto& [id, member] : members) {
     ids.push_back(id);
-    quantiles.push_back(member.has_metrics);
+    quantiles.push_back(member.has_record);
   }
-  return {{"type", "figures"},
-          {"ensemble", ensemble},
-          {"from", at_ms_ - static_cast<int64_t>(kPoints - 1) * kStepMs},
-          {"step", kStepMs},
+  return {{"from", from_ms},
+          {"step", step_ms},
           {"members", std::move(ids)},
           {"quantiles", std::move(quantiles)},  // whether latencies are p99; else they are means
           {"series", std::move(series)}};
+}
+
+Json Figures::history(const std::string& ensemble) const {
+  Json message = {{"type", "figures"}, {"ensemble", ensemble}};
+  message.update(json_of(members_, at_ms_ - kHourMs, kStepMs));
+  return message;
+}
+
+Json Figures::of_day(const std::vector<past::Record>& records, int64_t from_ms) {
+  Members members;
+  for (const past::Record& record : records) {
+    if (!record.is_told) continue;
+    members[record.server] =
+        member_of(record, from_ms, past::kMinuteMs, past::kDayMs / past::kMinuteMs);
+  }
+  return json_of(members, from_ms, past::kMinuteMs);
 }
 
 Json Figures::last(const std::string& ensemble) const {

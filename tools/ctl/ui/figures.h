@@ -1,5 +1,6 @@
-// The last hour of one ensemble in figures, made of what its members count: their metrics where
-// these can be read, else mntr, which has means instead of quantiles. Pure.
+// The last hour of one ensemble in figures, or any day, made of the records of its members. Of
+// those that keep none, such as ZooKeeper, it is what mntr has told since we came, with means
+// instead of quantiles. Pure.
 #pragma once
 
 #include <array>
@@ -11,26 +12,26 @@
 #include <vector>
 
 #include "tools/ctl/member.h"
-#include "tools/ctl/record.h"
-#include "tools/ctl/ui/scrape.h"
+#include "tools/ctl/past/records.h"
 
 namespace topod::ctl::ui {
 
-// Of members whose metrics can be read, by id.
-using Scrapes = std::map<uint32_t, Scrape>;
-
 class Figures {
  public:
+  static constexpr int64_t kHourMs = 3'600'000;
   static constexpr int64_t kStepMs = 5'000;
-  static constexpr size_t kPoints = 721;  // an hour
+  static constexpr size_t kPoints = kHourMs / kStepMs + 1;
 
   // To be called each `kStepMs`. True: who has the hour before needs all of it anew, since there is
   // another member, or one tells its latencies otherwise.
-  bool take(const std::vector<MemberReport>& reports, Scrapes scrapes, int64_t now_ms);
+  bool take(const std::vector<MemberReport>& reports, const std::vector<past::Record>& records,
+            int64_t now_ms);
   // For who comes anew: the whole hour.
   [[nodiscard]] Json history(const std::string& ensemble) const;
   // For who has the hour before: the last point.
   [[nodiscard]] Json last(const std::string& ensemble) const;
+  // As `history`, a point a minute.
+  [[nodiscard]] static Json of_day(const std::vector<past::Record>& records, int64_t from_ms);
 
  private:
   using Value = std::optional<double>;  // nothing: nobody has told
@@ -39,18 +40,21 @@ class Figures {
   static constexpr std::array<const char*, 6> kNames = {"requests", "reads",   "writes",
                                                         "flush",    "watches", "events"};
   using Point = std::array<Value, kNames.size()>;
-  [[nodiscard]] static Point point_of(const MemberReport& before, const MemberReport& now,
-                                      int64_t passed_ms);
-  [[nodiscard]] static Point point_of(const Scrape& before, const Scrape& now);
-
   struct Member {
     std::deque<Point> points = std::deque<Point>(kPoints);  // of all members as many
-    int misses = 0;            // so often in a row there were no metrics of it
-    bool has_metrics = false;  // so its latencies are not means; it may be silent now
+    bool has_record = false;  // so its latencies are not means; it may be silent now
   };
-  std::map<uint32_t, Member> members_;
-  std::map<uint32_t, MemberReport> before_;
-  Scrapes scraped_before_;
+  using Members = std::map<int64_t, Member>;
+
+  [[nodiscard]] static Point point_of(const MemberReport& before, const MemberReport& now,
+                                      int64_t passed_ms);
+  [[nodiscard]] static Point point_of(const past::Minute& time);
+  [[nodiscard]] static Member member_of(const past::Record& record, int64_t from_ms,
+                                        int64_t step_ms, size_t points);
+  [[nodiscard]] static Json json_of(const Members& members, int64_t from_ms, int64_t step_ms);
+
+  Members members_;
+  std::map<int64_t, MemberReport> before_;
   int64_t at_ms_ = 0;
 };
 

@@ -33,13 +33,19 @@ std::vector<std::string> doctor_of(const std::string& ensemble) {
   return {"--cell", ensemble, "doctor"};
 }
 
-std::string server_name(const Json& member) {
-  return member["id"].is_number() ? "server " + member["id"].dump() : string_of(member, "address");
+bool is_trouble(const Finding& finding) { return finding.severity < Severity::kNote; }
+
+void add_said(const Finding& finding, Incident& incident) {
+  incident.said.push_back(finding);
+  incident.said.insert(incident.said.end(), finding.with.begin(), finding.with.end());
 }
 
-bool is_about(const Finding& finding, const Json& member) {
-  return !finding.servers.empty() ? member["id"] == finding.servers.back()
-                                  : finding.where == string_of(member, "address");
+// Null: it is about none, or several.
+const Json* member_of(const JudgedEnsemble& one, const Finding& finding) {
+  for (const Json& member : one.members.members()) {
+    if (finding.servers.size() == 1 && member["id"] == finding.servers.front()) return &member;
+  }
+  return nullptr;
 }
 
 class Grouping {
@@ -57,7 +63,9 @@ class Grouping {
       if (silent_.contains(one.name)) add_silent(one);
     }
     for (const JudgedEnsemble& one : ensembles_) {
-      if (!silent_.contains(one.name)) add_findings(one);
+      for (const Finding& finding : one.findings) {
+        if (!silent_.contains(one.name) && is_trouble(finding)) add_finding(one, finding);
+      }
     }
     for (const Finding& finding : records_) add_record(finding);
     return std::move(incidents_);
@@ -74,7 +82,7 @@ class Grouping {
     incident.command = doctor_of(one.name);
     incident.since_ms = one.members.heard_ms() == 0 ? 0 : one.members.silent_since_ms();
     for (const Finding& finding : one.findings) {
-      if (!is_good(finding)) incident.said.push_back(finding);
+      if (is_trouble(finding)) add_said(finding, incident);
     }
     if (one.name == "global") {
       incident.advice =
@@ -121,60 +129,30 @@ class Grouping {
     });
   }
 
-  void add_findings(const JudgedEnsemble& one) {
-    std::vector<Finding> left;
-    std::copy_if(one.findings.begin(), one.findings.end(), std::back_inserter(left),
-                 [](const Finding& finding) { return !is_good(finding); });
-    for (const Json& member : one.members.members()) {
-      if (member["state"] != "serves") add_member(one.name, member, left);
-    }
-    // Where one more loss would stop it, that of a cell would, too.
-    std::vector<Finding> of_cells;
-    std::erase_if(left, [&](const Finding& finding) {
-      if (finding.id() != "cell.at_risk") return false;
-      of_cells.push_back(finding);
-      return true;
-    });
-    for (const Finding& finding : left) {
-      const bool is_whole = finding.where == kEnsemble;
-      Incident incident{finding.severity,
-                        is_whole ? title_of(one.name) : finding.where + " of " + one.name,
-                        finding.what, finding.advice};
-      incident.link = "#/servers/" + one.name;
-      incident.command = doctor_of(one.name);
-      if (is_whole && !of_cells.empty()) {
-        of_cells.insert(of_cells.begin(), finding);
-        incident.said = std::exchange(of_cells, {});
-      }
-      incidents_.push_back(std::move(incident));
-    }
-  }
-
-  // Takes from `left` what is said because this member does not serve.
-  void add_member(const std::string& ensemble, const Json& member, std::vector<Finding>& left) {
-    std::vector<Finding> said;
-    std::erase_if(left, [&](const Finding& finding) {
-      if (!is_about(finding, member)) return false;
-      said.push_back(finding);
-      return true;
-    });
-    if (said.empty()) return;
+  void add_finding(const JudgedEnsemble& one, const Finding& finding) {
+    const Json* member = member_of(one, finding);
+    const bool is_absent = member != nullptr && (*member)["state"] != "serves";
     // A voter of global that stands in a lost cell is lost with it.
-    const std::string cell = string_of(member, "cell");
-    if (ensemble == "global" && silent_.contains(cell)) {
-      for (Incident& incident : incidents_) {
-        if (incident.where != title_of(cell)) continue;
-        incident.said.insert(incident.said.end(), said.begin(), said.end());
-        return;
-      }
+    const std::string cell = is_absent && one.name == "global" ? string_of(*member, "cell") : "";
+    auto incident = silent_.contains(cell)
+                        ? std::ranges::find(incidents_, title_of(cell), &Incident::where)
+                        : incidents_.end();
+    if (incident == incidents_.end()) {
+      const std::string where = is_absent ? "server " + (*member)["id"].dump() : finding.where;
+      incident = incidents_.insert(
+          incident,
+          {finding.severity, where == kEnsemble ? title_of(one.name) : where + " of " + one.name,
+           finding.what, finding.advice, doctor_of(one.name), "#/servers/" + one.name});
+      incident->id = finding.id();
+      incident->since_ms = is_absent && (*member)["since"].is_number()
+                               ? (*member)["since"].get<int64_t>()
+                               : finding.from_ms;
     }
-    Incident incident{said.front().severity, server_name(member) + " of " + ensemble,
-                      said.front().what, said.front().advice};
-    incident.link = "#/servers/" + ensemble;
-    incident.command = doctor_of(ensemble);
-    if (member["since"].is_number()) incident.since_ms = member["since"];
-    incident.said = std::move(said);
-    incidents_.push_back(std::move(incident));
+    add_said(finding, *incident);
+    for (const Finding& effect : finding.with) {
+      if (effect.where != kEnsemble || effect.is_over) continue;
+      incident->parts.push_back("In " + title_of(one.name) + ": " + effect.what + ".");
+    }
   }
 
   // ---- records -----------------------------------------------------------------------------
@@ -272,7 +250,7 @@ Json IncidentMemory::message(const std::vector<Incident>& incidents,
   std::map<std::string, int64_t> seen;
   Json list = Json::array();
   for (const Incident& one : incidents) {
-    const std::string key = one.where + "\n" + one.what;
+    const std::string key = one.where + "\n" + std::string(one.id.empty() ? one.what : one.id);
     const auto before = first_seen_ms_.find(key);
     const int64_t first = before != first_seen_ms_.end() ? before->second
                           : has_judged_                  ? now_ms
@@ -299,7 +277,8 @@ Json IncidentMemory::message(const std::vector<Incident>& incidents,
     for (const Finding& finding : ensemble.findings) {
       if (!is_good(finding)) continue;
       const bool is_whole = finding.where == kEnsemble;
-      good.push_back({ensemble.name + (is_whole ? "" : ", " + finding.where), finding.what});
+      good.push_back(
+          {ensemble.name + (is_whole ? "" : ", " + finding.where), finding.what, finding.id()});
     }
   }
   if (records_agree) {

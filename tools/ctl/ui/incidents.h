@@ -1,10 +1,12 @@
-// From findings to incidents: what doctor and validate say a dozen times has one cause, and the
-// page says that, with what follows from it and what to do. Pure.
+// From findings to incidents. Doctor tells each cause of one ensemble once; here is what only the
+// whole toposphere shows: a lost cell, a shard whose records disagree, a lock that is waited for.
+// Pure.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tools/ctl/finding.h"
@@ -30,6 +32,7 @@ struct Incident {
   std::vector<std::string> parts = {};  // what follows from it
   std::vector<Finding> said = {};       // by doctor and validate
   int64_t since_ms = 0;                 // 0: not known here
+  std::string_view id = {};             // of doctor's: its sentence may change while it lasts
 };
 
 // `records`: what validate says of the topology. The gravest first.

@@ -1,11 +1,13 @@
 #include "tools/ctl/ui/member_watch.h"
 
+#include <algorithm>
 #include <chrono>
-#include <optional>
 #include <string>
 #include <utility>
 
 #include "tools/client/four_letter.h"
+#include "tools/ctl/past/judgement.h"
+#include "tools/ctl/past/sources.h"
 #include "tools/ctl/text.h"
 
 namespace topod::ctl::ui {
@@ -15,7 +17,8 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr int64_t kAnswerMs = 3'000;
-constexpr int64_t kMetricsMs = 1'000;
+// A whole day is long to send and to read, so it is asked for seldom, and only its beginning kept.
+constexpr int64_t kDayAgainMs = 10 * past::kMinuteMs;
 // One that dies is to be seen within a second.
 constexpr int kLooksBetween = 15;
 constexpr auto kLookBetween = milliseconds(50);
@@ -30,44 +33,6 @@ SessionPlaces places_of(const std::vector<MemberReport>& reports, const client::
     if (text) read_cons(*text, report.address, places);
   }
   return places;
-}
-
-// Where its metrics are, and how to ask there; with TLS if we have what that needs.
-struct MetricsPlace {
-  client::Address address;
-  const client::Tls* tls = nullptr;
-};
-std::optional<MetricsPlace> metrics_of(const MemberReport& report, const client::Tls* tls) {
-  const auto address = client::parse_addresses(report.address);
-  if (!report.answers() || !report.id || !address) return std::nullopt;
-  for (const bool is_secure : {true, false}) {
-    if (is_secure && tls == nullptr) continue;
-    const auto port =
-        report.conf.find(is_secure ? "metricsProvider.httpsPort" : "metricsProvider.httpPort");
-    if (port == report.conf.end()) continue;
-    MetricsPlace place{address->front(), is_secure ? tls : nullptr};
-    place.address.port = port->second;
-    return place;
-  }
-  return std::nullopt;
-}
-
-Scrapes scrapes_of(const std::vector<MemberReport>& reports, const client::Tls* tls) {
-  Scrapes scrapes;
-  for (const MemberReport& report : reports) {
-    const auto place = metrics_of(report, tls);
-    if (!place) continue;
-    const int64_t at_ms = wall_ms();
-    const std::string request =
-        "GET /metrics HTTP/1.1\r\nHost: " + place->address.text() + "\r\nConnection: close\r\n\r\n";
-    const auto answer =
-        client::four_letter_word(place->address, request, milliseconds(kMetricsMs), place->tls);
-    auto scrape = answer ? read_metrics(*answer) : std::nullopt;
-    if (!scrape) continue;
-    scrape->at_ms = at_ms;
-    scrapes[*report.id] = std::move(*scrape);
-  }
-  return scrapes;
 }
 
 }  // namespace
@@ -89,24 +54,56 @@ MemberWatch::Round MemberWatch::last() const {
   return last_;
 }
 
-void MemberWatch::scrape(Round& round) {
-  if (scraping_.valid() && scraping_.wait_for(milliseconds(0)) == std::future_status::ready) {
-    round.scrapes = scraping_.get();
-    ++round.scrape_number;
+MemberWatch::Records MemberWatch::ask_records(const std::vector<MemberReport>& reports) {
+  const auto ask = [&](int64_t since_ms) {
+    return past::read_records(past::ask_past(reports, since_ms, {kAnswerMs, tls_.get()}));
+  };
+  const int64_t now_ms = wall_ms();
+  const int64_t hour_ms = now_ms - Figures::kHourMs;
+  if (now_ms - day_before_asked_ms_ >= kDayAgainMs) {
+    day_before_asked_ms_ = now_ms;
+    const int64_t since_ms = hour_ms - past::kComparedWithMs;
+    day_before_ = ask(since_ms);
+    for (past::Record& day : day_before_) {
+      const int64_t until_ms =
+          std::min(std::max(since_ms, day.since_ms) + Figures::kHourMs + kDayAgainMs,
+                   hour_ms - past::kMinuteMs);
+      std::erase_if(day.minutes, [&](const past::Minute& one) { return one.to_ms > until_ms; });
+      std::erase_if(day.events, [&](const past::Event& one) { return one.at_ms > until_ms; });
+    }
   }
-  if (scraping_.valid() || round.at_ms - scraped_ms_ < Figures::kStepMs) return;
-  scraped_ms_ = round.at_ms;
-  scraping_ = std::async(std::launch::async, scrapes_of, round.reports, tls_.get());
+  Records records = ask(hour_ms);
+  for (past::Record& record : records) {
+    const auto day = std::ranges::find(day_before_, record.address, &past::Record::address);
+    if (day == day_before_.end() || !record.is_told) continue;
+    record.minutes.insert(record.minutes.begin(), day->minutes.begin(), day->minutes.end());
+    // Any other might be of something whose end lies in the gap.
+    const auto birth = std::ranges::find(day->events, "start", &past::Event::name);
+    if (birth != day->events.end()) record.events.insert(record.events.begin(), *birth);
+  }
+  return records;
+}
+
+void MemberWatch::follow_records(Round& round) {
+  if (asking_.valid() && asking_.wait_for(milliseconds(0)) == std::future_status::ready) {
+    round.records = std::make_shared<Records>(asking_.get());
+    ++round.records_number;
+  }
+  if (asking_.valid() || round.at_ms - asked_ms_ < Figures::kStepMs) return;
+  asked_ms_ = round.at_ms;
+  asking_ = std::async(std::launch::async,
+                       [this, reports = round.reports] { return ask_records(reports); });
 }
 
 void MemberWatch::run() {
   Round round;
+  round.tls = tls_;
   while (!is_ended_) {
     round.reports = ask_members(servers_, {kAnswerMs, tls_.get()});
     round.places = wants_places_ ? places_of(round.reports, tls_.get()) : SessionPlaces();
     round.at_ms = wall_ms();
     ++round.number;
-    scrape(round);
+    follow_records(round);
     {
       const std::scoped_lock guard(mutex_);
       last_ = round;

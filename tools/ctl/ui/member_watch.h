@@ -30,15 +30,17 @@ class MemberWatch {
   // Its end begins, and the destructor waits for it: several can end together.
   void end() { is_ended_ = true; }
 
+  using Records = std::vector<past::Record>;
   struct Round {
     uint64_t number = 0;  // 0: there was none yet
     int64_t at_ms = 0;    // since 1970
     std::vector<MemberReport> reports;
     SessionPlaces places;  // of sessions, while somebody wants to know them
-    // Of members that tell where their metrics are, and let us read them; asked for each
-    // `Figures::kStepMs`, and counted.
-    Scrapes scrapes;
-    uint64_t scrape_number = 0;
+    // The last hour, and what clients are compared with. Asked for each `Figures::kStepMs`, and
+    // counted.
+    std::shared_ptr<const Records> records = std::make_shared<Records>();
+    uint64_t records_number = 0;
+    std::shared_ptr<client::Tls> tls;  // for who asks them more
   };
   [[nodiscard]] Round last() const;
   // Where sessions are connected takes long to tell if there are many.
@@ -46,8 +48,9 @@ class MemberWatch {
 
  private:
   void run();
-  // Takes the metrics that have come into `round`, and asks for the next ones when it is time.
-  void scrape(Round& round);
+  // Takes the records that have come into `round`, and asks for the next ones when it is time.
+  void follow_records(Round& round);
+  [[nodiscard]] Records ask_records(const std::vector<MemberReport>& reports);
 
   const std::vector<client::Address> servers_;
   const std::shared_ptr<client::Tls> tls_;
@@ -55,9 +58,11 @@ class MemberWatch {
   std::atomic<bool> is_ended_ = false;
   std::atomic<bool> wants_places_ = false;
 
-  // Of the thread. Metrics come in their own time: a member that dies is to be seen at once.
-  std::future<Scrapes> scraping_;
-  int64_t scraped_ms_ = 0;
+  // Of the thread. Records come in their own time: a member that dies is to be seen at once.
+  Records day_before_;  // of who asks for them, as the next
+  int64_t day_before_asked_ms_ = 0;
+  std::future<Records> asking_;
+  int64_t asked_ms_ = 0;
 
   mutable std::mutex mutex_;
   Round last_;

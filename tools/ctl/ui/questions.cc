@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "tools/ctl/text.h"
+#include "tools/ctl/ui/past_questions.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl::ui {
@@ -33,6 +34,13 @@ int status_of(ExitCode code) {
 }
 
 std::string text_of(const Json& json) { return json.dump(-1, ' ', false, kReplace) + "\n"; }
+
+Answer answer_of(Result<std::string> found) {
+  if (found) return {.type = "application/json", .body = std::move(*found)};
+  return {.status = status_of(found.error().code),
+          .type = "application/json",
+          .body = text_of({{"why", found.error().what}})};
+}
 
 Json outline(const Znode& znode) {
   Json json = {{"name", name_in(znode.path)}, {"children", znode.children.size()}};
@@ -177,15 +185,14 @@ std::optional<std::string> value_in_query(std::string_view query, std::string_vi
 
 std::optional<http::Answer> TreeQuestions::answer(const http::Request& request) const {
   const std::string_view asked = std::string_view(request.path).substr(std::string("/api/").size());
+  if (!request.is_post && is_about_past(asked)) {
+    return answer_of(answer_of_past(asked, request.query, watch_));
+  }
   const bool is_known = request.is_post
                             ? can_write_ && (asked == "write" || asked == "delete")
                             : asked == "children" || asked == "search" || asked == "node";
   if (!is_known) return std::nullopt;
-  const Result<Json> found = request.is_post ? change(request) : ask(request);
-  if (found) return http::Answer{.type = "application/json", .body = text_of(*found)};
-  return http::Answer{.status = status_of(found.error().code),
-                      .type = "application/json",
-                      .body = text_of({{"why", found.error().what}})};
+  return answer_of((request.is_post ? change(request) : ask(request)).map(text_of));
 }
 
 Result<Json> TreeQuestions::ask(const http::Request& request) const {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "server/config/version.h"
-#include "tools/ctl/diagnosis.h"
+#include "tools/ctl/past/judgement.h"
 #include "tools/ctl/text.h"
 #include "tools/ctl/topology_check.h"
 
@@ -109,6 +109,14 @@ std::shared_ptr<TreeCopy> SphereWatch::tree(const std::string& ensemble) const {
   if (ensemble == kGlobal) return global_->tree;
   const auto found = cells_.find(ensemble);
   return found == cells_.end() ? nullptr : found->second->tree;
+}
+
+std::optional<MemberWatch::Round> SphereWatch::members(const std::string& ensemble) const {
+  const std::scoped_lock guard(mutex_);
+  if (ensemble == kGlobal) return global_->watch->last();
+  const auto found = cells_.find(ensemble);
+  if (found == cells_.end()) return std::nullopt;
+  return found->second->watch->last();
 }
 
 std::vector<std::string> SphereWatch::ensembles() const {
@@ -250,13 +258,15 @@ bool SphereWatch::look_at_members(Ensemble& one) {
   const bool was_silent = one.judged.members.silent_since_ms() != 0;
   one.judged.members.take(round.reports, round.at_ms);
   if (was_silent != (one.judged.members.silent_since_ms() != 0)) must_check_ = true;
-  one.judged.findings = diagnose(round.reports, one.name == kGlobal);
+  one.judged.findings = past::as_of_now(past::judge(*round.records, round.reports,
+                                                    {round.at_ms - past::kRecentMs, round.at_ms},
+                                                    one.name == kGlobal));
   one.queues.places = std::move(round.places);
   changes_.take("members " + one.name, facts_of(one.name, one.judged.members), round.at_ms);
   board_.put("ensemble " + one.name, ensemble_message(one.name, one.root, one.judged.members));
-  if (round.scrape_number != one.scrape_seen) {
-    one.scrape_seen = round.scrape_number;
-    const bool is_other = one.figures.take(round.reports, std::move(round.scrapes), round.at_ms);
+  if (round.records_number != one.records_seen) {
+    one.records_seen = round.records_number;
+    const bool is_other = one.figures.take(round.reports, *round.records, round.at_ms);
     board_.put("figures " + one.name, one.figures.history(one.name),
                is_other ? Board::For::kEverybody : Board::For::kNewcomers);
     board_.put("figure " + one.name, one.figures.last(one.name));

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -32,6 +33,7 @@ class SphereWatch {
 
   // Any thread. Null: there is no such ensemble, or none yet.
   [[nodiscard]] std::shared_ptr<TreeCopy> tree(const std::string& ensemble) const;
+  [[nodiscard]] std::optional<MemberWatch::Round> members(const std::string& ensemble) const;
   [[nodiscard]] std::vector<std::string> ensembles() const;
 
  private:
@@ -49,7 +51,7 @@ class SphereWatch {
     EnsembleQueues queues;
     JudgedEnsemble judged;
     Figures figures;
-    uint64_t scrape_seen = 0;
+    uint64_t records_seen = 0;
   };
 
   SphereWatch(Context& context, Board& board, std::string root);

@@ -1,7 +1,5 @@
 #include "tools/ctl/ui/figures.h"
 
-#include <limits>
-
 #include <gmock/gmock.h>
 
 namespace topod::ctl::ui {
@@ -41,33 +39,49 @@ TEST(Figures, AServerThatWasStartedAnewHasAGapAndNoNegativeRate) {
   EXPECT_TRUE(figures.last("zone1")["values"]["requests"][0].is_null());
 }
 
-TEST(Figures, OfAMemberWithMetricsLatenciesAreQuantiles) {
-  const double above = std::numeric_limits<double>::infinity();
-  const auto scrape = [&](int64_t at_ms, double requests) {
-    return Scrapes{{1, Scrape{.at_ms = at_ms,
-                              .requests = requests,
-                              .watch_events = 0,
-                              .watches = 3,
-                              .reads = {},
-                              .writes = {{0.004, requests}, {above, requests}},
-                              .flushes = {}}}};
+// Two minutes with one between them in which it was down, and a look.
+std::vector<past::Record> recorded(int64_t from_ms) {
+  const auto time = [&](int64_t minute, int64_t seconds, int64_t per_second) {
+    past::Minute one;
+    one.from_ms = from_ms + minute * 60'000 + 50;
+    one.to_ms = one.from_ms + seconds * 1'000;
+    one.requests = per_second * seconds;
+    one.writes = {.count = 1, .p99_ms = 4, .max_ms = 9};
+    return one;
   };
+  past::Record record;
+  record.server = 1;
+  record.is_told = true;
+  record.minutes = {time(0, 60, 10), time(2, 60, 30)};
+  record.look = time(3, 5, 20);
+  return {record};
+}
+
+TEST(Figures, OfAMemberWithARecordTheHourIsKnownAtOnceAndLatenciesAreQuantiles) {
+  constexpr int64_t kNowMs = 10 * Figures::kHourMs;
   Figures figures;
-  figures.take({report(0, 0, 0)}, {}, 0);
-  figures.take({report(500, 1, 1)}, {}, 5'000);
+  figures.take({report(0, 0, 0)}, {}, kNowMs - 10'000);
+  figures.take({report(500, 1, 1)}, {}, kNowMs - 5'000);
   EXPECT_EQ(figures.history("zone1")["quantiles"][0], false);
-  EXPECT_TRUE(figures.take({report(900, 20, 20)}, scrape(10'000, 100), 10'000));
+  EXPECT_TRUE(figures.take({report(900, 20, 20)}, recorded(kNowMs - 185'000), kNowMs));
   const Json history = figures.history("zone1");
   EXPECT_EQ(history["quantiles"][0], true);
-  // The means of before are not in the same line.
-  for (const Json& value : history["series"]["writes"][0]) EXPECT_TRUE(value.is_null());
-  EXPECT_FALSE(figures.take({report(950, 30, 30)}, scrape(15'000, 200), 15'000));
-  EXPECT_EQ(figures.last("zone1")["values"]["requests"][0], 20.0);
+  const Json& requests = history["series"]["requests"][0];
+  EXPECT_EQ(std::count(requests.begin(), requests.end(), 10.0), 12);
+  EXPECT_TRUE(requests[Figures::kPoints - 14].is_null());
+  EXPECT_EQ(requests[Figures::kPoints - 2], 30.0);
+  EXPECT_EQ(requests.back(), 20.0);
   EXPECT_EQ(figures.last("zone1")["values"]["writes"][0], 4.0);
-  EXPECT_EQ(figures.last("zone1")["values"]["watches"][0], 3.0);
-  // Metrics that are missing once are a gap.
-  EXPECT_FALSE(figures.take({report(990, 40, 40)}, {}, 20'000));
+  // A record that is missing once is a gap.
+  EXPECT_FALSE(figures.take({report(990, 40, 40)}, {}, kNowMs + 5'000));
   EXPECT_TRUE(figures.last("zone1")["values"]["writes"][0].is_null());
+}
+
+TEST(Figures, ADayHasAPointAMinute) {
+  const Json requests = Figures::of_day(recorded(60'000), 0)["series"]["requests"][0];
+  ASSERT_EQ(requests.size(), 1'440U);
+  EXPECT_EQ(Json(requests.begin(), requests.begin() + 5),
+            Json({nullptr, 10, nullptr, 30, nullptr}));
 }
 
 }  // namespace

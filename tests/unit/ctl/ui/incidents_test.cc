@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "tools/ctl/diagnosis.h"
+#include "tools/ctl/past/judgement.h"
 
 namespace topod::ctl::ui {
 namespace {
@@ -47,7 +47,7 @@ JudgedEnsemble judged(const std::string& name, const std::set<uint32_t>& silent)
   JudgedEnsemble one{.name = name, .members = {}, .findings = {}};
   one.members.take(reports(name, {}), kNowMs - 60'000);
   one.members.take(reports(name, silent), kNowMs);
-  one.findings = diagnose(reports(name, silent), name == "global");
+  one.findings = past::judge({}, reports(name, silent), {kNowMs, kNowMs}, name == "global");
   return one;
 }
 
@@ -71,21 +71,21 @@ TEST(Incidents, ADeadCellIsOneWithTheVoterOfGlobalThatStandsInIt) {
        .unreadable_cell = "zone2"}};
   const auto found = incidents(
       {judged("global", {2}), judged("zone1", {}), judged("zone2", {1, 2, 3})}, {}, records);
-  ASSERT_THAT(found, SizeIs(2));
+  ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].where, "cell zone2");
   EXPECT_EQ(found[0].what, "none of its 3 servers answers");
   EXPECT_EQ(found[0].since_ms, kNowMs);
   EXPECT_GE(found[0].said.size(), 5U);
-  EXPECT_EQ(found[1].where, "global topology");
-  EXPECT_THAT(found[1].what, HasSubstr("the loss of one more voter would stop it"));
+  EXPECT_THAT(found[0].parts.back(),
+              HasSubstr("In global topology: the loss of one more voter would stop it"));
 }
 
 TEST(Incidents, OneSilentServerIsOneWhateverTheOthersSayOfIt) {
   const auto found = incidents({judged("global", {}), judged("zone1", {3})});
-  ASSERT_THAT(found, SizeIs(2));
+  ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].where, "server 3 of zone1");
-  EXPECT_THAT(found[0].said, SizeIs(3));
-  EXPECT_EQ(found[1].where, "cell zone1");
+  EXPECT_THAT(found[0].said, SizeIs(4));
+  EXPECT_THAT(found[0].parts, SizeIs(1));
 }
 
 // Sentences are for people, and change.

@@ -60,7 +60,7 @@ export function sparkline(all, label) {
 }
 
 // series: [{name, values, strong, serves}], all over the same times. marks: [{at: 0..1, text}].
-export function line_chart({title, note, unit, series: whole_series, marks, at, span_text, onmove, onleave}) {
+export function line_chart({title, note, unit, series: whole_series, marks, at, span_text, onmove, onleave, onclick}) {
   const series = whole_series.map((one) => ({...one, values: thinned(one.values, 180)}));
   const top = nice_top(Math.max(...series.flatMap((one) => one.values.map((v) => v || 0))));
   const is_empty = series.every((one) => last_of(one.values) === null);
@@ -78,7 +78,7 @@ export function line_chart({title, note, unit, series: whole_series, marks, at, 
     h('figcaption', {}, h('b', {}, title), ' ', h('span', {class: 'dim'}, note)),
     h(
       'div',
-      {class: 'plot', onpointermove: onmove, onpointerleave: onleave},
+      {class: 'plot', onpointermove: onmove, onpointerleave: onleave, onclick},
       is_empty ? h('span', {class: 'nothing'}, 'nothing measured') : h('span', {class: 'most'}, unit(top)),
       h(
         'svg',

@@ -31,7 +31,7 @@ import {ui} from './ui.js';
 const incident = (one, i) =>
   h(
     'li',
-    {class: `incident ${one.severity}`, key: one.where + one.what},
+    {class: `incident ${one.severity}`, key: `${one.where} ${i}`},
     icon(one.severity),
     h(
       'div',

@@ -63,7 +63,7 @@ export function bytes(count) {
   return `${count < 10 && unit ? count.toFixed(1) : Math.round(count)} ${units[unit]}`;
 }
 
-// Members tell latencies as p99 in their metrics, or only as means.
+// Members tell latencies as p99 in their records, or only as means.
 export function latency_kind(all_figures) {
   const kinds = new Set(all_figures.flatMap((one) => one.quantiles));
   if (kinds.size > 1) return 'p99 or mean';

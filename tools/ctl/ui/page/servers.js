@@ -1,8 +1,9 @@
 // Every server of every ensemble, and how the chosen ensemble has fared.
 import {line_chart} from './chart.js';
 import {h} from './dom.js';
-import {ago, bytes, clock, empty, icon, in_ms, latency_kind, per_second, short_number, told, whole} from './parts.js';
-import {all_ensembles, ensemble_of, state} from './state.js';
+import {ago, bytes, clock, day_and_clock, empty, icon, in_ms, latency_kind, per_second, short_number, told, whole} from './parts.js';
+import {causes_of, choose_minute, clients_of, past_of} from './past.js';
+import {all_ensembles, ensemble_of, now, state} from './state.js';
 import {changed, ui} from './ui.js';
 
 const CHARTS = [
@@ -58,20 +59,32 @@ function server_row(one) {
 // Doctor's sentence on what may fail, if it is good news; else it stands among what is wrong.
 function said_of_losses(name) {
   const good = state.findings ? state.findings.good : [];
-  const found = good.find(([where, what]) => where === name && what.endsWith('may fail now'));
+  const found = good.find(([where, , id]) => where === name && id === 'good.quorum');
   return found ? `; ${found[1]}` : '';
 }
 
-function figures_of(chosen, figures, ensembles) {
-  const points = SPANS[ui.span][1];
-  const from = figures.from + (721 - points) * figures.step;
-  const until = figures.from + 720 * figures.step;
+function choose_span(span, day) {
+  Object.assign(ui, {span, day, minute: null});
+  changed();
+}
+
+function figures_of(chosen, live, ensembles) {
+  const past = past_of(chosen.name);
+  const figures = (ui.day && past.answer && past.answer.figures) || live;
+  const all_points = figures.members.length ? figures.series.requests[0].length : 2;
+  const points = figures === live ? SPANS[ui.span][1] : all_points;
+  const until = figures.from + (all_points - 1) * figures.step;
+  const from = until - (points - 1) * figures.step;
   const marks = state.events
-    .filter((one) => one.kind === 'server' && one.where === chosen.name && one.at > from)
+    .filter((one) => one.kind === 'server' && one.where === chosen.name && one.at > from && one.at < until)
     .map((one) => ({at: (one.at - from) / (until - from), text: one.what.split(';')[0]}));
-  const onmove = (event) => {
+  const part_at = (event) => {
     const box = event.currentTarget.getBoundingClientRect();
-    ui.at = Math.min(1, Math.max(0, (event.clientX - box.left) / box.width));
+    return Math.min(1, Math.max(0, (event.clientX - box.left) / box.width));
+  };
+  const onclick = (event) => choose_minute(from + part_at(event) * (until - from));
+  const onmove = (event) => {
+    ui.at = part_at(event);
     changed();
   };
   const onleave = () => {
@@ -109,22 +122,38 @@ function figures_of(chosen, figures, ensembles) {
             {
               type: 'button',
               key: title,
-              'aria-pressed': String(ui.span === i),
-              onclick: () => {
-                ui.span = i;
-                changed();
-              },
+              'aria-pressed': String(!ui.day && ui.span === i),
+              onclick: () => choose_span(i, ''),
             },
             title,
           ),
         ),
       ),
+      h('input', {
+        type: 'date',
+        'aria-label': 'Day',
+        value: ui.day,
+        max: day_and_clock(now()).slice(0, 10),
+        onchange: (event) => choose_span(ui.span, event.target.value),
+      }),
+      h(
+        'a',
+        {
+          class: 'download',
+          href: `/api/record?ensemble=${encodeURIComponent(chosen.name)}`,
+          download: `${chosen.name}.record`,
+          title: 'For topoctl doctor --record',
+        },
+        'Download the record',
+      ),
       h('span', {class: 'dim'}, ui.at === null ? '' : `at ${clock(from + ui.at * (until - from))}`),
     ),
+    causes_of(past, from, until),
+    clients_of(chosen.name),
     h(
       'div',
       {class: 'charts'},
-      CHARTS.map(([key, title, note, unit]) =>
+      (figures.members.length ? CHARTS : []).map(([key, title, note, unit]) =>
         line_chart({
           title,
           note: LATENCIES.has(key) ? `${latency_kind([figures])}, ${note}` : note,
@@ -132,6 +161,7 @@ function figures_of(chosen, figures, ensembles) {
           marks,
           onmove,
           onleave,
+          onclick,
           at: ui.at,
           span_text: [clock(from).slice(0, 5), clock(until).slice(0, 5)],
           series: figures.series[key].map((values, i) => {
@@ -139,8 +169,8 @@ function figures_of(chosen, figures, ensembles) {
             const member = chosen.members.find((one) => one.id === id) || {};
             return {
               name: (chosen.name === 'global' && member.cell) || `server ${id}`,
-              strong: member.role === 'leader' && member.state === 'serves',
-              serves: member.state === 'serves',
+              strong: figures === live && member.role === 'leader' && member.state === 'serves',
+              serves: figures !== live || member.state === 'serves',
               values: values.slice(-points),
             };
           }),
