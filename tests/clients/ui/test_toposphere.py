@@ -52,7 +52,8 @@ class Toposphere(PageCase):
                         ' && document.querySelector(".incident.problem") === null')
 
     def findings_missing_on(self, page):
-        found = [one['what'] for one in self.told('doctor', code=None)]
+        # What is over stands on the line of time of its servers.
+        found = [one['what'] for one in self.told('doctor', code=None) if one['severity'] != 'note']
         # Also what is folded away, as all that is good is beside any warning.
         shown = page.ask('document.body.textContent')
         return [what for what in found
