@@ -33,6 +33,7 @@ constexpr int64_t kTickMsMin = 10;
 constexpr int64_t kTickMsMax = 100;
 // After this time a stop no longer waits for clients that do not read their replies.
 constexpr auto kStopMax = milliseconds(5'000);
+constexpr auto kRecordMax = milliseconds(1'000);
 
 // The disk's content is unknown after an error; the next start reads it again.
 [[noreturn]] void die(const char* part, const std::string& why) {
@@ -83,6 +84,8 @@ Result<> Server::start() {
   join(std::move(data));
   serve();
   keys_.start();
+  // Who is killed in its first moment has started all the same.
+  record_.flush(kRecordMax);
   return {};
 }
 
@@ -332,7 +335,7 @@ int Server::run() {
   while (!stopped()) turn();
   finish();
   // All is on disk. Taking the parts down would wait for a name server that may never answer.
-  record_.flush(kStopMax);
+  record_.flush(kRecordMax);
   if (links_.await_name()) std::_Exit(0);
   return 0;
 }
