@@ -55,10 +55,11 @@ def stored_data(member):
     """Hashes of what is written in each file of its data directory.
 
     Log that is only prepared is blank. Locks do not count: they name the process that has them.
+    Nor does the record, which tells of the refusal.
     """
     written = {}
     for path in member.data_dir.rglob('*'):
-        if path.is_file() and 'lock' not in path.name:
+        if path.is_file() and 'lock' not in path.name and path.name != 'record':
             with open(path, 'rb') as file:
                 blocks = iter(lambda: file.read(len(BLANK)), b'')
                 written[path] = [hash(block) for block in blocks if block != BLANK]
