@@ -9,7 +9,7 @@
 
 namespace topod::grpc {
 
-void MessageQueue::add(replica::ClientBytes message) {
+void MessageQueue::add(replica::ClientBytes&& message) {
   replica::ClientBytes& last = messages_.emplace_back(std::string(1, '\0'));  // not compressed
   JuteWriter(last.own).write_int(static_cast<int32_t>(message.size()));
   last.take(message);

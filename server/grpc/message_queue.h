@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
+#include <list>
 #include <string>
 
 #include "server/replica/client_bytes.h"
@@ -11,7 +11,7 @@ namespace topod::grpc {
 
 class MessageQueue {
  public:
-  void add(replica::ClientBytes message);
+  void add(replica::ClientBytes&& message);
   // Appends the next bytes to `out`: so many, of which there must be enough.
   void take(size_t bytes, std::string& out);
   // Forgets all messages of which nothing has been taken.
@@ -23,7 +23,8 @@ class MessageQueue {
   [[nodiscard]] bool empty() const { return size_ == 0; }
 
  private:
-  std::deque<replica::ClientBytes> messages_;
+  // Most calls have one, and a deque takes memory before it has any.
+  std::list<replica::ClientBytes> messages_;
   bool is_begun_ = false;  // the first one
   size_t size_ = 0;
   size_t own_size_ = 0;

@@ -1,5 +1,6 @@
 #include "server/net/etcd_connection.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <asio/buffer.hpp>
@@ -165,7 +166,12 @@ size_t EtcdConnection::go_on_sending(size_t bytes_max) {
 size_t EtcdConnection::write(size_t bytes_max) {
   size_t done = 0;
   while (!is_blocked_ && !is_dropped_ && done < bytes_max) {
-    if (out_.empty()) session_->write(out_.own, limits::kReadChunkBytes);
+    if (out_.empty()) {
+      // A long answer is not to be copied again each time that the buffer doubles.
+      const size_t unsent = std::min(session_->unsent_bytes(), limits::kReadChunkBytes);
+      if (unsent > kKeptOutBytes) out_.own.reserve(2 * unsent);
+      session_->write(out_.own, limits::kReadChunkBytes);
+    }
     if (is_all_out()) break;
     done += write_some(bytes_max - done);
   }

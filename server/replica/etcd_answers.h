@@ -2,6 +2,7 @@
 // thread.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "server/replica/config.h"
 #include "server/replica/etcd_calls.h"
 #include "server/state/etcd_keys.h"
+#include "server/state/etcd_wire.h"
 #include "server/state/long_answers.h"
 #include "server/state/state.h"
 #include "server/zab/zab.h"
@@ -22,25 +24,31 @@ class EtcdAnswers {
   EtcdAnswers(const ReplicaConfig& config, const state::State& state, const zab::Zab& zab)
       : config_(config), state_(state), zab_(zab) {}
 
-  // Of what is applied now.
-  [[nodiscard]] etcd::ResponseHeader header() const {
-    etcd::ResponseHeader header;
-    header.set_cluster_id(zab_.membership().ensemble().value());
-    header.set_member_id(config_.self.value());
-    header.set_revision(state::revision_of(state_).value());
-    header.set_raft_term(epoch_of(state_.applied).value());
-    return header;
+  // The beginning of a message, with room for so many bytes behind it.
+  [[nodiscard]] ClientBytes header(Zxid revision, size_t more_bytes) const {
+    ClientBytes message;
+    message.own.reserve(kHeaderBytesMax + more_bytes);
+    state::append_header({.cluster_id = zab_.membership().ensemble().value(),
+                          .member_id = config_.self.value(),
+                          .revision = revision.value(),
+                          .raft_term = epoch_of(state_.applied).value()},
+                         message.own);
+    return message;
   }
 
-  // One of several messages; the call goes on.
+  // One of several messages; the call goes on. Without a revision it is of what is applied now.
   template <class Response>
-  void tell(const EtcdStream& stream, Response response) {
-    *response.mutable_header() = header();
-    tell_as_is(stream, ClientBytes(response.SerializeAsString()));
+  void tell(const EtcdStream& stream, Response response, std::optional<Zxid> revision = {}) {
+    response.clear_header();
+    ClientBytes message = header(revision.value_or(state::revision_of(state_)), 0);
+    response.AppendToString(&message.own);
+    tell_as_is(stream, std::move(message));
   }
-  void tell_as_is(const EtcdStream& stream, ClientBytes message) {
+  void tell_as_is(const EtcdStream& stream, ClientBytes&& message) {
     bytes_ += message.own_size();
-    answers_.push_back({stream, std::move(message), std::nullopt});
+    EtcdAnswer& answer = answers_.emplace_back();
+    answer.stream = stream;
+    answer.message = std::move(message);
   }
   // The only one.
   template <class Response>
@@ -55,10 +63,9 @@ class EtcdAnswers {
   }
   // Likewise. `body` is a serialized message without a header.
   void answer_with(const EtcdStream& stream, const std::string& body) {
-    // Whatever the message, its header is field 1, as in this one.
-    etcd::LeaseRevokeResponse only_header;
-    *only_header.mutable_header() = header();
-    tell_as_is(stream, ClientBytes(only_header.SerializeAsString().append(body)));
+    ClientBytes message = header(state::revision_of(state_), body.size());
+    message.own += body;
+    tell_as_is(stream, std::move(message));
     answers_.back().end = EtcdStatus{};
   }
   // Likewise, in pieces.
@@ -92,6 +99,8 @@ class EtcdAnswers {
   void count_work(size_t bytes) { bytes_ += bytes; }
 
  private:
+  // And a few numbers behind it.
+  static constexpr size_t kHeaderBytesMax = 64;
   // Copying so much costs less than another piece.
   static constexpr size_t kShortBytes = 4'096;
 

@@ -143,12 +143,13 @@ void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::stri
     return;
   }
   const Connection& connection = *connections_.find(stream.connection);
-  entry_.Clear();
+  entry_.clear_time_ms();
   const uint64_t number = parts_.forwarding.number(entry_);
   entry::ClientWrite& write = *entry_.mutable_etcd_write();
+  write.Clear();  // it keeps its memory, which that of the entry would free
   write.set_connection(stream.connection.value());
   write.set_op(static_cast<int32_t>(op));
-  write.set_body(bytes.data(), bytes.size());
+  write.mutable_body()->assign(bytes);
   for (const state::AuthId& id : connection.ids) {
     entry::AuthId* const copy = write.add_auth_ids();
     copy->set_scheme(id.scheme);

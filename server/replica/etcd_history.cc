@@ -4,42 +4,39 @@
 #include <optional>
 
 #include "proto/etcd.pb.h"
-#include "server/state/etcd_changes.h"
-#include "server/state/etcd_read.h"
+#include "server/state/etcd_wire.h"
 
 namespace topod::replica {
 
 EtcdEvent event_of(const state::State& state, Zxid zxid, std::string key, state::NodeSlot slot) {
-  etcd::Event shown;
+  using etcd::Event;
+  std::string bytes;
   if (slot != state::kNoNode) {
-    state::show_key(state.tree, slot, key, true, *shown.mutable_kv());
+    const state::Tree& tree = state.tree;
+    const std::string_view value = tree.data(slot).value_or("");
+    state::append_key(Event::kKvFieldNumber, state::shown_as(key, value, tree.fields(slot)), bytes);
   } else {
-    shown.set_type(etcd::Event::DELETE);
-    shown.mutable_kv()->set_key(key);
-    shown.mutable_kv()->set_mod_revision(zxid.value());
+    state::append_number(Event::kTypeFieldNumber, Event::DELETE, bytes);
+    state::append_key(Event::kKvFieldNumber, {.key = key, .mod_revision = zxid.value()}, bytes);
   }
   return {.zxid = zxid,
           .key = std::move(key),
           .is_deletion = slot == state::kNoNode,
-          .bytes = {shown.SerializeAsString()}};
+          .bytes = {std::move(bytes)}};
 }
 
-std::vector<EtcdEvent> events_of(const state::State& state, const state::Effects& effects) {
-  std::vector<EtcdEvent> events;
-  for (state::KeyChange& change : state::key_changes(state, effects)) {
-    EtcdEvent& event =
-        events.emplace_back(event_of(state, state.changed, std::move(change.key), change.slot));
-    event.is_new = change.is_new;
-    if (change.past != 0) {
-      const state::PastNode& past = effects.past[change.past - 1];
-      etcd::Event only_past;
-      state::show_key(past.fields, past.data, event.key, *only_past.mutable_prev_kv());
-      event.past.own = only_past.SerializeAsString();
-    }
-    const state::Acl& acl = state.checked_acl(change.acl);
-    if (!state::permits_anyone(acl, kPermRead)) event.acl = acl;
+EtcdEvent event_of(const state::State& state, const state::Effects& effects,
+                   state::KeyChange&& change) {
+  EtcdEvent event = event_of(state, state.changed, std::move(change.key), change.slot);
+  event.is_new = change.is_new;
+  if (change.past != 0) {
+    const state::PastNode& past = effects.past[change.past - 1];
+    state::append_key(etcd::Event::kPrevKvFieldNumber,
+                      state::shown_as(event.key, past.data, past.fields), event.past.own);
   }
-  return events;
+  const state::Acl& acl = state.checked_acl(change.acl);
+  if (!state::permits_anyone(acl, kPermRead)) event.acl = acl;
+  return event;
 }
 
 EtcdHistory::Iterator EtcdHistory::first_after(Zxid revision) const {

@@ -8,12 +8,12 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "proto/ids.h"
 #include "proto/limits.h"
 #include "server/replica/client_bytes.h"
 #include "server/state/acl.h"
+#include "server/state/etcd_changes.h"
 #include "server/state/etcd_listing.h"
 #include "server/state/evaluate.h"
 #include "server/state/long_answers.h"
@@ -58,9 +58,9 @@ struct EtcdEvent {
 // That this key got the value that it has now; or, without a znode, that it was deleted.
 [[nodiscard]] EtcdEvent event_of(const state::State& state, Zxid zxid, std::string key,
                                  state::NodeSlot slot);
-// The events of an entry that has just been evaluated: one for each key, in the order of etcd's.
-[[nodiscard]] std::vector<EtcdEvent> events_of(const state::State& state,
-                                               const state::Effects& effects);
+// What an entry that has just been evaluated has done to a key.
+[[nodiscard]] EtcdEvent event_of(const state::State& state, const state::Effects& effects,
+                                 state::KeyChange&& change);
 
 class EtcdHistory {
  public:
@@ -70,7 +70,7 @@ class EtcdHistory {
     bytes_ = shared_bytes_ = 0;
     begin_ = changed;
   }
-  void add(EtcdEvent event) {
+  void add(EtcdEvent&& event) {
     bytes_ += size_of(event);
     shared_bytes_ += shared_size_of(event);
     events_.push_back(std::move(event));

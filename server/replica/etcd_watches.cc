@@ -104,12 +104,10 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
   watch.wants_fragments = request.fragment();
 
   etcd::WatchResponse created;
-  // Some clients go on from here if they are cut off before the events come.
-  *created.mutable_header() = answers_.header();
-  created.mutable_header()->set_revision(watch.from.value() - 1);
   created.set_watch_id(id.number);
   created.set_created(true);
-  answers_.tell_as_is(stream, ClientBytes(created.SerializeAsString()));
+  // Some clients go on from its revision if they are cut off before the events come.
+  answers_.tell(stream, std::move(created), Zxid(watch.from.value() - 1));
   ++counts_[stream.connection];
   if (MUTANT(EtcdWatchSkips)) watch.from = std::max(watch.from, Zxid(revision + 1));
   // Most have missed little, and do not wait for those that have the tree searched.
@@ -230,14 +228,10 @@ void EtcdWatches::add(const WatchId& id, const Watch& watch, const EtcdEvent& ev
 // Its header says up to where the watch has been told everything.
 void EtcdWatches::send(const WatchId& id, Response& response, bool is_fragment) {
   if (response.events.empty()) return;
-  etcd::WatchResponse head;
-  *head.mutable_header() = answers_.header();
-  head.mutable_header()->set_revision(response.last.value());
-  head.set_watch_id(id.number);
-  head.set_fragment(is_fragment);
-  ClientBytes message;
-  message.own.reserve(response.events.own.size() + 64);
-  head.AppendToString(&message.own);
+  using etcd::WatchResponse;
+  ClientBytes message = answers_.header(response.last, response.events.own.size());
+  state::append_number(WatchResponse::kWatchIdFieldNumber, id.number, message.own);
+  state::append_number(WatchResponse::kFragmentFieldNumber, is_fragment ? 1 : 0, message.own);
   message.take(response.events);
   answers_.tell_as_is(id.stream, std::move(message));
 }
@@ -245,7 +239,8 @@ void EtcdWatches::send(const WatchId& id, Response& response, bool is_fragment) 
 void EtcdWatches::applied(const state::Effects& effects) {
   if (effects.events.empty()) return;
   std::map<WatchId, Response> told;
-  for (EtcdEvent& event : events_of(state_, effects)) {
+  for (state::KeyChange& change : state::key_changes(state_, effects)) {
+    EtcdEvent event = event_of(state_, effects, std::move(change));
     const auto share = [&](std::string bytes) { return answers_.share(std::move(bytes)); };
     event.bytes.share(share);
     event.past.share(share);

@@ -1,8 +1,8 @@
 #include "server/state/etcd_changes.h"
 
 #include <algorithm>
-#include <map>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "server/state/etcd_keys.h"
@@ -14,31 +14,34 @@ namespace {
 // What an entry has done to one path, however often.
 struct PathChange {
   std::string_view path;
-  bool had_data = false;  // before
-  uint32_t past = 0;      // likewise
-  size_t place = 0;       // among all events: the last one that was about it as a key
-  bool was_key = false;   // by then
-  SessionId owner = {};   // if it was ephemeral and is gone
-  AclId acl = {};
+  const TreeEvent* first;
+  const TreeEvent* last;
+  const TreeEvent* place;  // the last one that was about it as a key, if there is any
 };
 
 std::vector<PathChange> path_changes(const Effects& effects) {
-  std::map<std::string_view, PathChange> by_path;
-  for (size_t i = 0; i < effects.events.size(); ++i) {
-    const TreeEvent& event = effects.events[i];
-    if (event.type == EventType::kNodeChildrenChanged) continue;
-    const std::string_view path = effects.path_of(event);
-    const auto [found, is_first] = by_path.try_emplace(path);
-    PathChange& change = found->second;
-    if (is_first) change = {.path = path, .had_data = event.had_data, .past = event.past};
-    // What goes on as a directory, or begins as one, is told of when it is a key.
-    if (event.had_data || !change.was_key) change.place = i;
-    change.was_key = change.was_key || event.had_data;
-    change.owner = event.owner;
-    change.acl = event.acl;
-  }
   std::vector<PathChange> changes;
-  for (const auto& [path, change] : by_path) changes.push_back(change);
+  changes.reserve(effects.events.size());
+  for (const TreeEvent& event : effects.events) {
+    if (event.type == EventType::kNodeChildrenChanged) continue;
+    changes.push_back({effects.path_of(event), &event, &event, &event});
+  }
+  if (changes.size() < 2) return changes;
+  // Equal paths come together. Most differ in their lengths.
+  std::sort(changes.begin(), changes.end(), [](const PathChange& a, const PathChange& b) {
+    return std::tuple(a.path.size(), a.path, a.first) < std::tuple(b.path.size(), b.path, b.first);
+  });
+  auto kept = changes.begin();
+  for (auto next = kept + 1; next != changes.end(); ++next) {
+    if (next->path != kept->path) {
+      *++kept = *next;
+      continue;
+    }
+    kept->last = next->last;
+    // What goes on as a directory, or begins as one, is told of when it is a key.
+    if (next->place->had_data || !kept->place->had_data) kept->place = next->place;
+  }
+  changes.erase(kept + 1, changes.end());
   std::sort(changes.begin(), changes.end(),
             [](const PathChange& a, const PathChange& b) { return a.place < b.place; });
   return changes;
@@ -55,20 +58,19 @@ bool was_lease(const State& state, const Effects& effects, SessionId owner) {
 
 std::vector<KeyChange> key_changes(const State& state, const Effects& effects) {
   std::vector<KeyChange> changes;
-  for (const PathChange& change : path_changes(effects)) {
-    const std::string_view path = change.path;
+  for (const auto& [path, first, last, place] : path_changes(effects)) {
     if (is_hidden(path)) continue;
-    const NodeSlot slot = state.tree.find(path);
+    const NodeSlot slot = last->type == EventType::kNodeDeleted ? kNoNode : state.tree.find(path);
     const bool is_put = slot != kNoNode && state.tree.data(slot).has_value();
-    if (!is_put && !change.had_data) continue;
-    const SessionId lease = was_lease(state, effects, change.owner) ? change.owner : SessionId{};
+    if (!is_put && !first->had_data) continue;
+    const SessionId lease = was_lease(state, effects, last->owner) ? last->owner : SessionId{};
     std::string key =
         is_put ? key_of(state, slot, path)
-               : shown_key(state, change.owner == SessionId{} ? std::string(path)
-                                                              : key_of_ephemeral(path, lease));
+               : shown_key(state, last->owner == SessionId{} ? std::string(path)
+                                                             : key_of_ephemeral(path, lease));
     if (key.empty()) continue;
     changes.push_back(
-        {std::move(key), is_put ? slot : kNoNode, !change.had_data, change.past, change.acl});
+        {std::move(key), is_put ? slot : kNoNode, !first->had_data, first->past, last->acl});
   }
   // A lease takes its keys along in their order.
   if (effects.closed_session != SessionId{}) {

@@ -41,18 +41,18 @@ NodeSlot block_of(const Tree& tree, NodeSlot list, int64_t age) {
 
 // ---- lines -----------------------------------------------------------------------------------
 
-std::string line_of(const State& state, const KeyChange& change) {
+void append_line(const State& state, const KeyChange& change, std::string& lines) {
   char digits[17];
-  std::string line(digits,
-                   std::to_chars(digits, digits + sizeof digits, state.changed.value(), 16).ptr);
-  line.append(" ").append(path_of_key(change.key));
+  lines.append(digits,
+               std::to_chars(digits, digits + sizeof digits, state.changed.value(), 16).ptr);
+  lines.append(" ").append(path_of_key(change.key));
   if (const Acl& acl = state.acls.get(change.acl); !permits_anyone(acl, kPermRead)) {
     constexpr std::string_view kDigits = "0123456789abcdef";
-    line += '\t';
+    lines += '\t';
     for (const char byte : serialize_acl(acl))
-      line += {kDigits[byte >> 4 & 15], kDigits[byte & 15]};
+      lines += {kDigits[byte >> 4 & 15], kDigits[byte & 15]};
   }
-  return line.append("\n");
+  lines += '\n';
 }
 
 template <class Number>
@@ -69,7 +69,7 @@ std::optional<Deletion> deletion_in(std::string_view line, const KeyRange& range
   if (space == line.npos || !read_hexadecimal(line.substr(0, space), zxid)) return std::nullopt;
   line.remove_prefix(space + 1);
   const size_t tab = line.find('\t');
-  Deletion deletion{Zxid(zxid), key_at(line.substr(0, tab))};
+  Deletion deletion{Zxid(zxid), key_at(std::string(line.substr(0, tab)))};
   if (deletion.key.empty() || !range.contains(deletion.key)) return std::nullopt;
   if (tab == line.npos) return deletion;
   std::string bytes;
@@ -109,8 +109,10 @@ class DeletionsWriter {
       }
       const size_t room = kDeletionsBlockBytes - tree_.data_length(block);
       const size_t taken = lines.find('\n', std::min(room, lines.size()) - 1) + 1;
-      std::string text(tree_.data(block).value_or(std::string_view{}));
-      writer_.set_data(block, text.append(lines.substr(0, taken)));
+      std::string text;
+      text.reserve(tree_.data_length(block) + taken);
+      text.append(tree_.data(block).value_or(std::string_view{})).append(lines.substr(0, taken));
+      writer_.set_data(block, text);
       raise_mzxid(block, state_.changed);
       lines.remove_prefix(taken);
     }
@@ -176,9 +178,9 @@ void list_deletions(State& state, int64_t time_ms, const Effects& effects) {
   std::string lines;
   for (const KeyChange& change : key_changes(state, effects)) {
     if (change.slot != kNoNode || MUTANT(EtcdDeletionUnlisted)) continue;
-    const std::string line = line_of(state, change);
-    lines += line;
-    if (line.size() > kDeletionLineBytesMax || lines.size() > kDeletionsBytesMax) {
+    const size_t before = lines.size();
+    append_line(state, change, lines);
+    if (lines.size() - before > kDeletionLineBytesMax || lines.size() > kDeletionsBytesMax) {
       return writer.raise_mzxid(list, state.changed);
     }
   }

@@ -130,8 +130,11 @@ std::string key_of_ephemeral(std::string_view path, SessionId lease) {
 
 bool is_renamed(const State& state, NodeSlot slot) {
   const Tree& tree = state.tree;
-  return tree.fields(slot).kind == NodeKind::kEphemeral && is_sequence_name(tree.name(slot)) &&
-         key_of(state, slot, tree.path(slot)) != shown_key(state, tree.path(slot));
+  if (tree.fields(slot).kind != NodeKind::kEphemeral || !is_sequence_name(tree.name(slot))) {
+    return false;
+  }
+  const std::string path = tree.path(slot);
+  return key_of(state, slot, path) != shown_key(state, path);
 }
 
 std::string key_of(const State& state, NodeSlot slot, std::string_view path) {
@@ -144,7 +147,7 @@ std::string key_of(const State& state, NodeSlot slot, std::string_view path) {
 }
 
 std::string shown_key(const State& state, std::string path) {
-  return state.feature_level >= kWholeEtcdLevel ? key_at(path) : std::move(path);
+  return state.feature_level >= kWholeEtcdLevel ? key_at(std::move(path)) : std::move(path);
 }
 
 std::string place_of(const State& state, std::string_view key) {

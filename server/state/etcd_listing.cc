@@ -3,7 +3,6 @@
 #include <google/protobuf/io/coded_stream.h>
 
 #include <algorithm>
-#include <array>
 #include <compare>
 #include <utility>
 
@@ -16,35 +15,11 @@ namespace topod::state {
 namespace {
 
 using google::protobuf::io::CodedInputStream;
-using google::protobuf::io::CodedOutputStream;
 using SortTarget = etcd::RangeRequest::SortTarget;
 
 // A new one begins behind so many bytes. Long enough to be sent well, and short enough to be
 // searched and changed.
 constexpr size_t kBlockBytes = size_t{64} * 1024;
-// A number takes at most ten bytes, and its tag one.
-constexpr size_t kNumberBytesMax = 11;
-
-constexpr uint8_t tag_of_number(int field) { return static_cast<uint8_t>(field << 3); }
-constexpr uint8_t tag_of_bytes(int field) { return static_cast<uint8_t>(field << 3 | 2); }
-
-uint8_t* write_number(int field, int64_t value, uint8_t* out) {
-  if (value == 0) return out;  // as it is read where it is missing
-  *out++ = tag_of_number(field);
-  return CodedOutputStream::WriteVarint64ToArray(static_cast<uint64_t>(value), out);
-}
-
-size_t size_of_bytes(std::string_view bytes) {
-  if (bytes.empty()) return 0;
-  return 1 + CodedOutputStream::VarintSize32(static_cast<uint32_t>(bytes.size())) + bytes.size();
-}
-
-uint8_t* write_bytes(int field, std::string_view bytes, uint8_t* out) {
-  if (bytes.empty()) return out;
-  *out++ = tag_of_bytes(field);
-  out = CodedOutputStream::WriteVarint32ToArray(static_cast<uint32_t>(bytes.size()), out);
-  return CodedOutputStream::WriteRawToArray(bytes.data(), static_cast<int>(bytes.size()), out);
-}
 
 // A field of a block: its whole length, and the key in it.
 struct Written {
@@ -104,14 +79,9 @@ EtcdResult<bool> EtcdListing::go_on(const EtcdReader& reader, size_t work_bytes)
   return false;
 }
 
-EtcdListing::Shown EtcdListing::shown(NodeSlot slot, std::string_view key) const {
-  const NodeFields& fields = state_->tree.fields(slot);
-  return {.key = key,
-          .value = state_->tree.data(slot).value_or(std::string_view{}),
-          .create_revision = fields.czxid.value(),
-          .mod_revision = fields.mzxid.value(),
-          .version = version_of(fields),
-          .lease = lease_of(fields)};
+ShownKey EtcdListing::shown(NodeSlot slot, std::string_view key) const {
+  const Tree& tree = state_->tree;
+  return shown_as(key, tree.data(slot).value_or(std::string_view{}), tree.fields(slot));
 }
 
 EtcdResult<void> EtcdListing::add_found(const EtcdReader& reader) {
@@ -134,7 +104,7 @@ EtcdResult<void> EtcdListing::add_first_earlier() {
               was.lease()});
 }
 
-EtcdResult<void> EtcdListing::add(const Shown& key) {
+EtcdResult<void> EtcdListing::add(const ShownKey& key) {
   // It has changed before the history begins.
   if (is_of_the_past() && key.mod_revision > request_.revision()) {
     return tl::unexpected(etcd::kCompacted);
@@ -170,7 +140,7 @@ EtcdResult<void> EtcdListing::finish() {
   return tl::unexpected(etcd::kCompacted);
 }
 
-bool EtcdListing::passes_filters(const Shown& key) const {
+bool EtcdListing::passes_filters(const ShownKey& key) const {
   const auto is_inside = [](int64_t revision, int64_t min, int64_t max) {
     return revision >= min && (max == 0 || revision <= max);
   };
@@ -180,32 +150,9 @@ bool EtcdListing::passes_filters(const Shown& key) const {
 }
 
 // As a field of a RangeResponse that holds a KeyValue.
-void EtcdListing::write(const Shown& shown, std::string& out) const {
-  using etcd::KeyValue;
-  const std::string_view key = shown.key;
-  const bool has_value =
-      !request_.keys_only() || request_.sort_target() == etcd::RangeRequest::VALUE;
-  const std::string_view value = has_value ? shown.value : std::string_view{};
-  std::array<uint8_t, 3 * kNumberBytesMax> numbers;
-  uint8_t* end = numbers.data();
-  end = write_number(KeyValue::kCreateRevisionFieldNumber, shown.create_revision, end);
-  end = write_number(KeyValue::kModRevisionFieldNumber, shown.mod_revision, end);
-  end = write_number(KeyValue::kVersionFieldNumber, shown.version, end);
-  std::array<uint8_t, kNumberBytesMax> lease;
-  uint8_t* const lease_end = write_number(KeyValue::kLeaseFieldNumber, shown.lease, lease.data());
-
-  const auto size = static_cast<uint32_t>(size_of_bytes(key) + size_of_bytes(value) +
-                                          static_cast<size_t>(end - numbers.data()) +
-                                          static_cast<size_t>(lease_end - lease.data()));
-  const size_t place = out.size();
-  out.resize(place + 1 + CodedOutputStream::VarintSize32(size) + size);
-  auto* next = reinterpret_cast<uint8_t*>(out.data() + place);
-  *next++ = tag_of_bytes(etcd::RangeResponse::kKvsFieldNumber);
-  next = CodedOutputStream::WriteVarint32ToArray(size, next);
-  next = write_bytes(KeyValue::kKeyFieldNumber, key, next);
-  next = std::copy(numbers.data(), end, next);
-  next = write_bytes(KeyValue::kValueFieldNumber, value, next);
-  std::copy(lease.data(), lease_end, next);
+void EtcdListing::write(ShownKey shown, std::string& out) const {
+  if (request_.keys_only() && request_.sort_target() != etcd::RangeRequest::VALUE) shown.value = {};
+  append_key(etcd::RangeResponse::kKvsFieldNumber, shown, out);
 }
 
 // ---- changes meanwhile -----------------------------------------------------------------------
@@ -269,12 +216,10 @@ void EtcdListing::replace(NodeSlot slot, std::string_view key) {
 
 std::vector<std::string> EtcdListing::take() {
   if (!is_sorted_) sort();
-  std::array<uint8_t, 2 * kNumberBytesMax> numbers;
-  uint8_t* end = numbers.data();
-  end = write_number(etcd::RangeResponse::kMoreFieldNumber, matching_ > limit_ ? 1 : 0, end);
-  end = write_number(etcd::RangeResponse::kCountFieldNumber, static_cast<int64_t>(count_), end);
   if (blocks_.empty()) blocks_.emplace_back();
-  blocks_.back().append(numbers.data(), end);
+  std::string& last = blocks_.back();
+  append_number(etcd::RangeResponse::kMoreFieldNumber, matching_ > limit_ ? 1 : 0, last);
+  append_number(etcd::RangeResponse::kCountFieldNumber, static_cast<int64_t>(count_), last);
   return std::move(blocks_);
 }
 

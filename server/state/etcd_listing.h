@@ -17,6 +17,7 @@
 
 #include "proto/etcd.pb.h"
 #include "server/state/etcd_read.h"
+#include "server/state/etcd_wire.h"
 #include "server/state/key_walk.h"
 #include "server/state/state.h"
 
@@ -47,27 +48,18 @@ class EtcdListing {
   [[nodiscard]] const etcd::RangeRequest& request() const { return request_; }
 
  private:
-  // A key as it is shown.
-  struct Shown {
-    std::string_view key;
-    std::string_view value;
-    int64_t create_revision;
-    int64_t mod_revision;
-    int64_t version;
-    int64_t lease;
-  };
   struct Earlier {
     std::optional<etcd::KeyValue> before;
     bool may_read;
   };
 
-  [[nodiscard]] Shown shown(NodeSlot slot, std::string_view key) const;
+  [[nodiscard]] ShownKey shown(NodeSlot slot, std::string_view key) const;
   [[nodiscard]] EtcdResult<void> add_found(const EtcdReader& reader);
   [[nodiscard]] EtcdResult<void> add_first_earlier();
-  [[nodiscard]] EtcdResult<void> add(const Shown& key);
+  [[nodiscard]] EtcdResult<void> add(const ShownKey& key);
   [[nodiscard]] EtcdResult<void> finish();
-  [[nodiscard]] bool passes_filters(const Shown& key) const;
-  void write(const Shown& shown, std::string& out) const;
+  [[nodiscard]] bool passes_filters(const ShownKey& key) const;
+  void write(ShownKey shown, std::string& out) const;
   void replace(NodeSlot slot, std::string_view key);
   void sort();
 

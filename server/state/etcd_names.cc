@@ -25,6 +25,11 @@ std::string escaped(std::string_view part) {
   return name;
 }
 
+// Most have no percent sign, which is seen at once.
+bool has_escaped_name(std::string_view path) {
+  return path.find('%') != std::string_view::npos && path.find("/%%") != std::string_view::npos;
+}
+
 // Whatever cannot be read is not how a key is escaped, which the caller finds out.
 std::string unescaped(std::string_view name) {
   std::string part;
@@ -45,8 +50,7 @@ bool is_own_path(std::string_view key) {
   const bool is_reserved =
       key.starts_with(kZookeeperPath) &&
       (key.size() == kZookeeperPath.size() || key[kZookeeperPath.size()] == '/');
-  return key.size() > 1 && key.find("/%%") == std::string_view::npos && !is_reserved &&
-         is_valid_path(key);
+  return key.size() > 1 && !has_escaped_name(key) && !is_reserved && is_valid_path(key);
 }
 
 std::string path_of_key(std::string_view key) {
@@ -63,8 +67,9 @@ std::string path_of_key(std::string_view key) {
   return path;
 }
 
-std::string key_at(std::string_view path) {
-  if (path.find("/%%") == std::string_view::npos) return std::string(path);
+std::string key_at(std::string whole) {
+  if (!has_escaped_name(whole)) return whole;
+  std::string_view path = whole;
   const bool is_apart = path.starts_with(kKeysApart) &&
                         (path.size() == kKeysApart.size() || path[kKeysApart.size()] == '/');
   if (is_apart) path.remove_prefix(kKeysApart.size());
@@ -75,7 +80,6 @@ std::string key_at(std::string_view path) {
     key += name.starts_with(kEscape) ? unescaped(name) : std::string(name);
   }
   if (is_apart) key.erase(0, 1);
-  const std::string whole = std::string(is_apart ? kKeysApart : "") + std::string(path);
   return path_of_key(key) == whole ? key : std::string();
 }
 

@@ -22,6 +22,6 @@ inline constexpr std::string_view kKeysApart = "/%%etcd";
 [[nodiscard]] bool is_own_path(std::string_view key);
 [[nodiscard]] std::string path_of_key(std::string_view key);
 // Empty: no key lies at this path.
-[[nodiscard]] std::string key_at(std::string_view path);
+[[nodiscard]] std::string key_at(std::string path);
 
 }  // namespace topod::state

@@ -60,14 +60,9 @@ bool may_read(const State& state, const EtcdReader& reader, NodeSlot slot) {
   return permits_anyone(acl, kPermRead) || permits(acl, kPermRead, reader.ids);
 }
 
-void show_key(const Tree& tree, NodeSlot slot, std::string_view key, bool with_value,
-              etcd::KeyValue& shown) {
-  const std::string_view none;
-  show_key(tree.fields(slot), with_value ? tree.data(slot).value_or(none) : none, key, shown);
-}
-
-void show_key(const NodeFields& fields, std::string_view value, std::string_view key,
-              etcd::KeyValue& shown) {
+void show_key(const Tree& tree, NodeSlot slot, std::string_view key, etcd::KeyValue& shown) {
+  const NodeFields& fields = tree.fields(slot);
+  const std::string_view value = tree.data(slot).value_or(std::string_view{});
   shown.set_key(key.data(), key.size());
   shown.set_create_revision(fields.czxid.value());
   shown.set_mod_revision(fields.mzxid.value());

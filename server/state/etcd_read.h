@@ -54,10 +54,7 @@ using TxnPath = std::vector<bool>;
   return fields.kind == NodeKind::kEphemeral ? fields.owner_or_ttl_ms : 0;
 }
 // Key and value as clients see them.
-void show_key(const Tree& tree, NodeSlot slot, std::string_view key, bool with_value,
-              etcd::KeyValue& shown);
-void show_key(const NodeFields& fields, std::string_view value, std::string_view key,
-              etcd::KeyValue& shown);
+void show_key(const Tree& tree, NodeSlot slot, std::string_view key, etcd::KeyValue& shown);
 
 [[nodiscard]] bool may_read(const State& state, const EtcdReader& reader, NodeSlot slot);
 

@@ -147,11 +147,10 @@ EtcdObjection objection_to(const etcd::PutRequest& request, uint32_t level) {
   const bool must_be_path = level < kWholeEtcdLevel;
   if (must_be_path && (request.key() == "/" || !is_valid_path(request.key()))) return etcd::kNoPath;
   if (must_be_path && is_hidden(request.key())) return etcd::kReservedKey;
-  const std::string path = must_be_path ? request.key() : path_of_key(request.key());
   const SessionId lease(request.lease());
-  if (lease != SessionId{} && lock_in(path) != lease && key_of_ephemeral(path, lease) != path) {
-    return etcd::kLockName;
-  }
+  if (lease == SessionId{}) return std::nullopt;
+  const std::string path = must_be_path ? request.key() : path_of_key(request.key());
+  if (lock_in(path) != lease && key_of_ephemeral(path, lease) != path) return etcd::kLockName;
   return std::nullopt;
 }
 

@@ -103,23 +103,28 @@ void Evaluation::remove_key(NodeSlot slot) {
 
 ErrorCode Evaluation::set_data(const SetDataRequest& request, std::string& out) {
   if (!is_valid(request.path)) return ErrorCode::kBadArguments;
-  Tree& tree = state_.tree;
-  const std::string_view path = *request.path;
-  const NodeSlot slot = tree.find(path);
+  const NodeSlot slot = state_.tree.find(*request.path);
   if (slot == kNoNode) return ErrorCode::kNoNode;
+  const ErrorCode error = change_data(slot, *request.path, request.data, request.version);
+  if (error != ErrorCode::kOk) return error;
+  JuteWriter writer(out);
+  state_.tree.stat(slot).write(writer);
+  return ErrorCode::kOk;
+}
+
+ErrorCode Evaluation::change_data(NodeSlot slot, std::string_view path, NullableBytes data,
+                                  int32_t version) {
+  const Tree& tree = state_.tree;
   // Only servers define it: other clients take server addresses from there.
   if (path == kConfigPath || !allowed(slot, kPermWrite)) return ErrorCode::kNoAuth;
-  const auto length = static_cast<int64_t>(request.data.value_or(std::string_view{}).size());
+  const auto length = static_cast<int64_t>(data.value_or(std::string_view{}).size());
   if (const ErrorCode error = check_quota(tree.parent(slot), tree.name(slot),
                                           {0, length - int64_t{tree.data_length(slot)}});
       error != ErrorCode::kOk) {
     return error;
   }
-  if (version_differs(request.version, tree.fields(slot).version)) return ErrorCode::kBadVersion;
-
-  store_data(slot, path, request.data);
-  JuteWriter writer(out);
-  tree.stat(slot).write(writer);
+  if (version_differs(version, tree.fields(slot).version)) return ErrorCode::kBadVersion;
+  store_data(slot, path, data);
   return ErrorCode::kOk;
 }
 

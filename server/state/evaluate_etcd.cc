@@ -74,15 +74,14 @@ class EtcdEvaluation : private Evaluation {
     return (effects_.events.empty() ? revision_of(state_) : zxid_).value();
   }
 
-  // Answers with what `carry_out_one` returns.
+  // Answers with what `carry_out_one` returns. The server of the client adds the header.
   template <class Request, class Response>
   EtcdResult<void> answer(EtcdResult<Response> (EtcdEvaluation::*carry_out_one)(const Request&)) {
     Request request;
     if (!request.ParseFromString(write_->body())) return tl::unexpected(etcd::kKeyNotFound);
     if (const EtcdObjection objection = objection_to(request, state_.feature_level))
       return tl::unexpected(*objection);
-    Response response = TRY((this->*carry_out_one)(request));
-    response.clear_header();  // whoever answers adds it
+    const Response response = TRY((this->*carry_out_one)(request));
     response.AppendToString(&effects_.body);
     return {};
   }
@@ -91,8 +90,7 @@ class EtcdEvaluation : private Evaluation {
   }
 
   const Tree& tree_;
-  std::string unused_;  // ZooKeeper's answers
-  TxnPath path_;        // of the txn
+  TxnPath path_;  // of the txn
   size_t path_taken_ = 0;
 };
 
@@ -109,7 +107,6 @@ EtcdResult<void> EtcdEvaluation::carry_out() {
 
 EtcdResult<etcd::PutResponse> EtcdEvaluation::put(const etcd::PutRequest& request) {
   etcd::PutResponse response;
-  response.mutable_header()->set_revision(zxid_.value());
   const NodeSlot slot = find_key(state_, request.key());
   if (slot == kNoNode) {
     if (request.ignore_value() || request.ignore_lease()) {
@@ -118,13 +115,15 @@ EtcdResult<etcd::PutResponse> EtcdEvaluation::put(const etcd::PutRequest& reques
     TRY(create(request));
     return response;
   }
-  etcd::KeyValue before;
-  show_key(tree_, slot, request.key(), request.prev_kv() || request.ignore_value(), before);
-  const SessionId lease(request.ignore_lease() ? before.lease() : request.lease());
+  const SessionId lease(request.ignore_lease() ? lease_of(tree_.fields(slot)) : request.lease());
   TRY(may_move(slot, lease));
-  if (request.prev_kv() && !may_read(state_, reader(), slot)) return tl::unexpected(etcd::kDenied);
-  TRY(change(slot, request.ignore_value() ? before.value() : request.value(), lease));
-  if (request.prev_kv()) *response.mutable_prev_kv() = std::move(before);
+  if (request.prev_kv()) {
+    if (!may_read(state_, reader(), slot)) return tl::unexpected(etcd::kDenied);
+    show_key(tree_, slot, request.key(), *response.mutable_prev_kv());
+  }
+  std::string kept;
+  if (request.ignore_value()) kept = tree_.data(slot).value_or("");
+  TRY(change(slot, request.ignore_value() ? kept : request.value(), lease));
   return response;
 }
 
@@ -149,8 +148,7 @@ EtcdResult<void> EtcdEvaluation::change(NodeSlot slot, std::string_view value, S
   // Clients tell by the revision of its creation that a key is new. The version goes on: a client
   // of ZooKeeper may hold the old one.
   const bool is_new = is_whole() && !tree_.data(slot) && !is_renamed(state_, slot);
-  const std::string path = tree_.path(slot);
-  const ErrorCode error = set_data({path, value, kAnyVersion}, unused_);
+  const ErrorCode error = change_data(slot, tree_.path(slot), value, kAnyVersion);
   if (error != ErrorCode::kOk) return tl::unexpected(refusal_of(error));
   NodeFields fields = tree_.fields(slot);
   const bool moves = lease.value() != lease_of(fields) && !MUTANT(EtcdLeaseKeepsKey);
@@ -233,7 +231,7 @@ EtcdResult<etcd::DeleteRangeResponse> EtcdEvaluation::delete_range(
   if (request.prev_kv()) {
     for (const FoundKey& one : found) {
       if (!may_read(state_, reader(), one.slot)) return tl::unexpected(etcd::kDenied);
-      show_key(tree_, one.slot, one.key, true, *response.add_prev_kvs());
+      show_key(tree_, one.slot, one.key, *response.add_prev_kvs());
     }
   }
   // What lies below a key sorts behind it, and must go first. Watchers hear of it in the order of
@@ -241,7 +239,6 @@ EtcdResult<etcd::DeleteRangeResponse> EtcdEvaluation::delete_range(
   const auto others = static_cast<ptrdiff_t>(effects_.events.size());
   for (auto one = found.rbegin(); one != found.rend(); ++one) TRY(delete_key(one->slot));
   std::reverse(effects_.events.begin() + others, effects_.events.end());
-  response.mutable_header()->set_revision(revision());
   return response;
 }
 
@@ -249,8 +246,7 @@ EtcdResult<void> EtcdEvaluation::delete_key(NodeSlot slot) {
   if (!allowed(tree_.parent(slot), kPermDelete)) return tl::unexpected(etcd::kDenied);
   if (tree_.child_count(slot) > 0 && tree_.fields(slot).kind != NodeKind::kEphemeral) {
     // It stays as a directory, which lists and quotas judge as any other change of its data.
-    const std::string path = tree_.path(slot);
-    const ErrorCode error = set_data({path, std::nullopt, kAnyVersion}, unused_);
+    const ErrorCode error = change_data(slot, tree_.path(slot), std::nullopt, kAnyVersion);
     if (error != ErrorCode::kOk) return tl::unexpected(refusal_of(error));
   } else {
     remove_key(slot);
@@ -279,20 +275,24 @@ EtcdResult<etcd::TxnResponse> EtcdEvaluation::carry_out_list(const etcd::TxnRequ
     bytes += last.ByteSizeLong();
     if (bytes > kEtcdAnswerBytesMax && is_whole()) return tl::unexpected(etcd::kAnswerTooLong);
   }
-  response.mutable_header()->set_revision(revision());
   return response;
 }
 
 EtcdResult<etcd::ResponseOp> EtcdEvaluation::operation(const etcd::RequestOp& request) {
   etcd::ResponseOp response;
+  const auto with_header = [&](auto answer) {
+    answer.mutable_header()->set_revision(revision());
+    return answer;
+  };
   if (request.has_request_put()) {
-    *response.mutable_response_put() = TRY(put(request.request_put()));
+    *response.mutable_response_put() = with_header(TRY(put(request.request_put())));
   } else if (request.has_request_delete_range()) {
-    *response.mutable_response_delete_range() = TRY(delete_range(request.request_delete_range()));
+    *response.mutable_response_delete_range() =
+        with_header(TRY(delete_range(request.request_delete_range())));
   } else if (request.has_request_txn()) {
-    *response.mutable_response_txn() = TRY(carry_out_list(request.request_txn()));
+    *response.mutable_response_txn() = with_header(TRY(carry_out_list(request.request_txn())));
   } else {
-    *response.mutable_response_range() = TRY(range(request.request_range()));
+    *response.mutable_response_range() = with_header(TRY(range(request.request_range())));
   }
   return response;
 }
@@ -306,9 +306,7 @@ EtcdResult<etcd::RangeResponse> EtcdEvaluation::range(const etcd::RangeRequest& 
       return tl::unexpected(etcd::kCompacted);
     }
   }
-  etcd::RangeResponse response = TRY(read_range(state_, reader(), request));
-  response.mutable_header()->set_revision(revision());
-  return response;
+  return read_range(state_, reader(), request);
 }
 
 }  // namespace

@@ -49,7 +49,8 @@ class Evaluation {
                                                               std::string_view asked,
                                                               const CreateRequest& request,
                                                               CreateMode mode, const Acl& acl);
-  ErrorCode set_data(const SetDataRequest& request, std::string& out);
+  // Of a znode that lies at this path.
+  ErrorCode change_data(NodeSlot slot, std::string_view path, NullableBytes data, int32_t version);
   // With others below it, a key stays as a directory. Else those above it go, too, that have
   // neither data nor children: clients of etcd know no directories, and ZooKeeper's take one for
   // what it once held.
@@ -81,6 +82,7 @@ class Evaluation {
 
   // evaluate_change.cc
   ErrorCode remove(const PathVersionRequest& request);
+  ErrorCode set_data(const SetDataRequest& request, std::string& out);
   void store_data(NodeSlot slot, std::string_view path, NullableBytes data);
   ErrorCode set_acl(const SetAclRequest& request, std::string& out);
   ErrorCode check(const PathVersionRequest& request);

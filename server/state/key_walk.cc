@@ -9,6 +9,15 @@
 
 namespace topod::state {
 
+namespace {
+
+// Of a child, or of its own data, which it may have got again.
+Zxid loss_of(const NodeFields& fields, bool has_data) {
+  return std::max(fields.pzxid, has_data ? fields.czxid : fields.mzxid);
+}
+
+}  // namespace
+
 KeyWalk::KeyWalk(const State& state, KeyRange range) : state_(&state), range_(std::move(range)) {
   if (range_.is_single()) {
     apart_.insert(range_.key());
@@ -79,6 +88,7 @@ void KeyWalk::open(NodeSlot directory, bool is_covered) {
   const Tree& tree = state_->tree;
   const size_t path_size = path_.size();
   named_.clear();
+  if (is_covered) named_.reserve(tree.child_count(directory));
   for (NodeSlot slot = tree.first_child(directory); slot != kNoNode;
        slot = tree.next_sibling(slot)) {
     const bool has_children = tree.child_count(slot) > 0;
@@ -88,13 +98,14 @@ void KeyWalk::open(NodeSlot directory, bool is_covered) {
       gather(slot);
       continue;
     }
-    if (is_renamed(*state_, slot)) {
+    const NodeFields& fields = tree.fields(slot);
+    if (fields.kind == NodeKind::kEphemeral && is_renamed(*state_, slot)) {
       if (!has_data) continue;
       std::string key = key_of(*state_, slot, tree.path(slot));
       if (range_.contains(key)) apart_.insert(std::move(key));
       continue;
     }
-    Item item{tree.fields(slot).id, slot, static_cast<uint32_t>(path_size), false, true};
+    Item item{fields.id, slot, static_cast<uint32_t>(path_size), false, true};
     bool is_key = has_data;
     bool is_directory = has_children;
     bool is_near = true;  // it may have been a key of the range, or have had one below it
@@ -111,7 +122,7 @@ void KeyWalk::open(NodeSlot directory, bool is_covered) {
       is_near = is_inside || is_above;
       item.is_covered = range_.covers(path_);
     }
-    if (is_near) last_loss_ = std::max(last_loss_, loss_at(slot));
+    if (is_near) last_loss_ = std::max(last_loss_, loss_of(fields, has_data));
     if (is_key) named_.push_back({0, name, item});
     item.is_directory = true;
     if (is_directory) named_.push_back({0, name, item});
@@ -133,10 +144,8 @@ void KeyWalk::gather(NodeSlot top) {
   });
 }
 
-// Of a child, or of its own data, which it may have got again.
 Zxid KeyWalk::loss_at(NodeSlot slot) const {
-  const NodeFields& fields = state_->tree.fields(slot);
-  return std::max(fields.pzxid, state_->tree.data(slot) ? fields.czxid : fields.mzxid);
+  return loss_of(state_->tree.fields(slot), state_->tree.data(slot).has_value());
 }
 
 // At this directory, or the nearest one that exists.

@@ -1,6 +1,7 @@
 #include "server/state/path.h"
 
 #include <cstdint>
+#include <cstring>
 
 #include "proto/check.h"
 
@@ -37,6 +38,14 @@ bool is_valid_component(std::string_view component) {
   return !component.empty() && component != "." && component != "..";
 }
 
+// There must be one. (`rfind` looks at one byte at a time.)
+size_t last_slash(std::string_view path) {
+  CHECK(!path.empty());
+  const void* const slash = ::memrchr(path.data(), '/', path.size());
+  CHECK(slash != nullptr);
+  return static_cast<size_t>(static_cast<const char*>(slash) - path.data());
+}
+
 }  // namespace
 
 bool is_valid_path(std::string_view path) {
@@ -67,17 +76,9 @@ bool has_path_shape(std::string_view path) {
   return path.find('/') != std::string_view::npos && path.find('\0') == std::string_view::npos;
 }
 
-std::string_view parent_path(std::string_view path) {
-  const size_t slash = path.rfind('/');
-  CHECK(slash != std::string_view::npos);
-  return path.substr(0, slash);
-}
+std::string_view parent_path(std::string_view path) { return path.substr(0, last_slash(path)); }
 
-std::string_view last_component(std::string_view path) {
-  const size_t slash = path.rfind('/');
-  CHECK(slash != std::string_view::npos);
-  return path.substr(slash + 1);
-}
+std::string_view last_component(std::string_view path) { return path.substr(last_slash(path) + 1); }
 
 bool is_permanent_path(std::string_view path) {
   return path == "/" || path == kZookeeperPath || path == kQuotaPath || path == kConfigPath;
