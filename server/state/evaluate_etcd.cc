@@ -65,7 +65,7 @@ class EtcdEvaluation : private Evaluation {
 
   EtcdResult<void> create(const etcd::PutRequest& request);
   [[nodiscard]] bool is_movable(NodeSlot slot) const;
-  [[nodiscard]] EtcdResult<void> may_move(NodeSlot slot, SessionId lease) const;
+  [[nodiscard]] EtcdResult<void> may_move(NodeSlot slot, SessionId lease);
   EtcdResult<void> change(NodeSlot slot, std::string_view value, SessionId lease);
   EtcdResult<void> delete_key(NodeSlot slot);
   [[nodiscard]] bool is_whole() const { return state_.feature_level >= kWholeEtcdLevel; }
@@ -133,13 +133,18 @@ bool EtcdEvaluation::is_movable(NodeSlot slot) const {
   return is_whole() && (owner == nullptr || (is_lease(*owner) && !is_renamed(state_, slot)));
 }
 
-EtcdResult<void> EtcdEvaluation::may_move(NodeSlot slot, SessionId lease) const {
-  if (lease.value() == lease_of(tree_.fields(slot))) return {};
+EtcdResult<void> EtcdEvaluation::may_move(NodeSlot slot, SessionId lease) {
+  const int64_t present = lease_of(tree_.fields(slot));
+  if (lease.value() == present) return {};
   const Session* const session = state_.sessions.find(lease);
   if (lease != SessionId{} && (session == nullptr || !is_lease(*session))) {
     return tl::unexpected(etcd::kLeaseNotFound);
   }
   if (!is_movable(slot)) return tl::unexpected(etcd::kLeaseStays);
+  // The end of a lease asks nobody's permission.
+  if (present == 0 && !allowed(tree_.parent(slot), kPermDelete)) {
+    return tl::unexpected(etcd::kDenied);
+  }
   return {};
 }
 

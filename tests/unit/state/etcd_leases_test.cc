@@ -54,6 +54,23 @@ TEST_F(EtcdLeased, ADeletedKeyWithOthersBelowItLeavesItsLease) {
   EXPECT_EQ(again.create_revision(), again.mod_revision()) << "so clients tell that it is new";
 }
 
+TEST_F(EtcdLeased, WhoMayNotDeleteAKeyMayNotGiveItALease) {
+  driver_.state.feature_level = kWholeEtcdLevel;
+  const int32_t perms = kPermRead | kPermCreate;
+  driver_.write(create("/kept", std::nullopt, {.acl = {{perms, "world", "anyone"}}}));
+  driver_.put("/kept/key", "1");
+  driver_.write(create("/kept/directory", std::nullopt));
+  const int64_t lease = driver_.grant();
+  for (const char* key : {"/kept/key", "/kept/directory"}) {
+    EXPECT_EQ(driver_.put(key, "2", lease), etcd::kDenied.status().text);
+  }
+  // As with ephemerals, what was made to go may go.
+  EXPECT_EQ(driver_.put("/kept/leased", "1", driver_.grant()), "");
+  EXPECT_EQ(driver_.put("/kept/leased", "2", lease), "");
+  driver_.revoke(lease);
+  EXPECT_THAT(driver_.children("/kept"), ElementsAre("directory", "key"));
+}
+
 TEST_F(EtcdLeased, NothingLiesBelowWhatOthersWaitFor) {
   driver_.state.feature_level = kWholeEtcdLevel;
   driver_.write(create("/of-a-session", "1", {.flags = 1}));
