@@ -132,14 +132,15 @@ void KeyWalk::open(NodeSlot directory, bool is_covered) {
   for (const Named& one : named_) items_.push_back(one.item);
 }
 
-// Names that stand for other bytes sort like those.
+// Names that stand for other bytes sort like those. What lies beside the range is passed over.
 void KeyWalk::gather(NodeSlot top) {
   const Tree& tree = state_->tree;
   tree.for_each_in_subtree(top, [&](NodeSlot slot) {
-    last_loss_ = std::max(last_loss_, loss_at(slot));
-    if (!tree.data(slot)) return true;
     std::string key = key_of(*state_, slot, tree.path(slot));
-    if (!key.empty() && range_.contains(key)) apart_.insert(std::move(key));
+    const bool is_inside = !key.empty() && range_.contains(key);
+    if (!key.empty() && !is_inside && !range_.meets(key + '/')) return false;
+    last_loss_ = std::max(last_loss_, loss_at(slot));
+    if (is_inside && tree.data(slot)) apart_.insert(std::move(key));
     return true;
   });
 }

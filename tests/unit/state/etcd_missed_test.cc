@@ -151,6 +151,25 @@ TEST_F(EtcdMissed, BeforeTheListOnlyARangeThatMayHaveLostKeysIsCompacted) {
   EXPECT_THAT(missed_since(kFirstRevision, "/busy/"), ElementsAre("PUT /busy/b", "PUT /busy/lock"));
 }
 
+TEST_F(EtcdMissed, AmongEscapedKeysWhatLiesBesideARangeIsNotLookedAt) {
+  for (const char* key : {"calm/a", "calm-too/a", "busy/deep/a", "busy/deep/b", "/path"}) {
+    driver_.put(key, "1");
+  }
+  const Zxid from = next_revision();
+  driver_.put("calm/a", "2");
+  driver_.remove_range("busy/deep/a");
+  begin_list();
+  const auto is_compacted = [&](const std::string& prefix) {
+    MissedChanges missed(driver_.state, KeyRange(prefix, end_of_prefix(prefix)), from);
+    static_cast<void>(missed.search(SIZE_MAX));
+    return missed.compacted().has_value();
+  };
+  EXPECT_FALSE(is_compacted("calm"));
+  EXPECT_FALSE(is_compacted("/"));
+  EXPECT_TRUE(is_compacted("bus"));
+  EXPECT_THAT(driver_.keys_below("calm"), ElementsAre("calm-too/a", "calm/a"));
+}
+
 TEST_F(EtcdMissed, AnEntryThatDeletesMoreThanTheListHoldsBeginsItAnew) {
   begin_list();
   for (int i = 0; i < 200; ++i)
