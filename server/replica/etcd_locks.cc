@@ -5,6 +5,22 @@
 
 namespace topod::replica {
 
+namespace {
+
+// That all keys in the queue of this one are at least as young.
+etcd::Compare none_is_older(const std::string& key, Zxid created) {
+  const std::string name = key.substr(0, key.rfind('/'));
+  etcd::Compare compare;
+  compare.set_key(name + '/');
+  compare.set_range_end(name + '0');
+  compare.set_target(etcd::Compare::CREATE);
+  compare.set_result(etcd::Compare::GREATER);
+  compare.set_create_revision(created.value() - 1);
+  return compare;
+}
+
+}  // namespace
+
 void EtcdLocks::queued(std::optional<EtcdStream> stream, const entry::ClientWrite& write,
                        const std::string& answer, Moment now) {
   Waiter waiter{.answer = {}, .asker = write, .put = state_.changed, .own = {}};
@@ -26,14 +42,21 @@ void EtcdLocks::give_up(const EtcdStream& stream, Moment now) {
 }
 
 // Unless its client has asked again by then, perhaps through another member: that puts the same
-// key.
+// key. And if the key was there before, this may be the earlier call that has come late: the other
+// one may have been told that it holds the lock, so the key goes only while it is not the first.
 void EtcdLocks::leave(const Waiter& waiter, Moment now) {
   etcd::TxnRequest txn;
   etcd::Compare& is_unchanged = *txn.add_compare();
   is_unchanged.set_key(waiter.answer.key());
   is_unchanged.set_target(etcd::Compare::MOD);
   is_unchanged.set_mod_revision(waiter.put.value());
-  txn.add_success()->mutable_request_delete_range()->set_key(waiter.answer.key());
+  etcd::RequestOp* deletion = txn.add_success();
+  if (waiter.own.created != waiter.put) {
+    etcd::TxnRequest& unless = *deletion->mutable_request_txn();
+    *unless.add_compare() = none_is_older(waiter.answer.key(), waiter.own.created);
+    deletion = unless.add_failure();
+  }
+  deletion->mutable_request_delete_range()->set_key(waiter.answer.key());
   entry::Entry entry;
   entry::ClientWrite& write = *entry.mutable_etcd_write() = waiter.asker;
   write.set_op(static_cast<int32_t>(state::EtcdWrite::kTxn));

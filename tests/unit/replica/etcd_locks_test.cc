@@ -79,6 +79,27 @@ TEST_F(EtcdLocking, ALateGivingUpDoesNotTakeALockThatWasAskedForAgainElsewhere) 
   EXPECT_NE(held(again), "");
 }
 
+TEST_F(EtcdLocking, ACallThatArrivesAfterItsRepetitionDoesNotTakeTheLockAway) {
+  const int64_t lease = grant(client_, 60);
+  EXPECT_NE(held(lock(follower_, lease)), "");
+  const EtcdStream late{ensemble_.open_etcd(leader_).connection, 1};
+  const Moment now = ensemble_.now(leader_);
+  ensemble_.replica(leader_).etcd(now).message(late, EtcdMethod::kLock, request_of(lease), now);
+  cancel(leader_, late);
+  EXPECT_EQ(places(), 1);
+  EXPECT_EQ(held(lock(1, 0)), "") << "two hold the lock";
+}
+
+TEST_F(EtcdLocking, WhoAsksAgainAndThenGivesUpLeavesTheQueue) {
+  EXPECT_NE(held(lock(1, 0)), "");
+  const int64_t lease = grant(client_, 60);
+  EXPECT_EQ(held(lock(2, lease)), "");
+  const EtcdStream again = lock(3, lease);
+  EXPECT_EQ(places(), 2);
+  cancel(3, again);
+  EXPECT_EQ(places(), 1);
+}
+
 TEST_F(EtcdLocking, WhoseLeaseEndsWhileHeWaitsIsToldSo) {
   EXPECT_NE(held(lock(1, 0)), "");
   const EtcdStream waiting = lock(2, grant(client_, 2));
