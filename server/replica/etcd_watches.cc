@@ -188,10 +188,19 @@ bool EtcdWatches::is_behind(const EtcdStream& stream) const {
                      [&](const WatchId& id) { return id.stream == stream; });
 }
 
+// It begins behind the present: told of progress, its client would go back to this revision.
+bool EtcdWatches::is_ahead(const Watch& watch) const {
+  return watch.from.value() - 1 > state::revision_of(state_).value();
+}
+
 // It says that every watch of the stream has been told of all up to its revision.
 void EtcdWatches::tell_progress() {
   std::erase_if(awaiting_progress_, [&](const EtcdStream& stream) {
     if (is_behind(stream)) return false;
+    for (auto one = watches_.lower_bound({stream, 0});
+         one != watches_.end() && one->first.stream == stream; ++one) {
+      if (is_ahead(one->second)) return true;
+    }
     etcd::WatchResponse response;
     response.set_watch_id(-1);
     answers_.tell(stream, std::move(response));
@@ -283,10 +292,8 @@ void EtcdWatches::remove(const EtcdStream& stream) {
 void EtcdWatches::tick(Moment now) {
   if (now.monotonic_ms() - progress_ms_ < limits::kEtcdProgressMs) return;
   progress_ms_ = now.monotonic_ms();
-  const int64_t revision = state::revision_of(state_).value();
   for (const auto& [id, watch] : watches_) {
-    // One of the future would go back to this revision.
-    if (!watch.wants_progress || watch.is_behind || watch.from.value() - 1 > revision) continue;
+    if (!watch.wants_progress || watch.is_behind || is_ahead(watch)) continue;
     etcd::WatchResponse response;
     response.set_watch_id(id.number);
     answers_.tell(id.stream, std::move(response));

@@ -87,6 +87,7 @@ class EtcdWatches {
   void tell_of_history(const WatchId& id, Watch& watch);
   void tell_of_state(const WatchId& id, Watch& watch);
   [[nodiscard]] bool is_behind(const EtcdStream& stream) const;
+  [[nodiscard]] bool is_ahead(const Watch& watch) const;
   void erase(WatchId id);  // a copy: callers name it by the key that goes
   [[nodiscard]] bool wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const;
   void add(const WatchId& id, const Watch& watch, const EtcdEvent& event, Response& response);

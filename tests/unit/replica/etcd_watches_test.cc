@@ -207,6 +207,22 @@ TEST_F(EtcdWatching, AWatchOfTheFutureWaitsForIt) {
   EXPECT_THAT(told(stream), ElementsAre("created", "PUT /a=3"));
 }
 
+TEST_F(EtcdWatching, NoProgressIsToldThatLiesBeforeTheBeginningOfAWatch) {
+  ensemble_.advance(1'000);  // the first configuration is a change, too
+  Client& client = ensemble_.open_etcd(1);
+  const EtcdStream stream = watch(client, "/a", {.start = put(client, "/b", "1") + 2});
+  EXPECT_THAT(told(stream), ElementsAre("created"));
+  const auto answers_to_progress = [&] {
+    etcd::WatchRequest progress;
+    progress.mutable_progress_request();
+    ensemble_.send(client, stream, EtcdMethod::kWatch, progress.SerializeAsString());
+    return take<etcd::WatchResponse>(stream).size();
+  };
+  EXPECT_EQ(answers_to_progress(), 0U);
+  put(client, "/b", "2");
+  EXPECT_EQ(answers_to_progress(), 1U);
+}
+
 TEST_F(EtcdWatching, ManyWatchesOfOneStreamEndOneByOne) {
   Client& client = ensemble_.open_etcd(1);
   const EtcdStream stream = watch(client, "/a");
