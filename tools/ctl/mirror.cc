@@ -20,7 +20,7 @@ constexpr size_t kHeardMax = 1'000'000;
 // Numbers of sequential names are compared when nothing else waits, and after this time anyway.
 constexpr int64_t kCountDelayMs = 5'000;
 
-// The next of what is left to be looked at, but for ephemeral znodes; in their place, what stands
+// The next of what is left to be looked at, but for those left out; in their place, what stands
 // below them is left.
 Result<std::vector<std::pair<std::string, Stat>>> look_at_some(MirrorSide& side,
                                                                std::vector<std::string>& left) {
@@ -30,7 +30,7 @@ Result<std::vector<std::pair<std::string, Stat>>> look_at_some(MirrorSide& side,
   left.erase(first, left.end());
   std::vector<std::pair<std::string, Stat>> seen;
   for (size_t i = 0; i < some.size(); ++i) {
-    if (!found[i] || found[i]->stat.ephemeral_owner != 0) continue;
+    if (!found[i] || is_left_out(found[i]->stat)) continue;
     seen.emplace_back(some[i], found[i]->stat);
     for (const std::string& name : found[i]->names) {
       std::string child = some[i] + "/" + name;

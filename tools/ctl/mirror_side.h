@@ -19,6 +19,12 @@
 
 namespace topod::ctl {
 
+// Ephemeral znodes are. But a key of etcd's with a lease may have others below it: then a directory
+// takes its place.
+[[nodiscard]] inline bool is_left_out(const Stat& stat) {
+  return stat.ephemeral_owner != 0 && stat.num_children == 0;
+}
+
 class MirrorSide {
  public:
   // `word`: SERVERS, SPHERE: or either with a path.

@@ -56,7 +56,8 @@ Result<MirrorWriter::Items> MirrorWriter::read_batch(const std::vector<std::stri
   for (size_t i = 0; i < some.size(); ++i) {
     auto& one = found[i];
     if (one && one->data) bytes += one->data->size();
-    if (one && one->stat.ephemeral_owner != 0) one.reset();
+    if (one && is_left_out(one->stat)) one.reset();
+    if (one && one->stat.ephemeral_owner != 0) one->data.reset();
     items[some[i]].from = std::move(one);
   }
   const size_t fitting = kBatchBytes / (bytes / some.size() + 1);

@@ -34,7 +34,7 @@ class MirrorWriter {
   using Seen = MirrorSide::Seen;
 
   struct Item {
-    std::optional<Seen> from;  // ephemeral znodes are none
+    std::optional<Seen> from;  // none, if it is left out
     bool is_looked_up = false;
     std::optional<Seen> to;
   };

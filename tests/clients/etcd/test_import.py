@@ -1,5 +1,9 @@
-"""topoctl import, of what etcdctl prints."""
+"""topoctl import, of what etcdctl prints; and the keys of etcd in other commands."""
 
+import signal
+
+from harness.server import Topod
+from topoctl.test_mirror import Mirror
 from topoctl.tool import run_tool
 
 from .serving import EtcdCase, EtcdServer, etcdctl
@@ -51,6 +55,27 @@ class Import(EtcdCase):
         self.tool('import', '-', f'{self.root}/to', stdin=exported.encode())
         self.assertEqual(self.run_command('get', '--prefix', f'{self.root}/to'),
                          f'{self.root}/to/leased/below\ny\n')
+
+    def test_a_mirror_brings_what_lies_below_a_leased_key(self):
+        lease = self.run_command('lease', 'grant', '600').split()[1]
+
+        def put(name, *more):
+            self.run_command('put', f'{self.root}/{name}', name, *more)
+
+        for name in 'before', 'later', 'alone':
+            put(name, f'--lease={lease}')
+        put('before/below')
+        with Topod() as target, Mirror(self.server, target, self.root) as mirror:
+            mirror.await_complete()
+            put('later/below')
+            mirror.await_quiet()
+            mirror.signal(signal.SIGUSR2)
+            ended, err = mirror.end()
+            self.assertTrue(ended['equal'], err)
+            self.assertEqual(
+                etcdctl(target.address, 'get', '--prefix', '--print-value-only',
+                        f'{self.root}/').stdout.split(),
+                ['before/below', 'later/below'])
 
     def test_the_whole_tree_is_read_without_the_list_of_deletions(self):
         self.run_command('put', f'{self.root}/key', 'x')
