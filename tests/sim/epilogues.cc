@@ -1,6 +1,7 @@
 #include "tests/sim/epilogues.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <vector>
 
@@ -14,22 +15,35 @@ constexpr int64_t kFoundedUs = 7 * kSecond;
 // Slow enough that who has lost its links is back before an epoch is promised.
 constexpr DiskSpeed kSluggish{500 * kMillisecond, 600 * kMillisecond};
 constexpr int64_t kSluggishLeaderUs = 20 * kSecond;
+// One is usual. Who gives up for every better history uses dozens, until chance helps.
+constexpr uint32_t kEpochsAfterLeaverMax = 3;
 constexpr int64_t kMomentUs = 100 * kMillisecond;
+// The first one has several ways to go wrong, and is drawn so many times more.
+constexpr std::array<std::string_view, 8> kEpilogues{"empty-founders", "stray",      "successor",
+                                                     "promised-guest", "leaver",     "newcomer",
+                                                     "lost-change",    "two-changes"};
+constexpr uint64_t kMoreOfTheFirst = 4;
 }  // namespace
 
-void Epilogues::play() {
+std::vector<std::string> Epilogues::names() { return {kEpilogues.begin(), kEpilogues.end()}; }
+
+void Epilogues::play(std::string_view name) {
   for (const auto& member : mischief_.members()) member->set_onlooker({});
   Member* const leader = mischief_.leader();
   if (leader == nullptr) return;
-  const uint64_t die = mischief_.random().below(7);
-  world().note("epilogue", die);
-  switch (die) {
-    case 0: return bring_stray(*leader);
-    case 1: return bring_successor(*leader);
-    case 2: return bring_guest_with_promise(*leader);
-    case 3: return remove_leader();
-    default: return empty_the_founders();
+  if (name.empty()) {
+    const uint64_t die = mischief_.random().below(kEpilogues.size() + kMoreOfTheFirst);
+    name = kEpilogues[die < kEpilogues.size() ? die : 0];
   }
+  world().note("epilogue", name);
+  if (name == "empty-founders") empty_the_founders();
+  if (name == "stray") bring_stray(*leader);
+  if (name == "successor") bring_successor(*leader);
+  if (name == "promised-guest") bring_guest_with_promise(*leader);
+  if (name == "leaver") bring_back_leaver();
+  if (name == "newcomer") bring_newcomer_to_leaver();
+  if (name == "lost-change") lose_change();
+  if (name == "two-changes") ask_twice();
 }
 
 bool Epilogues::await(int64_t within_us, const std::function<bool()>& condition) {
@@ -38,10 +52,11 @@ bool Epilogues::await(int64_t within_us, const std::function<bool()>& condition)
   return condition();
 }
 
-Member* Epilogues::spare(const Lines& lines, state::MemberRole role) {
+Member* Epilogues::spare(const Lines& lines, state::MemberRole role, const Member* except) {
   const Lines& members = mischief_.configuration().members;
   for (const auto& member : mischief_.members()) {
     if (std::ranges::count(members, member->id(), &state::ConfiguredMember::id) > 0) continue;
+    if (member.get() == except) continue;
     member->destroy();
     member->dictate(with_line(lines, member->id(), role));
     return member.get();
@@ -119,12 +134,19 @@ void Epilogues::bring_guest_with_promise(const Member& leader) {
   }
 }
 
-// The others get the change, and nothing behind it. Then the leader loses its links, and comes back
-// as the quickest of all to follow.
-void Epilogues::remove_leader() {
+Member* Epilogues::leader_of_all() {
   for (const auto& member : mischief_.members()) member->start();
   pass(kLinkedUs);
-  if (mischief_.leader() == nullptr || mischief_.configuration().quorum.voters().size() < 2) return;
+  return mischief_.configuration().quorum.voters().size() < 2 ? nullptr : mischief_.leader();
+}
+
+ServerId Epilogues::voter_beside(const Member& leader) const {
+  const std::vector<zab::Voter>& voters = mischief_.configuration().quorum.voters();
+  return (voters.front().id != leader.id() ? voters.front() : voters.back()).id;
+}
+
+Member* Epilogues::remove_leader() {
+  if (leader_of_all() == nullptr) return nullptr;
   Member& leader = *mischief_.leader();
   Network& network = mischief_.network();
   const zab::Membership& membership = leader.replica()->zab().membership();
@@ -136,7 +158,16 @@ void Epilogues::remove_leader() {
   operator_.remove_now(leader.id());
   const bool has_left = await(kSecond, [&] { return membership.has_left(); });
   leader.set_onlooker({});
-  if (!has_left) return;
+  return has_left ? &leader : nullptr;
+}
+
+// It loses its links, and comes back as the quickest of all to follow.
+void Epilogues::bring_back_leaver() {
+  const Member* const leaver = remove_leader();
+  if (leaver == nullptr) return;
+  const Member& leader = *leaver;
+  const Epoch last = leader.replica()->zab().promises().accepted_epoch;
+  Network& network = mischief_.network();
   for (const auto& member : mischief_.members()) {
     if (member.get() == &leader) continue;
     member->disk_speed() = kSluggish;
@@ -149,7 +180,63 @@ void Epilogues::remove_leader() {
   };
   if (!await(kSluggishLeaderUs, is_led)) {
     world().violated("liveness", "nobody leads beside a leader that was removed and knows more");
+    return;
   }
+  const auto used = mischief_.leader()->replica()->zab().leading()->epoch().value() - last.value();
+  if (used > kEpochsAfterLeaverMax) {
+    world().violated("reigns", "it takes " + std::to_string(used) +
+                                   " epochs to go on beside a removed leader that knows more");
+  }
+}
+
+void Epilogues::bring_newcomer_to_leaver() {
+  const Member* const leaver = remove_leader();
+  if (leaver == nullptr) return;
+  Member* const newcomer = spare({line_of(leaver->id())}, state::MemberRole::kObserver, leaver);
+  if (newcomer == nullptr) return;
+  Network& network = mischief_.network();
+  for (const auto& [from, to] : mischief_.cuts_around(*newcomer, true)) network.cut(from, to);
+  network.heal(newcomer->place(), leaver->place());
+  network.heal(leaver->place(), newcomer->place());
+  newcomer->install();
+  const auto is_stray = [&] {
+    const zab::Zab& zab = newcomer->replica()->zab();
+    return zab.promises().accepted_epoch != Epoch{} &&
+           zab.membership().ensemble() != history_.ensemble();
+  };
+  if (await(kLinkedUs, is_stray)) {
+    world().violated("one ensemble", "a server follows its leader, and does not belong to it");
+  }
+}
+
+// The session of who asks is the last thing that the others hear of.
+void Epilogues::lose_change() {
+  Member* const leader = leader_of_all();
+  if (leader == nullptr) return;
+  Network& network = mischief_.network();
+  const state::Sessions& sessions = leader->replica()->state().sessions;
+  const Cuts cuts = mischief_.cuts_around(*leader, false);
+  leader->set_onlooker([&, before = sessions.size()] {
+    if (sessions.size() <= before) return;
+    for (const auto& [from, to] : cuts) network.cut(from, to);
+  });
+  operator_.remove_now(voter_beside(*leader));
+  pass(kSecond);
+  leader->set_onlooker({});
+  leader->crash(Stop::kPower);
+  network.heal_all();
+  await(kSluggishLeaderUs, [&] { return mischief_.leader() != nullptr; });
+  leader->start();
+  pass(kLinkedUs);
+}
+
+void Epilogues::ask_twice() {
+  const Member* const leader = leader_of_all();
+  if (leader == nullptr) return;
+  for (const auto& member : mischief_.members()) member->disk_speed() = kSluggish;
+  operator_.remove_now(voter_beside(*leader));
+  rival_.remove_now(voter_beside(*leader));
+  pass(2 * kLinkedUs);
 }
 
 }  // namespace topod::sim

@@ -64,6 +64,7 @@ void History::append(Zxid zxid, std::string_view bytes) {
     return;
   }
   const bool is_right = !parsed_.has_expire_session() || judges_rightly();
+  const bool has_moved_on = parsed_.has_write() && comes_from_where_it_was();
   const int64_t left_ms = parsed_.has_reap() ? ttl_left_ms() : 0;
   state::evaluate(reference_, zxid, parsed_, effects_);
   Committed& committed = committed_.emplace_back();
@@ -96,6 +97,9 @@ void History::append(Zxid zxid, std::string_view bytes) {
   if (!wrong.empty()) world_.violated("ephemerals", std::move(wrong));
   if (!is_right && effects_.closed_session != SessionId{}) {
     world_.violated("sessions", "a session that has moved on is expired at " + text_of(zxid));
+  }
+  if (has_moved_on && !effects_.events.empty()) {
+    world_.violated("sessions", "a connection that a session has left writes at " + text_of(zxid));
   }
   if (left_ms > 0 && !effects_.events.empty()) {
     world_.violated("time to live", "a znode goes at " + text_of(zxid) + " that had " +
@@ -180,6 +184,15 @@ bool History::judges_rightly() const {
          session->attachment == state::Attachment{ServerId(expire.server()),
                                                   Incarnation(expire.incarnation()),
                                                   ConnectionId(expire.connection())};
+}
+
+bool History::comes_from_where_it_was() const {
+  const entry::Origin& origin = parsed_.origin();
+  const state::Session* session = reference_.sessions.find(SessionId(parsed_.write().session()));
+  return session != nullptr &&
+         session->attachment != state::Attachment{ServerId(origin.server()),
+                                                  Incarnation(origin.incarnation()),
+                                                  ConnectionId(parsed_.write().connection())};
 }
 
 int64_t History::ttl_left_ms() const {

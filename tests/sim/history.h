@@ -102,6 +102,8 @@ class History {
   void match_write(Committed& committed, const entry::ClientWrite& write);
   // Whether `parsed_` would expire a session that is attached as the leader judged.
   [[nodiscard]] bool judges_rightly() const;
+  // Its write is of a session that has another connection by now.
+  [[nodiscard]] bool comes_from_where_it_was() const;
   // A repetition has no effect.
   [[nodiscard]] bool was_evaluated(const entry::Origin& origin) const;
   // How long the TTL node that `parsed_` would remove has to live yet.

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "server/config/logging.h"
+#include "tests/sim/epilogues.h"
 #include "tests/sim/fault_menu.h"
 #include "tests/sim/runner.h"
 
@@ -72,6 +73,8 @@ int run(int argc, char** argv) {
   app.add_flag("--etcd", runs.options.etcd, "clients of etcd's API take part");
   app.add_option("--always", runs.options.always, "a family of faults that every world has")
       ->check(CLI::IsMember(FaultMenu::names()));
+  app.add_option("--epilogue", runs.options.epilogue, "what every world with changes ends with")
+      ->check(CLI::IsMember(Epilogues::names()));
   const auto* mutants =
       app.add_option("--mutants", mutant, "all known bugs, or the one of this name, must be found")
           ->expected(0, 1);

@@ -3,13 +3,40 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/zab/member_entries.h"
+
 namespace topod::sim {
+
+namespace {
+
+size_t changes_in_force(const zab::Zab& zab) {
+  return std::max<size_t>(zab.membership().in_force().all().size(), 1) - 1;
+}
+
+bool counts_a_change_that_is_cut(const zab::Zab& zab) {
+  if (changes_in_force(zab) == 0) return false;
+  if (zab.following() != nullptr && zab.following()->is_installing()) return false;
+  const auto& proposals = zab.history().proposals();
+  size_t logged = 0;
+  for (size_t i = proposals.size() - zab.history().unapplied(); i < proposals.size(); ++i) {
+    entry::Entry entry;
+    if (zab::concerns_members(proposals[i].bytes) && entry.ParseFromString(proposals[i].bytes) &&
+        !entry.has_confirm()) {
+      ++logged;
+    }
+  }
+  return changes_in_force(zab) > logged;
+}
+
+}  // namespace
 
 std::string ReignRules::look_at(const zab::Zab& zab) {
   if (has_left_too_early(zab)) {
     return "a leader leaves, but those who stay may not know that its change is committed";
   }
   if (has_taken_unready_voter(zab)) return "a server is made a voter before it has the data";
+  if (has_begun_second_change(zab)) return "a change begins while another one is under way";
+  if (counts_a_change_that_is_cut(zab)) return "a change counts that is not in the log";
   if (zab.leading() == nullptr) {
     guests_.clear();
   } else if (has_touched_a_guest(*zab.leading())) {
@@ -43,6 +70,13 @@ bool ReignRules::has_taken_unready_voter(const zab::Zab& zab) {
   return std::ranges::any_of(all.back().voters(), [&](const zab::Voter& voter) {
     return !before.names(voter.id, voter.instance) && !logs_.is_synchronised(voter.instance, epoch);
   });
+}
+
+bool ReignRules::has_begun_second_change(const zab::Zab& zab) {
+  const bool leads = zab.leading() != nullptr && zab.leading()->established();
+  const std::optional<size_t> before = std::exchange(under_way_, std::nullopt);
+  if (leads) under_way_ = changes_in_force(zab);
+  return leads && before && changes_in_force(zab) > std::max<size_t>(*before, 1);
 }
 
 bool ReignRules::has_left_too_early(const zab::Zab& zab) {

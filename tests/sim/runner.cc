@@ -241,6 +241,45 @@ bool needs_changes(Mutant mutant) {
          mutant != Mutant::kFilesWinAtFirst;
 }
 
+// Worlds for bugs that chance alone would take long to show.
+struct Aim {
+  Mutant mutant;
+  std::vector<std::string> always = {};
+  size_t members = 0;
+  std::string epilogue = {};
+};
+const std::vector<Aim> kAims = {
+    {Mutant::kSyncUnconfirmed, {"lone-leaders"}, 3},
+    {Mutant::kMovedSessionWrites, {"broken-links", "client-losses", "pauses"}},
+    {Mutant::kExpiryIgnoresAttachment, {"late-returns"}},
+    {Mutant::kAloneByFile, {"short-epochs"}, 1},
+    {.mutant = Mutant::kChangeKeptWhenCut, .epilogue = "lost-change"},
+    {.mutant = Mutant::kChangesOverlap, .epilogue = "two-changes"},
+    {.mutant = Mutant::kGuestEndsReign, .epilogue = "promised-guest"},
+    {.mutant = Mutant::kBetterHistoryEndsReign, .epilogue = "leaver"},
+    {.mutant = Mutant::kStraysServe, .epilogue = "stray"},
+    {.mutant = Mutant::kGivenUpServes, .epilogue = "successor"},
+    {.mutant = Mutant::kGivenUpForgotten, .epilogue = "successor"},
+    {.mutant = Mutant::kStrangersFollowed, .epilogue = "newcomer"},
+};
+
+void aim_at(const MutantText& text, SimulationOptions& options) {
+  if (text.name.starts_with("Etcd")) options.etcd = true;
+  if (needs_changes(text.mutant)) options.always.emplace_back("changes");
+  const auto aim = std::ranges::find(kAims, text.mutant, &Aim::mutant);
+  if (aim == kAims.end()) return;
+  options.always.insert(options.always.end(), aim->always.begin(), aim->always.end());
+  if (options.members == 0) options.members = aim->members;
+  if (options.epilogue.empty()) options.epilogue = aim->epilogue;
+}
+
+// Else it is not the mutant that was found.
+bool passes_without_mutant(Runs runs, uint64_t seed) {
+  active_mutant = Mutant::kNone;
+  runs.first = runs.last = seed;
+  return Runner(runs, true).run();
+}
+
 }  // namespace
 
 bool run_seeds(const Runs& runs) { return Runner(runs).run(); }
@@ -254,15 +293,19 @@ bool run_mutants(const Runs& runs, const std::string& only) {
     active_mutant = text.mutant;
     Runs until_found = runs;
     until_found.failures_max = 1;
-    if (text.name.starts_with("Etcd")) until_found.options.etcd = true;
-    if (needs_changes(text.mutant)) until_found.options.always.emplace_back("changes");
+    aim_at(text, until_found.options);
     Runner runner(until_found, true);
     static_cast<void>(runner.run());
-    const bool is_found = !runner.failures().empty();
-    found += is_found ? 1 : 0;
-    const std::string by = is_found ? "seed " + std::to_string(runner.failures().begin()->first) +
-                                          ": " + runner.failures().begin()->second
-                                    : "NOT FOUND";
+    std::string by = "NOT FOUND";
+    if (!runner.failures().empty()) {
+      const auto& [seed, why] = *runner.failures().begin();
+      by = "seed " + std::to_string(seed) + ": " + why;
+      if (passes_without_mutant(until_found, seed)) {
+        ++found;
+      } else {
+        by += "; THIS WORLD FAILS WITHOUT IT, TOO";
+      }
+    }
     std::printf("%s (%s) after %llu seeds: %s\n", std::string(text.name).c_str(),
                 std::string(text.bug).c_str(), static_cast<unsigned long long>(runner.done()),
                 by.c_str());

@@ -135,7 +135,8 @@ class Simulation {
         configurations_(zab::Quorum(shape_.voters)),
         history_(world_, configurations_),
         durable_logs_(world_, configurations_),
-        mischief_(world_, network_, members_, clients_, configurations_) {
+        mischief_(world_, network_, members_, clients_, configurations_),
+        epilogue_(options.epilogue) {
     network_.set_speed(shape_.network);
     ensemble_.founders = shape_.members + shape_.observers;
     ensemble_.voters = shape_.voters;
@@ -229,8 +230,10 @@ class Simulation {
     compare_stored_trees();
     survive_blackout(faults);
     if (world_.violation() || operators_.empty() || !has_configuration()) return;
-    if (!members_may_be_changing())
-      Epilogues(mischief_, ensemble_, history_, *operators_[0]).play();
+    if (members_may_be_changing()) return;
+    Operator rival(mischief_, history_, durable_logs_, kFirstEtcdClient - 1, servers_,
+                   [] { return true; });
+    Epilogues(mischief_, ensemble_, history_, *operators_[0], rival).play(epilogue_);
   }
 
   // The sessions of those who are no more end within their timeout and two ticks; time in which the
@@ -449,6 +452,7 @@ class Simulation {
   std::vector<std::unique_ptr<EtcdClient>> etcd_clients_;
   std::vector<std::unique_ptr<EtcdLockClient>> etcd_lock_clients_;
   Mischief mischief_;
+  std::string epilogue_;
   std::vector<std::unique_ptr<Operator>> operators_;
   std::vector<size_t> core_;
   std::vector<size_t> guests_;

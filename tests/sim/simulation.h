@@ -34,6 +34,7 @@ struct SimulationOptions {
   // Clients of etcd's API take part, whether or not a released topod serves them.
   bool etcd = false;
   std::vector<std::string> always;  // families of faults that every world has
+  std::string epilogue;             // of a world with changes; empty: drawn
   std::ostream* trace = nullptr;    // a readable line for each event goes there
 };
 [[nodiscard]] Outcome simulate(uint64_t seed, const SimulationOptions& options);
