@@ -1,7 +1,8 @@
 """What tools/compare etcd measures: the same calls to topod and to Debian's etcd, one server each,
 with every write made durable. h2load sends most of them, from Debian's package nghttp2-client: one
 call over and over, as many at once as the figure says. Locks and watches need a client that reads
-its answers. The sides take turns; medians are printed.
+its answers. The sides take turns; medians are printed. With --against another topod is a third
+side, and in brackets stand the least and the greatest ratio to it in a round.
 """
 
 from __future__ import annotations
@@ -201,36 +202,61 @@ def fill(server: Any, count: int, keys: Keys = TABLET_KEYS) -> None:
 
 def new_servers(setting: Any) -> dict[str, Any]:
     config = {'maxClientCnxns': 0}
-    return {'topod': compare_servers.Topod(binary=setting.topod, config=config),
-            'etcd': EtcdServer()}
+    servers = {'topod': compare_servers.Topod(binary=setting.topod, config=config),
+               'etcd': EtcdServer()}
+    if setting.against:
+        servers['other'] = compare_servers.Topod(binary=setting.against, config=config)
+    return servers
 
 
-def measure_calls(setting: Any, rounds: int, chosen: str) -> None:
+def prepare(server: Any, count: int, keys: Keys = TABLET_KEYS) -> None:
+    if not isinstance(server, EtcdServer):
+        await_writes([server])
+    fill(server, count, keys)
+
+
+def measure_round(figure: Figure, server: Any, seconds: int) -> tuple[float, float]:
+    """How many in a second, and the processor time of one."""
+    compare_servers.pause()
+    used = compare_servers.CpuShare([server.pid], 0, 0).used_seconds
+    before = used()
+    rate = figure.measure(server, seconds)
+    return rate, (used() - before) / (rate * seconds)
+
+
+def ratio_text(ours: list[float], theirs: list[float]) -> str:
+    ratios = [one / other for one, other in zip(ours, theirs)]
+    return f'{statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f})'
+
+
+def measure_calls(setting: Any, rounds: int) -> None:
     servers = new_servers(setting)
     seconds = max(1, round(setting.seconds))
     rates: dict[tuple[str, str], list[float]] = {}
     cpu: dict[tuple[str, str], list[float]] = {}
-    figures = [figure for figure in FIGURES if chosen in figure.title]
-    with servers['topod'], servers['etcd']:
-        await_writes([servers['topod']])
+    with compare_servers.running(servers, servers.get):
         for server in servers.values():
-            fill(server, TABLETS)
-        for _ in range(rounds):
-            for figure in figures:
-                for side, server in servers.items():
-                    compare_servers.pause()
-                    used = compare_servers.CpuShare([server.pid], 0, 0).used_seconds
-                    before = used()
-                    rate = figure.measure(server, seconds)
+            prepare(server, TABLETS)
+        for number in range(rounds):
+            for figure in FIGURES:
+                for side in servers if number % 2 == 0 else reversed(servers):
+                    rate, cost = measure_round(figure, servers[side], seconds)
                     rates.setdefault((figure.title, side), []).append(rate)
-                    cpu.setdefault((figure.title, side), []).append(
-                        (used() - before) / (rate * seconds))
-    print('| | topod | etcd | topod has | its processor time for one |\n|---|--:|--:|--:|--:|')
-    for figure in figures:
-        ours, theirs = (statistics.median(rates[figure.title, side]) for side in servers)
-        cost, their_cost = (statistics.median(cpu[figure.title, side]) for side in servers)
-        print(f'| {figure.title}, per second | {ours:,.0f} | {theirs:,.0f} | {ours / theirs:.1f}x '
-              f'| {cost / their_cost:.2f} of etcd\'s |')
+                    cpu.setdefault((figure.title, side), []).append(cost)
+    heads = ['topod', 'etcd', 'topod has', 'its processor time for one']
+    if setting.against:
+        heads += ['the other topod', 'topod has', 'its processor time for one']
+    print(f'| | {" | ".join(heads)} |\n|---|{"--:|" * len(heads)}')
+    for title, _ in FIGURES:
+        ours, theirs = (statistics.median(rates[title, side]) for side in ('topod', 'etcd'))
+        cost, their_cost = (statistics.median(cpu[title, side]) for side in ('topod', 'etcd'))
+        row = (f'| {title}, per second | {ours:,.0f} | {theirs:,.0f} | {ours / theirs:.1f}x '
+               f'| {cost / their_cost:.2f} of etcd\'s |')
+        if setting.against:
+            row += (f' {statistics.median(rates[title, "other"]):,.0f} '
+                    f'| {ratio_text(rates[title, "topod"], rates[title, "other"])} '
+                    f'| {ratio_text(cpu[title, "topod"], cpu[title, "other"])} |')
+        print(row, flush=True)
 
 
 def measure_memory(setting: Any, keys: Keys) -> None:
@@ -238,17 +264,16 @@ def measure_memory(setting: Any, keys: Keys) -> None:
     memory = {}
     for side, server in new_servers(setting).items():
         with server:
-            if side == 'topod':
-                await_writes([server])
-            fill(server, setting.znodes, keys)
+            prepare(server, setting.znodes, keys)
             memory[side] = compare_servers.settled_resident_bytes(server)
     for kind, name in {'VmRSS': 'memory', 'RssAnon': 'without what the system can drop'}.items():
-        ours, theirs = (memory[side][kind] for side in memory)
+        ours, theirs, *others = (memory[side][kind] for side in memory)
         print(f'| {name} with {setting.znodes:,} {keys.title}, MB | {ours / 1e6:,.0f} '
-              f'| {theirs / 1e6:,.0f} | {ours / theirs:.2f} | |')
+              f'| {theirs / 1e6:,.0f} | {ours / theirs:.2f} | |'
+              + ''.join(f' {other / 1e6:,.0f} | {ours / other:.2f} | |' for other in others))
 
 
 def run(setting: Any, rounds: int) -> None:
-    measure_calls(setting, rounds, '')
+    measure_calls(setting, rounds)
     for keys in TABLET_KEYS, FLAT_KEYS:
         measure_memory(setting, keys)
