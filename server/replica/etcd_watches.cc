@@ -104,12 +104,10 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
   watch.wants_fragments = request.fragment();
 
   etcd::WatchResponse created;
-  // Some clients go on from here if they are cut off before the events come.
-  *created.mutable_header() = answers_.header();
-  created.mutable_header()->set_revision(watch.from.value() - 1);
   created.set_watch_id(id.number);
   created.set_created(true);
-  answers_.tell_as_is(stream, ClientBytes(created.SerializeAsString()));
+  // Some clients go on from its revision if they are cut off before the events come.
+  answers_.tell(stream, std::move(created), Zxid(watch.from.value() - 1));
   ++counts_[stream.connection];
   if (MUTANT(EtcdWatchSkips)) watch.from = std::max(watch.from, Zxid(revision + 1));
   // Most have missed little, and do not wait for those that have the tree searched.
@@ -190,10 +188,19 @@ bool EtcdWatches::is_behind(const EtcdStream& stream) const {
                      [&](const WatchId& id) { return id.stream == stream; });
 }
 
+// It begins behind the present: told of progress, its client would go back to this revision.
+bool EtcdWatches::is_ahead(const Watch& watch) const {
+  return watch.from.value() - 1 > state::revision_of(state_).value();
+}
+
 // It says that every watch of the stream has been told of all up to its revision.
 void EtcdWatches::tell_progress() {
   std::erase_if(awaiting_progress_, [&](const EtcdStream& stream) {
     if (is_behind(stream)) return false;
+    for (auto one = watches_.lower_bound({stream, 0});
+         one != watches_.end() && one->first.stream == stream; ++one) {
+      if (is_ahead(one->second)) return true;
+    }
     etcd::WatchResponse response;
     response.set_watch_id(-1);
     answers_.tell(stream, std::move(response));
@@ -230,14 +237,10 @@ void EtcdWatches::add(const WatchId& id, const Watch& watch, const EtcdEvent& ev
 // Its header says up to where the watch has been told everything.
 void EtcdWatches::send(const WatchId& id, Response& response, bool is_fragment) {
   if (response.events.empty()) return;
-  etcd::WatchResponse head;
-  *head.mutable_header() = answers_.header();
-  head.mutable_header()->set_revision(response.last.value());
-  head.set_watch_id(id.number);
-  head.set_fragment(is_fragment);
-  ClientBytes message;
-  message.own.reserve(response.events.own.size() + 64);
-  head.AppendToString(&message.own);
+  using etcd::WatchResponse;
+  ClientBytes message = answers_.header(response.last, response.events.own.size());
+  state::append_number(WatchResponse::kWatchIdFieldNumber, id.number, message.own);
+  state::append_number(WatchResponse::kFragmentFieldNumber, is_fragment ? 1 : 0, message.own);
   message.take(response.events);
   answers_.tell_as_is(id.stream, std::move(message));
 }
@@ -245,7 +248,8 @@ void EtcdWatches::send(const WatchId& id, Response& response, bool is_fragment) 
 void EtcdWatches::applied(const state::Effects& effects) {
   if (effects.events.empty()) return;
   std::map<WatchId, Response> told;
-  for (EtcdEvent& event : events_of(state_, effects)) {
+  for (state::KeyChange& change : state::key_changes(state_, effects)) {
+    EtcdEvent event = event_of(state_, effects, std::move(change));
     const auto share = [&](std::string bytes) { return answers_.share(std::move(bytes)); };
     event.bytes.share(share);
     event.past.share(share);
@@ -288,10 +292,8 @@ void EtcdWatches::remove(const EtcdStream& stream) {
 void EtcdWatches::tick(Moment now) {
   if (now.monotonic_ms() - progress_ms_ < limits::kEtcdProgressMs) return;
   progress_ms_ = now.monotonic_ms();
-  const int64_t revision = state::revision_of(state_).value();
   for (const auto& [id, watch] : watches_) {
-    // One of the future would go back to this revision.
-    if (!watch.wants_progress || watch.is_behind || watch.from.value() - 1 > revision) continue;
+    if (!watch.wants_progress || watch.is_behind || is_ahead(watch)) continue;
     etcd::WatchResponse response;
     response.set_watch_id(id.number);
     answers_.tell(id.stream, std::move(response));
