@@ -130,6 +130,10 @@ class PosixFile final : public File {
     return {};
   }
 
+  void shrink(uint64_t size) override {
+    uninterrupted([&] { return ::ftruncate(descriptor_.get(), static_cast<off_t>(size)); });
+  }
+
  private:
   static constexpr uint64_t kPieceBytes = 1024 * 1024;
 

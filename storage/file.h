@@ -51,6 +51,10 @@ class File {
   // Reserves blocks up to this size and makes it the file's size. What was not written reads as
   // zeros. `is_written_next`: where blocks cannot be reserved, that comes to the same.
   virtual Result<> allocate(uint64_t size, bool is_written_next = false) = 0;
+
+  // ---- what a file need not be able to do: it only costs time or space -----------------------
+  // Gives the disk back what lies behind this size.
+  virtual void shrink(uint64_t /*size*/) {}
 };
 
 // Held until it is destroyed, or the process ends in any way.

@@ -167,11 +167,22 @@ Result<> Store::prepare(const Checkpoint& checkpoint) {
   const size_t least = bytes_with(checkpoint) + reserve_bytes();
   const size_t next = std::max(options_.extend_bytes / 2,
                                pages_estimate(checkpoint, pages_, page_bytes_) * page_bytes_);
+  asked_bytes_ = std::max(asked_bytes_, least + next);
   TRY(extend_file(least + next, least));
   sizes_->is_full = extended_bytes_ < least + next;
   note_disk();
   note_sizes();
   return {};
+}
+
+void Store::shrink() {
+  const size_t asked_bytes = std::exchange(asked_bytes_, 0);
+  const size_t bytes = in_steps(std::max(asked_bytes, bytes_with({}) + reserve_bytes()));
+  if (asked_bytes == 0 || bytes >= extended_bytes_ || !has_plenty()) return;
+  // First, so that nobody counts on it. If the file stays longer, `extend_file` finds that.
+  extended_bytes_ = bytes;
+  note_sizes();
+  file_->shrink(bytes);
 }
 
 Result<> Store::commit(const Checkpoint& checkpoint, const CheckpointMeta& meta) {
@@ -285,14 +296,18 @@ Result<> Store::finish(lmdb::Transaction& transaction, RowWriter& writer,
   return {};
 }
 
+size_t Store::in_steps(size_t bytes) const {
+  const size_t step = options_.extend_bytes;
+  return (bytes + step - 1) / step * step;
+}
+
 // To so many bytes and the rest of a step; on a full disk to what it has, if that is not less than
 // `least_bytes`.
 Result<> Store::extend_file(size_t bytes, size_t least_bytes) {
   if (bytes <= extended_bytes_) return {};
   const auto size = TRY(file_->size());
-  const size_t step = options_.extend_bytes;
   const size_t used_bytes = environment_.used_pages() * page_bytes_;
-  for (const size_t wanted : {(bytes + step - 1) / step * step, bytes, least_bytes, used_bytes}) {
+  for (const size_t wanted : {in_steps(bytes), bytes, least_bytes, used_bytes}) {
     // A longer file may still have holes, if it was copied here.
     const size_t target = std::max<size_t>(wanted, size);
     if (target <= extended_bytes_) return {};

@@ -101,6 +101,10 @@ class Store {
   // Extends the file for this checkpoint, for one that is gathered meanwhile, and for the reserve.
   // That there is no space is no error: `is_full` tells. By the thread that commits.
   Result<> prepare(const Checkpoint& checkpoint);
+  // Gives the disk back what no `prepare` has asked for since the last call: for large checkpoints
+  // the file was extended to more than twice the tree. Only while the disk has plenty, so that the
+  // file can have it again. By the thread that commits.
+  void shrink();
   // If the map is full this waits for all snapshots to end, and doubles it.
   Result<> commit(const Checkpoint& checkpoint, const CheckpointMeta& meta);
   // On a full disk: frees some of the pages that deletes have left half empty, and changes nothing
@@ -164,6 +168,7 @@ class Store {
   [[nodiscard]] tl::unexpected<Error> no_space() const;
   [[nodiscard]] size_t bytes_with(const Checkpoint& checkpoint) const;
   [[nodiscard]] TreePages noted_pages() const;
+  [[nodiscard]] size_t in_steps(size_t bytes) const;
   Result<> extend_file(size_t bytes, size_t least_bytes);
   Result<> set_map(size_t bytes);
   Result<> grow_map();
@@ -175,6 +180,7 @@ class Store {
   lmdb::Environment environment_;
   std::unique_ptr<File> file_;  // data.mdb, to extend it
   size_t extended_bytes_ = 0;   // of the file; the disk has all of them
+  size_t asked_bytes_ = 0;      // the most of them since `shrink`
   size_t disk_bytes_ = 0;       // that the disk has besides, and that nobody else is known to need
   size_t page_bytes_;
   size_t map_bytes_;     // as long as the disk is not full

@@ -11,6 +11,8 @@ namespace topod::storage {
 
 namespace {
 constexpr size_t kManyBytes = size_t{4} * 1024 * 1024;
+// Slices of the scrub for which the file keeps what a checkpoint has asked for, at least.
+constexpr uint64_t kKeptSlices = 5;
 }  // namespace
 
 StoreThread::StoreThread(Store store, const StoreThreadOptions& options, StoreCallbacks callbacks)
@@ -165,6 +167,7 @@ void StoreThread::scrub() {
   scrub_at_ = Clock::now() + options_.scrub_slice;
   trim_memory();
   look_for_space();  // others use the disk, too
+  if (++slices_ % kKeptSlices == 0) store_.shrink();
   if (options_.scrub_period.count() == 0) return;
   const double share = std::chrono::duration<double>(options_.scrub_slice) / options_.scrub_period;
   // First: rows are read from a cache that the disk has to agree with.

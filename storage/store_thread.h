@@ -101,6 +101,7 @@ class StoreThread {
   Clock::time_point look_at_;
   bool may_pack_ = false;       // there is more to win
   size_t committed_bytes_ = 0;  // since the last slice of the scrub
+  uint64_t slices_ = 0;
   bool trim_due_ = false;
 
   mutable std::mutex mutex_;

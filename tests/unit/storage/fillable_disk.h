@@ -68,6 +68,7 @@ class FillableDisk : public FileSystem {
       disk_.allocated = size;
       return real_->allocate(size, is_written_next);
     }
+    void shrink(uint64_t size) override { real_->shrink(size); }
 
    private:
     FillableDisk& disk_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <filesystem>
 #include <random>
 #include <string>
 
@@ -207,6 +208,64 @@ TEST_F(StoreTest, ACheckpointThatDoesNotFitOnAFullDiskChangesNothing) {
   }
   commit({});
   expect_stored();
+}
+
+// The file after a bulk load: two checkpoints of which each might have copied all pages.
+class LongFileTest : public FullDiskTest {
+ protected:
+  void SetUp() override {
+    Store::Options options = small_store();
+    options.files = &disk_;
+    create(options);
+    write(many());
+    write(many());
+    long_bytes_ = file_bytes();
+    ASSERT_GT(long_bytes_, 3 * store_->used_bytes());
+  }
+  Checkpoint many() {
+    Checkpoint more;
+    for (int count = 0; count < 20'000; ++count) {
+      model_.put_node(sample_node(++last_id_, "name", std::string(100, 'x')), more);
+    }
+    return more;
+  }
+  void stay_idle() {
+    ASSERT_TRUE(store_->prepare({}));
+    store_->shrink();
+  }
+  [[nodiscard]] size_t file_bytes() const {
+    return std::filesystem::file_size(dir_ + "/" + std::string(kTreeFileName));
+  }
+
+  size_t long_bytes_ = 0;
+};
+
+TEST_F(LongFileTest, ShrinksOnceNoCheckpointHasAskedForItAndGrowsAgain) {
+  stay_idle();
+  EXPECT_EQ(file_bytes(), long_bytes_);
+  stay_idle();
+  const size_t needed_bytes = store_->used_bytes() + store_->reserve_bytes();
+  EXPECT_GT(file_bytes(), needed_bytes);
+  EXPECT_LT(file_bytes(), needed_bytes + (2 << 20));
+  EXPECT_EQ(store_->prepared_bytes(), file_bytes() - store_->used_bytes());
+  write(many());
+  EXPECT_GT(file_bytes(), long_bytes_);
+  expect_stored();
+}
+
+TEST_F(LongFileTest, KeepsWhatTheDiskMightNotGiveAgain) {
+  disk_.free = 200 << 20;
+  stay_idle();
+  stay_idle();
+  EXPECT_EQ(file_bytes(), long_bytes_);
+}
+
+TEST_F(LongFileTest, ThatHasShrunkKnowsOfAFullDiskBeforeItWrites) {
+  stay_idle();
+  stay_idle();
+  disk_.full = true;
+  ASSERT_TRUE(store_->prepare(many()));
+  EXPECT_TRUE(store_->is_full());
 }
 
 }  // namespace

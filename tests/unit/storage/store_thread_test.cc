@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <filesystem>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -372,6 +373,18 @@ TEST(Scrubber, SpreadsTheRowsOverThePeriod) {
   ASSERT_TRUE(store);
   EXPECT_EQ(Scrubber(*store).rows_in(1.0 / 86'400), 1U);
   EXPECT_EQ(Scrubber(*store).rows_in(0.01), 11U);
+}
+
+TEST_F(StoreThreadTest, TheFileShrinksAfterALargeCheckpoint) {
+  FillableDisk disk;
+  Store::Options options = small_store();
+  options.files = &disk;
+  start({.scrub_slice = std::chrono::milliseconds(1)}, options);
+  submit_large(1);
+  ASSERT_TRUE(heard_.wait_for("checkpoint 1"));
+  const std::string file = dir_ + "/" + std::string(kTreeFileName);
+  EXPECT_TRUE(await_that([&] { return std::filesystem::file_size(file) < disk.allocated; }));
+  expect_stored(1);
 }
 
 }  // namespace
