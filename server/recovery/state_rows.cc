@@ -41,7 +41,8 @@ storage::MemberRow row_of(const state::Member& member) {
   return {member.server, member.incarnation, member.last_number, member.instance};
 }
 
-bool load_row(state::State& state, const storage::NodeRow& row, std::string& why) {
+bool load_row(state::State& state, const storage::NodeRow& row, std::string& why,
+              state::Rows rows) {
   state::NodeFields fields;
   fields.id = row.id;
   fields.czxid = row.czxid;
@@ -56,7 +57,7 @@ bool load_row(state::State& state, const storage::NodeRow& row, std::string& why
   fields.acl = row.acl;
   fields.kind = static_cast<state::NodeKind>(row.kind);
   const NullableBytes data = row.data_is_null ? NullableBytes{} : NullableBytes{row.data};
-  return state.load_node(row.parent, row.name, data, fields, why);
+  return state.load_node(row.parent, row.name, data, fields, why, rows);
 }
 
 bool load_row(state::State& state, const storage::AclRow& row, std::string& why) {

@@ -14,7 +14,8 @@ namespace topod::recovery {
 [[nodiscard]] storage::MemberRow row_of(const state::Member& mark);
 
 // False: the row does not fit this state, and `why` says so.
-[[nodiscard]] bool load_row(state::State& state, const storage::NodeRow& row, std::string& why);
+[[nodiscard]] bool load_row(state::State& state, const storage::NodeRow& row, std::string& why,
+                            state::Rows rows = state::Rows::kDoubtful);
 [[nodiscard]] bool load_row(state::State& state, const storage::AclRow& row, std::string& why);
 void load_row(state::State& state, const storage::SessionRow& row);
 void load_row(state::State& state, const storage::MemberRow& row);

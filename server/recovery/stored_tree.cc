@@ -21,7 +21,7 @@ class StateLoader final : public storage::LoadVisitor {
     return load_row(state_, row, why);
   }
   bool node(const storage::NodeRow& row, std::string& why) override {
-    return load_row(state_, row, why);
+    return load_row(state_, row, why, state::Rows::kSummed);
   }
   bool session(const storage::SessionRow& row, std::string&) override {
     load_row(state_, row);

@@ -57,7 +57,8 @@ void State::load_acl(AclId id, Acl acl) {
 }
 
 bool State::load_node(NodeId parent, std::string_view name, NullableBytes data,
-                      const NodeFields& fields, std::string& why) {
+                      const NodeFields& fields, std::string& why, Rows rows) {
+  const bool may_be_twice = rows == Rows::kDoubtful;
   NodeSlot parent_slot = kNoNode;
   if (fields.id == NodeId{}) return refuse(why, "a znode has the id 0");
   if (parent == NodeId{}) {
@@ -66,12 +67,14 @@ bool State::load_node(NodeId parent, std::string_view name, NullableBytes data,
   } else {
     parent_slot = tree.by_id(parent);
     if (parent_slot == kNoNode) return refuse(why, describe(fields.id) + " has no parent");
-    if (name.empty() || tree.child(parent_slot, name) != kNoNode) {
+    if (name.empty() || (may_be_twice && tree.child(parent_slot, name) != kNoNode)) {
       return refuse(why, describe(fields.id) + " has the name of another or none");
     }
     if (fields.id <= parent) return refuse(why, describe(fields.id) + " is older than its parent");
   }
-  if (tree.by_id(fields.id) != kNoNode) return refuse(why, describe(fields.id) + " is there twice");
+  if (may_be_twice && tree.by_id(fields.id) != kNoNode) {
+    return refuse(why, describe(fields.id) + " is there twice");
+  }
   if (acls.find(fields.acl) == nullptr) {
     return refuse(why, describe(fields.id) + " has an unknown access control list");
   }

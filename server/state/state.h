@@ -60,6 +60,14 @@ struct Changes {
   }
 };
 
+// What is known of rows that are loaded.
+enum class Rows : uint8_t {
+  kDoubtful,
+  // The state is only used if they add up to the digest of the one that they were taken from. In
+  // that one no name and no id was twice, so they are not looked for.
+  kSummed,
+};
+
 class State {
  public:
   Tree tree;
@@ -100,7 +108,8 @@ class State {
   // Parent before child; the root has parent id 0 and an empty name. False: the row is invalid (no
   // parent, a duplicate name, an unknown ACL), and `why` says so.
   [[nodiscard]] bool load_node(NodeId parent, std::string_view name, NullableBytes data,
-                               const NodeFields& fields, std::string& why);
+                               const NodeFields& fields, std::string& why,
+                               Rows rows = Rows::kDoubtful);
   void load_session(Session session);
   void load_member(Member member);
   // Rebuilds what is derived from the rows (ephemerals, reapable, quotas) and the digest.

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/recovery/state_rows.h"
 #include "server/recovery/stopped_tree.h"
 #include "tests/unit/recovery/member_start.h"
 #include "tests/unit/state/state_driver.h"
@@ -146,6 +147,24 @@ TEST_F(BackupAfterInstallation, IsRefusedIfTheLogDoesNotGoOnFromTheTree) {
   const auto backup = back_up();
   ASSERT_FALSE(backup.has_value());
   EXPECT_THAT(backup.error().what, HasSubstr("what is stored before it ends at 0x0"));
+}
+
+// Nobody looks for it while the rows are loaded.
+TEST_F(MemberStart, ANameThatIsThereTwiceShowsInTheDigest) {
+  state::StateDriver driver;
+  driver.open_session(ConnectionId(1));
+  ASSERT_EQ(driver.write(state::create("/a", "")), ErrorCode::kOk);
+  ASSERT_EQ(driver.write(state::create("/b", "")), ErrorCode::kOk);
+  storage::Checkpoint rows = whole_checkpoint(driver.state);
+  storage::NodeRow twin = row_of(driver.state.tree, driver.state.tree.find("/b"));
+  twin.name = "a";
+  rows.put_node(twin);
+  const std::string path = folder_ / "twins";
+  ASSERT_TRUE(storage::Store::create(path, {}, rows, checkpoint_meta(driver.state, {}, {}, {})));
+  const auto tree = load_stored_tree(path);
+  ASSERT_FALSE(tree.has_value());
+  EXPECT_EQ(tree.error().kind, Error::kDamaged);
+  EXPECT_THAT(tree.error().what, HasSubstr("do not add up to the digest"));
 }
 
 }  // namespace
