@@ -31,6 +31,9 @@ constexpr uint16_t kIntegerKeys = 0x08;
 constexpr uint16_t kBigData = 0x01;
 constexpr uint16_t kSubTree = 0x02;
 constexpr uint16_t kDepthMax = 32;
+// A disk reads at least so many pages in a row in the time that it takes for one somewhere else.
+constexpr uint64_t kPagesPerJump = 32;
+constexpr size_t kSweepBytes = size_t{64} * 1024;
 
 template <class Number>
 Number number_at(std::string_view bytes, size_t offset) {
@@ -118,6 +121,7 @@ class PageWalk {
   Result<> take_leaf_node(uint64_t number, const Node& node, TreeWalk& walk);
   Result<> take_free_list(uint64_t number, const Node& node, TreeWalk& walk);
   Result<std::vector<Node>> nodes_of(uint64_t number, std::string_view page, bool is_leaf) const;
+  void read_ahead(uint64_t number);
   Result<std::string> read_page(uint64_t number) const;
   Result<std::string> read_bytes(uint64_t offset, size_t bytes) const;
   Result<> claim(uint64_t number, uint64_t named_by);
@@ -131,6 +135,8 @@ class PageWalk {
   uint64_t file_bytes_ = 0;
   size_t page_bytes_ = 0;
   uint64_t last_page_ = 0;
+  uint64_t page_before_ = 0;
+  uint64_t jumps_ = 0;  // to pages that did not follow the one before
   std::vector<bool> claimed_;
   PageCounts counts_;
 };
@@ -214,6 +220,7 @@ Result<> PageWalk::walk_page(uint64_t number, const KeyRange& range, uint16_t le
                              TreeWalk& walk) {
   ++counts_.used;
   const bool is_leaf = level == walk.depth;
+  read_ahead(number);
   const std::string page = TRY(read_page(number));
   if (number_at<uint16_t>(page, 10) != (is_leaf ? kLeafPage : kBranchPage)) {
     return damage(number, is_leaf ? "is no leaf of a tree" : "is no branch of a tree");
@@ -350,6 +357,17 @@ Result<std::vector<Node>> PageWalk::nodes_of(uint64_t number, std::string_view p
   // Nodes lie without gaps, so this is also how overlapping ones are noticed.
   if (used_bytes != page.size() - upper) return damage(number, "has nodes that overlap");
   return nodes;
+}
+
+// The walk goes by keys. Where the pages lie in that order the kernel reads ahead, but each change
+// moves one. Once the jumps have cost as much as the whole file would, that is read into the cache.
+void PageWalk::read_ahead(uint64_t number) {
+  const bool jumps = number != std::exchange(page_before_, number) + 1;
+  if (!jumps || ++jumps_ != counts_.pages / kPagesPerJump) return;
+  std::vector<std::byte> piece(kSweepBytes);
+  for (uint64_t at = 0; at < counts_.pages * page_bytes_; at += piece.size()) {
+    if (!file_->read(at, piece)) return;  // no damage unless the walk comes there
+  }
 }
 
 Result<std::string> PageWalk::read_page(uint64_t number) const {

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdlib>
+#include <memory>
 #include <optional>
 #include <random>
 #include <string>
@@ -11,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/lmdb_pages.h"
 #include "tests/unit/storage/fillable_disk.h"
 #include "tests/unit/storage/store_fixture.h"
 #include "tests/unit/storage/tree_model.h"
@@ -303,6 +305,44 @@ TEST_F(StoreTest, TheVisitorsReasonIsToldWithThePlace) {
   EXPECT_EQ(loaded.error().kind, Error::kDamaged);
   EXPECT_EQ(loaded.error().what,
             dir_ + "/data.mdb: table nodes, row 0000000000000001: I do not like it");
+}
+
+// Counts what is read of it in pieces of more than a page.
+class SweptFile final : public File {
+ public:
+  SweptFile(const std::string& path, size_t& swept_bytes)
+      : real_(posix_file_system().open(path, {}).value()), swept_bytes_(swept_bytes) {}
+  Result<size_t> read(uint64_t offset, std::span<std::byte> into) override {
+    if (into.size() >= 64 * 1024) swept_bytes_ += into.size();
+    return real_->read(offset, into);
+  }
+  Result<uint64_t> size() override { return real_->size(); }
+  Result<> write(uint64_t, std::span<const std::byte>) override { std::abort(); }
+  Result<> sync() override { std::abort(); }
+  Result<> allocate(uint64_t, bool) override { std::abort(); }
+
+ private:
+  std::unique_ptr<File> real_;
+  size_t& swept_bytes_;
+};
+
+TEST_F(StoreTest, TheWholeFileIsReadAheadOnlyIfChangesHaveScatteredItsPages) {
+  constexpr uint64_t kNodes = 10'000;
+  const std::string data(1'000, 'x');
+  for (uint64_t id = 1; id <= kNodes; ++id) model_.put_node(sample_node(id, "n", data), first_);
+  create();
+  const auto swept_bytes = [&] {
+    const std::string path = dir_ + "/" + std::string(kTreeFileName);
+    size_t bytes = 0;
+    EXPECT_TRUE(check_pages(std::make_unique<SweptFile>(path, bytes), path));
+    return bytes;
+  };
+  EXPECT_EQ(swept_bytes(), 0U);
+  Checkpoint changes;
+  for (uint64_t id = 1; id <= kNodes; id += 10)
+    model_.put_node(sample_node(id, "m", data), changes);
+  commit(changes);
+  EXPECT_EQ(swept_bytes() / store_->used_bytes(), 1U);
 }
 
 }  // namespace
