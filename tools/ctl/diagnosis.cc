@@ -16,7 +16,6 @@ namespace topod::ctl {
 
 namespace {
 
-constexpr int64_t kFreeProblemBytes = int64_t{256} * 1024 * 1024;
 constexpr int64_t kFreeWarningBytes = int64_t{2} * 1024 * 1024 * 1024;
 constexpr double kFreeWarningShare = 0.1;
 constexpr double kFlushWarningMs = 50;
@@ -88,12 +87,10 @@ class Diagnosis : past::Findings {
   }
   [[nodiscard]] bool is_up(uint32_t id) const { return who_is_up().contains(id); }
 
-  // Where too many disks are full, those with room refuse writes too.
+  // A follower refuses nothing while it can hand writes on. And where too many disks are full,
+  // those with room refuse them too.
   [[nodiscard]] bool has_full_disk(const MemberReport& report) const {
-    const auto is_cause = [](const MemberReport& one) {
-      return one.refuses_writes() && is_short_of_space(one);
-    };
-    return is_cause(report) || (report.refuses_writes() && !any(is_cause));
+    return is_short_of_space(report) || (report.refuses_writes() && !any(is_short_of_space));
   }
   // Who could take the place of one that fails: it is up, it votes, and it can write.
   [[nodiscard]] std::set<uint32_t> who_is_able() const {
@@ -341,12 +338,11 @@ class Diagnosis : past::Findings {
   void judge_refusals(const MemberReport& report) {
     if (!report.refuses_writes()) return;
     is_short_of_disk_ = true;
-    if (!has_full_disk(report)) {
+    if (has_full_disk(report)) {
+      add(report.number("sessions_refused") > 0 ? "disk.full/sessions" : "disk.full", report);
+    } else {
       add("writes.refused", report).blames = voters_but(who_is_able());
-      return;
     }
-    const bool refuses_sessions = report.number("sessions_refused").value_or(0) != 0;
-    add(refuses_sessions ? "disk.full/sessions" : "disk.full", report);
   }
 
   void judge_disk(const MemberReport& report, const std::string& disk) {

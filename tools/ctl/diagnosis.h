@@ -2,6 +2,7 @@
 // for itself. past/judgement.h adds their records, and tells it once. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,8 @@
 
 namespace topod::ctl {
 
+// Nobody counts on a disk with less.
+inline constexpr int64_t kFreeProblemBytes = int64_t{256} * 1024 * 1024;
 // Members that take longer to agree are far from each other, or have a slow disk.
 inline constexpr double kAgreementWarningMs = 100;
 

@@ -53,8 +53,11 @@ template <class Call>
 std::optional<double> quickest_ms(const Call& call) {
   using std::chrono::steady_clock;
   constexpr int kAttempts = 5;
+  // Where each takes seconds, the next would only tell the same later.
+  const auto enough = steady_clock::now() + std::chrono::seconds(2);
   std::optional<double> best;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    if (attempt > 1 && steady_clock::now() > enough) break;
     const auto began = steady_clock::now();
     if (!call()) return std::nullopt;
     const double took =
@@ -82,9 +85,9 @@ void measure_agreement(MemberReport& report, const Servers& servers) {
 void measure_flushes(MemberReport& report, const Servers& servers) {
   const auto address = client::parse_addresses(report.address);
   if (!report.answers() || !address) return;
-  const auto mntr = client::four_letter_word(
-      address->front(), "mntr", std::chrono::milliseconds(servers.asking.timeout_ms),
-      servers.asking.tls);
+  const auto mntr = client::four_letter_word(address->front(), "mntr",
+                                             std::chrono::milliseconds(servers.asking.timeout_ms),
+                                             servers.asking.tls);
   MemberReport later;
   if (!mntr || !read_mntr(*mntr, later)) return;
   const auto grown = [&](const char* key) {
@@ -133,7 +136,8 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   const auto servers = TRY(find_servers(context));
   auto reports = ask_members(servers.addresses, servers.asking);
   const bool is_unreachable = nobody_runs(reports);
-  const bool is_of_now = is_unreachable || (options.when.at.empty() && options.when.between.empty());
+  const bool is_of_now =
+      is_unreachable || (options.when.at.empty() && options.when.between.empty());
   // Before the measurements, which can take long: both tell of the same moment.
   const auto records = past::read_records(
       past::ask_past(reports, span.from_ms - past::kComparedWithMs, servers.asking));
@@ -186,11 +190,15 @@ Result<int> run_record(Context& context, const RecordOptions& options) {
 
 Command doctor_command() {
   return {
-      "doctor", group::kServers, "what is wrong with the ensemble, or was, and what to do",
+      "doctor",
+      group::kServers,
+      "what is wrong with the ensemble, or was, and what to do",
       "Members, leader, how many failures it survives and whether that of any one cell (cell.N\n"
       "in the configuration), clocks, versions, disks, clients that take too much. Exit code 7 if\n"
-      "anything is wrong; what was in the last 15 minutes and is over is a note. With a TIME, 7 if\n"
-      "anything was wrong then: 03:00, 03:00:15Z for UTC, '2026-12-24 03:00', -2h. With --cell the\n"
+      "anything is wrong; what was in the last 15 minutes and is over is a note. With a TIME, 7 "
+      "if\n"
+      "anything was wrong then: 03:00, 03:00:15Z for UTC, '2026-12-24 03:00', -2h. With --cell "
+      "the\n"
       "cell's own ensemble.",
       "topoctl doctor\n"
       "topoctl --cell zone1 doctor --quiet\n"
@@ -201,14 +209,15 @@ Command doctor_command() {
 }
 
 Command record_command() {
-  return {"record", group::kServers,
-       "what all members have recorded, for somebody who helps from afar",
-       "One to three days, a JSON object a line; it also says who was silent. It has names of "
-       "users\n"
-       "and lines of the log, but no data, passwords or keys.",
-       "topoctl record > zone1.record\n"
-       "topoctl doctor --record zone1.record --since 03:00",
-       with_options(declare_record, run_record)};
+  return {"record",
+          group::kServers,
+          "what all members have recorded, for somebody who helps from afar",
+          "One to three days, a JSON object a line; it also says who was silent. It has names of "
+          "users\n"
+          "and lines of the log, but no data, passwords or keys.",
+          "topoctl record > zone1.record\n"
+          "topoctl doctor --record zone1.record --since 03:00",
+          with_options(declare_record, run_record)};
 }
 
 }  // namespace topod::ctl

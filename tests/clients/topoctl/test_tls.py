@@ -55,6 +55,7 @@ class Tls(ToolCase):
         (status,) = run_tool(*self.options(), 'status', '-o', 'json').json
         self.assertEqual((status['address'], status['role']), (self.secure, 'standalone'))
         run_tool(*self.options(), 'doctor', code=None)
+        self.assertIn('"event":"start"', run_tool(*self.options(), 'record').out)
         held = run_tool(*self.options(), 'lock', '/tls', '--', topoctl_binary(), *self.options(),
                         'locks', '/tls', '-o', 'json').json
         self.assertEqual([entry['holders'][0]['server'] for entry in held], [self.secure])

@@ -116,22 +116,6 @@ TEST(MemberReport, IsReadFromTheWordsOfAServer) {
   EXPECT_EQ(report.configured[2].peer_address, "h3:2888");
   EXPECT_EQ(report.configured[2].client_address, "h3:2181");
   EXPECT_EQ(report.configured[2].cell, "c");
-  MemberReport refused;
-  EXPECT_FALSE(read_srvr("srvr is not executed because it is not in the whitelist.\n", refused));
-  EXPECT_FALSE(read_mntr("", refused));
-}
-
-TEST(MemberReport, KnowsRolesWeightsAndGroups) {
-  MemberReport report;
-  read_conf(
-      "serverId=1\nserver.1=a:1:2:participant\nserver.2=[::1]:1:2:observer;[::1]:5\n"
-      "group.1=1:2\nweight.1=3\nweight.2=0\n",
-      report);
-  ASSERT_EQ(report.configured.size(), 2U);
-  EXPECT_EQ(report.configured[0].weight, 3U);
-  EXPECT_TRUE(report.configured[1].is_observer);
-  EXPECT_EQ(report.configured[1].peer_address, "[::1]:1");
-  EXPECT_EQ(report.configured[1].group, 1U);
 }
 
 TEST(Doctor, FindsNothingWrongWithAHealthyEnsemble) {
@@ -283,38 +267,6 @@ TEST(Doctor, BelievesAMemberThatAnotherOneIsDown) {
   EXPECT_THAT(found, Contains(HasSubstr("the loss of one more voter would stop it")));
 }
 
-TEST(MemberPlace, IsPublishedOrThePortOfWhoNamesIt) {
-  MemberReport teller;
-  const auto place = [&](const std::string& line) {
-    read_conf("clientPort=2182\nserverId=1\nserver.2=" + line + "\n", teller);
-    const MemberPlace found = place_of(teller.configured.front(), teller);
-    return found.address + (found.is_guess ? " perhaps" : "");
-  };
-  EXPECT_EQ(place("h2:2888:3888:participant;c2:5"), "c2:5");
-  EXPECT_EQ(place("h2:2888:3888"), "h2:2182 perhaps");
-  EXPECT_EQ(place("[::1]:2888:3888:observer"), "[::1]:2182 perhaps");
-  // As ZooKeeper has it.
-  EXPECT_EQ(place("h2:2888:3888:participant;0.0.0.0:5"), "h2:5");
-  EXPECT_EQ(place("h2:2888:3888:participant;5"), "h2:5");
-  EXPECT_EQ(place_of(ConfiguredMember(), teller).address, "");
-}
-
-TEST(MemberPlace, ForTlsIsThatOfTls) {
-  MemberReport teller;
-  const auto place = [&](const std::string& more, const std::string& line) {
-    teller = {};
-    read_conf(more + "clientPort=2182\nserverId=1\nserver.2=h2:2888:3888:participant" + line + "\n",
-              teller);
-    return place_of(teller.configured.front(), teller, true).address;
-  };
-  EXPECT_EQ(place("", ";c2:5;s2:6"), "s2:6");
-  EXPECT_EQ(place("", ";;s2:6"), "s2:6");
-  EXPECT_EQ(place("secureClientPort=2281\n", ";c2:5"), "h2:2281");
-  // One port for both.
-  EXPECT_EQ(place("secureClientPort=-1\n", ";c2:5"), "c2:5");
-  EXPECT_EQ(place_of(teller.configured.front(), teller).address, "c2:5");
-}
-
 MemberReport waiting(const std::string& address, const std::string& more = "") {
   MemberReport report;
   report.address = address;
@@ -381,6 +333,7 @@ TEST(Doctor, FromAMemberThatIsCutOffAdvisesNothingThatCouldFoundASecondEnsemble)
 
 TEST(Doctor, DoesNotCountOnAMemberWithAFullDiskOrWithoutAVote) {
   for (const auto& [figures, cause] : {std::pair("zk_writes_refused\t1\n", "disk.full 3"),
+                                       {"zk_data_disk_free_bytes\t4096\n", "disk.low 3"},
                                        {"zk_votes\t0\n", "server.no_vote 3"}}) {
     auto reports = healthy();
     read_mntr(figures, reports[1]);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "tools/ctl/past/finders.h"
 #include "tools/ctl/past/moments.h"
@@ -65,9 +66,12 @@ struct Interval {
   [[nodiscard]] int64_t middle_ms() const { return from_ms + length_ms() / 2; }
 };
 
+// They follow each other.
 bool any_has(const std::vector<Interval>& intervals, int64_t at_ms) {
-  return std::any_of(intervals.begin(), intervals.end(),
-                     [at_ms](const Interval& interval) { return interval.has(at_ms); });
+  const auto found =
+      std::partition_point(intervals.begin(), intervals.end(),
+                           [at_ms](const Interval& one) { return one.to_ms < at_ms; });
+  return found != intervals.end() && found->has(at_ms);
 }
 
 // That something is so, or is so no more, from then on.
@@ -77,39 +81,42 @@ struct Signal {
   std::string why = {};
 };
 
-// While it held, within `bounds`.
-std::vector<Interval> intervals_of(std::vector<Signal> signals, const Interval& bounds) {
-  std::erase_if(signals, [&](const Signal& signal) { return !bounds.has(signal.at_ms); });
+// While it held in these runs; each begins without it. A server may have had thousands.
+std::vector<Interval> intervals_of(std::vector<Signal> signals, const std::vector<Run>& runs) {
   std::stable_sort(signals.begin(), signals.end(),
                    [](const Signal& a, const Signal& b) { return a.at_ms < b.at_ms; });
   std::vector<Interval> intervals;
-  bool holds = false;
-  for (const Signal& signal : signals) {
-    if (signal.holds && !holds) intervals.push_back({signal.at_ms, bounds.to_ms, signal.why});
-    if (!signal.holds && holds) intervals.back().to_ms = signal.at_ms;
-    holds = signal.holds;
+  auto signal = signals.begin();
+  for (const Run& run : runs) {
+    bool holds = false;
+    for (; signal != signals.end() && signal->at_ms <= run.to_ms; ++signal) {
+      if (signal->at_ms < run.from_ms) continue;
+      if (signal->holds && !holds) intervals.push_back({signal->at_ms, run.to_ms, signal->why});
+      if (!signal->holds && holds) intervals.back().to_ms = signal->at_ms;
+      holds = signal->holds;
+    }
   }
   return intervals;
 }
 
-// Of many events some are left out, so minutes have a say too.
-std::vector<Signal> signals_of_leader(const Record& record, const Run& run, bool has_one) {
+// That it serves under a leader, or that it does not.
+std::vector<Signal> signals_of_leader(const Record& record, bool has_one) {
   std::vector<Signal> signals;
-  if (run.start != nullptr) signals.push_back({run.from_ms, !has_one, "it had just started"});
-  for (const Minute& minute : record.minutes) {
-    if (minute.to_ms <= run.from_ms) continue;
-    const int64_t from_ms = std::max(minute.from_ms, run.from_ms);
-    const bool is_alone = minute.role == "standalone";
-    if (is_alone || (minute.no_leader_ms == 0 && minute.role != "looking")) {
-      if (is_alone || from_ms > run.from_ms || !run.start) signals.push_back({from_ms, has_one});
-    } else if (minute.no_leader_ms + kSameMomentMs > minute.to_ms - minute.from_ms &&
-               minute.role == "looking") {
-      signals.push_back({minute.to_ms, !has_one, "it looked for one"});
-    }
-  }
   for (const Event& event : record.events) {
+    if (event.name == "start") signals.push_back({event.at_ms, !has_one, "it had just started"});
     if (!tells_role(event)) continue;
     signals.push_back({event.at_ms, event.holds("serving") == has_one, event.word("why")});
+  }
+  // Of many events some are left out, and the record may begin long after the last one.
+  for (const Minute& minute : record.minutes) {
+    const int64_t length_ms = minute.to_ms - minute.from_ms;
+    if (length_ms <= 2 * kSameMomentMs) continue;
+    const int64_t at_ms = minute.from_ms + kSameMomentMs;
+    if (minute.role == "standalone" || (minute.no_leader_ms == 0 && minute.role != "looking")) {
+      signals.push_back({at_ms, has_one});
+    } else if (minute.no_leader_ms + kSameMomentMs / 2 > length_ms) {
+      signals.push_back({at_ms, !has_one, "it looked for one"});
+    }
   }
   return signals;
 }
@@ -161,6 +168,7 @@ class Absences : RecordedFindings {
       if (!record.is_told && !record.silent.empty()) add_silent(record, record.silent);
     }
     for (const Life& life : lives_) {
+      if (life.runs.empty()) continue;
       find_ends(life);
       find_lost_links(life);
       find_waiting(life);
@@ -176,40 +184,42 @@ class Absences : RecordedFindings {
   }
 
   // When a server ended, the others tell: they lost it then.
-  [[nodiscard]] int64_t end_ms_of(const Record& record, const Run& run, int64_t next_ms) const {
-    if (run.fatal != nullptr) return run.fatal->at_ms;
-    if (run.stop != nullptr) return run.stop->at_ms;
-    std::optional<int64_t> lost_ms;
+  void find_ends_of_runs(const Record& record, std::vector<Run>& runs) const {
+    std::set<int64_t> lost_ms;
     for (const Record& other : records_) {
       for (const Event& event : other.events) {
-        if (event.name != "link.lost" || event.number("member") != record.server) continue;
-        // It would have written again within a minute.
-        if (event.at_ms < run.to_ms || event.at_ms > std::min(next_ms, run.to_ms + kMinuteMs)) continue;
-        lost_ms = std::min(lost_ms.value_or(event.at_ms), event.at_ms);
+        if (event.name == "link.lost" && event.number("member") == record.server) {
+          lost_ms.insert(event.at_ms);
+        }
       }
     }
-    return lost_ms.value_or(run.to_ms);
+    for (size_t i = 0; i < runs.size(); ++i) {
+      Run& run = runs[i];
+      const bool is_last = i + 1 == runs.size();
+      // It would have written again within a minute.
+      const int64_t latest_ms =
+          std::min(is_last ? end_ms_ : runs[i + 1].from_ms, run.to_ms + kMinuteMs);
+      const auto lost = lost_ms.lower_bound(run.to_ms);
+      if (const Event* last_words = run.fatal != nullptr ? run.fatal : run.stop) {
+        run.to_ms = last_words->at_ms;
+      } else if (is_last && record.runs) {
+        run.to_ms = end_ms_;
+      } else if (lost != lost_ms.end() && *lost <= latest_ms) {
+        run.to_ms = *lost;
+      }
+    }
   }
 
   Life life_of(const Record& record) {
     Life life{&record, runs_of(record), {}, {}, {}};
-    const auto links = signals_of_links(record);
-    for (size_t i = 0; i < life.runs.size(); ++i) {
-      Run& run = life.runs[i];
-      const bool is_last = i + 1 == life.runs.size();
-      run.to_ms = is_last && record.runs && run.stop == nullptr
-                      ? end_ms_
-                      : end_ms_of(record, run, is_last ? end_ms_ : life.runs[i + 1].from_ms);
-      const auto gather = [&](std::vector<Signal> signals, std::vector<Interval>& all) {
-        const auto more = intervals_of(std::move(signals), {run.from_ms, run.to_ms});
-        all.insert(all.end(), more.begin(), more.end());
-      };
-      gather(signals_of_leader(record, run, true), life.served);
-      gather(signals_of_leader(record, run, false), life.waited);
-      for (const auto& [member, signals] : links) gather(signals, life.unlinked[member]);
+    find_ends_of_runs(record, life.runs);
+    life.served = intervals_of(signals_of_leader(record, true), life.runs);
+    life.waited = intervals_of(signals_of_leader(record, false), life.runs);
+    for (auto& [member, signals] : signals_of_links(record)) {
+      life.unlinked[member] = intervals_of(std::move(signals), life.runs);
     }
     // Files do not say who else there is.
-    if (record.address.empty()) members_ = std::max(members_, links.size() + 1);
+    if (record.address.empty()) members_ = std::max(members_, life.unlinked.size() + 1);
     return life;
   }
 
@@ -220,7 +230,6 @@ class Absences : RecordedFindings {
 
   void find_ends(const Life& life) {
     const Record& record = *life.record;
-    if (life.runs.empty()) return;
     if (const Event* first = life.runs.front().start) find_unrecorded_end(record, *first);
     for (size_t i = 0; i < life.runs.size(); ++i) {
       const Run& run = life.runs[i];
@@ -264,9 +273,10 @@ class Absences : RecordedFindings {
   void find_lost_links(const Life& life) {
     for (const auto& [member, intervals] : life.unlinked) {
       const auto [a, b] = std::minmax(life.record->server, member);
-      const bool is_member = life.record->address.empty() ||
-                             std::any_of(records_.begin(), records_.end(),
-                                         [id = member](const auto& one) { return one.server == id; });
+      const bool is_member =
+          life.record->address.empty() ||
+          std::any_of(records_.begin(), records_.end(),
+                      [id = member](const auto& one) { return one.server == id; });
       for (const Interval& interval : intervals) {
         if (interval.length_ms() < kLinkReplacedMs && !reaches_end(interval)) continue;
         // A guest may go for good.
@@ -287,12 +297,11 @@ class Absences : RecordedFindings {
       const auto is_lost = [&](const auto& link) { return any_has(link.second, wait.middle_ms()); };
       const auto lost = std::count_if(life.unlinked.begin(), life.unlinked.end(), is_lost);
       const bool is_cut_off = lost > 0 && static_cast<size_t>(lost) + 1 >= members_;
-      Finding& finding = is_cut_off
-                             ? add_past("server.cut_off/recorded", *life.record, wait.from_ms,
-                                        wait.to_ms, {{"cutMs", wait.length_ms()}})
-                             : add_past("server.waits/recorded", *life.record, wait.from_ms,
-                                        wait.to_ms,
-                                        {{"noLeaderMs", wait.length_ms()}, {"why", wait.why}});
+      Finding& finding =
+          is_cut_off ? add_past("server.cut_off/recorded", *life.record, wait.from_ms, wait.to_ms,
+                                {{"cutMs", wait.length_ms()}})
+                     : add_past("server.waits/recorded", *life.record, wait.from_ms, wait.to_ms,
+                                {{"noLeaderMs", wait.length_ms()}, {"why", wait.why}});
       finding.is_over = !reaches_end(wait);
     }
   }
@@ -300,7 +309,8 @@ class Absences : RecordedFindings {
   void find_no_leader() {
     if (members_ < 2) return;
     std::vector<Interval> served;
-    for (const Life& life : lives_) served.insert(served.end(), life.served.begin(), life.served.end());
+    for (const Life& life : lives_)
+      served.insert(served.end(), life.served.begin(), life.served.end());
     if (served.empty()) return;
     std::sort(served.begin(), served.end(),
               [](const Interval& a, const Interval& b) { return a.from_ms < b.from_ms; });

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "tools/ctl/diagnosis.h"
 #include "tools/ctl/past/finders.h"
 #include "tools/ctl/past/moments.h"
 
@@ -61,8 +62,8 @@ class Ailments : RecordedFindings {
       return ends(later) || later.name == "start";
     });
     const bool is_over = end != record_.events.end();
-    Finding& finding = add_past(key, record_, event->at_ms,
-                                is_over ? end->at_ms : record_.until_ms, std::move(numbers));
+    Finding& finding = add_past(key, record_, event->at_ms, is_over ? end->at_ms : record_.until_ms,
+                                std::move(numbers));
     finding.is_over = is_over;
     return finding;
   }
@@ -81,7 +82,10 @@ class Ailments : RecordedFindings {
           !is_slow_since(event->at_ms);
       slow_flushes_.push_back(event->at_ms);
     } else if (name == "disk.full") {
-      add_until("disk.full/recorded", event, is("disk.space"), Json::object());
+      const auto& look = record_.look;
+      // The event that ends it may have been one of too many.
+      add_until("disk.full/recorded", event, is("disk.space"), Json::object()).is_over |=
+          look && look->from_ms > event->at_ms && look->free_bytes > kFreeProblemBytes;
     } else if (name == "member.refused" && event->number("member") != 0) {
       judge_refusal(event);
     } else if (name == "certificate.ends") {
@@ -90,7 +94,7 @@ class Ailments : RecordedFindings {
       add_until("certificate.ended/recorded", event, is("keys.renewed"),
                 {{"text", event->text}, {"port", event->word("port")}});
     } else if (name == "start.failed") {
-      add_until("start.failed", event, is("start"), {{"times", 1}, {"why", event->word("why")}});
+      add_at("start.failed", *event, {{"times", 1}, {"why", event->word("why")}});
     } else if (name == "diverged") {
       add_until("diverged", event, is("start"), Json::object());
     } else if (name == "damage") {
@@ -98,7 +102,7 @@ class Ailments : RecordedFindings {
     } else if (name == "clock.jumped") {
       add_at("clock.jumped", *event,
              {{"jumpMs", std::abs(ms)}, {"direction", ms > 0 ? "ahead" : "back"}, {"times", 1}});
-    } else if (name == "config.read" && !event->word("changed").empty()) {
+    } else if (name == "config.read" && event->word("changed") != "nothing") {
       add_at("config.read", *event, {{"changed", event->word("changed")}});
     } else if (name == "keys.renewed") {
       add_at("keys.renewed", *event);
@@ -111,10 +115,11 @@ class Ailments : RecordedFindings {
   // Who is refused and not known may be anybody who has found the port.
   void judge_refusal(EventAt event) {
     const int64_t member = event->number("member");
-    const auto is_linked = [member](const Event& later) {
-      return later.name == "link.made" && later.number("member") == member;
+    const auto is_mended = [member](const Event& later) {
+      return later.name == "members.changed" ||
+             (later.name == "link.made" && later.number("member") == member);
     };
-    add_until("members.refuse", event, is_linked,
+    add_until("members.refuse", event, is_mended,
               {{"member", member}, {"why", event->word("why")}, {"remedy", ""}})
         .servers.push_back(member);
   }
@@ -181,9 +186,10 @@ class Ailments : RecordedFindings {
     for (const ClientUse& client : minute.clients) {
       if (2 * client.refused > most->second) who = client.who;
     }
-    Finding& finding =
-        add_in("connections.refused", minute,
-               {{"count", most->second}, {"why", most->first}, {"whose", who.empty() ? "" : " of " + who}});
+    Finding& finding = add_in("connections.refused", minute,
+                              {{"count", most->second},
+                               {"why", most->first},
+                               {"whose", who.empty() ? "" : " of " + who}});
     finding.client = who;
     finding.is_over = !is_last(minute) || !record_.look->refused.contains(most->first);
   }

@@ -22,7 +22,8 @@ constexpr int64_t kBusyPercent = 70;
 // Members end their minutes at about the same time.
 constexpr int64_t kSliceMinMs = 1'000;
 
-// Of one client or of all, at all servers together. Doubles, as nothing in a file can overflow them.
+// Of one client or of all, at all servers together. Doubles, as nothing in a file can overflow
+// them.
 struct Use {
   double sessions = 0;
   double watches = 0;
@@ -50,13 +51,17 @@ struct Slice {
 
   void add(const Minute& minute) {
     const auto real = [](int64_t number) { return static_cast<double>(number); };
-    const auto rate = [&](int64_t number) { return real(number) / minute.seconds(); };
+    // A slice may be a little longer than the minute: nobody is to get more than he did.
+    const int64_t common_ms = std::min(to_ms, minute.to_ms) - std::max(from_ms, minute.from_ms);
+    const double share = to_ms == from_ms ? 1 : real(common_ms) / real(to_ms - from_ms);
+    const auto rate = [&](int64_t number) { return share * real(number) / minute.seconds(); };
     all = {std::max(all.sessions, real(minute.sessions)), all.watches + real(minute.watches),
            all.begun + rate(minute.begun), all.left + rate(minute.left),
            all.znodes + rate(minute.added)};
     znodes = std::max(znodes, real(minute.znodes));
     data_bytes = std::max(data_bytes, real(minute.data_bytes));
-    if (free_bytes == 0 || real(minute.free_bytes) < free_bytes) free_bytes = real(minute.free_bytes);
+    if (free_bytes == 0 || real(minute.free_bytes) < free_bytes)
+      free_bytes = real(minute.free_bytes);
     for (const ClientUse& client : minute.clients) {
       Use& use = clients[client.who];
       use = {use.sessions + real(client.sessions), use.watches + real(client.watches),
@@ -153,7 +158,8 @@ class Clients : RecordedFindings {
   }
 
   // What it held at a member that is silent now is not known, and has moved to the others.
-  [[nodiscard]] bool may_have_moved(const Slice& slice, const std::string& who, Measure measure) const {
+  [[nodiscard]] bool may_have_moved(const Slice& slice, const std::string& who,
+                                    Measure measure) const {
     return std::any_of(records_.begin(), records_.end(), [&](const Record& record) {
       const auto lost_ms = record.is_told ? std::nullopt : lost_at(records_, record.server);
       if (!lost_ms || slice.to_ms < *lost_ms) return false;
@@ -241,8 +247,9 @@ class Clients : RecordedFindings {
       --before;
     }
     const bool is_first = before == slices_.data() && before->znodes >= episode.first->znodes;
+    const double had = before->znodes - (is_first ? before->all.znodes * before->seconds() : 0);
     // Of a queue others take away what it adds.
-    if (2 * (after.znodes - (is_first ? 0 : before->znodes)) < episode.sum) return;
+    if (2 * (after.znodes - had) < episode.sum) return;
     const double grown_bytes = after.data_bytes - before->data_bytes;
     // Data are written to the log and to the tree, whose pages are not full.
     const bool fills = grown_bytes > 0 && 4 * grown_bytes >= before->free_bytes;

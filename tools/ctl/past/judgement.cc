@@ -17,12 +17,12 @@ using Severity = Finding::Severity;
 
 // Between a cause and the events that follow from it, as various servers see them.
 constexpr int64_t kFollowsWithinMs = 15'000;
+constexpr int64_t kClocksWithinMs = 2'000;
 
 // Whether these last, members say themselves. Their records may have missed the end.
-constexpr std::array<std::string_view, 11> kSeenInReports = {
-    "server.silent", "server.cut_off", "server.waits",      "link.lost",       "quorum.lost",
-    "quorum.unseen", "members.refuse", "disk.full",         "diverged",        "start.failed",
-"certificate.ended"};
+constexpr std::array<std::string_view, 9> kSeenInReports = {
+    "server.silent", "server.cut_off", "server.waits", "link.lost",        "quorum.lost",
+    "quorum.unseen", "members.refuse", "diverged",     "certificate.ended"};
 
 bool share(const std::vector<int64_t>& a, const std::vector<int64_t>& b) {
   return std::find_first_of(a.begin(), a.end(), b.begin(), b.end()) != a.end();
@@ -62,7 +62,8 @@ void join(Finding& whole, Finding part) {
   whole.numbers = std::move(joined.numbers);
   whole.to_ms = std::max(whole.to_ms, part.to_ms);
   whole.is_over = whole.is_over && part.is_over;
-  for (auto [all, more] : {std::pair(&whole.servers, &part.servers), {&whole.blames, &part.blames}}) {
+  for (auto [all, more] :
+       {std::pair(&whole.servers, &part.servers), {&whole.blames, &part.blames}}) {
     for (const int64_t server : *more) {
       if (!share(*all, {server})) all->push_back(server);
     }
@@ -99,9 +100,8 @@ void add_recorded(std::vector<Finding> recorded, bool has_reports, std::vector<F
     bool stands = false;
     for (size_t i = 0; i < standing && !one.is_over; ++i) {
       Finding& same = findings[i];
-      if (same.id() != one.id() ||
-          !std::is_permutation(same.servers.begin(), same.servers.end(), one.servers.begin(),
-                               one.servers.end())) {
+      if (same.id() != one.id() || !std::is_permutation(same.servers.begin(), same.servers.end(),
+                                                        one.servers.begin(), one.servers.end())) {
         continue;
       }
       same.from_ms = one.from_ms;
@@ -128,21 +128,44 @@ bool is_in_its_time(const Finding& cause, const Finding& effect, int64_t now_ms)
   const int64_t slack_ms = effect.is_by_minutes ? kMinuteMs : kFollowsWithinMs;
   const bool names_nobody = effect.servers.empty() && effect.blames.empty();
   if (names_nobody && !cause.servers.empty() && effect.from_ms > from_ms + slack_ms) return false;
-  return effect.from_ms >= from_ms - slack_ms && effect.from_ms <= to_ms + slack_ms;
+  // What somebody did has its exact time.
+  const bool is_exact = cause.severity == Severity::kNote && !effect.is_by_minutes;
+  return effect.from_ms >= from_ms - (is_exact ? kClocksWithinMs : slack_ms) &&
+         effect.from_ms <= to_ms + slack_ms;
 }
 
 // Time alone would blame a slow disk for whatever comes next.
 bool follows_from(const Finding& cause, const Finding& effect, int64_t now_ms) {
   if (!cause.client.empty() && !effect.client.empty()) {
-    const bool overlap = effect.from_ms <= cause.to_ms + kMinuteMs &&
-                         cause.from_ms <= effect.to_ms + kMinuteMs;
-    return cause.client == effect.client && overlap;
+    const bool overlap =
+        effect.from_ms <= cause.to_ms + kMinuteMs && cause.from_ms <= effect.to_ms + kMinuteMs;
+    return cause.client == effect.client && overlap && cause.severity < Severity::kNote;
   }
   if (!explains(cause_of(cause.key), effect.id())) return false;
   if (!cause.client.empty() && effect.id() == "connections.refused") return false;
+  // Keys harm only those who come to their port.
+  const char* port = effect.id() == "connections.refused" ? "client" : "quorum";
+  if (cause.numbers.contains("port") && cause.numbers["port"] != port) return false;
   const std::vector<int64_t>& blamed = effect.blames.empty() ? effect.servers : effect.blames;
   return (cause.servers.empty() || blamed.empty() || share(cause.servers, blamed)) &&
          is_in_its_time(cause, effect, now_ms);
+}
+
+// Also by way of something that follows from it. A link has another end, which is not to blame.
+bool comes_of(const Finding& cause, const Finding& effect, int64_t now_ms) {
+  if (follows_from(cause, effect, now_ms)) return true;
+  if (!effect.is_over && cause.severity >= Severity::kNote) return false;
+  return std::any_of(cause.with.begin(), cause.with.end(), [&](const Finding& between) {
+    return (between.id() != "link.lost" || cause.id() == "link.lost") &&
+           follows_from(between, effect, now_ms);
+  });
+}
+
+// The time that they have in common; below 0, that between them.
+int64_t common_ms(const Finding& a, const Finding& b, int64_t now_ms) {
+  const auto from = [&](const Finding& one) { return one.from_ms != 0 ? one.from_ms : now_ms; };
+  const auto to = [&](const Finding& one) { return one.is_over ? one.to_ms : now_ms; };
+  return std::min(to(a), to(b)) - std::max(from(a), from(b));
 }
 
 void put_below(Finding& cause, Finding effect) {
@@ -161,17 +184,13 @@ std::vector<Finding> told_once(std::vector<Finding> findings, int64_t now_ms) {
   std::sort(by_rank.begin(), by_rank.end());
   std::vector<Finding> causes;
   for (const auto& [rank, effect] : by_rank) {
-    const auto is_its_cause = [&, effect = effect](const Finding& cause) {
-      return follows_from(cause, *effect, now_ms);
-    };
-    auto cause = std::find_if(causes.begin(), causes.end(), is_its_cause);
-    if (cause == causes.end()) {
-      cause = std::find_if(causes.begin(), causes.end(), [&, effect = effect](const Finding& one) {
-        return (effect->is_over || one.severity < Severity::kNote) &&
-               std::any_of(one.with.begin(), one.with.end(), is_its_cause);
-      });
+    Finding* cause = nullptr;
+    for (Finding& one : causes) {
+      const bool is_nearer =
+          cause == nullptr || common_ms(one, *effect, now_ms) > common_ms(*cause, *effect, now_ms);
+      if (is_nearer && comes_of(one, *effect, now_ms)) cause = &one;
     }
-    if (cause == causes.end()) {
+    if (cause == nullptr) {
       causes.push_back(std::move(*effect));
     } else {
       put_below(*cause, std::move(*effect));
@@ -187,7 +206,8 @@ void add_gaps(const std::vector<Record>& records, Span span, std::vector<Finding
     const bool is_from_its_birth =
         std::any_of(record.events.begin(), record.events.end(),
                     [](const Event& event) { return event.name == "start" && event.holds("new"); });
-    if (record.is_told && (is_from_its_birth || record.since_ms <= span.from_ms)) continue;
+    const int64_t needed_ms = is_from_its_birth ? span.to_ms : span.from_ms;
+    if (record.is_told && record.since_ms <= needed_ms) continue;
     const std::string why = record.silent + record.untold;
     Finding gap = !record.is_told ? finding_of("record.short/none", name_of(record),
                                                {{"why", why.empty() ? "it keeps no record" : why}})
@@ -233,6 +253,10 @@ std::vector<Finding> judge(const std::vector<Record>& records, std::vector<Membe
   };
   // A cause may lie just before the span, and what follows from it inside.
   std::erase_if(recorded, is_outside(kMinuteMs));
+  if (span.to_ms + kMinuteMs < now_ms) {
+    // Nobody tells since when it is so, perhaps not yet then.
+    std::erase_if(recorded, [](const Finding& finding) { return finding.from_ms == 0; });
+  }
   add_recorded(std::move(recorded), !reports.empty(), findings);
   add_gaps(records, span, findings);
   findings = told_once(std::move(findings), now_ms);
@@ -240,10 +264,9 @@ std::vector<Finding> judge(const std::vector<Record>& records, std::vector<Membe
     return finding.id() != "record.short" && is_outside(0)(finding) &&
            std::all_of(finding.with.begin(), finding.with.end(), is_outside(0));
   });
-  const bool is_recorded =
-      std::any_of(records.begin(), records.end(), [&](const Record& record) {
-        return record.is_told && record.since_ms <= span.to_ms;
-      });
+  const bool is_recorded = std::any_of(records.begin(), records.end(), [&](const Record& record) {
+    return record.is_told && record.since_ms <= span.to_ms;
+  });
   if (reports.empty() && is_recorded && !any_trouble(findings)) {
     findings.push_back(finding_of("good.past", kEnsemble));
   }

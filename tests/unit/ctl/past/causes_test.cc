@@ -97,6 +97,41 @@ TEST(Causes, OneSlowFlushIsNoSlowDiskAndOneThatIsQuickAgainOnlyANote) {
   EXPECT_THAT(troubles(as_of_now(with(3'600))), IsEmpty());
 }
 
+TEST(Causes, AServerThatEndsAgainAndAgainIsOneCause) {
+  std::string events;
+  for (int64_t ago = 4'000; ago > 0; --ago) {
+    const int64_t at_ms = kNowMs - ago * 5'000;
+    events += Json({{"t", at_ms}, {"event", "start"}, {"text", "a"}}).dump() + "\n" +
+              Json({{"t", at_ms + 9}, {"event", "fatal"}, {"why", "EIO"}, {"text", "b"}}).dump() +
+              "\n";
+  }
+  const auto found = judge(read_records(events), {}, {kNowMs - kRecentMs, kNowMs}, false);
+  ASSERT_THAT(troubles(found), ElementsAre("server.died"));
+  EXPECT_EQ(found[0].what, "it ended by itself: EIO (4000 times)");
+}
+
+TEST(Causes, WhatTwoCausesCouldExplainGoesWithTheOneThatHadMoreOfItsTime) {
+  const auto at = [](int64_t ago_s) { return "{\"t\":" + std::to_string(kNowMs - ago_s * 1'000); };
+  const auto found = judged(
+      10,
+      [](int64_t ago) {
+        return ago == 2 ? Json{{"write", {9, 9'800, 9'800}}} : Json::object();
+      },
+      at(115) + R"(,"event":"paused","ms":1100,"text":"a"})" + "\n" + at(70) +
+          R"(,"event":"flush.slow","ms":9000,"text":"b"})");
+  ASSERT_THAT(troubles(found), ElementsAre("disk.slow", "server.paused"));
+  EXPECT_THAT(troubles(found[0].with), ElementsAre("requests.slow"));
+}
+
+TEST(Causes, ALinkThatWasLostBeforeAServerWasStoppedIsNotPutDownToThat) {
+  const auto found = judge(read_records(R"({"t":900000,"s":60,"server":1,"role":"follower"}
+{"t":970000,"event":"link.lost","member":3,"text":"a"}
+{"t":975000,"event":"stop","text":"b"}
+{"t":976000,"event":"start","text":"c"})"),
+                           {}, {900'000, 980'000}, false);
+  EXPECT_THAT(troubles(found), ElementsAre("link.lost"));
+}
+
 TEST(Causes, AProcessThatStoodStillHasNoSlowDisk) {
   const std::string at = "{\"t\":" + std::to_string(kNowMs - 100'000);
   const auto found = judged(
