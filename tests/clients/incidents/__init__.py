@@ -1,0 +1,1 @@
+"""Things go wrong on real servers, and `topoctl doctor` and `top` must say what."""
