@@ -192,6 +192,13 @@ def page(log, full):
     return python_suites(['ui' if full else 'ui.test_site'], log, {'FIGURES': '1'} if full else {})
 
 
+def incidents(log, full):
+    """Things go wrong on real servers, and doctor must say what. Most of it is waiting."""
+    if full:
+        return python_suites(['incidents'], log, {'FIGURES': '1'})
+    return python_suites(['incidents.test_incidents.Quick', 'incidents.test_table'], log)
+
+
 def members(log, full):
     """What passes against a single server passes through every kind of member."""
     total = Result()
@@ -303,6 +310,8 @@ STAGES = [
     ('unit', unit, ALWAYS),
     ('topoctl', suites('topoctl'), ['tools/ctl', 'clients/topoctl']),
     ('page', page, ['tools/ctl/ui', 'server/http', 'clients/ui']),
+    ('incidents', incidents,
+     ['tools/ctl/past', 'server/record', 'clients/incidents', 'conf/prometheus']),
     ('tls', suites('tls'), ['tls', 'server/sasl', 'server/net']),
     ('identity', suites('identity'), ['tls', 'server/sasl', 'server/net', 'clients/identity']),
     ('joining', suites('joining'), ['join', 'tools/ctl/setup', 'server/door', 'server/tls']),

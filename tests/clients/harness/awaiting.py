@@ -9,14 +9,14 @@ DEADLINE_S = 180  # long beyond what anything takes: only what never comes is gi
 POLL_S = 0.005
 
 
-def await_that(holds, what, deadline_s=DEADLINE_S):
+def await_that(holds, what, deadline_s=DEADLINE_S, poll_s=POLL_S):
     """Asks until `holds()` is true, and returns that answer. `what` names it, or finds words."""
     give_up = time.monotonic() + deadline_s
     while not (answer := holds()):
         if time.monotonic() > give_up:
             raise AssertionError(f'not so within {deadline_s} s: '
                                  f'{what() if callable(what) else what}')
-        time.sleep(POLL_S)
+        time.sleep(poll_s)
     return answer
 
 

@@ -51,17 +51,18 @@ class Answer:
         return json.loads(self.stdout)
 
 
-def run_tool(*arguments, env=None, stdin=b'', code=0):
+def run_tool(*arguments, env=None, stdin=b'', code=0, within=()):
     """Runs it to its end and checks the exit code, unless `code` is None.
 
-    It waits patiently for its servers, unless the arguments say how long.
+    It waits patiently for its servers, unless the arguments say how long. `within` is a command
+    that runs it.
     """
     if PATIENT[0] not in arguments:
         arguments = (*PATIENT, *arguments)
     clean = {key: value for key, value in os.environ.items() if not key.startswith('TOPOCTL_')}
     clean |= {'HOME': '/nonexistent', 'NO_COLOR': ''} | (env or {})
-    answer = Answer(subprocess.run([str(topoctl_binary()), *map(str, arguments)], env=clean,
-                                   input=stdin, capture_output=True, timeout=DEADLINE))
+    answer = Answer(subprocess.run([*within, str(topoctl_binary()), *map(str, arguments)],
+                                   env=clean, input=stdin, capture_output=True, timeout=DEADLINE))
     if code is not None and answer.code != code:
         raise AssertionError(f'topoctl {" ".join(map(str, arguments))} ended with {answer.code}, '
                              f'not {code}: {answer.out[-2000:]}{answer.err[-2000:]}')
