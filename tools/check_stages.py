@@ -296,7 +296,7 @@ ONLY_FULL = []
 
 # They count on their own timing, read what others build, or need all processors: nothing runs
 # beside them, nor beside what only --full has.
-ALONE = {'more_worlds', 'deploy', 'locks', 'ensemble'}
+ALONE = {'more_worlds', 'incidents', 'deploy', 'locks', 'ensemble'}
 
 # Name, function, and what brings it into the ordinary check: a changed file with one of these in
 # its path. --full runs all.

@@ -57,8 +57,9 @@ Result<std::string> answer_of_past(std::string_view question, std::string_view q
   if (question == "top") {
     const int64_t at_ms = TRY(moment_in(value("at")));
     const auto records = past::read_records(ask(at_ms - past::kMinuteMs));
-    return json_text(to_json(top::View{.servers = top::servers_at("", records, at_ms),
-                                       .sorted_by = top::measure_named(value("sort")).value_or(0)}));
+    return json_text(
+        to_json(top::View{.servers = top::servers_at("", records, at_ms),
+                          .sorted_by = top::measure_named(value("sort")).value_or(0)}));
   }
   const bool is_global = ensemble == "global";
   if (value("day").empty()) {
@@ -67,7 +68,8 @@ Result<std::string> answer_of_past(std::string_view question, std::string_view q
   }
   const int64_t from_ms = TRY(moment_in(value("day")));
   const auto records = past::read_records(ask(from_ms - past::kComparedWithMs));
-  Json day = causes_json(records, {from_ms, std::min(from_ms + past::kDayMs, wall_ms())}, is_global);
+  Json day =
+      causes_json(records, {from_ms, std::min(from_ms + past::kDayMs, wall_ms())}, is_global);
   day["figures"] = Figures::of_day(records, from_ms);
   return json_text(day);
 }
