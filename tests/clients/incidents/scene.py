@@ -21,14 +21,12 @@ from harness.network import NetworkEnsemble
 from harness.server import REPOSITORY
 from harness.slow_disk import SlowDiskMember
 from harness.wire import Closed, WireClient
-from topoctl.tool import run_tool
+from topoctl.tool import OF_THE_MACHINE, run_tool
 
 SAMPLES = REPOSITORY / 'tests/unit/ctl/past/samples'
 CELLS = {'cell.1': 'a', 'cell.2': 'b', 'cell.3': 'c'}
 # Silence is noticed in 6 s: longer than a busy machine is silent.
 WATCHFUL = {'syncLimit': 12, 'failoverHoldMs': 2_000}
-# They may be true of a busy machine whatever is played, so they count only where they are expected.
-OF_THE_MACHINE = ('disk.low', 'disk.slow', 'members.far', 'requests.slow', 'server.paused')
 CULPRIT = '127.0.2.1'
 # Some causes are told after three minutes.
 DEADLINE_S = 420
@@ -61,7 +59,7 @@ class Scene(contextlib.ExitStack):
         self.ensemble = None
         self.told = {}
         self.began = time.monotonic()
-        self.ignored = set(OF_THE_MACHINE)
+        self.ignored = set(OF_THE_MACHINE)  # unless they are expected
         self.expected = set()
         self.place = None  # the member on whose machine topoctl runs, where they have machines
 

@@ -34,7 +34,7 @@ class Joining(MachinesCase):
                           ('zone3', third.address)])
         self.assertEqual([one['answers'] for one in second.tool('status', '-o', 'json').json],
                          [True] * 3)
-        self.assertNotIn('file', first.tool('doctor', code=None).out)
+        self.assertNotIn('"id": "file.', first.tool('doctor', '-o', 'json', code=None).out)
         first.kill()
         third.tool('put', '/after', 'the first')
         self.assertEqual(third.tool('get', '/count').out.strip(), count)

@@ -21,7 +21,7 @@ from harness.slow_disk import slow_disk_variables
 from harness.wire import WireClient, four_letter, server_zxid
 from monitoring.members import get
 
-from .tool import DEADLINE, ToolCase, make_path, run_tool, topoctl_binary
+from .tool import DEADLINE, ToolCase, doctors_findings, make_path, run_tool, topoctl_binary
 
 READERS_MAX = 16  # of a stored tree, as topod opens it
 
@@ -103,7 +103,7 @@ class Members(ToolCase):
         self.assertTrue(all(one['diskFreeBytes'] > 0 for one in members))
 
     def test_2_doctor_knows_what_a_cell_may_cost(self):
-        found = run_tool('--servers', self.ensemble.hosts, 'doctor', '-o', 'json', code=7).json
+        found = doctors_findings(self.ensemble.hosts, code=7)
         problems = [one for one in found if one['severity'] == 'problem']
         self.assertEqual([(one['where'], one['what']) for one in problems],
                          [('cell b', 'the ensemble does not survive its loss: 2 of 3 voters stand '
@@ -158,9 +158,7 @@ class Samples(unittest.TestCase):
 
         def is_well():
             """Once all are linked and have agreed on who they are."""
-            found = run_tool('--servers', ensemble.hosts, 'doctor', '-o', 'json', code=None).json
-            # How full the disk of this machine is says nothing of the sample.
-            return all(one['severity'] == 'good' or 'disk' in one['what'] for one in found)
+            return all(one['severity'] == 'good' for one in doctors_findings(ensemble.hosts))
 
         ensemble.await_that(is_well, 'doctor finds nothing wrong')
 
@@ -189,7 +187,7 @@ class PlainLines(unittest.TestCase):
         return ensemble
 
     def problems(self, server):
-        found = run_tool('--servers', server.address, 'doctor', '-o', 'json', code=None).json
+        found = doctors_findings(server.address)
         self.assertIn('it has a leader', [one['what'] for one in found])
         return [one['what'] for one in found if one['severity'] == 'problem']
 

@@ -21,6 +21,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 DEADLINE = 300
 # A busy disk may take longer for a session or a write than users wait.
 PATIENT = ('--request-timeout', '60')
+# What doctor may rightly say of a busy machine, whatever a test does.
+OF_THE_MACHINE = ('disk.low', 'disk.slow', 'members.far', 'requests.slow', 'server.paused')
 
 
 def topoctl_binary():
@@ -67,6 +69,12 @@ def run_tool(*arguments, env=None, stdin=b'', code=0, within=()):
         raise AssertionError(f'topoctl {" ".join(map(str, arguments))} ended with {answer.code}, '
                              f'not {code}: {answer.out[-2000:]}{answer.err[-2000:]}')
     return answer
+
+
+def doctors_findings(servers, code=None):
+    """Without those of the machine, and the notes of what is over."""
+    found = run_tool('--servers', servers, 'doctor', '-o', 'json', code=code).json
+    return [one for one in found if one['id'] not in OF_THE_MACHINE and one['severity'] != 'note']
 
 
 def vitess_records():
