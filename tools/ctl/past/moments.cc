@@ -47,13 +47,13 @@ struct Typed {
 };
 
 bool take_date(std::string_view& text, std::tm& parts) {
-  const auto year = take_number(text, 4, 4);
-  const auto month = take(text, '-') ? take_number(text, 2, 2) : std::nullopt;
-  const auto day = take(text, '-') ? take_number(text, 2, 2) : std::nullopt;
-  if (!year || !month || !day) return false;
-  parts.tm_year = *year - 1900;
-  parts.tm_mon = *month - 1;
-  parts.tm_mday = *day;
+  const int year = take_number(text, 4, 4).value_or(0);
+  const int month = take(text, '-') ? take_number(text, 2, 2).value_or(0) : 0;
+  const int day = take(text, '-') ? take_number(text, 2, 2).value_or(0) : 0;
+  if (year == 0 || month == 0 || day == 0) return false;
+  parts.tm_year = year - 1900;
+  parts.tm_mon = month - 1;
+  parts.tm_mday = day;
   std::tm normal = parts;
   timegm(&normal);  // makes March of the 30th of February
   return normal.tm_mon == parts.tm_mon && (take(text, 'T') || take(text, ' '));
@@ -63,17 +63,17 @@ std::optional<Typed> typed_of(std::string_view text) {
   Typed typed;
   typed.has_date = text.find('-') != std::string_view::npos;
   if (typed.has_date && !take_date(text, typed.parts)) return std::nullopt;
-  const auto hour = take_number(text, 1, 2);
-  const auto minute = take(text, ':') ? take_number(text, 2, 2) : std::nullopt;
-  const auto second = take(text, ':') ? take_number(text, 2, 2) : 0;
+  constexpr int kNone = 99;
+  std::tm& parts = typed.parts;
+  parts.tm_hour = take_number(text, 1, 2).value_or(kNone);
+  parts.tm_min = take(text, ':') ? take_number(text, 2, 2).value_or(kNone) : kNone;
+  parts.tm_sec = take(text, ':') ? take_number(text, 2, 2).value_or(kNone) : 0;
   // As a line of the log has it.
   if (take(text, '.') && !take_number(text, 1, 9)) return std::nullopt;
   typed.is_utc = take(text, 'Z');
-  if (!hour || !minute || !second || !text.empty()) return std::nullopt;
-  if (*hour > 23 || *minute > 59 || *second > 59) return std::nullopt;
-  typed.parts.tm_hour = *hour;
-  typed.parts.tm_min = *minute;
-  typed.parts.tm_sec = *second;
+  if (!text.empty() || parts.tm_hour > 23 || parts.tm_min > 59 || parts.tm_sec > 59) {
+    return std::nullopt;
+  }
   return typed;
 }
 
