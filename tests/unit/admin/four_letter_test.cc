@@ -79,6 +79,7 @@ TEST(FourLetter, AServerThatDoesNotServeSaysSo) {
   SampleSource source;
   source.now.is_serving = false;
   for (const Word word : all_words()) {
+    if (word == Word::kPast) continue;  // it is answered, and has a test of its own
     const Answer told = ask(word, source, std::string_view("\0\0\0\0\0\0\0\1", 8));
     switch (word) {
       case Word::kRuok: EXPECT_EQ(told.text, "imok"); break;
