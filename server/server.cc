@@ -334,8 +334,8 @@ int Server::run() {
   service_manager_.tell("READY=1");
   while (!stopped()) turn();
   finish();
-  // All is on disk. Taking the parts down would wait for a name server that may never answer.
   record_.flush(kRecordMax);
+  // All is on disk. Taking the parts down would wait for a name server that may never answer.
   if (links_.await_name()) std::_Exit(0);
   return 0;
 }

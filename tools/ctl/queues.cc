@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "tools/client/core/queue.h"
+#include "tools/ctl/connections.h"
 #include "tools/ctl/text.h"
 #include "tools/ctl/value.h"
 
@@ -113,16 +114,8 @@ std::vector<Queue> find_queues(const std::vector<Znode>& znodes) {
 }
 
 void read_cons(std::string_view text, const std::string& server, SessionPlaces& places) {
-  for (const std::string& line : split(text, '\n')) {
-    const size_t slash = line.find('/');
-    const size_t bracket = line.find('[');
-    const size_t sid = line.find(",sid=");
-    if (slash == std::string::npos || bracket == std::string::npos || sid == std::string::npos) {
-      continue;
-    }
-    const std::string_view id = std::string_view(line).substr(sid + 5);
-    const auto session = parse_number(id.substr(0, id.find_first_of(",)")));
-    if (session) places[*session] = {line.substr(slash + 1, bracket - slash - 1), server};
+  for (const Connection& one : connections_in(text)) {
+    if (const auto session = parse_number(one.session)) places[*session] = {one.peer, server};
   }
 }
 

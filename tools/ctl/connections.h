@@ -1,0 +1,23 @@
+// What a server's answer to the word cons tells, as values. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace topod::ctl {
+
+struct Connection {
+  std::string peer;     // "10.0.0.1:53164"
+  std::string address;  // as servers name their clients: IPv6 without brackets
+  std::string session;  // empty: it has none
+  std::string last_op;
+  int64_t received = 0;
+  int64_t sent = 0;
+  int64_t queued = 0;
+  int64_t established_ms = 0;
+};
+[[nodiscard]] std::vector<Connection> connections_in(std::string_view cons);
+
+}  // namespace topod::ctl
