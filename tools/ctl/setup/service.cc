@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <poll.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -81,6 +82,11 @@ Result<void> Service::start() {
   const int log =
       open(place_.log_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0640);
   if (log < 0) return failure(ExitCode::kFailed, place_.log_file + ": " + std::strerror(errno));
+  // The server inherits this lock. One that a killed topoctl has started may have no socket yet.
+  if (flock(log, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    close(log);
+    return {};
+  }
   started_ = fork();
   if (started_ == 0) {
     setsid();
