@@ -85,6 +85,7 @@ install_data(
   'conf/etcd.md',
   'conf/joining.md',
   'conf/monitoring.md',
+  'conf/recorder.md',
   'conf/moving.md',
   'conf/recovery.md',
   'conf/security.md',
