@@ -7,6 +7,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -22,6 +23,7 @@
 #include "server/net/client_connection.h"
 #include "server/net/client_handshakes.h"
 #include "server/net/client_options.h"
+#include "server/net/client_sends.h"
 #include "server/net/client_socket.h"
 #include "server/net/etcd_port.h"
 #include "server/net/operator_socket.h"
@@ -50,6 +52,7 @@ class ClientListener final : public loop::ClientNet {
   void close_after_sending_all();
   void close_all();
 
+  void send_together(std::span<const replica::ClientOutput> outputs) override;
   size_t send(ConnectionId id, replica::ClientBytes& bytes) override;
   bool go_on_sending() override;
   void close_after_sending(ConnectionId id) override;
@@ -136,6 +139,7 @@ class ClientListener final : public loop::ClientNet {
   std::unordered_map<ConnectionId, std::shared_ptr<ClientSocket>> sockets_;
   std::unordered_map<std::string, uint32_t> per_address_;  // handshakes, too
   std::deque<std::shared_ptr<ClientSocket>> in_turn_;      // with something to send
+  ClientSends sends_;
   RequestRates rates_;
   Sockets slowed_down_;
   std::vector<ConnectionId> unchecked_;  // certificates
