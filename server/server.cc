@@ -217,7 +217,8 @@ void Server::join(recovery::OpenedData data) {
           .fatal = [](const Error& error) { die("log", error.what); },
           .history_read = [this](
                               LinkId link, std::vector<zab::HistoryEntry> entries,
-                              bool gone) { loop_->history_read(link, std::move(entries), gone); }},
+                              bool gone) { loop_->history_read(link, std::move(entries), gone); },
+          .turn = [this] { turn(); }},
       config_.flush_warning_ms);
   log_->start_positions(data.replay_from.value_or(storage::LogPosition{}));
   // Frees segments at once: on a full disk the log reuses them, and a start needs some space.
@@ -256,6 +257,7 @@ void Server::join(recovery::OpenedData data) {
   replica_->start(clock_.now());
   dir_ = std::move(data.dir);
   loop_->end_turn();
+  more_to_do_ = true;  // the log waits for the end of a whole turn
   schedule_tick();
   await_signal();
 }
@@ -327,6 +329,7 @@ void Server::turn() {
   const int64_t now_ms = now.monotonic_ms();
   tree_->checkpoint_if_due(*replica_, now_ms);
   replica_->set_disk_space(disk_watch_->look(now_ms));
+  log_->end_turn();
 }
 
 int Server::run() {
