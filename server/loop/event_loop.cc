@@ -47,13 +47,15 @@ void EventLoop::client_proved(ConnectionId id, std::vector<state::AuthId> ids) {
 }
 
 bool EventLoop::client_frame(ConnectionId id, std::string_view frame) {
-  const bool is_observed = observer_ != nullptr && observer_->takes_next_frame();
-  const replica::ClientFigures& figures = replica_.clients().figures();
-  const uint64_t sent = figures.sent;
-  replica_.frame(id, frame, now());
-  if (is_observed) {
-    observer_->client_frame(frame, figures.sent == sent ? 0 : figures.last_reply_bytes,
-                            now().monotonic_ms());
+  if (unobserved_frames_ > 0 || observer_ == nullptr) {
+    --unobserved_frames_;
+    replica_.frame(id, frame, now());
+  } else {
+    const replica::ClientFigures& figures = replica_.clients().figures();
+    const uint64_t sent = figures.sent;
+    replica_.frame(id, frame, now());
+    unobserved_frames_ = observer_->client_frame(
+        frame, figures.sent == sent ? 0 : figures.last_reply_bytes, now().monotonic_ms());
   }
   if (may_read(id)) return true;
   paused_.push_back(id);

@@ -136,6 +136,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   Logins* logins_ = nullptr;
   EtcdNet* etcd_ = nullptr;
   Observer* observer_ = nullptr;
+  int64_t unobserved_frames_ = 0;  // until it wants to see the next
   peer::Message received_;  // reused to keep its memory
   std::string sent_;
 

@@ -175,10 +175,9 @@ class Observer {
   virtual void client_opened(ConnectionId id, std::string_view address, int64_t now_ms) = 0;
   // Over a limit; it was never opened.
   virtual void client_refused(std::string_view address) = 0;
-  // Asked for each request: whether it wants to see this one, once it was handled.
-  [[nodiscard]] virtual bool takes_next_frame() = 0;
-  // `answer_bytes`: of its answer; 0: that waits for an earlier request.
-  virtual void client_frame(std::string_view frame, int64_t answer_bytes, int64_t now_ms) = 0;
+  // A request, once it was handled. `answer_bytes`: of its answer; 0: that waits for an earlier
+  // request. Returns how many it does not want to see before the next one.
+  virtual uint32_t client_frame(std::string_view frame, int64_t answer_bytes, int64_t now_ms) = 0;
   // Whatever it speaks; the replica still knows it.
   virtual void client_closes(ConnectionId id) = 0;
   // `changes` since the last call. `leads`: this server leads its ensemble.

@@ -33,9 +33,13 @@ class BoundedLabels {
     slots_.push_back({std::string(kOtherName), {}, 0, 0});
   }
 
+  // It was the last to be given its slot. Most requests are like the one before.
+  [[nodiscard]] bool is_last(std::string_view name) const {
+    return last_ != kOther && slots_[last_].name == name;
+  }
   // The slot of a name; the next call may give it to another name.
   size_t place_of(std::string_view name, int64_t now_ms) {
-    if (last_ != kOther && slots_[last_].name == name) {  // most requests are like the one before
+    if (is_last(name)) {
       slots_[last_].used_ms = now_ms;
       return last_;
     }

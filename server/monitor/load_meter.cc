@@ -70,12 +70,12 @@ void LoadMeter::closed(ConnectionId id) {
   places_.erase(found);
 }
 
-// From 1 to twice the mean less 1; Marsaglia's xorshift is random enough.
-uint32_t LoadMeter::next_distance() {
+// From 0 to twice the mean; Marsaglia's xorshift is random enough.
+uint32_t LoadMeter::next_gap() {
   random_ ^= random_ << 13;
   random_ ^= random_ >> 17;
   random_ ^= random_ << 5;
-  return 1 + random_ % (2 * sample_every_ - 1);
+  return random_ % (2 * sample_every_ - 1);
 }
 
 void LoadMeter::request(std::string_view frame, int64_t now_ms, int64_t answer_bytes) {
@@ -86,7 +86,7 @@ void LoadMeter::request(std::string_view frame, int64_t now_ms, int64_t answer_b
   const std::string_view prefix = is_of_children(op) ? first_components(path, path_depth_)
                                                      : prefix_of_parent(path, path_depth_);
   // It becomes a label, and one that is not UTF-8 would spoil the whole page of metrics.
-  if (!state::is_valid_path(prefix)) return;
+  if (!prefixes_.is_last(prefix) && !state::is_valid_path(prefix)) return;
   Load& load = prefixes_[prefixes_.place_of(prefix, now_ms)];
   load.requests += sample_every_;
   load.bytes += sample_every_ * frame.size();

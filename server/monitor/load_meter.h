@@ -42,12 +42,8 @@ class LoadMeter {
   void opened(ConnectionId id, std::string_view address, int64_t now_ms);
   void used(ConnectionId id, uint64_t requests, uint64_t bytes);
   void closed(ConnectionId id);
-  // Called for each request: whether it is sampled.
-  [[nodiscard]] bool takes_next() {
-    if (--until_next_ > 0) return false;
-    until_next_ = next_distance();
-    return true;
-  }
+  // How many requests are passed over before the next sample.
+  [[nodiscard]] uint32_t next_gap();
   void request(std::string_view frame, int64_t now_ms, int64_t answer_bytes = 0);
   // Hands over each prefix with its requests and their bytes since the last call.
   void take_paths(const std::function<void(std::string_view, uint64_t, uint64_t)>& take);
@@ -58,11 +54,8 @@ class LoadMeter {
   [[nodiscard]] const BoundedLabels<Load>& prefixes() const { return prefixes_; }
 
  private:
-  [[nodiscard]] uint32_t next_distance();
-
   int path_depth_;
   uint32_t sample_every_;
-  uint32_t until_next_ = 1;
   uint32_t random_ = 0x9E3779B9;  // random, so that no client can run in step with the samples
   BoundedLabels<Load> addresses_{kAddressesMax};
   BoundedLabels<Load> prefixes_{kPrefixesMax};

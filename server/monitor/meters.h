@@ -31,9 +31,9 @@ class Meters final : public loop::Observer {
   void client_refused(std::string_view address) override {
     census_.sketches[Census::kRefused].add(address, 1);
   }
-  bool takes_next_frame() override { return load_.takes_next(); }
-  void client_frame(std::string_view frame, int64_t answer_bytes, int64_t now_ms) override {
+  uint32_t client_frame(std::string_view frame, int64_t answer_bytes, int64_t now_ms) override {
     load_.request(frame, now_ms, answer_bytes);
+    return load_.next_gap();
   }
   void client_closes(ConnectionId id) override;
   void state_changed(const state::State& state, const state::Changes& changes, bool leads,

@@ -87,8 +87,7 @@ TEST(LoadMeter, OneInSoManyIsLookedAtAndCountsForAll) {
   constexpr int kRequests = 160'000;
   int taken = 0;
   // Two kinds in turn, which looking at every 16th would not tell apart.
-  for (int i = 0; i < kRequests; ++i) {
-    if (!meter.takes_next()) continue;
+  for (int i = 0; i < kRequests; i += 1 + static_cast<int>(meter.next_gap())) {
     ++taken;
     meter.request(frame_of(OpCode::kGetData, i % 2 == 0 ? "/a/x" : "/b/x"), i);
   }
@@ -99,7 +98,7 @@ TEST(LoadMeter, OneInSoManyIsLookedAtAndCountsForAll) {
 
 TEST(LoadMeter, EveryRequestIsLookedAtIfThatIsAsked) {
   LoadMeter meter(1, 1);
-  for (int i = 0; i < 100; ++i) EXPECT_TRUE(meter.takes_next());
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(meter.next_gap(), 0U);
 }
 
 TEST(LoadMeter, AMultiCountsForItsFirstPart) {
