@@ -87,10 +87,10 @@ void ClientWire::encrypt(replica::ClientBytes& out, size_t bytes_max) {
   const size_t count = out.next(pieces, bytes_max);
   size_t bytes = 0;
   for (size_t i = 0; i < count; ++i) {
-    if (sends_frames_) {
-      session_->send_frames(pieces[i]);
-    } else {
+    if (shares_records_) {
       session_->send(pieces[i]);
+    } else {
+      session_->send_frames(pieces[i]);
     }
     bytes += pieces[i].size();
   }

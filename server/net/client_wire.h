@@ -40,8 +40,8 @@ class ClientWire {
   // The client has said that it will send nothing more.
   [[nodiscard]] bool has_ended() const { return has_ended_; }
 
-  // From now on what is sent is not made of ZooKeeper's frames.
-  void send_without_frames() { sends_frames_ = false; }
+  // From now on records of TLS are filled, and do not end with each of ZooKeeper's frames.
+  void share_records() { shares_records_ = true; }
   // Offers the kernel at most so many bytes once, and returns how many it has taken. What is
   // encrypted has left `out`, but may still wait here.
   size_t write(replica::ClientBytes& out, size_t bytes_max, asio::error_code& error);
@@ -64,7 +64,7 @@ class ClientWire {
   asio::ip::tcp::socket socket_;
   std::unique_ptr<tls::Session> session_;
   size_t output_sent_ = 0;  // of the session's output
-  bool sends_frames_ = true;
+  bool shares_records_ = false;
   bool has_ended_ = false;
   bool has_said_end_ = false;
 };

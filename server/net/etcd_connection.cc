@@ -32,7 +32,7 @@ EtcdConnection::EtcdConnection(ClientListener& listener, ConnectionId id, Client
                                std::string address, uint16_t port, int64_t now_ms)
     : ClientSocket(listener, id, std::move(wire), std::move(address), port, now_ms),
       heard_ms_(now_ms) {
-  wire_.send_without_frames();
+  wire_.share_records();
 }
 
 loop::EtcdHandler& EtcdConnection::handler() { return listener_.etcd().handler(); }

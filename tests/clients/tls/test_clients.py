@@ -3,16 +3,45 @@ TLS library still holds: with two answers in one record they would be seconds la
 
 import pathlib
 import re
+import struct
 
 from c_client.secure import SecureProgram
 from go_client.build import GoProgram
 from harness.tap import TapCase
+from harness.wire import connect_request
 from java_cli.cli import JavaCli
 from kazoo.exceptions import NoAuthError
 
 from .secure_case import DEADLINE, SecureCase
 
 READS = 50
+
+
+class Records(SecureCase):
+
+    PING = struct.pack('>iii', 8, -2, 11)
+    PONG_BYTES = 20
+
+    def records_of_pongs(self, read_only):
+        """Their sizes, after many pings at once: OpenSSL gives one record at a time."""
+        client = self.certificates.client
+        context = self.context(client.certificate, client.key)
+        with context.wrap_socket(self.plain(), server_hostname='localhost') as secure:
+            request = connect_request(read_only=read_only)
+            secure.sendall(struct.pack('>i', len(request)) + request)
+            self.assertTrue(secure.recv(1 << 16))
+            secure.sendall(self.PING * READS)
+            sizes = []
+            while sum(sizes) < READS * self.PONG_BYTES:
+                sizes.append(len(secure.recv(1 << 16)))
+                self.assertGreater(sizes[-1], 0)
+            return sizes
+
+    def test_each_answer_has_its_own(self):
+        self.assertEqual(self.records_of_pongs(False), [self.PONG_BYTES] * READS)
+
+    def test_answers_share_them_for_who_connects_as_the_go_client_does(self):
+        self.assertLess(len(self.records_of_pongs(None)), READS / 2)
 
 
 class Kazoo(SecureCase):
