@@ -137,7 +137,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   EtcdNet* etcd_ = nullptr;
   Observer* observer_ = nullptr;
   int64_t unobserved_frames_ = 0;  // until it wants to see the next
-  peer::Message received_;  // reused to keep its memory
+  peer::Message received_;         // reused to keep its memory
   std::string sent_;
 
   std::optional<Moment> turn_began_;  // the clock is read once per turn

@@ -7,7 +7,7 @@
 namespace topod::loop {
 
 namespace {
-constexpr uint64_t kBytesPerZnode = 140;  // besides name and data
+constexpr uint64_t kBytesPerZnode = 100;  // besides name and data
 constexpr uint64_t kBytesPerSecureConnection = 25'000;
 }  // namespace
 

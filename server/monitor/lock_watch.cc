@@ -33,7 +33,7 @@ bool is_named_after(std::string_view name, int64_t lease) {
 }
 
 bool is_contender(const state::Tree& tree, state::NodeSlot slot) {
-  const state::NodeFields& fields = tree.fields(slot);
+  const state::NodeFields fields = tree.fields(slot);
   return fields.kind == state::NodeKind::kEphemeral &&
          (is_sequential(tree.name(slot)) ||
           is_named_after(tree.name(slot), fields.owner_or_ttl_ms));
@@ -80,8 +80,8 @@ void LockWatch::appeared(const state::State& state, state::NodeSlot slot, int64_
     return;
   }
   const state::Tree& tree = state.tree;
-  const NodeId id = tree.fields(slot).id;
-  const NodeId directory = tree.fields(tree.parent(slot)).id;
+  const NodeId id = tree.id(slot);
+  const NodeId directory = tree.id(tree.parent(slot));
   const auto [place, is_new] = queues_.try_emplace(directory);
   Queue& queue = place->second;
   if (is_new) {

@@ -3,12 +3,12 @@
 namespace topod::recovery {
 
 storage::NodeRow row_of(const state::Tree& tree, state::NodeSlot slot) {
-  const state::NodeFields& fields = tree.fields(slot);
+  const state::NodeFields fields = tree.fields(slot);
   const state::NodeSlot parent = tree.parent(slot);
   const NullableBytes data = tree.data(slot);
   storage::NodeRow row;
   row.id = fields.id;
-  row.parent = parent == state::kNoNode ? NodeId{} : tree.fields(parent).id;
+  row.parent = parent == state::kNoNode ? NodeId{} : tree.id(parent);
   row.czxid = fields.czxid;
   row.mzxid = fields.mzxid;
   row.pzxid = fields.pzxid;

@@ -28,7 +28,7 @@ void EtcdLocks::queued(std::optional<EtcdStream> stream, const entry::ClientWrit
   waiter.answer.ParseFromString(answer);
   const state::NodeSlot slot = state::find_key(state_, waiter.answer.key());
   if (slot != state::kNoNode) {
-    waiter.own = {state_.tree.fields(slot).id, state_.tree.fields(slot).czxid};
+    waiter.own = {state_.tree.id(slot), state_.tree.fields(slot).czxid};
   }
   if (stream) {
     waiters_.emplace(*stream, std::move(waiter));
@@ -90,7 +90,7 @@ EtcdLocks::Place EtcdLocks::ahead_of(const Waiter& waiter) const {
   const std::string name = key.substr(0, key.rfind('/'));
   std::optional<Place> ahead;
   for (const auto& found : state::find_keys(state_, state::KeyRange(name + '/', name + '0'))) {
-    const state::NodeFields& fields = state_.tree.fields(found.slot);
+    const state::NodeFields fields = state_.tree.fields(found.slot);
     if (fields.czxid < waiter.own.created && (!ahead || fields.czxid > ahead->created)) {
       ahead = {fields.id, fields.czxid};
     }

@@ -174,7 +174,7 @@ void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
     const bool is_stale = slot == state::kNoNode || state_.tree.fields(slot).mzxid != change.zxid;
     if (!change.is_deletion && is_stale) continue;
     EtcdEvent event = event_of(state_, change.zxid, change.key, slot);
-    event.acl = change.is_deletion ? change.acl : state_.checked_acl(state_.tree.fields(slot).acl);
+    event.acl = change.is_deletion ? change.acl : state_.checked_acl(state_.tree.acl(slot));
     add(id, watch, event, response);
   }
   send(id, response);

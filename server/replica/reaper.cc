@@ -14,7 +14,7 @@ constexpr int64_t kReapVisits = 20'000;
 bool Reaper::is_due(const state::Tree& tree, state::NodeSlot slot, const WriteTimes& times,
                     Moment now) const {
   if (tree.child_count(slot) > 0) return false;
-  const state::NodeFields& fields = tree.fields(slot);
+  const state::NodeFields fields = tree.fields(slot);
   const bool is_container = fields.kind == state::NodeKind::kContainer;
   if (is_container && fields.children_created > 0) return true;
   // A container that was never used: its creator may be about to create the first child.
@@ -37,7 +37,7 @@ void Reaper::tick(const state::State& state, const WriteTimes& times, Moment now
     visited_up_to_ = it->first;
     const state::NodeSlot slot = state.tree.by_id(it->first);
     if (slot == state::kNoNode || !is_due(state.tree, slot, times, now)) continue;
-    const state::NodeFields& fields = state.tree.fields(slot);
+    const state::NodeFields fields = state.tree.fields(slot);
     entry::Entry& entry = due.emplace_back();
     // Evaluation wants the time of a TTL node to be over by the entry's clock, which may be set to
     // anything.

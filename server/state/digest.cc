@@ -66,11 +66,11 @@ void Digest::subtract(const Digest& item) {
 }
 
 Digest digest_of_fields(const Tree& tree, NodeSlot slot) {
-  const NodeFields& fields = tree.fields(slot);
+  const NodeFields fields = tree.fields(slot);
   const NodeSlot parent = tree.parent(slot);
   Record<13> record;
   record.put(fields.id.value());
-  record.put(parent == kNoNode ? 0 : tree.fields(parent).id.value());
+  record.put(parent == kNoNode ? 0 : tree.id(parent).value());
   record.put(fields.czxid.value());
   record.put(fields.mzxid.value());
   record.put(fields.pzxid.value());
@@ -87,7 +87,7 @@ Digest digest_of_fields(const Tree& tree, NodeSlot slot) {
 
 Digest digest_of_content(const Tree& tree, NodeSlot slot) {
   const std::string_view content = tree.content(slot);
-  return hash(content.data(), content.size(), kContentSeed | tree.fields(slot).id.value());
+  return hash(content.data(), content.size(), kContentSeed | tree.id(slot).value());
 }
 
 Digest digest_of_node(const Tree& tree, NodeSlot slot) {

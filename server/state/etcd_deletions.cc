@@ -28,7 +28,7 @@ constexpr int32_t kOwnVersion = -1;
 NodeSlot list_in(const State& state) {
   const NodeSlot list = state.tree.by_id(state.deletions);
   if (list == kNoNode) return kNoNode;
-  const NodeFields& fields = state.tree.fields(list);
+  const NodeFields fields = state.tree.fields(list);
   const bool is_untouched =
       fields.version == kOwnVersion && fields.aversion == 0 && fields.pzxid == fields.czxid;
   return is_untouched ? list : kNoNode;
@@ -96,7 +96,7 @@ class DeletionsWriter {
   void begin() {
     if (const NodeSlot other = tree_.find(kDeletedPath); other != kNoNode) remove_all(other);
     const NodeSlot list = add(tree_.find(kZookeeperPath), last_component(kDeletedPath));
-    state_.deletions = tree_.fields(list).id;
+    state_.deletions = tree_.id(list);
     add(list, "0");  // an empty directory could be deleted by anybody
   }
 
@@ -149,7 +149,7 @@ class DeletionsWriter {
   void remove_all(NodeSlot top) {
     std::vector<NodeId> ids;
     tree_.for_each_in_subtree(top, [&](NodeSlot slot) {
-      ids.push_back(tree_.fields(slot).id);
+      ids.push_back(tree_.id(slot));
       return true;
     });
     std::sort(ids.rbegin(), ids.rend());

@@ -138,7 +138,7 @@ bool is_renamed(const State& state, NodeSlot slot) {
 }
 
 std::string key_of(const State& state, NodeSlot slot, std::string_view path) {
-  const NodeFields& fields = state.tree.fields(slot);
+  const NodeFields fields = state.tree.fields(slot);
   if (fields.kind != NodeKind::kEphemeral) return shown_key(state, std::string(path));
   const SessionId owner(fields.owner_or_ttl_ms);
   const Session* const session = state.sessions.find(owner);

@@ -48,7 +48,7 @@ void MissedChanges::guess_deletion(Zxid latest) {
   const NodeSlot slot = find_key(state_, key);
   Acl acl;
   if (slot != kNoNode) {
-    const NodeFields& fields = state_.tree.fields(slot);
+    const NodeFields fields = state_.tree.fields(slot);
     if (fields.kind != NodeKind::kEphemeral || fields.czxid <= from_) return;
     latest = std::min(latest, Zxid(fields.czxid.value() - 1));
     acl = state_.checked_acl(fields.acl);

@@ -56,12 +56,12 @@ bool holds(const Tree& tree, const etcd::Compare& compare, NodeSlot slot) {
 
 bool may_read(const State& state, const EtcdReader& reader, NodeSlot slot) {
   if (reader.skip_acl) return true;
-  const Acl& acl = state.checked_acl(state.tree.fields(slot).acl);
+  const Acl& acl = state.checked_acl(state.tree.acl(slot));
   return permits_anyone(acl, kPermRead) || permits(acl, kPermRead, reader.ids);
 }
 
 void show_key(const Tree& tree, NodeSlot slot, std::string_view key, etcd::KeyValue& shown) {
-  const NodeFields& fields = tree.fields(slot);
+  const NodeFields fields = tree.fields(slot);
   const std::string_view value = tree.data(slot).value_or(std::string_view{});
   shown.set_key(key.data(), key.size());
   shown.set_create_revision(fields.czxid.value());

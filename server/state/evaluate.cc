@@ -304,7 +304,7 @@ void EntryEvaluation::revoke_lease(const etcd::LeaseRevokeRequest& request) {
 void EntryEvaluation::reap(const entry::Reap& request) {
   const NodeSlot slot = state_.tree.by_id(NodeId(request.node()));
   if (slot == kNoNode || state_.tree.child_count(slot) > 0) return;
-  const NodeFields& fields = state_.tree.fields(slot);
+  const NodeFields fields = state_.tree.fields(slot);
   if (fields.pzxid.value() != request.pzxid() || fields.mzxid.value() != request.mzxid()) return;
   const bool is_due = fields.kind == NodeKind::kContainer ||
                       (fields.kind == NodeKind::kTtl &&

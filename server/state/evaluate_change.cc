@@ -50,15 +50,14 @@ void Evaluation::remove(NodeSlot slot, std::string_view path) {
   const NodeSlot parent = state_.tree.parent(slot);
   const size_t offset = effects_.event_paths.size();
   effects_.event_paths.append(path);
-  const NodeFields& fields = state_.tree.fields(slot);
+  const NodeFields fields = state_.tree.fields(slot);
   tell(EventType::kNodeDeleted, offset, path.size(), fields.acl);
   note_past(slot);
   effects_.may_delete = true;
   if (fields.kind == NodeKind::kEphemeral) {
     effects_.events.back().owner = SessionId(fields.owner_or_ttl_ms);
   }
-  tell(EventType::kNodeChildrenChanged, offset, parent_path(path).size(),
-       state_.tree.fields(parent).acl);
+  tell(EventType::kNodeChildrenChanged, offset, parent_path(path).size(), state_.tree.acl(parent));
   writer_.remove(slot);
   NodeFields above = state_.tree.fields(parent);
   above.pzxid = zxid_;

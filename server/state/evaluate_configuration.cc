@@ -11,7 +11,7 @@ bool may_reconfigure(const State& state, const entry::ClientWrite& write) {
   if (write.skip_acl()) return true;
   std::vector<AuthId> ids;
   for (const entry::AuthId& id : write.auth_ids()) ids.push_back({id.scheme(), id.id()});
-  const NodeFields& fields = state.tree.fields(state.tree.find(kConfigPath));
+  const NodeFields fields = state.tree.fields(state.tree.find(kConfigPath));
   return permits(state.checked_acl(fields.acl), kPermWrite, ids);
 }
 

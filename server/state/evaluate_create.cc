@@ -102,9 +102,8 @@ tl::expected<Evaluation::Created, ErrorCode> Evaluation::create_below(NodeSlot p
   }
 
   const NodeSlot slot = add_node(parent, last_component(path), request, mode, acl);
-  tell(EventType::kNodeCreated, offset, path.size(), state_.tree.fields(slot).acl);
-  tell(EventType::kNodeChildrenChanged, offset, parent_path(path).size(),
-       state_.tree.fields(parent).acl);
+  tell(EventType::kNodeCreated, offset, path.size(), state_.tree.acl(slot));
+  tell(EventType::kNodeChildrenChanged, offset, parent_path(path).size(), state_.tree.acl(parent));
   return Created{slot, path};
 }
 

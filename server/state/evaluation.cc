@@ -58,7 +58,7 @@ ErrorCode Evaluation::operation(OpCode op, JuteReader& in, std::string& out) {
 }
 
 bool Evaluation::allowed(NodeSlot slot, int32_t wanted) {
-  const Acl& acl = state_.checked_acl(state_.tree.fields(slot).acl);
+  const Acl& acl = state_.checked_acl(state_.tree.acl(slot));
   if (permits_anyone(acl, wanted)) return true;
   // A session that ends has no caller.
   return write_ != nullptr && (write_->skip_acl() || permits(acl, wanted, caller_ids()));

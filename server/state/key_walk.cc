@@ -98,7 +98,7 @@ void KeyWalk::open(NodeSlot directory, bool is_covered) {
       gather(slot);
       continue;
     }
-    const NodeFields& fields = tree.fields(slot);
+    const NodeFields fields = tree.fields(slot);
     if (fields.kind == NodeKind::kEphemeral && is_renamed(*state_, slot)) {
       if (!has_data) continue;
       std::string key = key_of(*state_, slot, tree.path(slot));

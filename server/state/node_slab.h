@@ -1,16 +1,17 @@
 // The memory of the tree: slots in pages that never move, and for each slot one blob with name
 // and data (blob_arena.h). Pure; one thread.
 //
-// A slot takes 120 bytes and a blob of 8 + name + data the rest: with a name of 12 bytes and 100
-// bytes of data that is 120 bytes as well. What lies below a znode is counted in 16 more bytes,
-// which only those have that ever had a child. An empty page is freed, except for the last one with
-// room: otherwise creating and deleting one znode in turn could allocate a page each time.
+// A slot takes 80 bytes and a blob of 8 + name + data the rest: with a name of 12 bytes and 100
+// bytes of data that is 120. Most znodes are persistent and never have a child; only the others
+// have an annex of 56 bytes, before their blob. An empty page is freed, except for the last one
+// with room: otherwise creating and deleting one znode in turn could allocate a page each time.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <cstring>
 #include <memory>
+#include <new>
 #include <string_view>
 #include <vector>
 
@@ -21,25 +22,35 @@
 namespace topod::state {
 
 struct Node {
-  NodeFields fields;
+  NodeId id;
+  Zxid czxid, mzxid;
+  int64_t ctime_ms, mtime_ms;
+  int32_t version;
+  AclId acl;
   char* blob;  // BlobHeader, name, data
   NodeSlot parent;
-  NodeSlot first_child;
   NodeSlot next_sibling;  // of a free slot: the next free one
   NodeSlot previous_sibling;
-  uint32_t child_count : 31;
-  uint32_t counts_below : 1;  // `Below` stands before the blob
-  uint32_t name_hash;
+  uint32_t name_hash : 31;
+  uint32_t has_annex : 1;
   NodeSlot next_by_name;
   NodeSlot next_by_id;
 };
-static_assert(sizeof(Node) == 120, "memory per znode is a promise");
+static_assert(sizeof(Node) == 80, "memory per znode is a promise");
 
-// Sums over all znodes below one.
-struct Below {
-  uint64_t znodes = 0;
-  uint64_t data_bytes = 0;
+// A znode without one has these values, and the pzxid of its creation.
+struct Annex {
+  Zxid pzxid;
+  int64_t children_created = 0;
+  int64_t owner_or_ttl_ms = 0;
+  uint64_t znodes_below = 0;
+  uint64_t data_bytes_below = 0;
+  NodeSlot first_child = kNoNode;
+  uint32_t child_count = 0;
+  int32_t aversion = 0;
+  NodeKind kind = NodeKind::kPersistent;
 };
+static_assert(sizeof(Annex) == 56);
 
 struct BlobHeader {
   static constexpr uint32_t kNullData = 0xffffffffU;
@@ -90,21 +101,23 @@ class NodeSlab {
     }
   }
 
-  // Replaces the blob; name and data may lie in the old one.
-  void store(Node& node, std::string_view name, NullableBytes data) {
+  // Replaces the blob; name and data may lie in the old one. An annex is never taken away.
+  void store(Node& node, std::string_view name, NullableBytes data, bool with_annex = false) {
     const std::string_view bytes = data.value_or(std::string_view{});
     CHECK(name.size() < BlobHeader::kNullData && bytes.size() < BlobHeader::kNullData);
     const BlobHeader header{static_cast<uint32_t>(name.size()),
                             data ? static_cast<uint32_t>(bytes.size()) : BlobHeader::kNullData};
-    const size_t before = bytes_before_blob(node);
+    with_annex |= node.has_annex != 0;
+    const size_t before = with_annex ? sizeof(Annex) : 0;
     char* const memory = blobs_.allocate(before + sizeof header + name.size() + bytes.size());
-    if (before > 0) std::memcpy(memory, node.blob - before, before);
+    if (with_annex) new (memory) Annex(annex_of(node));
     char* const blob = memory + before;
     std::memcpy(blob, &header, sizeof header);
     if (!name.empty()) std::memcpy(blob + sizeof header, name.data(), name.size());
     if (!bytes.empty()) std::memcpy(blob + sizeof header + name.size(), bytes.data(), bytes.size());
     release_blob(node);
     node.blob = blob;
+    node.has_annex = with_annex;
   }
 
   // Overwrites the data in place if its size stays the same.
@@ -117,14 +130,13 @@ class NodeSlab {
     }
   }
 
-  [[nodiscard]] static Below below(const Node& node) {
-    Below below;
-    if (node.counts_below != 0) std::memcpy(&below, node.blob - sizeof below, sizeof below);
-    return below;
+  [[nodiscard]] static Annex annex_of(const Node& node) {
+    return node.has_annex != 0 ? stored_annex(node) : Annex{.pzxid = node.czxid};
   }
-  void set_below(Node& node, const Below& below) {
-    if (node.counts_below == 0) begin_counting(node);
-    std::memcpy(node.blob - sizeof below, &below, sizeof below);
+  // Gives it one if need be, which moves its blob.
+  [[nodiscard]] Annex& mutable_annex(Node& node) {
+    if (node.has_annex == 0) store(node, name_of(node), data_of(node), true);
+    return stored_annex(node);
   }
 
   [[nodiscard]] static BlobHeader header_of(const Node& node) {
@@ -188,22 +200,13 @@ class NodeSlab {
     page.next = page.previous = nullptr;
   }
 
-  [[nodiscard]] static size_t bytes_before_blob(const Node& node) {
-    return node.counts_below != 0 ? sizeof(Below) : 0;
-  }
-
-  void begin_counting(Node& node) {
-    const std::string_view old = blob_of(node);
-    char* const memory = blobs_.allocate(sizeof(Below) + old.size());
-    std::memcpy(memory + sizeof(Below), old.data(), old.size());
-    release_blob(node);
-    node.blob = memory + sizeof(Below);
-    node.counts_below = 1;
+  [[nodiscard]] static Annex& stored_annex(const Node& node) {
+    return *std::launder(reinterpret_cast<Annex*>(node.blob - sizeof(Annex)));
   }
 
   void release_blob(const Node& node) {
     if (node.blob == nullptr) return;
-    const size_t before = bytes_before_blob(node);
+    const size_t before = node.has_annex != 0 ? sizeof(Annex) : 0;
     blobs_.release(node.blob - before, before + blob_of(node).size());
   }
 

@@ -115,7 +115,7 @@ Quotas::Row* Quotas::governing_row(const Tree& tree, NodeSlot parent, std::strin
   for (size_t depth = 0; depth <= chain.size(); ++depth) {
     directory = tree.child(directory, depth < chain.size() ? tree.name(chain[depth]) : name);
     if (directory == kNoNode) break;
-    const auto found = quotas_.find(tree.fields(directory).id);
+    const auto found = quotas_.find(tree.id(directory));
     if (found != quotas_.end()) nearest = &*found;
   }
   return nearest;
@@ -130,7 +130,7 @@ void Quotas::created(const Tree& tree, NodeSlot slot, std::vector<NodeId>& stale
   if (is_quota_node(tree, slot)) {
     if (tree.name(slot) == kQuotaLimitsName) {
       add(tree, slot, stale);
-    } else if (const NodeId directory = tree.fields(tree.parent(slot)).id; find(directory)) {
+    } else if (const NodeId directory = tree.id(tree.parent(slot)); find(directory)) {
       stale.push_back(directory);
     }
   } else {
@@ -141,7 +141,7 @@ void Quotas::created(const Tree& tree, NodeSlot slot, std::vector<NodeId>& stale
 void Quotas::data_changed(const Tree& tree, NodeSlot slot, uint32_t old_length,
                           std::vector<NodeId>& stale) {
   if (is_quota_node(tree, slot)) {
-    const NodeId directory = tree.fields(tree.parent(slot)).id;
+    const NodeId directory = tree.id(tree.parent(slot));
     const auto found = quotas_.find(directory);
     if (found == quotas_.end()) return;
     if (tree.name(slot) == kQuotaLimitsName) {
@@ -158,7 +158,7 @@ void Quotas::removing(const Tree& tree, NodeSlot slot, std::vector<NodeId>& stal
   if (!is_quota_node(tree, slot)) {
     charge(tree, slot, {-1, -int64_t{tree.data_length(slot)}}, stale);
   } else if (tree.name(slot) == kQuotaLimitsName) {
-    const auto found = quotas_.find(tree.fields(tree.parent(slot)).id);
+    const auto found = quotas_.find(tree.id(tree.parent(slot)));
     CHECK(found != quotas_.end());
     const QuotaUsage usage = found->second.usage;
     const NodeSlot subject = subject_of(tree, tree.parent(slot));
@@ -167,7 +167,7 @@ void Quotas::removing(const Tree& tree, NodeSlot slot, std::vector<NodeId>& stal
     // What it governed now counts for the next quota above.
     charge(tree, subject, usage, stale);
     if (former_.size() >= kFormerMax) former_.clear();
-    former_.insert_or_assign(tree.fields(subject).id, usage);
+    former_.insert_or_assign(tree.id(subject), usage);
   }
 }
 
@@ -178,7 +178,7 @@ void Quotas::rebuild(const Tree& tree) {
   if (top == kNoNode) return;
   tree.for_each_in_subtree(top, [&](NodeSlot slot) {
     if (tree.name(slot) == kQuotaLimitsName && is_quota_node(tree, slot)) {
-      quotas_[tree.fields(tree.parent(slot)).id].limits = limits_of(tree, slot);
+      quotas_[tree.id(tree.parent(slot))].limits = limits_of(tree, slot);
     }
     return true;
   });
@@ -194,7 +194,7 @@ void Quotas::charge(const Tree& tree, NodeSlot slot, const QuotaUsage& more,
   if (!former_.empty()) {
     const NodeSlot end = row == nullptr ? tree.root() : subject_of(tree, tree.by_id(row->first));
     for (NodeSlot at = slot; at != end; at = tree.parent(at)) {
-      const auto former = former_.find(tree.fields(at).id);
+      const auto former = former_.find(tree.id(at));
       if (former == former_.end()) continue;
       former->second.count += more.count;
       former->second.bytes += more.bytes;
@@ -211,12 +211,12 @@ void Quotas::add(const Tree& tree, NodeSlot limits, std::vector<NodeId>& stale) 
   const NodeSlot subject = subject_of(tree, directory);
   QuotaUsage usage;
   if (subject != kNoNode) {
-    const auto former = former_.extract(tree.fields(subject).id);
+    const auto former = former_.extract(tree.id(subject));
     usage = former ? former.mapped() : measure(tree, subject, directory);
     // What it governs has counted for the next quota above until now.
     charge(tree, subject, {-usage.count, -usage.bytes}, stale);
   }
-  const NodeId id = tree.fields(directory).id;
+  const NodeId id = tree.id(directory);
   const bool added = quotas_.emplace(id, Quota{limits_of(tree, limits), usage}).second;
   CHECK(added);
   stale.push_back(id);
@@ -233,7 +233,7 @@ QuotaUsage Quotas::measure(const Tree& tree, NodeSlot top, NodeSlot top_director
   while (!pairs.empty()) {
     const auto [subject, directory] = pairs.back();
     pairs.pop_back();
-    if (subject != top && find(tree.fields(directory).id) != nullptr) {
+    if (subject != top && find(tree.id(directory)) != nullptr) {
       const QuotaUsage other = usage_of(subject);
       usage.count -= other.count;
       usage.bytes -= other.bytes;

@@ -10,7 +10,7 @@ namespace {
 
 bool permits_reader(const ReadContext& context, NodeSlot slot, int32_t wanted) {
   if (context.reader.skip_acl) return true;
-  const AclId acl = context.state.tree.fields(slot).acl;
+  const AclId acl = context.state.tree.acl(slot);
   return permits(context.state.checked_acl(acl), wanted, context.reader.ids);
 }
 
@@ -54,8 +54,7 @@ constexpr size_t kNameBytes = 32;
 template <class Encode>
 void answer_long(const ReadContext& context, OpCode op, std::string_view path, NodeSlot slot,
                  size_t bytes, const Encode& encode) {
-  const LongAnswers::Subject subject{op, context.state.tree.fields(slot).id,
-                                     stat_of(context, path, slot)};
+  const LongAnswers::Subject subject{op, context.state.tree.id(slot), stat_of(context, path, slot)};
   context.long_answer->body = context.long_answer->answers.get(subject, bytes, encode);
 }
 
@@ -132,7 +131,7 @@ ErrorCode get_acl(const ReadContext& context, JuteReader& in, std::string& out) 
   if (slot == kNoNode) return ErrorCode::kNoNode;
   if (!permits_reader(context, slot, kPermRead | kPermAdmin)) return ErrorCode::kNoAuth;
   const bool is_admin = permits_reader(context, slot, kPermAdmin);
-  const Acl& acl = context.state.acls.get(tree.fields(slot).acl);
+  const Acl& acl = context.state.acls.get(tree.acl(slot));
   JuteWriter writer(out);
   writer.write_count(acl.size());
   for (const StoredAclEntry& entry : acl) {

@@ -103,7 +103,7 @@ void State::load_member(Member member) {
 
 // Adds a loaded znode to what is derived from the tree.
 bool State::adopt_node(NodeSlot slot, std::string& why) {
-  const NodeFields& fields = tree.fields(slot);
+  const NodeFields fields = tree.fields(slot);
   if (fields.id.value() >= tree.next_node_id()) {
     return refuse(why, describe(fields.id) + " is newer than the counter of znodes");
   }
@@ -144,7 +144,7 @@ bool State::finish_loading(Zxid loaded_zxid, uint64_t next_node_id, uint32_t acl
   });
   if (sound) quotas.rebuild(tree);
   if (const NodeSlot list = tree.find(kDeletedPath); list != kNoNode) {
-    deletions = tree.fields(list).id;
+    deletions = tree.id(list);
   }
   return sound;
 }

@@ -14,8 +14,16 @@ namespace topod::state {
 
 namespace {
 
+constexpr uint32_t kNameMask = 0x7fff'ffff;
+
 uint32_t hash_of_name(NodeSlot parent, std::string_view name) {
-  return static_cast<uint32_t>(XXH3_64bits_withSeed(name.data(), name.size(), parent));
+  return static_cast<uint32_t>(XXH3_64bits_withSeed(name.data(), name.size(), parent)) & kNameMask;
+}
+
+bool needs_annex(const NodeFields& fields) {
+  return fields.pzxid != fields.czxid || fields.children_created != 0 ||
+         fields.owner_or_ttl_ms != 0 || fields.aversion != 0 ||
+         fields.kind != NodeKind::kPersistent;
 }
 
 // The names of a large directory often begin alike, and lie far apart in memory. So they are sorted
@@ -62,7 +70,7 @@ struct Tree::Impl {
       constexpr uint64_t kGoldenRatio = 0x1'9E37'79B9;  // with 32 binary places
       return static_cast<uint32_t>((id.value() * kGoldenRatio) >> 32);
     }
-    [[nodiscard]] uint32_t hash_of(NodeSlot slot) const { return hash((*slab)[slot].fields.id); }
+    [[nodiscard]] uint32_t hash_of(NodeSlot slot) const { return hash((*slab)[slot].id); }
     [[nodiscard]] NodeSlot& next_of(NodeSlot slot) const { return (*slab)[slot].next_by_id; }
   };
 
@@ -82,14 +90,14 @@ struct Tree::Impl {
 
 void Tree::Impl::count_below(NodeSlot slot, uint64_t znodes, uint64_t bytes) {
   for (; slot != kNoNode; slot = slab[slot].parent) {
-    Node& node = slab[slot];
-    const Below below = NodeSlab::below(node);
-    slab.set_below(node, {below.znodes + znodes, below.data_bytes + bytes});
+    Annex& annex = slab.mutable_annex(slab[slot]);
+    annex.znodes_below += znodes;
+    annex.data_bytes_below += bytes;
   }
 }
 
 void Tree::Impl::link_child(NodeSlot parent, NodeSlot slot) {
-  Node& above = slab[parent];
+  Annex& above = slab.mutable_annex(slab[parent]);
   Node& node = slab[slot];
   node.next_sibling = above.first_child;
   node.previous_sibling = kNoNode;
@@ -100,7 +108,7 @@ void Tree::Impl::link_child(NodeSlot parent, NodeSlot slot) {
 
 void Tree::Impl::unlink_child(NodeSlot slot) {
   const Node& node = slab[slot];
-  Node& above = slab[node.parent];
+  Annex& above = slab.mutable_annex(slab[node.parent]);
   if (node.previous_sibling == kNoNode) {
     above.first_child = node.next_sibling;
   } else {
@@ -142,12 +150,31 @@ NodeSlot Tree::child(NodeSlot parent, std::string_view name) const {
 
 NodeSlot Tree::by_id(NodeId id) const {
   return impl_->by_id.find(Impl::ById::hash(id),
-                           [&](NodeSlot slot) { return impl_->slab[slot].fields.id == id; });
+                           [&](NodeSlot slot) { return impl_->slab[slot].id == id; });
 }
 
 NodeSlot Tree::root() const { return impl_->root; }
 
-const NodeFields& Tree::fields(NodeSlot slot) const { return impl_->slab[slot].fields; }
+NodeFields Tree::fields(NodeSlot slot) const {
+  const Node& node = impl_->slab[slot];
+  const Annex annex = NodeSlab::annex_of(node);
+  return {.id = node.id,
+          .czxid = node.czxid,
+          .mzxid = node.mzxid,
+          .pzxid = annex.pzxid,
+          .ctime_ms = node.ctime_ms,
+          .mtime_ms = node.mtime_ms,
+          .version = node.version,
+          .aversion = annex.aversion,
+          .children_created = annex.children_created,
+          .owner_or_ttl_ms = annex.owner_or_ttl_ms,
+          .acl = node.acl,
+          .kind = annex.kind};
+}
+
+NodeId Tree::id(NodeSlot slot) const { return impl_->slab[slot].id; }
+
+AclId Tree::acl(NodeSlot slot) const { return impl_->slab[slot].acl; }
 
 std::string_view Tree::name(NodeSlot slot) const { return NodeSlab::name_of(impl_->slab[slot]); }
 
@@ -161,25 +188,27 @@ uint32_t Tree::data_length(NodeSlot slot) const {
 
 NodeSlot Tree::parent(NodeSlot slot) const { return impl_->slab[slot].parent; }
 
-uint32_t Tree::child_count(NodeSlot slot) const { return impl_->slab[slot].child_count; }
+uint32_t Tree::child_count(NodeSlot slot) const {
+  return NodeSlab::annex_of(impl_->slab[slot]).child_count;
+}
 
 Stat Tree::stat(NodeSlot slot) const {
   const Node& node = impl_->slab[slot];
-  const NodeFields& fields = node.fields;
+  const Annex annex = NodeSlab::annex_of(node);
   Stat stat;
-  stat.czxid = fields.czxid.value();
-  stat.mzxid = fields.mzxid.value();
-  stat.pzxid = fields.pzxid.value();
-  stat.ctime_ms = fields.ctime_ms;
-  stat.mtime_ms = fields.mtime_ms;
-  stat.version = fields.version;
-  stat.aversion = fields.aversion;
+  stat.czxid = node.czxid.value();
+  stat.mzxid = node.mzxid.value();
+  stat.pzxid = annex.pzxid.value();
+  stat.ctime_ms = node.ctime_ms;
+  stat.mtime_ms = node.mtime_ms;
+  stat.version = node.version;
+  stat.aversion = annex.aversion;
   // The number of creations and deletions of children: a deleted child counts twice.
-  stat.cversion = static_cast<int32_t>(2 * static_cast<uint64_t>(fields.children_created) -
-                                       static_cast<uint64_t>(node.child_count));
-  stat.ephemeral_owner = fields.kind == NodeKind::kEphemeral ? fields.owner_or_ttl_ms : 0;
+  stat.cversion = static_cast<int32_t>(2 * static_cast<uint64_t>(annex.children_created) -
+                                       static_cast<uint64_t>(annex.child_count));
+  stat.ephemeral_owner = annex.kind == NodeKind::kEphemeral ? annex.owner_or_ttl_ms : 0;
   stat.data_length = static_cast<int32_t>(NodeSlab::data_size_of(node));
-  stat.num_children = static_cast<int32_t>(node.child_count);
+  stat.num_children = static_cast<int32_t>(annex.child_count);
   return stat;
 }
 
@@ -206,13 +235,15 @@ void Tree::children(NodeSlot slot, std::vector<std::string_view>& names) const {
   sort_names(names);
 }
 
-NodeSlot Tree::first_child(NodeSlot slot) const { return impl_->slab[slot].first_child; }
+NodeSlot Tree::first_child(NodeSlot slot) const {
+  return NodeSlab::annex_of(impl_->slab[slot]).first_child;
+}
 
 NodeSlot Tree::next_sibling(NodeSlot slot) const { return impl_->slab[slot].next_sibling; }
 
 Tree::Subtree Tree::subtree(NodeSlot slot) const {
-  const Below below = NodeSlab::below(impl_->slab[slot]);
-  return {1 + below.znodes, data_length(slot) + below.data_bytes};
+  const Annex annex = NodeSlab::annex_of(impl_->slab[slot]);
+  return {1 + annex.znodes_below, data_length(slot) + annex.data_bytes_below};
 }
 
 uint64_t Tree::size() const { return impl_->size; }
@@ -234,15 +265,16 @@ NodeSlot Tree::insert(NodeSlot parent, std::string_view name, NullableBytes data
   const NodeSlot slot = impl_->slab.allocate();
   Node& node = impl_->slab[slot];
   node = {};
-  impl_->slab.store(node, name, data);
-  node.fields = fields;
+  impl_->slab.store(node, name, data, needs_annex(fields));
+  node.id = fields.id;
+  set_fields(slot, fields);
   node.parent = parent;
-  node.first_child = node.next_sibling = node.previous_sibling = kNoNode;
+  node.next_sibling = node.previous_sibling = kNoNode;
   if (parent == kNoNode) {
     // Not indexed by name: the root must not be found as a child with an empty name.
     impl_->root = slot;
   } else {
-    node.name_hash = hash_of_name(parent, name);
+    node.name_hash = hash_of_name(parent, name) & kNameMask;
     impl_->link_child(parent, slot);
     impl_->by_name.insert(slot);
   }
@@ -255,7 +287,7 @@ NodeSlot Tree::insert(NodeSlot parent, std::string_view name, NullableBytes data
 
 void Tree::remove(NodeSlot slot) {
   const Node& node = impl_->slab[slot];
-  CHECK(node.child_count == 0 && slot != impl_->root);
+  CHECK(child_count(slot) == 0 && slot != impl_->root);
   impl_->data_bytes -= NodeSlab::name_of(node).size() + NodeSlab::data_size_of(node);
   impl_->count_below(node.parent, uint64_t{0} - 1, uint64_t{0} - NodeSlab::data_size_of(node));
   impl_->by_id.remove(slot);
@@ -274,6 +306,22 @@ void Tree::set_data(NodeSlot slot, NullableBytes data) {
   impl_->data_bytes += more;
 }
 
-NodeFields& Tree::mutable_fields(NodeSlot slot) { return impl_->slab[slot].fields; }
+void Tree::set_fields(NodeSlot slot, const NodeFields& fields) {
+  Node& node = impl_->slab[slot];
+  CHECK(node.id == fields.id);
+  node.czxid = fields.czxid;
+  node.mzxid = fields.mzxid;
+  node.ctime_ms = fields.ctime_ms;
+  node.mtime_ms = fields.mtime_ms;
+  node.version = fields.version;
+  node.acl = fields.acl;
+  if (node.has_annex == 0 && !needs_annex(fields)) return;
+  Annex& annex = impl_->slab.mutable_annex(node);
+  annex.pzxid = fields.pzxid;
+  annex.children_created = fields.children_created;
+  annex.owner_or_ttl_ms = fields.owner_or_ttl_ms;
+  annex.aversion = fields.aversion;
+  annex.kind = fields.kind;
+}
 
 }  // namespace topod::state

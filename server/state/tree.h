@@ -3,7 +3,7 @@
 //
 // Memory limits how large a topology a small machine can hold. So a znode is one slot in a slab
 // (links are 32-bit slot numbers) and one blob with name and data (node_slab.h), found by (parent,
-// name) and by id through hash chains in the slots (slot_index.h). Target: at most 260 bytes for a
+// name) and by id through hash chains in the slots (slot_index.h). Target: at most 230 bytes for a
 // znode of 100 bytes.
 #pragma once
 
@@ -56,7 +56,10 @@ class Tree {
   [[nodiscard]] NodeSlot by_id(NodeId id) const;  // O(1) expected
   [[nodiscard]] NodeSlot root() const;
 
-  [[nodiscard]] const NodeFields& fields(NodeSlot slot) const;
+  [[nodiscard]] NodeFields fields(NodeSlot slot) const;
+  [[nodiscard]] NodeId id(NodeSlot slot) const;
+  [[nodiscard]] AclId acl(NodeSlot slot) const;
+  // Views of name and data live until the next change of the tree.
   [[nodiscard]] std::string_view name(NodeSlot slot) const;
   [[nodiscard]] NullableBytes data(NodeSlot slot) const;
   // Name and data with their lengths, in one piece: the input of the digest.
@@ -110,7 +113,7 @@ class Tree {
   void remove(NodeSlot slot);  // must have no children and not be the root
   void set_data(NodeSlot slot, NullableBytes data);
   // All fields may be changed except for `id`.
-  [[nodiscard]] NodeFields& mutable_fields(NodeSlot slot);
+  void set_fields(NodeSlot slot, const NodeFields& fields);
 
  private:
   struct Impl;

@@ -40,7 +40,7 @@ void TreeWriter::remove(NodeSlot slot) {
     step.name = tree_.name(slot);
     step.data = copy_of(tree_.data(slot));
   }
-  const NodeFields& fields = tree_.fields(slot);
+  const NodeFields fields = tree_.fields(slot);
   state_.quotas.removing(tree_, slot, stale_);
   delist(slot);
   state_.digest.subtract(digest_of_node(tree_, slot));
@@ -56,21 +56,20 @@ void TreeWriter::set_data(NodeSlot slot, NullableBytes data) {
   state_.digest.subtract(digest_of_content(tree_, slot));
   tree_.set_data(slot, data);
   state_.digest.add(digest_of_content(tree_, slot));
-  state_.changes.add(tree_.fields(slot).id);
+  state_.changes.add(tree_.id(slot));
   state_.quotas.data_changed(tree_, slot, old_length, stale_);
   rewrite_stale_stats();
 }
 
 void TreeWriter::set_fields(NodeSlot slot, const NodeFields& fields) {
   if (journaling_) remember(Step::Kind::kFieldsSet, slot);
-  NodeFields& current = tree_.mutable_fields(slot);
-  CHECK(current.id == fields.id);
+  const NodeFields current = tree_.fields(slot);
   const bool moves =
       current.kind != fields.kind || current.owner_or_ttl_ms != fields.owner_or_ttl_ms;
   if (moves) delist(slot);
   state_.digest.subtract(digest_of_fields(tree_, slot));
   if (current.acl != fields.acl) state_.acls.release(current.acl);
-  current = fields;
+  tree_.set_fields(slot, fields);
   if (moves) enlist(slot);
   state_.digest.add(digest_of_fields(tree_, slot));
   state_.changes.add(fields.id);
@@ -78,7 +77,7 @@ void TreeWriter::set_fields(NodeSlot slot, const NodeFields& fields) {
 
 // Adds a new znode to what is derived from the tree.
 void TreeWriter::enlist(NodeSlot slot) {
-  const NodeFields& fields = tree_.fields(slot);
+  const NodeFields fields = tree_.fields(slot);
   if (fields.kind == NodeKind::kEphemeral) {
     Session* const session = state_.sessions.find(SessionId(fields.owner_or_ttl_ms));
     CHECK(session != nullptr);
@@ -89,7 +88,7 @@ void TreeWriter::enlist(NodeSlot slot) {
 }
 
 void TreeWriter::delist(NodeSlot slot) {
-  const NodeFields& fields = tree_.fields(slot);
+  const NodeFields fields = tree_.fields(slot);
   if (fields.kind == NodeKind::kEphemeral) {
     Session* const session = state_.sessions.find(SessionId(fields.owner_or_ttl_ms));
     CHECK(session != nullptr);
@@ -114,7 +113,7 @@ void TreeWriter::rewrite_stale_stats() {
     state_.digest.subtract(digest_of_content(tree_, stats));
     tree_.set_data(stats, text);
     state_.digest.add(digest_of_content(tree_, stats));
-    state_.changes.add(tree_.fields(stats).id);
+    state_.changes.add(tree_.id(stats));
   }
   stale_.clear();
 }
@@ -135,7 +134,7 @@ void TreeWriter::begin() {
 
 TreeWriter::Step& TreeWriter::remember(Step::Kind kind, NodeSlot slot) {
   const NodeSlot parent = tree_.parent(slot);
-  const NodeId parent_id = parent == kNoNode ? NodeId{} : tree_.fields(parent).id;
+  const NodeId parent_id = parent == kNoNode ? NodeId{} : tree_.id(parent);
   return journal_.emplace_back(Step{kind, parent_id, tree_.fields(slot), {}, {}});
 }
 
@@ -168,7 +167,7 @@ void TreeWriter::take_back(const Step& step) {
     case Step::Kind::kDataSet: set_data(tree_.by_id(step.fields.id), step.data); break;
     case Step::Kind::kFieldsSet: {
       const NodeSlot slot = tree_.by_id(step.fields.id);
-      if (tree_.fields(slot).acl != step.fields.acl) state_.acls.acquire(step.fields.acl);
+      if (tree_.acl(slot) != step.fields.acl) state_.acls.acquire(step.fields.acl);
       set_fields(slot, step.fields);
       break;
     }

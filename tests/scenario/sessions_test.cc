@@ -18,7 +18,7 @@ constexpr int64_t kYearMs = int64_t{365} * 24 * 3600 * 1000;
 uint64_t count_ephemerals(const state::State& state) {
   uint64_t count = 0;
   state.tree.for_each_in_subtree(state.tree.root(), [&](state::NodeSlot slot) {
-    const state::NodeFields& fields = state.tree.fields(slot);
+    const state::NodeFields fields = state.tree.fields(slot);
     if (fields.kind != state::NodeKind::kEphemeral) return true;
     ++count;
     const state::Session* owner = state.sessions.find(SessionId(fields.owner_or_ttl_ms));

@@ -19,7 +19,7 @@ namespace {
 std::string describe(const state::State& state) {
   std::ostringstream text;
   state.tree.for_each_in_subtree(state.tree.root(), [&](state::NodeSlot slot) {
-    const state::NodeFields& fields = state.tree.fields(slot);
+    const state::NodeFields fields = state.tree.fields(slot);
     text << state.tree.path(slot) << " id " << fields.id.value() << " zxids "
          << fields.czxid.value() << ' ' << fields.mzxid.value() << ' ' << fields.pzxid.value()
          << " times " << fields.ctime_ms << ' ' << fields.mtime_ms << " versions " << fields.version

@@ -198,7 +198,7 @@ bool History::comes_from_where_it_was() const {
 int64_t History::ttl_left_ms() const {
   const state::NodeSlot slot = reference_.tree.by_id(NodeId(parsed_.reap().node()));
   if (slot == state::kNoNode) return 0;
-  const state::NodeFields& fields = reference_.tree.fields(slot);
+  const state::NodeFields fields = reference_.tree.fields(slot);
   if (fields.kind != state::NodeKind::kTtl) return 0;
   const int64_t age_ms = (world_.now_us() - find(fields.mzxid)->at_us) / 1'000;
   return fields.owner_or_ttl_ms * kFastClockPercent / 100 - age_ms;

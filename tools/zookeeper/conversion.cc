@@ -89,14 +89,14 @@ class Conversion {
     }
     const NodeSlot theirs = tree.find(state::kConfigPath);
     if (theirs != kNoNode && tree.child_count(theirs) == 0) {
-      if (tree.fields(theirs).acl != AclId{}) state_.acls.release(tree.fields(theirs).acl);
+      if (tree.acl(theirs) != AclId{}) state_.acls.release(tree.acl(theirs));
       tree.remove(theirs);
     }
     if (tree.find(state::kConfigPath) == kNoNode) make_node(state::kConfigPath, -1, kPermRead);
   }
 
   void convert(NodeSlot slot) {
-    NodeFields& fields = state_.tree.mutable_fields(slot);
+    NodeFields fields = state_.tree.fields(slot);
     const int64_t owner = std::exchange(fields.owner_or_ttl_ms, 0);
     if (owner == kContainerOwner) {
       fields.kind = NodeKind::kContainer;
@@ -118,6 +118,7 @@ class Conversion {
       fields.acl = acquire(state::world_acl(0));
       if (closed_count_++ == 0) first_closed_ = state_.tree.path(slot);
     }
+    state_.tree.set_fields(slot, fields);
     if (state_.tree.data_length(slot) > longest_bytes_) {
       longest_bytes_ = state_.tree.data_length(slot);
       longest_ = slot;

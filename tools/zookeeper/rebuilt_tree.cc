@@ -157,7 +157,7 @@ void RebuiltTree::close_session(int64_t id, Zxid zxid) {
 
 uint64_t RebuiltTree::digest_of(NodeSlot slot, std::string_view path) {
   if (path.starts_with("/zookeeper/")) return 0;
-  const NodeFields& fields = tree.fields(slot);
+  const NodeFields fields = tree.fields(slot);
   fields_.clear();
   JuteWriter out(fields_);
   for (const Zxid zxid : {fields.czxid, fields.mzxid, fields.pzxid}) out.write_long(zxid.value());
@@ -174,7 +174,9 @@ uint64_t RebuiltTree::digest_of(NodeSlot slot, std::string_view path) {
 template <class Change>
 void RebuiltTree::change(NodeSlot slot, std::string_view path, const Change& make) {
   digest_ -= digest_of(slot, path);
-  make(tree.mutable_fields(slot));
+  NodeFields fields = tree.fields(slot);
+  make(fields);
+  tree.set_fields(slot, fields);
   digest_ += digest_of(slot, path);
 }
 
@@ -191,9 +193,10 @@ void RebuiltTree::insert(NodeSlot parent, std::string_view path, NullableBytes d
 void RebuiltTree::replace_acl(NodeSlot slot, const state::Acl& acl) {
   bool added = false;
   const AclId id = acls.acquire(acl, added);
-  AclId& current = tree.mutable_fields(slot).acl;
-  if (current != AclId{}) acls.release(current);
-  current = id;
+  NodeFields fields = tree.fields(slot);
+  if (fields.acl != AclId{}) acls.release(fields.acl);
+  fields.acl = id;
+  tree.set_fields(slot, fields);
 }
 
 // What lies below was made later, and the log makes it again.
@@ -204,7 +207,7 @@ void RebuiltTree::remove_subtree(NodeSlot top) {
     return true;
   });
   for (auto slot = slots.rbegin(); slot != slots.rend(); ++slot) {
-    const NodeFields& fields = tree.fields(*slot);
+    const NodeFields fields = tree.fields(*slot);
     digest_ -= digest_of(*slot, tree.path(*slot));
     if (fields.acl != AclId{}) acls.release(fields.acl);
     const auto owned = owned_.find(fields.owner_or_ttl_ms);

@@ -136,7 +136,7 @@ class Core {
     const state::Tree& tree = state().tree;
     const state::NodeSlot slot = tree.find(path);
     CHECK_MSG(slot != state::kNoNode, path.c_str());
-    const state::NodeFields& fields = tree.fields(slot);
+    const state::NodeFields fields = tree.fields(slot);
     std::cout << "result " << static_cast<int>(fields.kind) << '.' << fields.acl.value() << '\n';
   }
 

@@ -20,7 +20,9 @@ class EvaluateWrite : public testing::Test, protected StateDriver {
   void change_fields(std::string_view path, const Change& change) {
     const NodeSlot slot = state.tree.find(path);
     state.digest.subtract(digest_of_fields(state.tree, slot));
-    change(state.tree.mutable_fields(slot));
+    NodeFields changed = state.tree.fields(slot);
+    change(changed);
+    state.tree.set_fields(slot, changed);
     state.digest.add(digest_of_fields(state.tree, slot));
   }
 };

@@ -44,14 +44,18 @@ NodeSlot ReadTest::add(std::string_view path, NullableBytes data, int64_t zxid) 
   fields.ctime_ms = fields.mtime_ms = zxid * 1000;
   fields.acl = state_.acls.acquire(world_acl(kPermAll), added);
   const NodeSlot slot = state_.tree.insert(parent, last_component(path), data, fields);
-  NodeFields& above = state_.tree.mutable_fields(parent);
+  NodeFields above = state_.tree.fields(parent);
   above.pzxid = Zxid(zxid);
   ++above.children_created;
+  state_.tree.set_fields(parent, above);
   return slot;
 }
 
 void ReadTest::set_mzxid(std::string_view path, int64_t zxid) {
-  state_.tree.mutable_fields(state_.tree.find(path)).mzxid = Zxid(zxid);
+  const NodeSlot slot = state_.tree.find(path);
+  NodeFields fields = state_.tree.fields(slot);
+  fields.mzxid = Zxid(zxid);
+  state_.tree.set_fields(slot, fields);
 }
 
 Reply ReadTest::ask(OpCode op, std::string_view body) {

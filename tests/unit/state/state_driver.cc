@@ -147,7 +147,7 @@ std::vector<std::string> StateDriver::children(std::string_view path) const {
   return {names.begin(), names.end()};
 }
 
-const NodeFields& StateDriver::fields(std::string_view path) const {
+NodeFields StateDriver::fields(std::string_view path) const {
   return state.tree.fields(state.tree.find(path));
 }
 

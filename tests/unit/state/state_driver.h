@@ -85,7 +85,7 @@ class StateDriver {
   [[nodiscard]] std::string data(std::string_view path) const;
   [[nodiscard]] bool exists(std::string_view path) const;
   [[nodiscard]] std::vector<std::string> children(std::string_view path) const;
-  [[nodiscard]] const NodeFields& fields(std::string_view path) const;
+  [[nodiscard]] NodeFields fields(std::string_view path) const;
   [[nodiscard]] std::vector<ToldEvent> events() const;
   // Of the last successful create.
   [[nodiscard]] std::string created_path() const;

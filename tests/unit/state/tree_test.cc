@@ -8,6 +8,8 @@
 #include <random>
 #include <set>
 #include <string>
+#include <tuple>
+#include <vector>
 
 namespace topod::state {
 namespace {
@@ -109,8 +111,36 @@ TEST_F(TreeTest, VisibleChildVersionCountsCreationsAndDeletions) {
   add(a, "y");
   EXPECT_EQ(tree_.stat(a).cversion, 8);
   EXPECT_EQ(tree_.stat(a).num_children, 2);
-  tree_.mutable_fields(a).children_created = int64_t{1} << 31;
+  NodeFields many = tree_.fields(a);
+  many.children_created = int64_t{1} << 31;
+  tree_.set_fields(a, many);
   EXPECT_EQ(tree_.stat(a).cversion, -2);
+}
+
+TEST_F(TreeTest, EachFieldThatFewZnodesNeedIsKeptAlone) {
+  const auto values = [](const NodeFields& all) {
+    return std::tuple(all.czxid, all.pzxid, all.children_created, all.owner_or_ttl_ms, all.aversion,
+                      all.kind);
+  };
+  std::vector<NodeFields> wanted(6);
+  wanted[0].czxid = Zxid(1);
+  wanted[1].pzxid = Zxid(2);
+  wanted[2].children_created = 3;
+  wanted[3].owner_or_ttl_ms = 4;
+  wanted[4].aversion = 5;
+  wanted[5].kind = NodeKind::kContainer;
+  for (NodeFields& fields : wanted) {
+    const std::string name = std::to_string(last_id_);
+    const NodeSlot slot = add(root_, name, "data");
+    fields.id = tree_.id(slot);
+    tree_.set_fields(slot, fields);
+    EXPECT_EQ(tree_.data(slot), NullableBytes("data"));
+    tree_.set_data(slot, "longer data");
+    EXPECT_EQ(values(tree_.fields(slot)), values(fields)) << name;
+    EXPECT_EQ(tree_.child(root_, name), slot);
+    tree_.set_fields(slot, numbered(last_id_));
+    EXPECT_EQ(values(tree_.fields(slot)), values({})) << name;
+  }
 }
 
 TEST_F(TreeTest, ManyChildrenAreListedInTheOrderOfTheirBytes) {
@@ -251,7 +281,7 @@ bool allocator_tells() {
   return allocated_bytes() > before + block.size() / 2;
 }
 
-TEST_F(TreeTest, ZnodeOfHundredBytesTakesLessThan260) {
+TEST_F(TreeTest, ZnodeOfHundredBytesTakesLessThan230) {
   if (!allocator_tells()) GTEST_SKIP() << "a sanitizer's allocator";
   constexpr size_t kNodes = 200'000;
   const std::string data(100, 'x');
@@ -262,7 +292,7 @@ TEST_F(TreeTest, ZnodeOfHundredBytesTakesLessThan260) {
     add(root_, name, data);
   }
   const size_t each = (allocated_bytes() - before) / kNodes;
-  EXPECT_LE(each, 260u);
+  EXPECT_LE(each, 230u);
   EXPECT_GE(each, 100u);  // or the measurement is broken
   RecordProperty("bytes_per_znode", static_cast<int>(each));
 }

@@ -26,7 +26,7 @@ TEST(Snapshot, AllThatItHoldsIsInTheTree) {
   ASSERT_TRUE(shown) << shown.error().what;
   EXPECT_EQ(*shown, Zxid(7));
   EXPECT_EQ(tree.sessions().at(77), 4'000);
-  const state::NodeFields& fields = tree.tree.fields(tree.tree.find("/a"));
+  const state::NodeFields fields = tree.tree.fields(tree.tree.find("/a"));
   EXPECT_EQ(fields.czxid, Zxid(5));
   EXPECT_EQ(fields.mtime_ms, 2'000);
   EXPECT_EQ(tree.acls.get(fields.acl), state::world_acl(kPermRead));
