@@ -114,10 +114,14 @@ def run_probe(setting, arguments):
     return {'throughput': report['throughput'], 'p50_us': report['latency_us']['p50']}
 
 
+def latency_rows(title):
+    return Row(f'{title}: p50, µs', 'p50_us'), Row(f'{title}: p99, µs', 'p99_us')
+
+
 def throughput_figure(name, title, workload, at_least, probe):
     rows = (Row(f'{title}, per second', 'throughput', at_least=at_least, has_limit=True),
             Row(f'{title}: {CPU_ROW}', 'cpu_seconds', at_most=1 / 3, digits=3),
-            Row(f'{title}: p99, µs', 'p99_us'))
+            *latency_rows(title))
     return Figure(name, rows, lambda setting, _: Throughput(setting, workload), probe)
 
 
@@ -125,7 +129,7 @@ def ensemble_figure(name, title, workload, at_least, via='all', cpu_at_most=None
     title = f'three nodes, {title}'
     rows = (Row(f'{title}, per second', 'throughput', at_least=at_least),
             Row(f'{title}: {CPU_ROW}', 'cpu_seconds', at_most=cpu_at_most, digits=3),
-            Row(f'{title}: p99, µs', 'p99_us'))
+            *latency_rows(title))
     return Figure(name, rows, lambda setting, _: EnsembleThroughput(setting, workload, via),
                   nodes=3)
 
@@ -203,6 +207,8 @@ class Loaded:
                       'bytes_anonymous': self.per_znode(after, before, 'RssAnon'),
                       'bytes_file': self.per_znode(after, before, 'RssFile')}
             server.stop()
+            values['disk_mib'] = sum(path.stat().st_blocks
+                                     for path in server.data_dir.rglob('*')) / 2048
             values['cold'] = compare_servers.drop_page_cache()
             values['restart_seconds'] = self.restart(server)
             restarted = compare_servers.settled_resident_bytes(server)
@@ -259,6 +265,9 @@ FIGURES = (
                       ('probe-loopback', '--workload', 'writes', *MANY)),
     throughput_figure('sessions', 'sessions opened and closed, 16 at once', ('sessions', *FEW), 3,
                       ('probe-loopback', '--workload', 'sessions', *FEW)),
+    Figure('fan-out', (Row('events of one znode for 1,000 clients, per second', 'throughput'),
+                       Row(f'the same: {CPU_ROW}', 'cpu_seconds', digits=3)),
+           lambda setting, _: Throughput(setting, ('watches', '--connections', 1000))),
     Figure('mixed', (Row('70/30 mix, 16 connections x 16, per second', 'throughput'),
                      Row(f'70/30 mix: {CPU_ROW}', 'cpu_seconds', at_most=1 / 3, digits=3)),
            lambda setting, _: Throughput(setting, ('mixed', *PIPELINED))),
@@ -270,6 +279,7 @@ FIGURES = (
                           value_at_most=300),
                       Row('of that anonymous', 'bytes_anonymous'),
                       Row('of that files mapped', 'bytes_file'),
+                      Row('the data directory with them, MiB', 'disk_mib'),
                       Row('cold restart to the first read, s', 'restart_seconds', at_most=1 / 4,
                           digits=2)),
            Loaded, rounds=3),
