@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <deque>
+#include <future>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "storage/lmdb.h"
 #include "storage/lmdb_pages.h"
@@ -13,6 +16,15 @@
 namespace topod::storage {
 
 namespace {
+
+// Znodes that have been read and checked. Their views lie in LMDB's map, or in `contents`.
+struct NodeBatch {
+  // Enough to be worth a thread, few enough to stay in a cache.
+  static constexpr size_t kBytes = size_t{2} * 1024 * 1024;
+  std::vector<NodeRow> rows;
+  std::deque<std::string> contents;
+  bool is_last = false;
+};
 
 // One pass over all tables of one read transaction.
 class Scan {
@@ -48,6 +60,7 @@ class Scan {
   Result<> read_totals();
   Result<> read_acls();
   Result<> read_nodes();
+  Result<> read_batch(Rows& rows, Rows& chunks, NodeBatch& batch);
   Result<> read_sessions();
   Result<> read_members();
   // Of a table whose rows each stand for one item.
@@ -166,25 +179,48 @@ Result<> Scan::read_nodes() {
   // Counted by check_pages, so it is safe to make room for that many.
   const auto stat = TRY(transaction_.stat(tables_[static_cast<size_t>(Table::kNodes)]));
   visitor_.expect_nodes(stat.ms_entries);
-  std::string content;
+  NodeBatch batch;
+  NodeBatch next;
+  TRY(read_batch(rows, chunks, next));
   std::string why;
-  while (true) {
-    const auto row = TRY(rows.next());
-    if (!row) break;
-    const Result<NodeHeader> header = decode_node_header(row->key, row->value);
-    if (!header) return damage(Table::kNodes, row->key, header.error().what);
-    std::string_view bytes = row->value.substr(kNodeHeaderBytes);
-    if (header->in_data_table) {
-      TRY(gather_content(*header, chunks, content));
-      bytes = content;
+  while (!batch.is_last) {
+    std::swap(batch, next);
+    // Here and now if there is no thread to be had. An early return waits for it.
+    std::future<Result<>> reading;
+    if (!batch.is_last) {
+      reading = std::async(std::launch::async | std::launch::deferred,
+                           [&] { return read_batch(rows, chunks, next); });
     }
-    ++loaded_.nodes;
-    if (!visitor_.node(with_content(*header, bytes), why)) {
-      return damage(Table::kNodes, row->key, why);
+    for (const NodeRow& row : batch.rows) {
+      if (!visitor_.node(row, why)) return damage(Table::kNodes, RowKey::of(row.id).view(), why);
     }
+    if (reading.valid()) TRY(reading.get());
   }
   const auto orphan = TRY(chunks.next());
   if (orphan) return damage(Table::kData, orphan->key, "it belongs to no node");
+  return {};
+}
+
+Result<> Scan::read_batch(Rows& rows, Rows& chunks, NodeBatch& batch) {
+  batch.rows.clear();
+  batch.contents.clear();
+  for (size_t bytes = 0; bytes < NodeBatch::kBytes;) {
+    const auto row = TRY(rows.next());
+    if (!row) {
+      batch.is_last = true;
+      break;
+    }
+    const Result<NodeHeader> header = decode_node_header(row->key, row->value);
+    if (!header) return damage(Table::kNodes, row->key, header.error().what);
+    std::string_view content = row->value.substr(kNodeHeaderBytes);
+    if (header->in_data_table) {
+      TRY(gather_content(*header, chunks, batch.contents.emplace_back()));
+      content = batch.contents.back();
+    }
+    ++loaded_.nodes;
+    bytes += sizeof(NodeRow) + content.size();
+    batch.rows.push_back(with_content(*header, content));
+  }
   return {};
 }
 

@@ -2,7 +2,8 @@
 // no fault is found, it is exactly what the last checkpoint wrote.
 //
 // The folder is opened read-only and nothing is changed in it; the caller's lock on the data
-// directory keeps everybody else away. Runs on the calling thread.
+// directory keeps everybody else away. The visitor is called on the calling thread, while another
+// one reads and checks the znodes that come next.
 #pragma once
 
 #include <cstdint>

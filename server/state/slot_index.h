@@ -34,6 +34,8 @@ class SlotIndex {
     while (bucket_count_ < slots) split();
   }
 
+  // Some time before `insert`: in a large index the bucket is in no cache.
+  void prefetch(uint32_t hash) const { __builtin_prefetch(&bucket(bucket_of(hash))); }
   void insert(uint32_t slot) {
     push(bucket_of(chain_.hash_of(slot)), slot);
     if (++size_ > bucket_count_) split();

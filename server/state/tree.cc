@@ -262,6 +262,8 @@ void Tree::reserve(uint64_t znodes) {
 NodeSlot Tree::insert(NodeSlot parent, std::string_view name, NullableBytes data,
                       const NodeFields& fields) {
   CHECK((parent == kNoNode) == (impl_->root == kNoNode));
+  const uint32_t hash = hash_of_name(parent, name);
+  impl_->by_name.prefetch(hash);
   const NodeSlot slot = impl_->slab.allocate();
   Node& node = impl_->slab[slot];
   node = {};
@@ -270,18 +272,18 @@ NodeSlot Tree::insert(NodeSlot parent, std::string_view name, NullableBytes data
   set_fields(slot, fields);
   node.parent = parent;
   node.next_sibling = node.previous_sibling = kNoNode;
-  if (parent == kNoNode) {
-    // Not indexed by name: the root must not be found as a child with an empty name.
-    impl_->root = slot;
-  } else {
-    node.name_hash = hash_of_name(parent, name) & kNameMask;
-    impl_->link_child(parent, slot);
-    impl_->by_name.insert(slot);
-  }
+  node.name_hash = hash & kNameMask;
   impl_->by_id.insert(slot);
   impl_->count_below(parent, 1, NodeSlab::data_size_of(node));
   ++impl_->size;
   impl_->data_bytes += name.size() + data.value_or(std::string_view{}).size();
+  if (parent == kNoNode) {
+    // Not indexed by name: the root must not be found as a child with an empty name.
+    impl_->root = slot;
+  } else {
+    impl_->link_child(parent, slot);
+    impl_->by_name.insert(slot);
+  }
   return slot;
 }
 
