@@ -58,15 +58,20 @@ void LogAdapter::add(const zab::Append& record) {
 void LogAdapter::submit() {
   if (held_bytes() == 0) return;
   book_.submit();
-  const bool may_be_lone = lone_writer_ && batch_->records() <= kLoneRecordsMax &&
-                           held_bytes() <= kLoneBytesMax && thread_->queued_bytes() == 0 &&
-                           lone_writer_->is_willing();
-  if (!may_be_lone) thread_->submit(std::move(batch_));
+  if (!may_be_lone()) thread_->submit(std::move(batch_));
+}
+
+// Also behind the loop's own write: clients that hand a lock to each other always come then.
+bool LogAdapter::may_be_lone() const {
+  if (!lone_writer_ || batch_->records() > kLoneRecordsMax || held_bytes() > kLoneBytesMax) {
+    return false;
+  }
+  return lone_writer_->is_writing() || (thread_->queued_bytes() == 0 && lone_writer_->is_willing());
 }
 
 void LogAdapter::end_turn() {
-  if (held_bytes() == 0) return;
-  const auto write = thread_->borrow(*batch_);
+  if (held_bytes() == 0 || (lone_writer_ && lone_writer_->is_writing())) return;
+  const auto write = may_be_lone() ? thread_->borrow(*batch_) : std::nullopt;
   if (!write) {
     thread_->submit(std::move(batch_));
     return;

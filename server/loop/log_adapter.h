@@ -73,6 +73,7 @@ class LogAdapter final : public LogStore {
 
  private:
   [[nodiscard]] size_t held_bytes() const { return batch_ ? batch_->bytes().size() : 0; }
+  [[nodiscard]] bool may_be_lone() const;
   void durable(const storage::LogDurable& durable);
   void history_read(const storage::HistoryRequest& request, storage::HistoryAnswer& answer);
 
