@@ -16,11 +16,4 @@ namespace topod {
   return end <= 1 ? std::string_view("/") : path.substr(0, end);
 }
 
-// The same of the parent: single znodes are not labels, there may be any number of them.
-[[nodiscard]] constexpr std::string_view prefix_of_parent(std::string_view path, int depth) {
-  const size_t slash = path.rfind('/');
-  const size_t end = slash == std::string_view::npos ? 0 : slash;
-  return first_components(path.substr(0, end), depth);
-}
-
 }  // namespace topod

@@ -83,8 +83,9 @@ void LoadMeter::request(std::string_view frame, int64_t now_ms, int64_t answer_b
   const std::string_view path = path_in_request(frame);
   if (path.empty()) return;
   const OpCode op = operation_of(frame);
-  const std::string_view prefix = is_of_children(op) ? first_components(path, path_depth_)
-                                                     : prefix_of_parent(path, path_depth_);
+  // Single znodes are no labels: there may be any number of them.
+  const std::string_view prefix =
+      first_components(is_of_children(op) ? path : state::parent_path(path), path_depth_);
   // It becomes a label, and one that is not UTF-8 would spoil the whole page of metrics.
   if (!prefixes_.is_last(prefix) && !state::is_valid_path(prefix)) return;
   Load& load = prefixes_[prefixes_.place_of(prefix, now_ms)];

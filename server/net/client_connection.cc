@@ -8,7 +8,6 @@
 #include <asio/post.hpp>
 
 #include "proto/jute.h"
-#include "proto/records.h"
 #include "server/grpc/client_session.h"
 #include "server/net/client_listener.h"
 #include "server/system/clock.h"
@@ -26,15 +25,9 @@ constexpr int64_t kReaderPauseMs = 60'000;
 constexpr int64_t kStalledMs = 10'000;
 constexpr size_t kWordBytes = 4;
 constexpr std::string_view kTelnetInterrupt = "\xff\xf4\xff\xfd";
-
 // kazoo and the C client would not notice a second answer in a record of TLS. The Go client does,
-// and is the one that speaks TLS and leaves out the last field of a connect request.
-bool takes_shared_records(std::string_view connect_frame) {
-  JuteReader in(connect_frame);
-  ConnectRequest request;
-  request.read(in);
-  return in.ok() && !request.has_read_only;
-}
+// and is the one that speaks TLS and leaves out the last byte of a connect request.
+constexpr int32_t kGoConnectBytes = 44;
 }  // namespace
 
 ClientConnection::ClientConnection(ClientListener& listener, ConnectionId id, ClientWire wire,
@@ -118,7 +111,6 @@ void ClientConnection::process_frames() {
     const FrameReader::Next next = reader_.next();
     switch (next.verdict) {
       case FrameReader::Verdict::kFrame:
-        if (!any_frame_ && takes_shared_records(next.frame)) wire_.share_records();
         any_frame_ = true;
         if (is_limited) listener_.asked(*this);
         if (std::exchange(is_late_, false)) {
@@ -169,6 +161,7 @@ bool ClientConnection::process_word() {
   // A connect request begins with the high bytes of a small number, which are no letters.
   if (word[0] < 'a' || word[0] > 'z') {
     const int32_t length = JuteReader(word).read_int();
+    if (length == kGoConnectBytes) wire_.share_records();
     if (length <= limits::kMaxConnectFrameBytes) return false;
     const bool is_json =
         listener_.etcd().is_served() &&

@@ -194,20 +194,21 @@ uint32_t Tree::child_count(NodeSlot slot) const {
 
 Stat Tree::stat(NodeSlot slot) const {
   const Node& node = impl_->slab[slot];
-  const Annex annex = NodeSlab::annex_of(node);
   Stat stat;
-  stat.czxid = node.czxid.value();
+  stat.czxid = stat.pzxid = node.czxid.value();
   stat.mzxid = node.mzxid.value();
-  stat.pzxid = annex.pzxid.value();
   stat.ctime_ms = node.ctime_ms;
   stat.mtime_ms = node.mtime_ms;
   stat.version = node.version;
+  stat.data_length = static_cast<int32_t>(NodeSlab::data_size_of(node));
+  if (node.has_annex == 0) return stat;
+  const Annex annex = NodeSlab::annex_of(node);
+  stat.pzxid = annex.pzxid.value();
   stat.aversion = annex.aversion;
   // The number of creations and deletions of children: a deleted child counts twice.
   stat.cversion = static_cast<int32_t>(2 * static_cast<uint64_t>(annex.children_created) -
                                        static_cast<uint64_t>(annex.child_count));
   stat.ephemeral_owner = annex.kind == NodeKind::kEphemeral ? annex.owner_or_ttl_ms : 0;
-  stat.data_length = static_cast<int32_t>(NodeSlab::data_size_of(node));
   stat.num_children = static_cast<int32_t>(annex.child_count);
   return stat;
 }

@@ -26,12 +26,10 @@ uint64_t requests_of(const BoundedLabels<LoadMeter::Load>& labels, std::string_v
   return 0;
 }
 
-TEST(PathPrefix, IsTheFirstComponentsOfTheParent) {
-  EXPECT_EQ(prefix_of_parent("/vitess/zone1/tablets/zone1-100/Tablet", 3), "/vitess/zone1/tablets");
-  EXPECT_EQ(prefix_of_parent("/vitess/zone1/tablets", 3), "/vitess/zone1");
-  EXPECT_EQ(prefix_of_parent("/a", 3), "/");
-  EXPECT_EQ(prefix_of_parent("/", 3), "/");
-  EXPECT_EQ(prefix_of_parent("/a/b/c", 1), "/a");
+TEST(PathPrefix, IsTheFirstComponents) {
+  EXPECT_EQ(first_components("/vitess/zone1/tablets/zone1-100", 3), "/vitess/zone1/tablets");
+  EXPECT_EQ(first_components("/vitess/zone1", 3), "/vitess/zone1");
+  EXPECT_EQ(first_components("", 3), "/");  // the parent of what lies in the root
   EXPECT_EQ(first_components("/a/b/c", 2), "/a/b");
   EXPECT_EQ(first_components("/", 2), "/");
 }
