@@ -17,6 +17,8 @@ namespace {
 
 // To begin a write takes a tenth of this. Some file systems wait for the disk, always or at times.
 constexpr auto kKeptMax = std::chrono::microseconds(300);
+// Now and then any call is slow, for the processor is taken away: only so many in a row count.
+constexpr int kKeptInARow = 3;
 // So the loop loses a hundredth of its time to them, at most.
 constexpr int kRestPerKept = 100;
 constexpr auto kRestMax = std::chrono::minutes(10);
@@ -29,8 +31,9 @@ int new_bell() {
 
 }  // namespace
 
-LoneWriter::Clock::duration LoneWriter::rest_after(Clock::duration kept) {
-  if (kept <= kKeptMax) return {};
+LoneWriter::Clock::duration LoneWriter::Patience::rest_after(Clock::duration kept) {
+  slow_in_a_row_ = kept <= kKeptMax ? 0 : std::min(slow_in_a_row_ + 1, kKeptInARow);
+  if (slow_in_a_row_ < kKeptInARow) return {};
   return std::min<Clock::duration>(kept * kRestPerKept, kRestMax);
 }
 
@@ -53,7 +56,7 @@ void LoneWriter::begin(const storage::Log::Write& write) {
     if (aio_->begin({&asked, 1}, bell) == 0) written = write.file->write(write.offset, write.bytes);
   });
   const auto now = Clock::now();
-  rests_until_ = now + (written ? kRestMax : rest_after(now - began));
+  rests_until_ = now + (written ? kRestMax : patience_.rest_after(now - began));
   written_ = std::move(written);
   if (written_) CHECK(eventfd_write(bell, 1) == 0);
 }

@@ -1,8 +1,8 @@
 // Makes a write of the log from the loop, without waiting for the disk. A lone change is answered
 // sooner if no other thread has to be woken for it, and to wake the loop again.
 //
-// Where the kernel refuses that, or keeps the loop for long, it rests, and the log thread writes.
-// Loop thread only.
+// Where the kernel refuses that, or keeps the loop again and again, it rests, and the log thread
+// writes. Loop thread only.
 #pragma once
 
 #include <chrono>
@@ -26,8 +26,14 @@ class LoneWriter {
   using Clock = std::chrono::steady_clock;
   using Ended = std::function<void(const Result<>& written)>;
 
-  // For how long it rests when the loop was kept so long.
-  [[nodiscard]] static Clock::duration rest_after(Clock::duration kept);
+  class Patience {
+   public:
+    // For how long to rest, now that the loop was kept so long.
+    [[nodiscard]] Clock::duration rest_after(Clock::duration kept);
+
+   private:
+    int slow_in_a_row_ = 0;
+  };
 
   // `turn`: of the loop, see StandIn.
   LoneWriter(asio::io_context& io, std::function<void()> turn, Ended ended);
@@ -46,6 +52,7 @@ class LoneWriter {
   const Ended ended_;
   std::optional<storage::Log::Write> write_;
   std::optional<Result<>> written_;  // in the usual way, for the kernel has refused it
+  Patience patience_;
   Clock::time_point rests_until_;
   asio::posix::stream_descriptor bell_;
   uint64_t rings_ = 0;

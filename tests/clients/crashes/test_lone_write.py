@@ -59,7 +59,7 @@ class LoneWriteTest(unittest.TestCase):
         self.assertEqual(four_letter(self.server, 'ruok'), 'imok')
         self.assertEqual(select.select([self.writer.socket], [], [], 0)[0], [])
 
-    def test_a_slow_one_is_counted_and_warned_of_and_the_thread_takes_over(self):
+    def test_slow_ones_are_counted_and_warned_of_and_the_thread_takes_over(self):
         self.start('alone')
         self.server.slow_down(SLOW_MS)
         xid = self.write_until_the_loop_does()
@@ -67,10 +67,12 @@ class LoneWriteTest(unittest.TestCase):
         await_log(self.server, 'a flush took long')
         figures = dict(line.split('\t') for line in four_letter(self.server, 'mntr').splitlines())
         self.assertGreaterEqual(float(figures['zk_max_fsynctime']), SLOW_MS)
-        self.met.unlink()
+        slow = 1
         for _ in range(20):
+            self.met.unlink(missing_ok=True)
             self.writer.set_data('/a', b'later')
-        self.assertFalse(self.met.exists())
+            slow += self.met.exists()
+        self.assertLessEqual(slow, 3)
 
     def test_one_that_fails_ends_the_process_and_is_not_acknowledged(self):
         self.start('alone')

@@ -48,10 +48,14 @@ TEST(StandIn, TakesTurnsWhileTheLoopIsKeptAndOnlyThen) {
   }
 }
 
-TEST(LoneWriter, RestsTheLongerTheLongerTheLoopWasKept) {
-  EXPECT_EQ(LoneWriter::rest_after(50us), 0s);
-  EXPECT_EQ(LoneWriter::rest_after(14ms), 1'400ms);
-  EXPECT_EQ(LoneWriter::rest_after(1h), 10min);
+TEST(LoneWriter, RestsOnceTheLoopWasKeptThreeTimesInARow) {
+  LoneWriter::Patience patience;
+  for (const auto kept : {14'000us, 14'000us, 50us, 14'000us, 14'000us}) {
+    EXPECT_EQ(patience.rest_after(kept), 0s);
+  }
+  EXPECT_EQ(patience.rest_after(14ms), 1'400ms);
+  EXPECT_EQ(patience.rest_after(1h), 10min);
+  EXPECT_EQ(patience.rest_after(50us), 0s);
 }
 
 class LoneWriterTest : public testing::Test {
