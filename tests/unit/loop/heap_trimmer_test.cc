@@ -24,7 +24,7 @@ class HeapTrimmerTest : public testing::Test {
 };
 
 TEST_F(HeapTrimmerTest, ActsWheneverMuchHasBeenDeletedHoweverSlowly) {
-  constexpr int kZnodes = 300'000;
+  constexpr int kZnodes = 400'000;
   for (int i = 0; i < kZnodes; ++i) {
     insert(root_, std::to_string(i));
     ASSERT_FALSE(trimmer_.tick(tree_));
@@ -34,7 +34,7 @@ TEST_F(HeapTrimmerTest, ActsWheneverMuchHasBeenDeletedHoweverSlowly) {
     tree_.remove(tree_.first_child(root_));
     if (trimmer_.tick(tree_)) ++times;
   }
-  EXPECT_EQ(times, 2);  // 42 MB and the names
+  EXPECT_EQ(times, 2);  // 40 MB and the names
   EXPECT_FALSE(trimmer_.tick(tree_));
 }
 

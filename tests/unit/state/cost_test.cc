@@ -45,7 +45,7 @@ TEST(TreeCost, MemoryIsGivenBackWhenZnodesAreDeleted) {
   const size_t before = allocated_bytes;
   for (int round = 0; round < 2; ++round) {
     for (uint64_t id = 2; id <= kZnodes; ++id) insert(root, id);
-    EXPECT_GT(allocated_bytes, before + 120 * kZnodes);
+    EXPECT_GT(allocated_bytes, before + 80 * kZnodes);
     for (uint64_t id = 2; id <= kZnodes; ++id) {
       ASSERT_EQ(tree.child(root, std::to_string(id)), tree.by_id(NodeId(id)));
       tree.remove(tree.by_id(NodeId(id)));

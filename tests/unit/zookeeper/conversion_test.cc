@@ -29,7 +29,7 @@ class ConversionOf : public ::testing::Test {
     EXPECT_TRUE(state) << state.error().what;
     return std::move(*state);
   }
-  static const state::NodeFields& fields(const state::State& state, const std::string& path) {
+  static state::NodeFields fields(const state::State& state, const std::string& path) {
     return state.tree.fields(state.tree.find(path));
   }
 

@@ -23,7 +23,7 @@ class Transactions : public ::testing::Test {
   [[nodiscard]] bool has(const std::string& path) const {
     return tree_.tree.find(path) != state::kNoNode;
   }
-  [[nodiscard]] const state::NodeFields& fields(const std::string& path) const {
+  [[nodiscard]] state::NodeFields fields(const std::string& path) const {
     return tree_.tree.fields(tree_.tree.find(path));
   }
 
