@@ -251,18 +251,19 @@ class Cell:
         raise CellError(f'no member {number}; there are '
                         f'{", ".join(str(member.id) for member in self.members)}')
 
-    def has_quorum(self):
+    def has_quorum(self, awaited):
+        """Those who are awaited have just been told to run: if they stand still, not for long."""
         voters = [member for member in self.members if not member.observes]
-        alive = [member for member in voters
-                 if (pid := member.pid()) is not None and not member.is_paused(pid)]
+        alive = [member for member in voters if (pid := member.pid()) is not None
+                 and (member in awaited or not member.is_paused(pid))]
         return 2 * len(alive) > len(voters)
 
     def await_serving(self, members):
         """Until they serve, if there are enough to serve at all. Says how it went."""
-        began = time.monotonic()
+        began, awaited = time.monotonic(), members
         while members := [member for member in members if not member.serves()]:
             waited_s = time.monotonic() - began
-            if waited_s > QUORUM_PATIENCE_S and not self.has_quorum():
+            if waited_s > QUORUM_PATIENCE_S and not self.has_quorum(awaited):
                 print('too few members run for a quorum: nothing is served until more are started')
                 return
             if waited_s > SERVE_DEADLINE_S:
