@@ -14,9 +14,10 @@ import resource
 import shutil
 import signal
 import unittest
+import unittest.mock
 
 from ensemble.test_full_disk import DATA, WRITES_MAX, Disk, can_mount
-from harness import network, records
+from harness import burden, network, records
 from harness.awaiting import await_log, await_that
 from harness.ensemble import Member
 from harness.server import Apache, free_port
@@ -42,6 +43,9 @@ def play(test):
 
 
 def setUpModule():
+    # A server that stands still is an incident, which doctor rightly tells: --burdened only takes
+    # the processors here.
+    unittest.enterModuleContext(unittest.mock.patch.dict(os.environ, {burden.MARK: ''}))
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     several = concurrent.futures.ThreadPoolExecutor(AT_ONCE)

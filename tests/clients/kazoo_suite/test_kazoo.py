@@ -5,6 +5,7 @@ redirect.py), as soon as the first of its tests is asked for; the tests here han
 It sleeps much more than it computes.
 """
 
+import contextlib
 import json
 import os
 import pathlib
@@ -12,12 +13,11 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 CLIENTS = pathlib.Path(__file__).resolve().parents[1]
 PARTS = 3
-DEADLINE = 900  # seconds for the whole suite
+PATIENCE = 300  # seconds within which a part must end one more test
 PYTEST = [sys.executable, '-m', 'pytest', '-q', '-p', 'kazoo_suite.redirect',
           '-p', 'no:cacheprovider', '--pyargs', 'kazoo.tests']
 
@@ -52,12 +52,11 @@ class Run:
     def __init__(self):
         self.outcomes = {}
         self.output = ''
-        deadline = time.monotonic() + DEADLINE
         with tempfile.TemporaryDirectory(prefix='kazoo-') as name:
             folder = pathlib.Path(name)
             processes = [self._start(folder, part) for part in range(PARTS)]
-            for process in processes:
-                self._wait(process, deadline)
+            for part, process in enumerate(processes):
+                self._wait(process, folder / f'results-{part}')
             for part in range(PARTS):
                 self._read(folder, part)
 
@@ -71,17 +70,20 @@ class Run:
                 stderr=subprocess.STDOUT)
 
     @staticmethod
-    def _wait(process, deadline):
+    def _wait(process, results):
+        """For as long as it gets on, however slowly."""
+        told = None
+        while told != (told := results.stat().st_size if results.exists() else 0):
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(PATIENCE)
+                return
+        # pytest ends on SIGINT as it does after its last test: it stops its server.
+        process.send_signal(signal.SIGINT)
         try:
-            process.wait(max(1, deadline - time.monotonic()))
+            process.wait(20)
         except subprocess.TimeoutExpired:
-            # pytest ends on SIGINT as it does after its last test: it stops its server.
-            process.send_signal(signal.SIGINT)
-            try:
-                process.wait(20)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+            process.kill()
+            process.wait()
 
     def _read(self, folder, part):
         self.output += (folder / f'output-{part}').read_text(errors='replace')[-3000:]

@@ -138,8 +138,14 @@ class Members(ToolCase):
         found = run_tool('--servers', left.address, 'doctor', code=7).out
         self.assertIn('no quorum can be seen from here: 1 of 3 members run', found)
         self.assertNotIn('recover', found)
-        refused = run_tool('--servers', left.address, '--request-timeout', '1', 'put', '/x', 'y',
-                           code=3).err
+
+        def refusal():
+            """Of a server that has had a processor within that second."""
+            said = run_tool('--servers', left.address, '--request-timeout', '1', 'put', '/x', 'y',
+                            code=3).err
+            return None if 'the server does not answer' in said else said
+
+        refused = await_that(refusal, 'it answers')
         self.assertIn(f'{left.address} runs, but has no leader', refused)
         self.assertIn('`topoctl doctor` says what to do', refused)
 
