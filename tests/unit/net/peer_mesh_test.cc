@@ -431,6 +431,34 @@ TEST(PeerMesh, ASilentLinkIsClosedAndItsPlaceGoesToWhoAnswers) {
   EXPECT_NE(one.told.links.at(2), silent);
 }
 
+TEST(PeerMesh, AMemberThatStandsStillKeepsItsLinkAgainstAnotherDirectoryWithItsId) {
+  PeerWorld world(2);
+  PeerOptions options = world.options(1);
+  options.silence_max_ms = kNever;
+  PeerNode& one = world.start(std::move(options));
+  PeerWorld frozen(2);
+  PeerOptions frozen_options = frozen.options(2);
+  frozen_options.members.front().addresses = {{"127.0.0.1", world.port(1)}};
+  PeerNode& two = frozen.start(std::move(frozen_options));
+  ASSERT_TRUE(world.run_until([&] {
+    frozen.io.poll();
+    return linked(one, 1, two, 2);
+  }));
+  PeerOptions others = world.options(2);
+  others.instance.fill(99);
+  world.start(std::move(others));
+  // Refused once more when the link has been silent for long.
+  uint64_t refused_early = 0;
+  ASSERT_TRUE(world.run_until([&] {
+    const auto now = std::chrono::steady_clock::now().time_since_epoch();
+    const int64_t silent_ms =
+        now / std::chrono::milliseconds(1) - figures_of(one.mesh.peers(), 2).heard_ms;
+    if (silent_ms <= kPeerAnswersMs) refused_early = one.mesh.refusals().count;
+    return one.told.disconnected > 0 || one.mesh.refusals().count > refused_early + 1;
+  }));
+  EXPECT_EQ(one.told.disconnected, 0);
+}
+
 TEST(PeerMesh, NothingHeardForTooLongIsTheEndOfALink) {
   PeerWorld world(2);
   PeerOptions options = world.options(1);
