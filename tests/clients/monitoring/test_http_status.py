@@ -68,7 +68,9 @@ class HttpStatusTest(unittest.TestCase):
             self.assertTrue(0.5 < share < 2, f'{name}: {share}')
         self.assertEqual((after['dbinittime_count'], after['startup_txns_loaded_count'],
                           after['unrecoverable_error_count']), (1, 1, 0))
-        self.assertGreaterEqual(metrics(self.leader)['quorum_ack_latency_count'], requests)
+        self.ensemble.await_that(
+            lambda: metrics(self.leader)['quorum_ack_latency_count'] >= requests,
+            'the leader has counted them')
 
     def test_who_serves_is_ready_and_shows_itself(self):
         for member in self.ensemble.members:

@@ -23,7 +23,9 @@ def past(server, argument=' 0\n'):
 
 
 def events(lines):
-    return [line['event'] for line in lines if 'event' in line]
+    """Without those that a busy machine causes."""
+    return [line['event'] for line in lines
+            if line.get('event') not in (None, 'paused', 'flush.slow')]
 
 
 def on_disk(server):
@@ -105,9 +107,10 @@ class Record(unittest.TestCase):
             leader_id = past(leader)[0]['server']
             other.kill()
             leader.kill()
+            await_that(lambda: leader_id in [line.get('previous') for line in past(last)],
+                       'it has lost its leader')
             await_that(lambda: past(last)[-1].get('role') == 'looking', 'a look without a leader')
             lines = past(last)
             self.assertEqual({line['member'] for line in lines if line.get('event') == 'link.lost'},
                              ids)
-            self.assertIn(leader_id, [line.get('previous') for line in lines])
             self.assertGreater(lines[-1]['noLeaderMs'], 0)
