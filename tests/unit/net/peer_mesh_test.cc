@@ -411,19 +411,32 @@ TEST(PeerMesh, ACopiedDataDirectoryIsRefusedWhileItsOwnerIsLinked) {
   EXPECT_EQ(one.told.disconnected, 0);
 }
 
+// Server 2 on a loop of its own, which stands still once it is linked.
+struct Frozen {
+  explicit Frozen(PeerWorld& world) : node(own.start(dialing(world.port(1)))) {}
+  PeerOptions dialing(uint16_t port) {
+    PeerOptions options = own.options(2);
+    options.members.front().addresses = {{"127.0.0.1", port}};
+    return options;
+  }
+  bool link(PeerWorld& world, PeerNode& one) {
+    return world.run_until([&] {
+      own.io.poll();
+      return linked(one, 1, node, 2);
+    });
+  }
+
+  PeerWorld own{2};
+  PeerNode& node;
+};
+
 TEST(PeerMesh, ASilentLinkIsClosedAndItsPlaceGoesToWhoAnswers) {
   PeerWorld world(2);
   PeerOptions options = world.options(1);
   options.silence_max_ms = kNever;
   PeerNode& one = world.start(std::move(options));
-  PeerWorld frozen(2);  // a loop of its own, which will stand still
-  PeerOptions frozen_options = frozen.options(2);
-  frozen_options.members.front().addresses = {{"127.0.0.1", world.port(1)}};
-  PeerNode& two = frozen.start(std::move(frozen_options));
-  ASSERT_TRUE(world.run_until([&] {
-    frozen.io.poll();
-    return linked(one, 1, two, 2);
-  }));
+  Frozen two(world);
+  ASSERT_TRUE(two.link(world, one));
   const LinkId silent = one.told.links.at(2);
   PeerNode& again = world.start(2);
   ASSERT_TRUE(
@@ -436,14 +449,8 @@ TEST(PeerMesh, AMemberThatStandsStillKeepsItsLinkAgainstAnotherDirectoryWithItsI
   PeerOptions options = world.options(1);
   options.silence_max_ms = kNever;
   PeerNode& one = world.start(std::move(options));
-  PeerWorld frozen(2);
-  PeerOptions frozen_options = frozen.options(2);
-  frozen_options.members.front().addresses = {{"127.0.0.1", world.port(1)}};
-  PeerNode& two = frozen.start(std::move(frozen_options));
-  ASSERT_TRUE(world.run_until([&] {
-    frozen.io.poll();
-    return linked(one, 1, two, 2);
-  }));
+  Frozen two(world);
+  ASSERT_TRUE(two.link(world, one));
   PeerOptions others = world.options(2);
   others.instance.fill(99);
   world.start(std::move(others));
@@ -464,19 +471,13 @@ TEST(PeerMesh, NothingHeardForTooLongIsTheEndOfALink) {
   PeerOptions options = world.options(1);
   options.silence_max_ms = 200;
   PeerNode& one = world.start(std::move(options));
-  PeerWorld frozen(2);
-  PeerOptions frozen_options = frozen.options(2);
-  frozen_options.members.front().addresses = {{"127.0.0.1", world.port(1)}};
-  PeerNode& two = frozen.start(std::move(frozen_options));
-  ASSERT_TRUE(world.run_until([&] {
-    frozen.io.poll();
-    return linked(one, 1, two, 2);
-  }));
+  Frozen two(world);
+  ASSERT_TRUE(two.link(world, one));
   ASSERT_TRUE(world.run_until([&] { return one.told.disconnected >= 1; }));
   EXPECT_THAT(figures_of(one.mesh.peers(), 2).last_error, HasSubstr("nothing was heard"));
   EXPECT_TRUE(world.run_until([&] {
-    frozen.io.poll();
-    return two.told.disconnected >= 1 && linked(one, 1, two, 2);
+    two.own.io.poll();
+    return two.node.told.disconnected >= 1 && linked(one, 1, two.node, 2);
   }));
 }
 
