@@ -194,6 +194,10 @@ void EventLoop::peer_connected(LinkId link, const PeerIdentity& peer) {
   replica_.peer_connected(link, peer.server, peer.instance, now());
 }
 
+bool EventLoop::has_admitted(ServerId server, const InstanceId& instance) const {
+  return replica_.zab().membership().has_admitted(server, instance);
+}
+
 bool EventLoop::peer_frame(LinkId link, std::string_view bytes) {
   if (!received_.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return false;
   switch (received_.kind_case()) {

@@ -84,6 +84,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   void peer_connected(LinkId link, const PeerIdentity& peer) override;
   bool peer_frame(LinkId link, std::string_view bytes) override;
   void peer_disconnected(LinkId link) override;
+  [[nodiscard]] bool has_admitted(ServerId server, const InstanceId& instance) const override;
   void history_read(LinkId link, std::vector<zab::HistoryEntry> entries, bool gone);
   void snapshot_sent(LinkId link, Zxid zxid, bool ok);
   void snapshot_received(LinkId link, replica::ReceivedSnapshot snapshot);

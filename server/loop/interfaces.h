@@ -244,6 +244,8 @@ class PeerHandler {
   virtual bool peer_frame(LinkId link, std::string_view bytes) = 0;
   // Exactly once per connected link, whoever closed it.
   virtual void peer_disconnected(LinkId link) = 0;
+  // Whether this is the data directory that votes for that server.
+  [[nodiscard]] virtual bool has_admitted(ServerId server, const InstanceId& instance) const = 0;
 };
 
 // The links to the other members, as the loop uses them. They are kept up without being asked.

@@ -244,7 +244,10 @@ Refusal PeerMesh::judge(const PeerLink& link, const Member& member) const {
   if (!member.link) return Refusal::kNone;
   const Hello& linked = member.link->peer();
   const bool is_silent = link_clock_ms() - member.link->heard_ms() > kPeerAnswersMs;
-  if (is_silent && linked.instance == peer.instance) return Refusal::kNone;
+  const bool takes_over = linked.instance == peer.instance
+                              ? is_silent
+                              : handler_->has_admitted(peer.server, peer.instance);
+  if (takes_over) return Refusal::kNone;
   if (linked.run != peer.run) return Refusal::kSecondProcess;
   // Where the other end decides, it knows why it wants another connection. Where this one does,
   // the other end may have dialed before it saw the link, or after it lost it.

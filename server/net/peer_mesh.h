@@ -8,8 +8,9 @@
 // jittered back-off. The member with the higher id decides which connection becomes the link. A new
 // connection replaces an existing link only if the other end has lost that link or it has gone
 // silent, and only from the same data directory; so a second process with the same myid cannot
-// disturb the first. Idle links are pinged, and silent ones closed. After a change of whom to
-// trust, links whose certificate no longer holds are made anew, one at a time.
+// disturb the first. If the second came while the first was away, the directory that votes gets
+// its link back. Idle links are pinged, and silent ones closed. After a change of whom to trust,
+// links whose certificate no longer holds are made anew, one at a time.
 //
 // Errors of one connection end only that connection. Handlers may be queued after `stop`; the
 // object must live until the loop has run them or is gone.

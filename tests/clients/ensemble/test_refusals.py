@@ -139,19 +139,32 @@ class RefusalTest(RefusalCase):
         three.start()
         self.assertEqual(three.mode(), 'follower')
 
-    def test_a_myid_that_another_member_has(self):
-        two, three = self.ensemble[2], self.ensemble[3]
-        self.start_two()
-        # A new machine, at the address of server 3, that says it is 2.
+    def launch_another_two(self):
+        """A new machine, at the address of server 3, that says it is 2."""
+        three = self.ensemble[3]
         shutil.rmtree(three.data_dir)
         three.data_dir.mkdir()
         three.config['server.2'], three.config['server.3'] = (three.config['server.3'],
-                                                             three.config['server.2'])
+                                                              three.config['server.2'])
         three.set_number(2)
         three.launch()
-        self.await_complaint(three, 'myid')
+
+    def test_a_myid_that_another_member_has(self):
+        self.start_two()
+        self.launch_another_two()
+        self.await_complaint(self.ensemble[3], 'myid')
         self.check_others_undisturbed()
-        self.assertIsNotNone(two.mode())
+        self.assertIsNotNone(self.ensemble[2].mode())
+
+    def test_a_member_gets_its_place_back_from_another_with_its_myid(self):
+        one, two, three = self.ensemble.members
+        one.launch()
+        earlier = len(one.log_text())
+        self.launch_another_two()
+        self.ensemble.await_that(lambda: ' linked ' in one.log_text()[earlier:], 'they are linked')
+        two.launch()
+        self.ensemble.await_that(lambda: one.mode() and two.mode(), 'the quorum is back')
+        self.await_complaint(three, 'myid')
 
     def test_a_data_directory_copied_from_another_member(self):
         one, _, three = self.ensemble.members

@@ -37,6 +37,7 @@ class PeerRecorder final : public loop::PeerHandler {
   void peer_connected(LinkId link, const loop::PeerIdentity& peer) override;
   bool peer_frame(LinkId link, std::string_view bytes) override;
   void peer_disconnected(LinkId link) override;
+  [[nodiscard]] bool has_admitted(ServerId, const InstanceId&) const override { return false; }
 
   [[nodiscard]] bool linked(uint32_t server) const { return links.contains(server); }
 
