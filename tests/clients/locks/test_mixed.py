@@ -198,7 +198,7 @@ class Pauses(MixedCase):
                 # It writes before it looks or though it knows: none of the workers obeys.
                 holder.send_signal(signal.SIGCONT)
                 self.assertTrue(resource.await_that(lambda: resource.refused, DEADLINE_S),
-                                'nothing was refused')
+                                f'nothing was refused; exit status of the holder: {holder.poll()}')
                 self.assertEqual(list(resource.refused), ['paused'])
                 self.assertEqual([name for name, _ in resource.accepted], ['paused', 'next'])
                 self.assert_one_after_another(resource)
