@@ -27,7 +27,10 @@ SIMULATOR = 'tests/sim/topod_sim'
 PROGRAMS = ['server/topod', 'tools/ctl/topoctl', 'tools/bench/topobench',
             'tests/clients/c_client/c_client', 'tests/clients/harness/libslow_disk.so',
             'tests/clients/harness/core', 'tests/clients/locks/lock_worker']
-STAGE_SECONDS_MAX = 30 * 60
+# Against what hangs: a command's time in the ordinary check, and in --full, where one of them
+# simulates 7,500 worlds.
+SECONDS_MAX = 30 * 60
+FULL_SECONDS_MAX = 4 * 3600
 # So many stages run at once: one compiles, one simulates, the others are suites of clients.
 AT_ONCE = 5
 
@@ -46,12 +49,14 @@ class Result:
 
 
 interrupted = threading.Event()
+takes_long = threading.Event()
 
 
-def run(arguments, log, env=None, seconds=STAGE_SECONDS_MAX):
+def run(arguments, log, env=None, has_deadline=True):
     """Runs to the end or the deadline; output goes to the stage's log. The exit status."""
     if interrupted.is_set():
         return 130
+    seconds = None if not has_deadline else FULL_SECONDS_MAX if takes_long.is_set() else SECONDS_MAX
     with open(log, 'ab') as sink:
         sink.write(('$ ' + ' '.join(map(str, arguments)) + '\n').encode())
         sink.flush()
@@ -99,7 +104,7 @@ compiling = threading.Lock()
 def build(log, kind, *targets):
     """One at a time, and behind everything else: suites of clients have their own sense of time."""
     with compiling:
-        return run(['nice', '-n', '19', 'tools/build', kind, *targets], log, seconds=None)
+        return run(['nice', '-n', '19', 'tools/build', kind, *targets], log, has_deadline=False)
 
 
 def meson_tests(kind, log, full, extra_env=None, targets=('meson-test-prereq',), names=()):
@@ -298,6 +303,10 @@ ONLY_FULL = []
 # beside them, nor beside what only --full has.
 ALONE = {'more_worlds', 'incidents', 'deploy', 'locks', 'ensemble'}
 
+# They run nothing of tests/clients, and take most of the hours: a mended suite leaves them passed.
+WITHOUT_CLIENTS = {'sim', 'more_worlds', 'sim_second', 'sim_third', 'sim_fourth', 'mutants',
+                   'model', 'fuzz', 'fuzz_second', 'fuzz_third', 'unit', 'asan', 'tsan'}
+
 # Name, function, and what brings it into the ordinary check: a changed file with one of these in
 # its path. --full runs all.
 STAGES = [
@@ -350,33 +359,45 @@ STAGES = [
 ]
 
 
-def version():
-    """Names what is committed, documentation left out; nothing if there is more than that."""
-    files = '\n'.join(git('ls-files', '--stage', '--', ':!*.md'))
-    return hashlib.sha1(files.encode()).hexdigest() if files and not git('status', '-s') else None
+def stage_versions():
+    """By stage, a name for what it tests of the committed files; none if there is more."""
+    def name_of(*left_out):
+        files = git('ls-files', '--stage', '--', ':!*.md', *left_out)
+        return hashlib.sha1('\n'.join(files).encode()).hexdigest()
+    if not git('ls-files') or git('status', '-s'):
+        return {}
+    whole, without_clients = name_of(), name_of(':!tests/clients')
+    return {name: without_clients if name in WITHOUT_CLIENTS else whole for name, _, _ in STAGES}
 
 
-def load_passed(key):
+def load_passed():
+    """The counts of each stage that has passed, by "STAGE VERSION"."""
     try:
-        state = json.loads((OUT / 'passed.json').read_text())
+        return json.loads((OUT / 'passed.json').read_text())
     except (OSError, ValueError):
         return {}
-    return state.get('stages', {}) if key and state.get('version') == key else {}
 
 
-def save_passed(key, name, result):
+def passed_for(versions):
+    passed = load_passed()
+    return {name: passed[f'{name} {version}'] for name, version in versions.items()
+            if f'{name} {version}' in passed}
+
+
+def save_passed(name, version, result):
     """Adds to what is there: another tools/check may run other stages at the same time."""
-    stages = {**load_passed(key), name: [result.passed, result.failed, result.skipped]}
-    (OUT / 'passed.json').write_text(json.dumps({'version': key, 'stages': stages}, indent=1))
+    counts = [result.passed, result.failed, result.skipped]
+    passed = {**load_passed(), f'{name} {version}': counts}
+    (OUT / 'passed.json').write_text(json.dumps(passed, indent=1))
 
 
 def what_is_left():
     """Of --full, for what is committed: nothing, or a sentence that says it."""
-    key = version()
-    if key is None:
+    versions = stage_versions()
+    if not versions:
         return 'not complete: something is not committed'
-    passed = load_passed(key)
-    left = [name for name, _, _ in STAGES if name not in passed]
+    passed = passed_for(versions)
+    left = [name for name in versions if name not in passed]
     return f'not complete, left are: {" ".join(left)}' if left else ''
 
 
@@ -445,17 +466,19 @@ def main():
     if unknown:
         parser.error(f'unknown stages: {", ".join(sorted(unknown))}')
     OUT.mkdir(parents=True, exist_ok=True)
-    key = version() if options.full else None
-    done = load_passed(key)
+    versions = stage_versions() if options.full else {}
+    done = passed_for(versions)
     began = time.monotonic()
     if run(['tools/build', 'release', 'installed', SIMULATOR, *PROGRAMS], OUT / 'build.log',
-           seconds=None):
+           has_deadline=False):
         show_failure(OUT / 'build.log')
         print('0 passed, 1 failed')
         return 1
     print(f'built in {time.monotonic() - began:.0f} s', flush=True)
     total = Result()
     stages = choose(options.stages, options.full)
+    if options.full or any(changed is ONLY_FULL for _, _, changed in stages):
+        takes_long.set()
     for name, _, _ in stages:
         if name in done:
             result = Result(*done[name])
@@ -466,8 +489,8 @@ def main():
         print(f'{name}: {result} in {seconds:.0f} s', flush=True)
         if result.failed:
             show_failure(OUT / f'{name}.log')
-        elif key:
-            save_passed(key, name, result)
+        elif versions:
+            save_passed(name, versions[name], result)
         total += result
     if total.skipped:
         print(f'{total.skipped} skipped')
