@@ -35,8 +35,8 @@ class Machine:
         said = run_tool('init', '--address', LOOPBACK, *self.place, *more).out
         return said.splitlines()[-1].split()[2:]
 
-    def join(self, line, *more, **named):
-        return run_tool('join', *line, *self.place, '--wait', DEADLINE, *more, **named)
+    def join(self, line, *more, wait=DEADLINE, **named):
+        return run_tool('join', *line, *self.place, '--wait', wait, *more, **named)
 
     def invite(self, *more):
         return self.tool('invite', *more).out.splitlines()[-1].split()[2:]

@@ -1,5 +1,6 @@
 """What init and join say when they cannot, and that nothing has changed then."""
 
+import concurrent.futures
 import os
 import socket
 import ssl
@@ -15,9 +16,9 @@ from .machines import MachinesCase
 
 class Refusals(MachinesCase):
 
-    def refused(self, line, code, *more):
+    def refused(self, line, code, *more, **named):
         newcomer = self.machine()
-        said = newcomer.join(line, *more, code=code).err
+        said = newcomer.join(line, *more, code=code, **named).err
         self.assertEqual([path for path in newcomer.folder.rglob('*') if path.is_file()], [])
         return said.removeprefix('topoctl: ').strip()
 
@@ -65,7 +66,16 @@ class Refusals(MachinesCase):
         self.assertIn('server 3 does not run: start or remove it first',
                       first.tool('rekey', code=3).err)
         second.kill()
-        self.assertEqual(self.refused(line, 3), f'{first.door} has no quorum, and lets nobody in')
+        self.assertEqual(self.refused(line, 3, wait=0),
+                         f'{first.door} has no quorum, and lets nobody in')
+        # Who has time is let in when the quorum is back.
+        refusals = first.log_text().count('refused a newcomer')
+        with concurrent.futures.ThreadPoolExecutor(1) as beside:
+            joining = beside.submit(self.machine().join, line)
+            await_log(first, lambda log: log.count('refused a newcomer') > refusals)
+            second.start()
+            third.start()
+            joining.result()
 
     def test_who_stands_between_gets_nothing(self):
         first = self.machine()

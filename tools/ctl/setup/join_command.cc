@@ -35,7 +35,7 @@ void declare_join(CLI::App& app, JoinOptions& options) {
   app.add_option("--number", options.number, "of the server; else the next one")->type_name("N");
   app.add_flag("--run", options.runs,
                "become the server, now and at each later start: for containers");
-  app.add_option("--wait", options.wait_s, "seconds for it to get all data: 60")
+  app.add_option("--wait", options.wait_s, "seconds for a quorum, and for it to get all data: 60")
       ->type_name("S")
       ->check(CLI::Range(0, 1'000'000).description(""));
   declare_new_server(app, options.server);
@@ -62,7 +62,8 @@ Result<void> get_files(const Installation& place, const JoinOptions& options) {
   TRY(place.hand_over_data());
   const join::Knock knock{
       .token_id = "", .server = options.number, .has_key_store = !wanted.key_store.empty()};
-  const auto [welcome, seen_as] = TRY(knock_at(options.member, token, knock, wanted.key_store));
+  const auto [welcome, seen_as] = TRY(knock_at(options.member, token, knock, wanted.key_store,
+                                               std::chrono::seconds(options.wait_s)));
   if (wanted.address.empty()) wanted.address = address_beside(options.member, seen_as);
 
   TRY(place.write(place.joining_file(), welcome.replaces ? std::to_string(*welcome.replaces) : ""));

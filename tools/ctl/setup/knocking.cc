@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <optional>
+#include <thread>
 
 #include <asio/connect.hpp>
 #include <asio/io_context.hpp>
@@ -23,6 +24,7 @@ namespace {
 
 constexpr auto kConnectPatience = std::chrono::seconds(10);
 constexpr auto kAnswerPatience = std::chrono::seconds(60);
+constexpr auto kBetweenKnocks = std::chrono::seconds(1);
 // Three small files, and the lines of the members.
 constexpr size_t kWelcomeBytesMax = size_t{4} * 1024 * 1024;
 
@@ -117,17 +119,9 @@ Failure refusal_of(const std::string& address, const join::Welcome& welcome) {
   }
 }
 
-}  // namespace
-
-Result<join::Token> token_from(const std::string& word) {
-  const auto text = TRY(word.empty() ? typed_unseen("Token") : word);
-  auto token = join::parse_token(text);
-  if (!token) return failure(ExitCode::kUsage, token.error());
-  return std::move(*token);
-}
-
-Result<Admission> knock_at(const std::string& address, const join::Token& token, join::Knock knock,
-                           const std::string& key_store) {
+// Whatever the verdict is.
+Result<Admission> knock_once(const std::string& address, const join::Token& token,
+                             join::Knock knock, const std::string& key_store) {
   auto members = client::parse_addresses(address);
   if (!members || members->size() != 1 || members->front().is_local()) {
     return failure(ExitCode::kUsage, "the address of a member is HOST:PORT. Copy the line again");
@@ -159,10 +153,32 @@ Result<Admission> knock_at(const std::string& address, const join::Token& token,
                        (knock.is_rekey ? "topoctl rekey, there, prints one that it knows"
                                        : "it is no member of the ensemble"));
   }
-  if (welcome->verdict != join::Welcome::Verdict::kLetIn) {
-    return tl::unexpected(refusal_of(address, *welcome));
-  }
   return Admission{std::move(*welcome), doorstep.own_address()};
+}
+
+}  // namespace
+
+Result<join::Token> token_from(const std::string& word) {
+  const auto text = TRY(word.empty() ? typed_unseen("Token") : word);
+  auto token = join::parse_token(text);
+  if (!token) return failure(ExitCode::kUsage, token.error());
+  return std::move(*token);
+}
+
+Result<Admission> knock_at(const std::string& address, const join::Token& token,
+                           const join::Knock& knock, const std::string& key_store,
+                           std::chrono::seconds patience) {
+  const auto deadline = std::chrono::steady_clock::now() + patience;
+  while (true) {
+    auto admission = TRY(knock_once(address, token, knock, key_store));
+    const join::Welcome::Verdict verdict = admission.welcome.verdict;
+    if (verdict == join::Welcome::Verdict::kLetIn) return admission;
+    if (verdict != join::Welcome::Verdict::kNoQuorum ||
+        std::chrono::steady_clock::now() >= deadline) {
+      return tl::unexpected(refusal_of(address, admission.welcome));
+    }
+    std::this_thread::sleep_for(kBetweenKnocks);
+  }
 }
 
 }  // namespace topod::ctl

@@ -2,6 +2,7 @@
 // for the answer; any thread.
 #pragma once
 
+#include <chrono>
 #include <string>
 
 #include "server/join/knock.h"
@@ -19,8 +20,10 @@ struct Admission {
 };
 
 // `address`: of its port for members. `key_store`: shown if it asks for a certificate; may be
-// empty.
+// empty. A member without a quorum is asked again while `patience` lasts: it may be in an election.
 [[nodiscard]] Result<Admission> knock_at(const std::string& address, const join::Token& token,
-                                         join::Knock knock, const std::string& key_store = "");
+                                         const join::Knock& knock,
+                                         const std::string& key_store = "",
+                                         std::chrono::seconds patience = {});
 
 }  // namespace topod::ctl
