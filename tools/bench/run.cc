@@ -28,7 +28,6 @@ namespace topod::bench {
 namespace {
 
 constexpr Nanoseconds kOpenPatience = 60 * kSecond;
-constexpr Nanoseconds kDrainPatience = 10 * kSecond;
 constexpr Nanoseconds kClosePatience = 10 * kSecond;
 constexpr unsigned long kTimerSlackNanoseconds = 5'000;
 
@@ -135,7 +134,9 @@ class Worker {
   void finish() {
     is_finishing_ = true;
     driver_->stop();
-    turn_until([this] { return driver_->is_drained(); }, monotonic_now() + kDrainPatience);
+    // As a client would: an answer is late, not lost, while the session lasts.
+    const Nanoseconds patience = share_.options.session_timeout_ms * kMillisecond;
+    turn_until([this] { return driver_->is_drained(); }, monotonic_now() + patience);
     recorder_.failed("unanswered at the end", driver_->unanswered());
     driver_->close();
     turn_until([this] { return driver_->is_closed(); }, monotonic_now() + kClosePatience);
