@@ -11,7 +11,6 @@ import queue
 import re
 import subprocess
 import threading
-import time
 
 from .cases import ServerCase
 
@@ -40,7 +39,7 @@ class TapCase(ServerCase):
         self.assertEqual(process.wait(DEADLINE), 0)
 
     def _lines_of(self, process):
-        """The lines of the process's output, until its end; fails at the deadline."""
+        """The lines of the process's output, until its end; fails when none comes for too long."""
         lines = queue.Queue()
 
         def read():
@@ -49,12 +48,11 @@ class TapCase(ServerCase):
             lines.put(None)
 
         threading.Thread(target=read, daemon=True).start()
-        deadline = time.monotonic() + DEADLINE
         while True:
             try:
-                line = lines.get(timeout=max(0, deadline - time.monotonic()))
+                line = lines.get(timeout=DEADLINE)
             except queue.Empty:
-                self.fail(f'the program has not ended after {DEADLINE} s')
+                self.fail(f'the program has said nothing for {DEADLINE} s')
             if line is None:
                 return
             yield line

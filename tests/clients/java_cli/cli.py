@@ -37,7 +37,8 @@ class JavaCli:
         self._process = subprocess.Popen(
             ['java', '-Xmx128m', '-Xshare:auto', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1',
              *options, '-cp', os.pathsep.join(str(JAVA_FOLDER / f'{jar}.jar') for jar in JARS),
-             'org.apache.zookeeper.ZooKeeperMain', '-waitforconnection', '-server', server.address],
+             'org.apache.zookeeper.ZooKeeperMain', '-waitforconnection',
+             '-timeout', str(DEADLINE * 1000), '-server', server.address],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self._lines = queue.Queue()
         self._events = []

@@ -177,7 +177,7 @@ class Tls(ToolCase):
             [topobench, 'reads', '--seconds', '0.2', '--warmup', '0', '--json',
              *map(str, self.options())], capture_output=True, text=True, timeout=DEADLINE,
             check=False)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         done = subprocess.run([topobench, 'reads', '--servers', self.secure], timeout=DEADLINE,
                               capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 1)

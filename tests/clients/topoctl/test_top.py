@@ -75,8 +75,10 @@ class Top(ToolCase):
         self.assertEqual(len(self.tool('top', '--json', '--rounds', 2).out.splitlines()), 2)
 
     def test_a_minute_is_told_later_and_from_a_file(self):
-        then = time.strftime('%Y-%m-%d %H:%M:%SZ', time.gmtime(self.seen['from'] // 1000 + 1))
-        self.assertEqual(self.tool('top', '--at', then, '--json').json['clients'][0]['who'], REPORT)
+        then = time.strftime('%Y-%m-%d %H:%M:%SZ', time.gmtime(self.seen['to'] // 1000 - 1))
+        # Earlier in that minute others may have asked more.
+        clients = self.tool('top', '--at', then, '--json').json['clients']
+        self.assertIn(REPORT, [client['who'] for client in clients])
         self.assertIn('nothing is recorded of that time', self.tool('top', '--at=-3h', code=4).err)
         file = self.server.folder / 'saved'
         file.write_bytes(self.tool('record').stdout)

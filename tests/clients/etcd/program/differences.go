@@ -286,6 +286,9 @@ func checkDifferences(both string) {
 	random := rand.New(rand.NewSource(seed))
 	differences := 0
 	for step := 1; step < steps && differences < 10; step++ {
+		if step%100 == 0 {
+			fmt.Printf("# request %d\n", step) // slow is not stuck
+		}
 		made := request(random, step)
 		do := func(s *side) string { return s.do(step, made) }
 		if random.Intn(15) == 0 {
