@@ -50,14 +50,30 @@ static void write_nodes(const char* when) {
   check_code(ZOK, unexpected, "writes are answered, or their connection is lost");
 }
 
+// Hasty members may elect at any time: a lost connection says nothing about the node.
+static int look_for(const char* path, struct Stat* stat) {
+  int code;
+  do {
+    code = zoo_exists(session.handle, path, 0, stat);
+  } while ((code == ZCONNECTIONLOSS || code == ZOPERATIONTIMEOUT) &&
+           await_state(&session, ZOO_CONNECTED_STATE));
+  return code;
+}
+
 static void check_all_there(void) {
-  int missing = 0;
+  int missing = 0, unexpected = ZOK;
   struct Stat stat;
   for (int number = 1; number <= last_number; ++number) {
     char path[kPathMax];
     path_of(number, path);
-    if (acknowledged[number] && zoo_exists(session.handle, path, 0, &stat) != ZOK) ++missing;
+    const int code = acknowledged[number] ? look_for(path, &stat) : ZOK;
+    if (code == ZNONODE) {
+      ++missing;
+    } else if (code != ZOK) {
+      unexpected = code;
+    }
   }
+  check_code(ZOK, unexpected, "each look is answered");
   check_number(0, missing, "acknowledged nodes that are missing");
 }
 
@@ -88,7 +104,7 @@ void check_failover(const char* servers) {
   write_nodes("writes with all servers again");
   check_number(identity, zoo_client_id(session.handle)->client_id, "the session's id");
   struct Stat stat;
-  check_code(ZOK, zoo_exists(session.handle, "/c-failover-mine", 0, &stat),
+  check_code(ZOK, look_for("/c-failover-mine", &stat),
              "the ephemeral node is there");
   check_number(identity, stat.ephemeralOwner, "its owner");
   check_all_there();

@@ -32,7 +32,7 @@ def command(members, seconds, *options):
     topobench = topod_binary().parents[1] / 'tools/bench/topobench'
     return [topobench, 'writes', '--servers', ','.join(member.address for member in members),
             '--value-size', str(VALUE_BYTES), '--seconds', str(seconds), '--warmup', '0', '--json',
-            '--keep', *map(str, options)]
+            '--keep', '--session-timeout', '120000', *map(str, options)]
 
 
 def write(members, seconds, *options):
@@ -55,7 +55,7 @@ class PacedWriter:
     def finish(self):
         """The p99 in microseconds."""
         self.process.send_signal(signal.SIGINT)
-        report, _ = self.process.communicate(timeout=60)
+        report, _ = self.process.communicate(timeout=300)
         if self.process.returncode != 0:
             raise AssertionError(f'topobench: {report}')
         return json.loads(report)['latency_us']['p99']

@@ -1,5 +1,6 @@
 """tools/cell, as somebody uses it who plays with an ensemble for the first time."""
 
+import os
 import pathlib
 import re
 import subprocess
@@ -10,6 +11,7 @@ import unittest
 
 from kazoo.client import KazooClient
 
+from harness import burden
 from harness.server import REPOSITORY, topod_binary
 
 DEADLINE_S = 180
@@ -23,9 +25,10 @@ class CellTest(unittest.TestCase):
         self.addCleanup(self.run_cell, 'down')
 
     def run_cell(self, *words):
+        # Who is paused is what is tested: --burdened neither stops these servers nor lets them go.
         return subprocess.run([sys.executable, REPOSITORY / 'tools' / 'cell', *words,
                                '--dir', str(self.folder)], capture_output=True, text=True,
-                              timeout=DEADLINE_S, check=False)
+                              timeout=DEADLINE_S, check=False, env=os.environ | {burden.MARK: ''})
 
     def cell(self, *words):
         """What the command prints; it must succeed."""

@@ -5,6 +5,7 @@ that nobody asked for. ENSEMBLE_SEED sets the seed of the faults, which is print
 how many there are (8).
 """
 
+import contextlib
 import os
 import random
 import threading
@@ -15,7 +16,7 @@ from kazoo.exceptions import ConnectionClosedError, ConnectionLoss, OperationTim
 from kazoo.handlers.threading import KazooTimeoutError
 
 from harness.ensemble import HASTY_CONFIG, Ensemble
-from harness.wire import WireClient
+from harness.wire import Closed, WireClient
 
 FAULTS = int(os.environ.get('ENSEMBLE_FAULTS', '8'))
 WRITERS = 4
@@ -141,8 +142,11 @@ class KazooTest(unittest.TestCase):
                     victim.start()
                 else:
                     victim.pause()
-                    with WireClient(ensemble.leader()) as client:
-                        for _ in range(chance.randrange(100)):  # that it misses
+                    missed = chance.randrange(100)
+                    # Fewer, if the other two lose each other meanwhile.
+                    with (contextlib.suppress(Closed, ConnectionError),
+                          WireClient(ensemble.leader()) as client):
+                        for _ in range(missed):
                             client.set_data('/missed', b'')
                     victim.resume()
                 ensemble.await_all_serve()
