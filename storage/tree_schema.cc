@@ -150,12 +150,12 @@ RowKey RowKey::of(ServerId id) {
 }
 
 std::string hex_of(std::string_view key) {
-  constexpr char kDigits[] = "0123456789abcdef";
+  constexpr char kHexDigits[] = "0123456789abcdef";
   std::string text;
   for (const char byte : key.substr(0, 16)) {
     const auto value = static_cast<unsigned char>(byte);
-    text += kDigits[value >> 4];
-    text += kDigits[value & 15];
+    text += kHexDigits[value >> 4];
+    text += kHexDigits[value & 15];
   }
   return text;
 }
