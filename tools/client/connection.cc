@@ -186,8 +186,8 @@ void Connection::connect(const Address& server) {
         // One name may stand for all servers, and the first of them take connections and serve
         // nobody.
         const size_t first = attempts_++ / servers_.size() % link->endpoints.size();
-        std::ranges::rotate(link->endpoints,
-                            link->endpoints.begin() + static_cast<ptrdiff_t>(first));
+        std::rotate(link->endpoints.begin(),
+                    link->endpoints.begin() + static_cast<ptrdiff_t>(first), link->endpoints.end());
         resolved(link, host);
       });
 }
