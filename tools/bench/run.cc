@@ -28,6 +28,7 @@ namespace topod::bench {
 namespace {
 
 constexpr Nanoseconds kOpenPatience = 60 * kSecond;
+constexpr Nanoseconds kDrainPatienceMin = 10 * kSecond;
 constexpr Nanoseconds kClosePatience = 10 * kSecond;
 constexpr unsigned long kTimerSlackNanoseconds = 5'000;
 
@@ -135,7 +136,8 @@ class Worker {
     is_finishing_ = true;
     driver_->stop();
     // As a client would: an answer is late, not lost, while the session lasts.
-    const Nanoseconds patience = share_.options.session_timeout_ms * kMillisecond;
+    const Nanoseconds patience =
+        std::max<Nanoseconds>(kDrainPatienceMin, share_.options.session_timeout_ms * kMillisecond);
     turn_until([this] { return driver_->is_drained(); }, monotonic_now() + patience);
     recorder_.failed("unanswered at the end", driver_->unanswered());
     driver_->close();
