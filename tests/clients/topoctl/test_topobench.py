@@ -21,9 +21,9 @@ def binary():
 
 
 def run(server, workload, *options):
-    few = ['--seconds', '0.2', '--connections', '2', '--znodes', '100', '--json']
-    if workload != 'load':
-        few += ['--warmup', '0']
+    few = ['--connections', '2', '--znodes', '100', '--json']
+    if workload != 'load':  # which ends when it is done, and fails when its seconds are over
+        few += ['--seconds', '0.2', '--warmup', '0']
     return subprocess.run([binary(), workload, '--servers', server.address, *few, *options],
                           capture_output=True, text=True, timeout=DEADLINE)
 
