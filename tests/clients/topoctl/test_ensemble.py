@@ -234,15 +234,15 @@ class WithoutQuorum(unittest.TestCase):
         ensemble = Ensemble(3)
         self.addCleanup(ensemble.close)
         ensemble.start()
-        for member in ensemble.members:
-            member.kill()
+        ensemble[3].stop()  # so all that it has is on its disk
         for member in ensemble.members[:2]:
+            member.kill()
             shutil.rmtree(member.data_dir)
             member.data_dir.mkdir()
             member.set_number(member.number)
         for member in ensemble.members:
             member.launch()
-        ensemble.await_that(lambda: all('Peer 3' in member.status() or member.number == 3
+        ensemble.await_that(lambda: all(f'Peer {member.number % 3 + 1}' in member.status()
                                         for member in ensemble.members), 'all run')
         found = run_tool('--servers', ensemble.hosts, 'doctor', code=7).out
         self.assertIn('topoctl restore', found)
