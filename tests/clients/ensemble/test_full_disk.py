@@ -97,13 +97,16 @@ class FullDiskTest(unittest.TestCase):
     def fill(self, member, client):
         """Until this member says that there is no space; returns how many writes it took.
 
-        The tree must grow: the log goes on in segments that it no longer needs.
+        The tree must grow: the log goes on in segments that it no longer needs. The last write may
+        be refused, if a member with space is late for the new leader.
         """
         self.disks[member.number].fill()
         for number in range(WRITES_MAX):
             if 'no space on the disk' in member.log_text():
                 return number
-            client.create(f'/large/{number}', DATA)
+            if error := client.exchange(records.create(f'/large/{number}', DATA)).err:
+                self.assertEqual(error, Err.SYSTEM_ERROR)
+                self.assertIn('no space on the disk', member.log_text())
         self.fail(f'{WRITES_MAX} writes, and the disk of {member.number} has still space')
 
     def test_of_the_leader(self):
@@ -111,16 +114,18 @@ class FullDiskTest(unittest.TestCase):
         other = self.ensemble.others(full)[0]
         with WireClient(full) as own, WireClient(other) as client:
             client.create('/large', b'')
-            writer = Writer(other, '/w')
-            self.addCleanup(writer.close)
-            writer.start()
             self.fill(full, client)
             self.ensemble.await_that(
                 lambda: self.ensemble.leader() is not full, 'another one leads')
-            self.ensemble.await_that(lambda: full.mode() == 'follower', 'it follows')
+            self.ensemble.await_all_serve()
             self.ensemble.await_that(
-                lambda n=writer.answered + 4 * WINDOW: writer.failure or writer.answered >= n,
-                'the others go on')
+                lambda: client.exchange(records.set_data('/large', b'')).err == 0,
+                'those with space are a quorum')
+            writer = Writer(other, '/w')
+            self.addCleanup(writer.close)
+            writer.start()
+            self.ensemble.await_that(
+                lambda: writer.failure or writer.answered >= 4 * WINDOW, 'the others go on')
             writer.finish()
             self.assertEqual(own.get_data('/large/0')[0], DATA)
             own.set_data('/large', b'what the others have room for')

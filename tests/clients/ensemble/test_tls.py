@@ -83,7 +83,6 @@ class TlsTest(unittest.TestCase):
         for member in members:
             self.assertEqual(self.links(member, 'false'), 0)
             self.assertGreater(self.links(member, 'true'), 0)
-        writer = self.start_writer(other)
         with WireClient(leader) as client:
             client.create('/big')
             for _ in range(BIG_WRITES):
@@ -92,10 +91,15 @@ class TlsTest(unittest.TestCase):
         shutil.rmtree(away.data_dir)
         away.data_dir.mkdir()
         away.set_number(away.number)
+        # Not before: a member that has fallen behind gets the tree, too, and its clients must go.
+        self.ensemble.await_that(lambda: other.mode() and other.zxid() == leader.zxid(),
+                                 'the other one has all')
+        writer = self.start_writer(other)
         # Else it would get the whole history instead of the tree.
         self.ensemble.await_that(
-            lambda: not any((member.data_dir / 'wal' / FIRST_SEGMENT).exists()
-                            for member in (leader, other)), 'the log has lost its beginning')
+            lambda: writer.failure or not any((member.data_dir / 'wal' / FIRST_SEGMENT).exists()
+                                              for member in (leader, other)),
+            'the log has lost its beginning')
         away.start()
         self.await_progress(writer)
         writer.finish()
