@@ -173,7 +173,7 @@ class FullDiskTest(unittest.TestCase):
 
 def fill_with_data(client):
     """Until a write is refused; returns the number of the last one that was not."""
-    for number in range(WRITES_MAX):
+    for number in range(len(client.get_children('/large')), WRITES_MAX):
         error = client.exchange(records.create(f'/large/{number}', DATA)).err
         if error:
             if error != Err.SYSTEM_ERROR:
@@ -229,14 +229,28 @@ class OneServerTest(unittest.TestCase):
         self.assertEqual('it refuses writes, but for deletes' in self.tool('doctor', code=7).out,
                          refuses_writes)
 
+    def fill_for_good(self, client):
+        """As fill_with_data; None if it has found space again, as it may behind a checkpoint."""
+        def times_found():
+            return self.server.log_text().count('there is space on the disk again')
+
+        before = times_found()
+        written = fill_with_data(client)
+        try:
+            self.assert_says(refuses_writes=True)
+            refused = self.tool('put', f'/large/{written + 1}', '-f', '-', stdin=DATA, code=1).err
+        except AssertionError:
+            if times_found() == before:
+                raise
+            return None
+        self.assertIn('as on a full disk: see `topoctl doctor`', refused)
+        return written
+
     def test_filled_by_clients_is_emptied_by_clients_without_a_restart(self):
         with WireClient(self.server) as client:
             client.create('/large', b'')
             self.assert_says(refuses_writes=False)
-            written = fill_with_data(client)
-            self.assert_says(refuses_writes=True)
-            refused = self.tool('put', '/large/more', '-f', '-', stdin=DATA, code=1).err
-            self.assertIn('as on a full disk: see `topoctl doctor`', refused)
+            written = await_that(lambda: self.fill_for_good(client), 'the disk stays full')
             self.assertEqual(client.get_data(f'/large/{written}')[0], DATA)
         # Comes anew, as everybody must who wants to delete something.
         self.tool('rm', f'/large/{written}')

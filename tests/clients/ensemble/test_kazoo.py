@@ -15,11 +15,14 @@ from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import ConnectionClosedError, ConnectionLoss, OperationTimeoutError
 from kazoo.handlers.threading import KazooTimeoutError
 
+from harness import records
+from harness.codes import Op
 from harness.ensemble import HASTY_CONFIG, Ensemble
 from harness.wire import Closed, WireClient
 
 FAULTS = int(os.environ.get('ENSEMBLE_FAULTS', '8'))
 WRITERS = 4
+AT_ONCE = 500
 SESSION_TIMEOUT_S = 60
 DEADLINE_S = 180
 # The outcome of a write that ends so is not known.
@@ -109,13 +112,20 @@ class KazooTest(unittest.TestCase):
             writer.finish()
         given = [name for writer in writers for name in writer.sequence]
         self.assertEqual(len(given), len(set(given)), 'a sequence number was given twice')
-        for member in ensemble.members:
-            with WireClient(member) as client:
+
+        def is_read(member):
+            """False: hasty members have lost each other meanwhile, and their clients."""
+            with contextlib.suppress(Closed, ConnectionError), WireClient(member) as client:
                 client.sync()
                 queue = {f'/queue/{name}' for name in client.get_children('/queue')}
                 self.assertFalse(set(given) - queue, 'acknowledged and lost')
                 for writer in writers:
                     self.check_writer(client, writer)
+                return True
+            return False
+
+        for member in ensemble.members:
+            ensemble.await_that(lambda m=member: is_read(m), 'it is read', DEADLINE_S)
 
     def check_writer(self, client, writer):
         present = {int(child) for child in client.get_children(f'/{writer.name}')}
@@ -123,8 +133,12 @@ class KazooTest(unittest.TestCase):
         self.assertFalse(present - set(writer.acknowledged) - set(writer.in_doubt),
                          'never asked for')
         self.assertEqual(writer.sequence, sorted(writer.sequence), 'numbers fell')
-        zxids = [client.stat(f'/{writer.name}/{number:06}').czxid
-                 for number in writer.acknowledged]
+        zxids = []
+        for first in range(0, len(writer.acknowledged), AT_ONCE):
+            asked = client.send_all([records.exists(f'/{writer.name}/{number:06}')
+                                     for number in writer.acknowledged[first:first + AT_ONCE]])
+            zxids += [records.decode_body(Op.EXISTS, client.receive_reply(xid).body).czxid
+                      for xid in asked]
         self.assertEqual(zxids, sorted(set(zxids)), 'carried out in another order')
 
     def test_nothing_acknowledged_is_lost_over_kills_and_pauses(self):

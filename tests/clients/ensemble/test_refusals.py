@@ -10,6 +10,7 @@ import unittest
 
 from harness.ensemble import Ensemble
 from harness.server import LOOPBACK, START_DEADLINE, STOP_DEADLINE
+from harness.wire import WireClient, four_letter
 
 from .writer import WINDOW, Writer
 
@@ -115,7 +116,9 @@ class RefusalCase(unittest.TestCase):
         before = stored_data(member)
         yield
         member.stop()
-        self.assertEqual(stored_data(member), before)
+        after = stored_data(member)
+        self.assertEqual([path for path in before | after if before.get(path) != after.get(path)],
+                         [], member.log_text())
 
     def write_secret(self, member, secret):
         path = member.folder / 'secret'
@@ -183,6 +186,11 @@ class RefusalTest(RefusalCase):
         one, _, three = self.ensemble.members
         with Ensemble(3) as other:
             stolen = other[3].data_dir
+            # Who has just learnt who the members are, and is stopped, notes it at its next start.
+            other.await_that(lambda: 'version=0' not in four_letter(other[3], 'conf').split(),
+                             'the members are agreed on')
+            with WireClient(other[3]) as client:
+                client.create('/foreign')
             other[3].stop()
             shutil.rmtree(three.data_dir)
             shutil.copytree(stolen, three.data_dir)
