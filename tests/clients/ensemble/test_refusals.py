@@ -10,7 +10,7 @@ import unittest
 
 from harness.ensemble import Ensemble
 from harness.server import LOOPBACK, START_DEADLINE, STOP_DEADLINE
-from harness.wire import WireClient, four_letter
+from harness.wire import Closed, WireClient
 
 from .writer import WINDOW, Writer
 
@@ -186,11 +186,12 @@ class RefusalTest(RefusalCase):
         one, _, three = self.ensemble.members
         with Ensemble(3) as other:
             stolen = other[3].data_dir
-            # Who has just learnt who the members are, and is stopped, notes it at its next start.
-            other.await_that(lambda: 'version=0' not in four_letter(other[3], 'conf').split(),
-                             'the members are agreed on')
-            with WireClient(other[3]) as client:
-                client.create('/foreign')
+            # It writes down who the voters are at its next tick, else after its next start. When it
+            # ends a silent session, that tick is over.
+            other.await_that(lambda: 'this server is a member' in other[3].log_text(), 'it knows')
+            with self.assertRaises((Closed, ConnectionError)), \
+                    WireClient(other[3], timeout_ms=1_000) as silent:
+                silent.receive()
             other[3].stop()
             shutil.rmtree(three.data_dir)
             shutil.copytree(stolen, three.data_dir)

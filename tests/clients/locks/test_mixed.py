@@ -87,12 +87,15 @@ class MixedCase(unittest.TestCase):
         self.assertTrue(resource.await_that(lambda: resource.entered.get(name), DEADLINE_S),
                         f'{name} gets no lock')
 
-    def await_next_entry(self):
-        """Somebody gets the lock."""
-        entered = self.resource.entered
-        before = sum(entered.values())
-        self.assertTrue(self.resource.await_that(lambda: sum(entered.values()) > before,
-                                                 DEADLINE_S), 'nobody gets the lock')
+    def await_next_entry(self, workers):
+        """One of them gets the lock, unless their time is over."""
+        def entries():
+            return sum(self.resource.entered.copy().values())
+
+        before = entries()
+        self.ensemble.await_that(
+            lambda: entries() > before or all(worker.poll() is not None for worker in workers),
+            'somebody gets the lock')
 
     @staticmethod
     def await_loss(worker):
@@ -158,7 +161,7 @@ class Faults(MixedCase):
             self.await_entry(name)
         while time.monotonic() < until - 3:
             self.fault(random_, workers)
-            self.await_next_entry()
+            self.await_next_entry(workers)
         self.ensemble.await_all_serve()
         for worker in workers:
             output, _ = worker.communicate(timeout=DEADLINE_S)

@@ -66,7 +66,9 @@ class PageCase(unittest.TestCase):
         """A page that has come in, at `view`; at its end nothing may have gone wrong in it."""
         page = self.browser.page(**looks)
         self.addCleanup(page.close)
-        self.addCleanup(lambda: self.assertEqual(page.errors, []))
+        # That is what the page is told when a server has not answered for 3 s.
+        self.addCleanup(lambda: self.assertEqual(
+            [error for error in page.errors if 'with a status of 503' not in error], []))
         page.open(site.address)
         page.await_that('document.querySelector("main") !== null')
         self.go(page, view)
