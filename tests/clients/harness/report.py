@@ -1,8 +1,10 @@
 """Runs unittest suites and writes what happened as JUnit XML, the format that CI systems read.
 
-A failure shows the sessions, ephemeral nodes and watches that the servers had at that moment.
+A failure shows the sessions, ephemeral nodes and watches that the servers had at that moment, and
+what they had said last.
 """
 
+import contextlib
 import time
 import unittest
 import xml.etree.ElementTree as xml
@@ -12,6 +14,7 @@ from .wire import four_letter
 
 ANSWER_DEADLINE = 5
 MAX_ANSWER = 2000
+LOG_LINES = 30
 
 
 def _answer(server, word):
@@ -29,6 +32,9 @@ def _add_servers_state(error):
         for word in ('dump', 'wchp'):
             if answer := _answer(server, word):
                 error.add_note(f'\n{server.name} at {server.address}, {word}:\n{answer}')
+        with contextlib.suppress(OSError):
+            last = '\n'.join(server.log_text().splitlines()[-LOG_LINES:])
+            error.add_note(f'\n{server.name} at {server.address}, the end of its log:\n{last}')
 
 
 class RecordingResult(unittest.TextTestResult):
