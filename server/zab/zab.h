@@ -175,6 +175,7 @@ class Zab {
   Role role_ = Role::kLooking;
   std::unique_ptr<Leader> leader_;      // while leading
   std::unique_ptr<Follower> follower_;  // while following
+  uint64_t followed_round_ = 0;         // of the election that its leader has won
   Peers peers_;
   bool was_established_ = false;
   Zxid ready_at_;  // leading: the barrier

@@ -105,12 +105,9 @@ bool Zab::change_role() {
 }
 
 // Whether the leader that this server follows has given up. The only sign may be that the same
-// server leads in a new epoch.
+// server has won a later election, and then it knows nothing of those who followed it before.
 bool Zab::has_ended(const peer::Notification& leader) const {
-  if (leader.role() != peer::Notification::LEADING) return true;
-  if (follower_->up_to_date() && !leader.established()) return true;
-  const Epoch mine = follower_->epoch();
-  return mine != Epoch(0) && leader.leader_epoch() != 0 && Epoch(leader.leader_epoch()) != mine;
+  return leader.role() != peer::Notification::LEADING || leader.round() != followed_round_;
 }
 
 bool Zab::is_eligible() const {
@@ -170,7 +167,9 @@ void Zab::follow(ServerId server) {
   role_ = Role::kFollowing;
   ++elections_.count;
   news_ = true;
-  follower_ = std::make_unique<Follower>(parts(), server, peers_.at(server).link, diverged_, now_);
+  const Peer& leader = peers_.at(server);
+  followed_round_ = leader.notification.round();
+  follower_ = std::make_unique<Follower>(parts(), server, leader.link, diverged_, now_);
 }
 
 void Zab::hand_over(Moment now) {

@@ -412,6 +412,16 @@ bool EnsembleDriver::deliver(int from, int to) {
   return true;
 }
 
+void EnsembleDriver::deliver_in_one_turn(int from, int to) {
+  const Link& link = links_.at(ordered(from, to));
+  for (const std::string& bytes : std::exchange(wires_[{from, to}], {})) {
+    peer::Message message;
+    CHECK(message.ParseFromString(bytes));
+    CHECK(replica(to).peer_message(to < from ? link.at_a : link.at_b, message, now(to)));
+  }
+  end_turn(to);
+}
+
 void EnsembleDriver::flush(int id, size_t count) {
   Member& member = at(id);
   if (member.replica == nullptr || member.durable == member.log.size()) return;

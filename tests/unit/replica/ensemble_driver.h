@@ -98,6 +98,9 @@ class EnsembleDriver {
   // A message that makes no sense closes its link, as in a server; otherwise the test ends there.
   void expect_nonsense() { expects_nonsense_ = true; }
   [[nodiscard]] int nonsense() const { return nonsense_; }
+  // The member reads all that waits for it on this link before it decides anything, as one does
+  // that has stood still.
+  void deliver_in_one_turn(int from, int to);
   // Messages delivered so far.
   [[nodiscard]] uint64_t delivered() const { return delivered_; }
 

@@ -155,6 +155,34 @@ TEST(Epoch, WhoHasAcceptedItFromAnotherDoesNotHoldUpTheLeader) {
   EXPECT_GT(ensemble.replica(3).zab().promises().accepted_epoch, next);
 }
 
+// The leader's second attempt knows nothing of those who followed the first. One that reads of the
+// end and the new beginning in one turn sees a leader both times.
+TEST(Epoch, ComesToWhoStoodStillWhileItsLeaderGaveUpAndWasElectedAgain) {
+  EnsembleDriver ensemble;
+  ensemble.start_all();
+  ASSERT_TRUE(ensemble.await_agreement());
+  for (int id = 1; id <= 3; ++id) ensemble.crash(id);
+  ensemble.config(1).sync_limit_ms = ensemble.config(1).init_limit_ms = 1'000'000;
+  // All vote for the third, and nobody is heard to follow it.
+  ensemble.cut(1, 2);
+  ensemble.set_filter(
+      [](int, int, const peer::Message& message) { return !message.has_follower_info(); });
+  ensemble.start_all();
+  const zab::Zab& leader = ensemble.replica(3).zab();
+  ASSERT_TRUE(ensemble.await([&] { return ensemble.replica(1).zab().following() != nullptr; }));
+  const uint64_t searches = leader.searches();
+  ensemble.set_filter([&](int, int to, const peer::Message& message) {
+    return to != 1 && (!message.has_follower_info() || leader.searches() != searches);
+  });
+  ASSERT_TRUE(ensemble.await_leader());
+  ASSERT_EQ(ensemble.leader(), 3);
+  ASSERT_FALSE(leader.leading()->learners().contains(ServerId(1)));
+  ensemble.set_filter({});
+  ensemble.deliver_in_one_turn(3, 1);
+  ensemble.run();
+  EXPECT_TRUE(ensemble.replica(1).serving());
+}
+
 // Its log is damaged, or it has been elsewhere: it must not take the others with it.
 TEST(Epoch, OneServerAtTheLimitIsKeptOutByTheOthers) {
   EnsembleDriver ensemble;
