@@ -351,6 +351,12 @@ void Server::schedule_tick() {
     loop_->tick();
     if (logins_) logins_->tick(clock_.now().monotonic_ms());
     links_.tick(*replica_);
+    // Followers learn of their leader's death when its sockets close, and AIO would keep those
+    // open. It gains little by it anyway: its own write is made while it waits for theirs.
+    const zab::Leader* leader = replica_->zab().leading();
+    const bool is_followed = leader != nullptr && !leader->learners().empty();
+    log_->allow_aio(!is_followed);
+    listener_->allow_aio(!is_followed);
     recorder_->tick(clock_.now(), replica_->serving());
     ensemble_log_->tick();
     note_listed();

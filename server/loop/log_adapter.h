@@ -42,6 +42,9 @@ class LogAdapter final : public LogStore {
   void submit() override;
   // The last thing of each turn: what is to be sent has gone out before a write keeps the loop.
   void end_turn();
+  void allow_aio(bool is_allowed) {
+    if (lone_writer_) lone_writer_->allow_aio(is_allowed);
+  }
   void read_history(const zab::HistoryRead& read) override;
   void forget_link(LinkId link) override {
     history_.forget(link);

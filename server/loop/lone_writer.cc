@@ -42,7 +42,15 @@ LoneWriter::LoneWriter(asio::io_context& io, std::function<void()> turn, Ended e
   await_bell();
 }
 
-bool LoneWriter::is_willing() const { return aio_ != nullptr && Clock::now() >= rests_until_; }
+void LoneWriter::allow_aio(bool is_allowed) {
+  if (is_allowed && !is_allowed_ && aio_ == nullptr) aio_ = system::Aio::open();
+  if (!is_allowed && !write_) system::Aio::close(std::move(aio_));
+  is_allowed_ = is_allowed;
+}
+
+bool LoneWriter::is_willing() const {
+  return is_allowed_ && aio_ != nullptr && Clock::now() >= rests_until_;
+}
 
 void LoneWriter::begin(const storage::Log::Write& write) {
   CHECK(!write_);

@@ -38,7 +38,9 @@ class LoneWriter {
   // `turn`: of the loop, see StandIn.
   LoneWriter(asio::io_context& io, std::function<void()> turn, Ended ended);
 
-  // It does not rest.
+  // To be called again and again: a write that is under way keeps its AIO until the next call.
+  void allow_aio(bool is_allowed);
+  // It may write, and does not rest.
   [[nodiscard]] bool is_willing() const;
   [[nodiscard]] bool is_writing() const { return write_.has_value(); }
   // Between two turns, if it is willing and does not write. `ended` is called in a later one.
@@ -56,7 +58,8 @@ class LoneWriter {
   Clock::time_point rests_until_;
   asio::posix::stream_descriptor bell_;
   uint64_t rings_ = 0;
-  const std::unique_ptr<system::Aio> aio_ = system::Aio::open();  // null: it never writes
+  bool is_allowed_ = true;
+  std::unique_ptr<system::Aio> aio_ = system::Aio::open();  // null: it does not write
   StandIn stand_in_;
 };
 

@@ -51,6 +51,7 @@ class ClientListener final : public loop::ClientNet {
   // Clients see the end of their stream; what they still send is read and dropped.
   void close_after_sending_all();
   void close_all();
+  void allow_aio(bool is_allowed) { sends_.allow_aio(is_allowed); }
 
   void send_together(std::span<const replica::ClientOutput> outputs) override;
   size_t send(ConnectionId id, replica::ClientBytes& bytes) override;

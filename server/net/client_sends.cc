@@ -3,13 +3,14 @@
 #include <array>
 #include <cerrno>
 #include <span>
+#include <utility>
 
 #include "proto/limits.h"
 
 namespace topod::net {
 
 void ClientSends::add(ClientSocket& socket, replica::ClientBytes& bytes) {
-  if (is_refused_ || bytes.empty() || !bytes.is_in_one_piece()) return;
+  if (!is_allowed_ || is_refused_ || bytes.empty() || !bytes.is_in_one_piece()) return;
   if (bytes.size() > limits::kReadChunkBytes) return;
   const int descriptor = socket.bare_descriptor();
   if (descriptor < 0) return;
@@ -22,6 +23,11 @@ void ClientSends::send() {
   if (answers_.size() >= kAnswersMin) write();
   answers_.clear();
   writes_.clear();
+}
+
+void ClientSends::allow_aio(bool is_allowed) {
+  is_allowed_ = is_allowed;
+  if (!is_allowed) system::Aio::close(std::move(aio_));
 }
 
 void ClientSends::write() {

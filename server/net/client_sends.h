@@ -23,6 +23,8 @@ class ClientSends {
   // Both must stay as they are until `send`. Answers that cannot go this way are left out.
   void add(ClientSocket& socket, replica::ClientBytes& bytes);
   void send();
+  // Without it nothing goes this way.
+  void allow_aio(bool is_allowed);
 
  private:
   struct Answer {
@@ -35,6 +37,7 @@ class ClientSends {
   std::vector<Answer> answers_;
   std::vector<system::Aio::Write> writes_;  // of each of them
   std::unique_ptr<system::Aio> aio_;        // from the first time that there are enough
+  bool is_allowed_ = true;
   bool is_refused_ = false;
 };
 

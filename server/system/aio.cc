@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <thread>
+#include <utility>
 
 #include "proto/check.h"
 
@@ -20,6 +22,10 @@ std::unique_ptr<Aio> Aio::open() {
   io_event none{};
   if (syscall(SYS_io_getevents, context, 0L, 0L, &none, nullptr) != 0) return nullptr;
   return aio;
+}
+
+void Aio::close(std::unique_ptr<Aio> aio) {
+  if (aio != nullptr) std::thread([ending = std::move(aio)] {}).detach();
 }
 
 Aio::~Aio() { syscall(SYS_io_destroy, context_); }

@@ -31,6 +31,8 @@ class Aio {
 
   // Null: the kernel refuses, or has no more.
   [[nodiscard]] static std::unique_ptr<Aio> open();
+  // On a thread of its own, so that the caller need not wait. Nothing may be under way.
+  static void close(std::unique_ptr<Aio> aio);
   // Waits for what is under way.
   ~Aio();
   Aio(const Aio&) = delete;

@@ -2,6 +2,7 @@
 that, it is as if the log's thread had met it."""
 
 import errno
+import pathlib
 import select
 import signal
 import unittest
@@ -9,6 +10,7 @@ import unittest
 from harness import records
 from harness.awaiting import await_log, await_that
 from harness.cases import BASE_CONFIG
+from harness.ensemble import Ensemble
 from harness.server import STOP_DEADLINE
 from harness.slow_disk import SlowDiskTopod
 from harness.wire import Closed, WireClient, four_letter
@@ -85,6 +87,21 @@ class LoneWriteTest(unittest.TestCase):
         self.server.recover()
         self.server.restart(graceful=False)
         self.assertEqual(self.connect().get_data('/a')[0], b'%d' % self.answered)
+
+    def test_a_leader_does_without_aio_which_would_hide_its_death(self):
+        def has_aio(member):
+            return '/[aio]' in pathlib.Path(f'/proc/{member.pid}/maps').read_text()
+
+        def only_followers_have_it():
+            leader = ensemble.leader()
+            return all(has_aio(member) != (member is leader) for member in ensemble.alive)
+
+        with Ensemble(3) as ensemble:
+            if not any(map(has_aio, ensemble.members)):
+                self.skipTest('this kernel refuses AIO')
+            await_that(only_followers_have_it, 'the leader ends its AIO')
+            ensemble.leader().kill()
+            await_that(only_followers_have_it, 'the next one does')
 
     def test_without_aio_all_is_written_and_all_are_answered(self):
         for aio in ('unknown', 'refused'):

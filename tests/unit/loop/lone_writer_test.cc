@@ -92,6 +92,19 @@ TEST_F(LoneWriterTest, WritesAtItsPlace) {
   EXPECT_EQ(read(4'096), text_);
 }
 
+TEST_F(LoneWriterTest, EndsItsWriteWhenAioIsForbiddenAndWritesAgainWhenItIsAllowed) {
+  writer_.begin({file_.get(), "the path", 0, std::as_bytes(std::span(text_))});
+  writer_.allow_aio(false);
+  EXPECT_FALSE(writer_.is_willing());
+  EXPECT_TRUE(writer_.finish());
+  writer_.allow_aio(false);
+  writer_.allow_aio(true);
+  writer_.begin({file_.get(), "the path", 4'096, std::as_bytes(std::span(text_))});
+  EXPECT_TRUE(writer_.finish());
+  EXPECT_EQ(read(0), text_);
+  EXPECT_EQ(read(4'096), text_);
+}
+
 TEST_F(LoneWriterTest, WhatIsWrittenInPartHasFailed) {
   rlimit before{};
   ASSERT_EQ(getrlimit(RLIMIT_FSIZE, &before), 0);
