@@ -1,5 +1,8 @@
 #include "storage/lmdb.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <cinttypes>
@@ -15,6 +18,7 @@ namespace topod::storage::lmdb {
 namespace {
 
 constexpr unsigned kReadersMax = 16;
+constexpr off_t kLockFileBytes = 4096;  // enough for them
 constexpr mdb_mode_t kFileMode = 0640;
 
 Error::Kind kind_of(int code) {
@@ -58,9 +62,25 @@ std::string_view view_of(const MDB_val& value) {
   return {static_cast<const char*>(value.mv_data), value.mv_size};
 }
 
+// LMDB makes its lock file without a block and writes to it through memory: on a full disk that
+// ends the process by SIGBUS. One that is there already stays untouched, for to close it would
+// give up this process's locks on it.
+Result<> make_lock_file(const std::string& folder) {
+  const std::string path = folder + "/lock.mdb";
+  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kFileMode);
+  if (file < 0) return {};  // LMDB finds out the same
+  // By the size LMDB would count the places for readers.
+  const int code = fallocate(file, FALLOC_FL_KEEP_SIZE, 0, kLockFileBytes) == 0 ? 0 : errno;
+  close(file);
+  if (code != ENOSPC && code != EDQUOT) return {};
+  unlink(path.c_str());
+  return failure(folder, code, "open");
+}
+
 }  // namespace
 
 Result<Environment> Environment::open(const std::string& path, const Options& options) {
+  if (!options.read_only) TRY(make_lock_file(path));
   MDB_env* raw = nullptr;
   int code = mdb_env_create(&raw);
   if (code != MDB_SUCCESS) return failure(path, code, "create");

@@ -14,7 +14,7 @@ import urllib.error
 import urllib.request
 
 from harness import records
-from harness.awaiting import await_that
+from harness.awaiting import await_log, await_that
 from harness.codes import Err
 from harness.ensemble import Ensemble
 from harness.server import LOOPBACK, Topod, free_port
@@ -107,7 +107,14 @@ class FullDiskTest(unittest.TestCase):
             if error := client.exchange(records.create(f'/large/{number}', DATA)).err:
                 self.assertEqual(error, Err.SYSTEM_ERROR)
                 self.assertIn('no space on the disk', member.log_text())
+            self.keep_in_step(member)
         self.fail(f'{WRITES_MAX} writes, and the disk of {member.number} has still space')
+
+    def keep_in_step(self, *members):
+        """Who falls far behind needs a whole tree, and a full disk has no space for that."""
+        for member in members:
+            with WireClient(member) as client:
+                client.sync()
 
     def test_of_the_leader(self):
         full = self.ensemble.leader()
@@ -153,13 +160,31 @@ class FullDiskTest(unittest.TestCase):
             self.ensemble.await_that(
                 lambda: 'there is space on the disk again' in full.log_text(), 'there is space')
 
+    def test_of_a_follower_that_needs_a_whole_tree_makes_it_wait_for_space(self):
+        leader = self.ensemble.leader()
+        full = self.ensemble.others(leader)[0]
+        full.stop()
+        first_segment = min((leader.data_dir / 'wal').glob('*.seg'))
+        with WireClient(leader) as client:
+            client.create('/large', b'')
+            await_that(lambda: client.exchange(records.set_data('/large', DATA)).err == 0
+                       and not first_segment.exists(), 'the leader drops what the follower lacks')
+        self.disks[full.number].fill()
+        full.launch()
+        await_log(full, lambda text: 'a received tree is not used' in text or not full.is_alive())
+        self.assertRegex(full.log_text(), 'a received tree is not used.*No space left')
+        self.disks[full.number].free()
+        self.ensemble.await_all_serve()
+        with WireClient(full) as own:
+            self.assertEqual(own.get_data('/large')[0], DATA)
+
     def test_of_all_members_leaves_them_deletes_and_sessions_and_deletes_make_space(self):
         leader = self.ensemble.leader()
         with WireClient(leader) as client:
             client.create('/large', b'')
             for disk in self.disks.values():
                 disk.fill()
-            written = fill_with_data(client)
+            written = fill_with_data(client, lambda: self.keep_in_step(*self.ensemble.members))
             for member in self.ensemble.members:
                 with WireClient(member) as fresh:
                     self.assertEqual(fresh.exchange(records.delete(f'/large/{written}')).err, 0)
@@ -171,7 +196,7 @@ class FullDiskTest(unittest.TestCase):
                 'the disks are as full as before, but there is space within the files')
 
 
-def fill_with_data(client):
+def fill_with_data(client, after_each=lambda: None):
     """Until a write is refused; returns the number of the last one that was not."""
     for number in range(len(client.get_children('/large')), WRITES_MAX):
         error = client.exchange(records.create(f'/large/{number}', DATA)).err
@@ -179,6 +204,7 @@ def fill_with_data(client):
             if error != Err.SYSTEM_ERROR:
                 raise AssertionError(f'write {number} was refused with {error}')
             return number - 1
+        after_each()
     raise AssertionError(f'{WRITES_MAX} writes, and there is still space')
 
 
