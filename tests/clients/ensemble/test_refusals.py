@@ -8,6 +8,7 @@ import socket
 import struct
 import unittest
 
+from harness.awaiting import await_log, await_that
 from harness.ensemble import Ensemble
 from harness.server import LOOPBACK, START_DEADLINE, STOP_DEADLINE
 from harness.wire import Closed, WireClient
@@ -67,6 +68,18 @@ def stored_data(member):
     return {path: hashes for path, hashes in written.items() if hashes}
 
 
+def stop_at_rest(member):
+    """So that its next start finds nothing to write down that this run has left undone."""
+    # It writes down who the voters are at its next tick. When it ends a silent session, that tick
+    # is over; when the session is gone, it has applied all that there is.
+    await_log(member, 'this server is a member')
+    with contextlib.suppress(Closed, ConnectionError), \
+            WireClient(member, timeout_ms=1_000) as silent:
+        silent.receive()
+    await_that(lambda: member.figures().get('global_sessions') == '0', 'the session is gone')
+    member.stop()
+
+
 class RefusalCase(unittest.TestCase):
     """Members 1 and 2 are a healthy quorum; what is wrong is wrong with member 3."""
 
@@ -77,7 +90,9 @@ class RefusalCase(unittest.TestCase):
         self.ensemble = Ensemble(3, config=self.config)
         self.addCleanup(self.ensemble.close)
         self.ensemble.start()
-        for member in self.ensemble.members:
+        if self.config is None:  # else there is no change of members to wait for
+            stop_at_rest(self.ensemble[3])
+        for member in self.ensemble.alive:
             member.stop()
 
     def start_two(self, config=None):
@@ -185,16 +200,9 @@ class RefusalTest(RefusalCase):
     def test_a_member_of_another_ensemble(self):
         one, _, three = self.ensemble.members
         with Ensemble(3) as other:
-            stolen = other[3].data_dir
-            # It writes down who the voters are at its next tick, else after its next start. When it
-            # ends a silent session, that tick is over.
-            other.await_that(lambda: 'this server is a member' in other[3].log_text(), 'it knows')
-            with self.assertRaises((Closed, ConnectionError)), \
-                    WireClient(other[3], timeout_ms=1_000) as silent:
-                silent.receive()
-            other[3].stop()
+            stop_at_rest(other[3])
             shutil.rmtree(three.data_dir)
-            shutil.copytree(stolen, three.data_dir)
+            shutil.copytree(other[3].data_dir, three.data_dir)
         self.start_two()
         with self.data_unchanged(three):
             three.launch()
