@@ -43,6 +43,12 @@ def can_mount():
         return done.returncode == 0
 
 
+def lacks_space(server):
+    """By the last that it has said of it."""
+    text = server.log_text()
+    return text.rfind('no space on the disk') > text.rfind('there is space on the disk again')
+
+
 class Disk:
     """The file system that a server's data lie in."""
 
@@ -95,18 +101,22 @@ class FullDiskTest(unittest.TestCase):
         self.ensemble.start()
 
     def fill(self, member, client):
-        """Until this member says that there is no space; returns how many writes it took.
+        self.disks[member.number].fill()
+        self.use_up_space(member, client)
+
+    def use_up_space(self, member, client):
+        """Writes until this member says that there is none.
 
         The tree must grow: the log goes on in segments that it no longer needs. The last write may
         be refused, if a member with space is late for the new leader.
         """
-        self.disks[member.number].fill()
-        for number in range(WRITES_MAX):
-            if 'no space on the disk' in member.log_text():
-                return number
+        for number in range(len(client.get_children('/large')), WRITES_MAX):
+            if lacks_space(member):
+                return
             if error := client.exchange(records.create(f'/large/{number}', DATA)).err:
                 self.assertEqual(error, Err.SYSTEM_ERROR)
                 self.assertIn('no space on the disk', member.log_text())
+                return
             self.keep_in_step(member)
         self.fail(f'{WRITES_MAX} writes, and the disk of {member.number} has still space')
 
@@ -122,8 +132,15 @@ class FullDiskTest(unittest.TestCase):
         with WireClient(full) as own, WireClient(other) as client:
             client.create('/large', b'')
             self.fill(full, client)
-            self.ensemble.await_that(
-                lambda: self.ensemble.leader() is not full, 'another one leads')
+
+            def another_leads():
+                if self.ensemble.leader() is not full:
+                    return True
+                # A checkpoint may have freed log before the others have voted.
+                self.use_up_space(full, client)
+                return False
+
+            self.ensemble.await_that(another_leads, 'another one leads')
             self.ensemble.await_all_serve()
             self.ensemble.await_that(
                 lambda: client.exchange(records.set_data('/large', b'')).err == 0,
@@ -137,8 +154,7 @@ class FullDiskTest(unittest.TestCase):
             self.assertEqual(own.get_data('/large/0')[0], DATA)
             own.set_data('/large', b'what the others have room for')
             self.disks[full.number].free()
-            self.ensemble.await_that(
-                lambda: 'there is space on the disk again' in full.log_text(), 'there is space')
+            self.ensemble.await_that(lambda: not lacks_space(full), 'there is space')
 
     def test_of_a_follower(self):
         leader = self.ensemble.leader()
@@ -157,8 +173,7 @@ class FullDiskTest(unittest.TestCase):
             own.set_data('/large', b'what the others have room for')
             self.assertEqual(own.get_data('/large/0')[0], DATA)
             self.disks[full.number].free()
-            self.ensemble.await_that(
-                lambda: 'there is space on the disk again' in full.log_text(), 'there is space')
+            self.ensemble.await_that(lambda: not lacks_space(full), 'there is space')
 
     def test_of_a_follower_that_needs_a_whole_tree_makes_it_wait_for_space(self):
         leader = self.ensemble.leader()
