@@ -290,8 +290,10 @@ def model(log, full):
 
 
 def figures_met(log, nodes):
-    """A figure that is required and missed has failed."""
-    status = run(['tools/compare', '--nodes', nodes], log)
+    """A figure that is required and missed has failed. Only rounds of this program count."""
+    program = hashlib.sha1(TOPOD.read_bytes()).hexdigest()[:12]
+    status = run(['tools/compare', '--nodes', nodes, '--results',
+                  OUT / f'{log.stem}-{program}.json'], log)
     verdicts = re.findall(r' (met|\*\*missed\*\*)', log.read_text(errors='replace'))
     return with_status(Result(verdicts.count('met'), verdicts.count('**missed**')), status)
 
