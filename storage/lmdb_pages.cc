@@ -411,8 +411,9 @@ bool PageWalk::key_less(TreeKind kind, std::string_view left, std::string_view r
 }  // namespace
 
 Result<PageCounts> check_pages(FileSystem& files, const std::string& path) {
-  auto file = TRY(files.open(path, {}));
-  return check_pages(std::move(file), path);
+  auto file = files.open(path, {});
+  if (!file) return tl::unexpected(file.error());  // by TRY clang-tidy would see a leak
+  return check_pages(std::move(*file), path);
 }
 
 Result<PageCounts> check_pages(std::unique_ptr<File> file, const std::string& path) {

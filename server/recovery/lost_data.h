@@ -30,6 +30,9 @@ namespace topod::recovery {
                                             storage::FileSystem& log_files, storage::DataDir& dir,
                                             const storage::DirectoryIdentity& fresh);
 
+// The directory stands in for one that was lost, and has not been sent a tree yet.
+[[nodiscard]] bool waits_for_others(const storage::DataDir& dir);
+
 // Whether other servers vote as well, and so have what this one would lose. What the log tells
 // counts: members change, and files stay as they are.
 [[nodiscard]] bool others_have_data(const config::Config& config, storage::FileSystem& log_files,

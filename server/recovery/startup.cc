@@ -402,16 +402,15 @@ Result<OpenedData> open_data(const config::Config& config, const StartOptions& o
   }
   auto opening = std::make_unique<Opening>(config, judged, entropy, std::move(dir));
   auto opened = opening->run();
-  const bool is_damaged = !opened && opened.error().kind == Error::kDamaged;
-  if (is_damaged) dir = opening->take_directory();
-  if (is_damaged && members_may_change) {
-    is_replaceable = others_have_data(config, log_files, dir);
-  }
-  if (is_damaged && is_replaceable) {
-    opening.reset();
-    TRY(begin_anew(config, *options.log_files, dir, entropy, opened.error().what));
-    opening = std::make_unique<Opening>(config, judged, entropy, std::move(dir));
-    opened = opening->run();
+  if (!opened && opened.error().kind == Error::kDamaged) {
+    dir = opening->take_directory();
+    if (members_may_change) is_replaceable = others_have_data(config, log_files, dir);
+    if (is_replaceable) {
+      opening.reset();
+      TRY(begin_anew(config, *options.log_files, dir, entropy, opened.error().what));
+      opening = std::make_unique<Opening>(config, judged, entropy, std::move(dir));
+      opened = opening->run();
+    }
   }
   if (!opened) return tl::unexpected(opened.error());
   OpenedData data = opening->take();

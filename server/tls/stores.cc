@@ -45,8 +45,7 @@ BioPtr reader_of(std::string_view bytes) {
 int give_password(char* into, int size, int, void* password) {
   const auto& text = *static_cast<const std::string*>(password);
   if (text.size() > static_cast<size_t>(size)) return -1;
-  std::memcpy(into, text.data(), text.size());
-  return static_cast<int>(text.size());
+  return static_cast<int>(text.copy(into, text.size()));
 }
 
 // ---- PEM ---------------------------------------------------------------------------------------

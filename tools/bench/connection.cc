@@ -195,7 +195,8 @@ void Connection::read_socket() {
   take_frames();
   if (goes_on || generation != generation_) return;
   // It tells the server why, if there is room.
-  ::send(socket_, output().data(), output().size(), MSG_NOSIGNAL);
+  const std::string& last = output();
+  ::send(socket_, last.data(), last.size(), MSG_NOSIGNAL);
   lose(why_closed());
 }
 

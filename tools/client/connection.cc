@@ -179,7 +179,7 @@ void Connection::connect(const Address& server) {
   link->resolver.async_resolve(
       server.host, server.port,
       [this, link, host = server.host](asio::error_code error,
-                                       asio::ip::tcp::resolver::results_type endpoints) {
+                                       const asio::ip::tcp::resolver::results_type& endpoints) {
         if (link != link_) return;
         if (error) return broken(link, "resolve: " + error.message() + "; is the name right?");
         for (const auto& entry : endpoints) link->endpoints.push_back(entry.endpoint());

@@ -121,6 +121,7 @@ Result<int> change_acls(Context& context, Znodes& znodes, const std::vector<AclC
     return kDone;
   }
   std::vector<client::Request> requests;
+  requests.reserve(changes.size());
   for (const AclChange& change : changes) {
     requests.push_back(client::set_acls_request(change.path, change.becomes, change.aversion));
   }

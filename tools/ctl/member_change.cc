@@ -67,7 +67,8 @@ bool tells_clients(const state::Configuration& configuration) {
 
 std::string name_of_id(ServerId id) { return "server " + std::to_string(id.value()); }
 
-Result<void> apply(MemberAction action, const Members& present, ServerWord word, Members& wanted) {
+Result<void> apply(MemberAction action, const Members& present, const ServerWord& word,
+                   Members& wanted) {
   const auto known = present.find(word.id);
   const bool is_member = known != present.end();
   const bool takes_line = action == MemberAction::kAdd || action == MemberAction::kMove;
@@ -94,7 +95,7 @@ Result<void> apply(MemberAction action, const Members& present, ServerWord word,
     wanted.erase(word.id);
     return {};
   }
-  state::ConfiguredMember member = word.line ? std::move(*word.line) : known->second;
+  state::ConfiguredMember member = word.line ? *word.line : known->second;
   if (is_member) {
     member.weight = known->second.weight;
     member.group = known->second.group;
@@ -152,7 +153,7 @@ Result<state::Configuration> wanted_members(const state::Configuration& present,
       if (TRY(take_cell(text, wanted))) continue;
     }
     auto word = TRY(parse_word(text));
-    TRY(apply(action, known, std::move(word), wanted));
+    TRY(apply(action, known, word, wanted));
   }
   std::vector<state::ConfiguredMember> members;
   for (auto& [id, member] : wanted) members.push_back(std::move(member));

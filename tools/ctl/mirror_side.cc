@@ -107,6 +107,7 @@ Result<std::vector<std::optional<MirrorSide::Seen>>> MirrorSide::read(
 Result<std::vector<std::optional<Stat>>> MirrorSide::stats(
     const std::vector<std::string>& relatives) {
   std::vector<client::Request> requests;
+  requests.reserve(relatives.size());
   for (const std::string& relative : relatives) {
     requests.push_back(client::exists_request(path_of(relative)));
   }
@@ -122,6 +123,7 @@ Result<std::vector<std::optional<Stat>>> MirrorSide::stats(
 Result<std::vector<std::optional<Children>>> MirrorSide::children(
     const std::vector<std::string>& relatives) {
   std::vector<client::Request> requests;
+  requests.reserve(relatives.size());
   for (const std::string& relative : relatives) {
     requests.push_back(client::children_request(path_of(relative)));
   }

@@ -8,10 +8,7 @@
 #include <tl/expected.hpp>
 
 #include "proto/error.h"
-
-namespace topod::client {
-struct Error;
-}
+#include "tools/client/core/error.h"
 
 namespace topod::ctl {
 

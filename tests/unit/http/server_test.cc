@@ -203,6 +203,7 @@ TEST_F(HttpServerTest, AnAnswerThatTakesItsTimeHoldsUpNoOtherPort) {
 }
 
 // More than all buffers on the way hold.
+// NOLINTNEXTLINE(bugprone-string-constructor)
 Answer long_answer(const Request&) { return {.body = std::string(50'000'000, 'x')}; }
 
 TEST_F(HttpServerTest, WhoTakesNothingOfHisAnswerIsCutOff) {
