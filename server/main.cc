@@ -90,7 +90,7 @@ int main(int count, char** arguments) {
   std::signal(SIGPIPE, SIG_IGN);
   struct sigaction on_bus {};
   on_bus.sa_handler = say_disk_failed;
-  on_bus.sa_flags = SA_RESETHAND;
+  on_bus.sa_flags = static_cast<int>(SA_RESETHAND);
   sigaction(SIGBUS, &on_bus, nullptr);
   std::signal(SIGHUP, SIG_IGN);  // until the server answers it
   const auto line = topod::config::parse_command_line(count, arguments);

@@ -17,7 +17,7 @@
 
 #include "proto/ids.h"
 #include "proto/peer.pb.h"
-#include "server/zab/follower.h"
+#include "server/replica/replica.h"
 #include "storage/snapshot_stream.h"
 
 namespace topod::loop {

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "tools/ctl/record.h"
 #include "tools/ctl/text.h"
 
 namespace topod::ctl::ui {
