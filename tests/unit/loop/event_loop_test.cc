@@ -382,8 +382,7 @@ TEST_F(LongRequests, ForManyZnodesTakeManyTurnsAndKeepNobodyElseWaiting) {
   create_long(kCount);
   const std::vector<ConnectionId> clients = connect_many(kCount);
   const ConnectionId other = connect();
-  for (int32_t i = 0; i < kCount; ++i)
-    get_data(clients[static_cast<size_t>(i)], 1, "/n" + std::to_string(i + 1));
+  for (size_t i = 0; i < kCount; ++i) get_data(clients[i], 1, "/n" + std::to_string(i + 1));
   get_data(other, 1, "/");
   bool goes_on = true;
   for (int turn = 0; answered() <= kCount; ++turn) {
@@ -401,9 +400,10 @@ TEST_F(LongRequests, AreAnsweredInTheirOrder) {
   create_long(3);
   const std::vector<ConnectionId> clients = connect_many(3);
   for (int32_t i = 1; i <= 3; ++i) {
-    get_data(clients[static_cast<size_t>(i - 1)], 1, "/n" + std::to_string(i));
-    get_data(clients[i - 1], 2, "/");
-    create(clients[i - 1], 100 + i);
+    const ConnectionId client = clients[static_cast<size_t>(i - 1)];
+    get_data(client, 1, "/n" + std::to_string(i));
+    get_data(client, 2, "/");
+    create(client, 100 + i);
   }
   for (int turn = 0; turn < 5; ++turn) end_turn_and_flush();
   for (const ConnectionId client : clients) {
