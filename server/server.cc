@@ -352,7 +352,7 @@ void Server::schedule_tick() {
     if (logins_) logins_->tick(clock_.now().monotonic_ms());
     links_.tick(*replica_);
     // Followers learn of their leader's death when its sockets close, and AIO would keep those
-    // open. It gains little by it anyway: its own write is made while it waits for theirs.
+    // open. That weighs more than what a lone write would gain.
     const zab::Leader* leader = replica_->zab().leading();
     const bool is_followed = leader != nullptr && !leader->learners().empty();
     log_->allow_aio(!is_followed);
