@@ -1,5 +1,6 @@
 #include "server/loop/log_adapter.h"
 
+#include <chrono>
 #include <utility>
 
 #include <asio/post.hpp>
@@ -18,6 +19,8 @@ constexpr size_t kLastBytes = limits::kSegmentBytes / 16;
 // With more than this the loop is busy, and gains by having the thread work beside it.
 constexpr uint32_t kLoneRecordsMax = 4;
 constexpr size_t kLoneBytesMax = size_t{64} * 1024;
+// A short batch between longer ones is not lone: those that follow would wait behind it.
+constexpr auto kBusyFor = std::chrono::milliseconds(20);
 
 }  // namespace
 
@@ -128,6 +131,7 @@ void LogAdapter::stop() {
 }
 
 void LogAdapter::durable(const storage::LogDurable& durable) {
+  if (lone_writer_ && durable.records > kLoneRecordsMax) lone_writer_->rest(kBusyFor);
   flushes_.duration_us.add(durable.flush_ns / 1000);
   flushes_.records.add(static_cast<int64_t>(durable.records));
   flushes_.bytes.add(static_cast<int64_t>(durable.bytes));

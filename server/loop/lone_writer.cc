@@ -48,6 +48,10 @@ void LoneWriter::allow_aio(bool is_allowed) {
   is_allowed_ = is_allowed;
 }
 
+void LoneWriter::rest(Clock::duration time) {
+  rests_until_ = std::max(rests_until_, Clock::now() + time);
+}
+
 bool LoneWriter::is_willing() const {
   return is_allowed_ && aio_ != nullptr && Clock::now() >= rests_until_;
 }

@@ -40,6 +40,8 @@ class LoneWriter {
 
   // To be called again and again: a write that is under way keeps its AIO until the next call.
   void allow_aio(bool is_allowed);
+  // For so long from now on, at least.
+  void rest(Clock::duration time);
   // It may write, and does not rest.
   [[nodiscard]] bool is_willing() const;
   [[nodiscard]] bool is_writing() const { return write_.has_value(); }

@@ -105,6 +105,14 @@ TEST_F(LoneWriterTest, EndsItsWriteWhenAioIsForbiddenAndWritesAgainWhenItIsAllow
   EXPECT_EQ(read(4'096), text_);
 }
 
+TEST_F(LoneWriterTest, AShortRestDoesNotEndALongOne) {
+  writer_.rest({});
+  EXPECT_TRUE(writer_.is_willing());
+  writer_.rest(std::chrono::hours(24));
+  writer_.rest({});
+  EXPECT_FALSE(writer_.is_willing());
+}
+
 TEST_F(LoneWriterTest, WhatIsWrittenInPartHasFailed) {
   rlimit before{};
   ASSERT_EQ(getrlimit(RLIMIT_FSIZE, &before), 0);
