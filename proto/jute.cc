@@ -4,28 +4,6 @@
 
 namespace topod {
 
-uint8_t JuteReader::read_byte() {
-  if (rest_.empty()) [[unlikely]] {
-    fail();
-    return 0;
-  }
-  const auto byte = static_cast<uint8_t>(rest_.front());
-  rest_.remove_prefix(1);
-  return byte;
-}
-
-NullableBytes JuteReader::read_buffer() {
-  const int32_t length = read_int();
-  if (!ok_ || length == -1) return std::nullopt;
-  if (length < 0 || static_cast<size_t>(length) > rest_.size()) [[unlikely]] {
-    fail();
-    return std::nullopt;
-  }
-  const std::string_view bytes = rest_.substr(0, static_cast<size_t>(length));
-  rest_.remove_prefix(bytes.size());
-  return bytes;
-}
-
 std::optional<uint32_t> JuteReader::read_count(size_t element_bytes_min) {
   CHECK(element_bytes_min > 0);
   const int32_t count = read_int();

@@ -73,6 +73,29 @@ class JuteReader {
   bool ok_ = true;
 };
 
+// Inline: to hand the result over through memory took a fiftieth of the time of a read.
+inline NullableBytes JuteReader::read_buffer() {
+  const int32_t length = read_int();
+  if (!ok_ || length == -1) return std::nullopt;
+  if (length < 0 || static_cast<size_t>(length) > rest_.size()) [[unlikely]] {
+    fail();
+    return std::nullopt;
+  }
+  const std::string_view bytes = rest_.substr(0, static_cast<size_t>(length));
+  rest_.remove_prefix(bytes.size());
+  return bytes;
+}
+
+inline uint8_t JuteReader::read_byte() {
+  if (rest_.empty()) [[unlikely]] {
+    fail();
+    return 0;
+  }
+  const auto byte = static_cast<uint8_t>(rest_.front());
+  rest_.remove_prefix(1);
+  return byte;
+}
+
 class JuteWriter {
  public:
   explicit JuteWriter(std::string& out) : out_(out) {}

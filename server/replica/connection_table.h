@@ -20,15 +20,18 @@ class ConnectionTable {
     return it->second;
   }
   void remove(ConnectionId id) {
+    last_found_ = nullptr;
     by_id_.erase(id);
     connections_.erase(id);
   }
   // Null: there is none.
   [[nodiscard]] Connection* find(ConnectionId id) {
+    if (last_found_ != nullptr && last_found_->id == id) return last_found_;
     const auto it = connections_.find(id);
-    return it == connections_.end() ? nullptr : &it->second;
+    return last_found_ = it == connections_.end() ? nullptr : &it->second;
   }
   [[nodiscard]] const Connection* find(ConnectionId id) const {
+    if (last_found_ != nullptr && last_found_->id == id) return last_found_;
     const auto it = connections_.find(id);
     return it == connections_.end() ? nullptr : &it->second;
   }
@@ -38,6 +41,7 @@ class ConnectionTable {
  private:
   std::unordered_map<ConnectionId, Connection> connections_;  // looked up, never iterated
   std::map<ConnectionId, Connection*> by_id_;
+  Connection* last_found_ = nullptr;  // requests come in runs, and each asks for it twice
 };
 
 }  // namespace topod::replica
