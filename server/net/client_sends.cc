@@ -5,13 +5,11 @@
 #include <span>
 #include <utility>
 
-#include "proto/limits.h"
-
 namespace topod::net {
 
 void ClientSends::add(ClientSocket& socket, replica::ClientBytes& bytes) {
   if (!is_allowed_ || is_refused_ || bytes.empty() || !bytes.is_in_one_piece()) return;
-  if (bytes.size() > limits::kReadChunkBytes) return;
+  if (bytes.size() > kAnswerBytesMax) return;
   const int descriptor = socket.bare_descriptor();
   if (descriptor < 0) return;
   answers_.push_back({&socket, &bytes});

@@ -19,6 +19,8 @@ class ClientSends {
  public:
   // Fewer are sent sooner one by one.
   static constexpr size_t kAnswersMin = 4;
+  // So are longer ones.
+  static constexpr size_t kAnswerBytesMax = 1024;
 
   // Both must stay as they are until `send`. Answers that cannot go this way are left out.
   void add(ClientSocket& socket, replica::ClientBytes& bytes);

@@ -294,13 +294,16 @@ TEST_F(ShortAnswers, GoOutTogetherEachToItsClient) {
 }
 
 TEST_F(ShortAnswers, KeepTheirOrderWhereTheKernelTakesThemInPartOrNotAtAll) {
+  outputs_.resize(ClientSends::kAnswersMin);
   std::string all;
   // Until the kernel is full; then the client takes some, and there is room beside what waits.
   for (int round = 0, unsent_rounds = 0; unsent_rounds < 3; ++round) {
-    ASSERT_LT(round, 10'000);
+    ASSERT_LT(round, 100'000);
     for (const auto& output : outputs_) output.bytes->own = "x";
     std::string& own = outputs_[0].bytes->own;
-    while (own.size() < 60'000) own += std::to_string(all.size() + own.size());
+    while (own.size() < ClientSends::kAnswerBytesMax)
+      own += std::to_string(all.size() + own.size());
+    own.resize(ClientSends::kAnswerBytesMax - 1);  // the kernel's room is no multiple of it
     all += own;
     listener_->send_together(outputs_);
     send_the_rest();
