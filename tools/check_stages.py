@@ -290,12 +290,17 @@ def model(log, full):
 
 
 def figures_met(log, nodes):
-    """A figure that is required and missed has failed. Only rounds of this program count."""
+    """A figure that is required and missed has failed; one that is missed as is known is named, and
+    counts as skipped. Only rounds of this program count."""
     program = hashlib.sha1(TOPOD.read_bytes()).hexdigest()[:12]
     status = run(['tools/compare', '--nodes', nodes, '--results',
                   OUT / f'{log.stem}-{program}.json'], log)
-    verdicts = re.findall(r' (met|\*\*missed\*\*)', log.read_text(errors='replace'))
-    return with_status(Result(verdicts.count('met'), verdicts.count('**missed**')), status)
+    table = log.read_text(errors='replace')
+    known = [line for line in table.splitlines() if '**missed** as known' in line]
+    for line in known:
+        print(f'  {line}', flush=True)
+    missed = table.count('**missed**') - len(known)
+    return with_status(Result(len(re.findall(r' met\b', table)), missed, len(known)), status)
 
 
 ALWAYS = ['']

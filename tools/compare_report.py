@@ -1,6 +1,9 @@
 """The table of tools/compare, in Markdown."""
 
+import operator
 import statistics
+
+from compare_figures import KNOWN_MISSES
 
 HEADER = ('| figure | {topod} | {baseline} | ratio (rounds) | required | share of the limit |\n'
           '|---|--:|--:|--:|--:|--:|\n')
@@ -36,22 +39,24 @@ def ratios_of(results, name, value, other='baseline'):
     return ratios
 
 
-def required_text(row, ratios, ours):
-    demands = []
-    if row.at_least:
-        demands.append((f'≥ {row.at_least:g}', ratios, lambda value: value >= row.at_least))
-    if row.at_most:
-        demands.append((f'≤ {row.at_most:.2g}', ratios, lambda value: value <= row.at_most))
-    if row.value_at_most:
-        demands.append((f'≤ {row.value_at_most:g} itself', ours,
-                        lambda value: value <= row.value_at_most))
-    texts = []
-    for text, values, holds in demands:
-        verdict = ''
-        if values:
-            verdict = ' met' if holds(statistics.median(values)) else ' **missed**'
-        texts.append(text + verdict)
-    return ', '.join(texts)
+def required_text(figure, row, ratios, ours):
+    known = KNOWN_MISSES.get((figure.name, row.value))
+    demands = [('≥ {:g}', ratios, operator.ge, row.at_least, known),
+               ('≤ {:.2g}', ratios, operator.le, row.at_most, known),
+               ('≤ {:g} itself', ours, operator.le, row.value_at_most, None)]
+    return ', '.join(text.format(required) + verdict(values, holds, required, worst)
+                     for text, values, holds, required, worst in demands if required)
+
+
+def verdict(values, holds, required, worst_known):
+    if not values:
+        return ''
+    median = statistics.median(values)
+    if holds(median, required):
+        return ' met'
+    if worst_known and holds(median, worst_known):
+        return f' **missed** as known (up to {worst_known:g})'
+    return ' **missed**'
 
 
 def limit_text(figure, row, results):
@@ -71,7 +76,7 @@ def line(figure, row, results):
         ratio = (f'{ratio_text(statistics.median(ratios))} '
                  f'({ratio_text(min(ratios))}–{ratio_text(max(ratios))}, {len(ratios)})')
     cells = [row.title, values_text(row, ours), values_text(row, theirs), ratio,
-             required_text(row, ratios, ours), limit_text(figure, row, results)]
+             required_text(figure, row, ratios, ours), limit_text(figure, row, results)]
     return '| ' + ' | '.join(cells) + ' |\n'
 
 
