@@ -60,6 +60,7 @@ struct Interval {
   int64_t from_ms = 0;
   int64_t to_ms = 0;
   std::string why = {};
+  int64_t replaced = 0;  // by the leader with whom it ended
 
   [[nodiscard]] bool has(int64_t at_ms) const { return from_ms <= at_ms && at_ms <= to_ms; }
   [[nodiscard]] int64_t length_ms() const { return to_ms - from_ms; }
@@ -79,6 +80,7 @@ struct Signal {
   int64_t at_ms = 0;
   bool holds = false;
   std::string why = {};
+  int64_t replaced = 0;  // the leader before a new one
 };
 
 // While it held in these runs; each begins without it. A server may have had thousands.
@@ -92,7 +94,10 @@ std::vector<Interval> intervals_of(std::vector<Signal> signals, const std::vecto
     for (; signal != signals.end() && signal->at_ms <= run.to_ms; ++signal) {
       if (signal->at_ms < run.from_ms) continue;
       if (signal->holds && !holds) intervals.push_back({signal->at_ms, run.to_ms, signal->why});
-      if (!signal->holds && holds) intervals.back().to_ms = signal->at_ms;
+      if (!signal->holds && holds) {
+        intervals.back().to_ms = signal->at_ms;
+        intervals.back().replaced = signal->replaced;
+      }
       holds = signal->holds;
     }
   }
@@ -105,7 +110,8 @@ std::vector<Signal> signals_of_leader(const Record& record, bool has_one) {
   for (const Event& event : record.events) {
     if (event.name == "start") signals.push_back({event.at_ms, !has_one, "it had just started"});
     if (!tells_role(event)) continue;
-    signals.push_back({event.at_ms, event.holds("serving") == has_one, event.word("why")});
+    signals.push_back({event.at_ms, event.holds("serving") == has_one, event.word("why"),
+                       event.number("previous")});
   }
   // Of many events some are left out, and the record may begin long after the last one.
   for (const Minute& minute : record.minutes) {
@@ -303,6 +309,8 @@ class Absences : RecordedFindings {
                      : add_past("server.waits/recorded", *life.record, wait.from_ms, wait.to_ms,
                                 {{"noLeaderMs", wait.length_ms()}, {"why", wait.why}});
       finding.is_over = !reaches_end(wait);
+      // What has driven out a leader makes its followers wait for the next.
+      if (!is_cut_off && wait.replaced != 0) finding.blames = {life.record->server, wait.replaced};
     }
   }
 

@@ -132,6 +132,29 @@ TEST(Causes, ALinkThatWasLostBeforeAServerWasStoppedIsNotPutDownToThat) {
   EXPECT_THAT(troubles(found), ElementsAre("link.lost"));
 }
 
+TEST(Causes, WhoWaitsForTheNextLeaderDoesSoForWhatDroveOutTheLast) {
+  const auto troubles_with_slow = [](int server) {
+    std::string text;
+    const auto add = [&](Json line) {
+      line["text"] = "a";
+      text += line.dump() + "\n";
+    };
+    for (int id = 1; id <= 3; ++id) {
+      text += Json({{"now", 980'000}, {"since", 1}, {"server", id}}).dump() + "\n";
+      Json role = {{"t", 900'000}, {"event", "following"}, {"serving", true}, {"leader", 3}};
+      add(role);
+      if (id == server) add({{"t", 959'000}, {"event", "flush.slow"}, {"ms", 3'000}});
+      if (id == 1) add({{"t", 960'000}, {"event", "looking"}});
+      role.update({{"t", 963'001}, {"leader", 2}, {"previous", 3}});
+      add(role);
+      add({{"t", 979'000}, {"s", 1}, {"role", "follower"}});
+    }
+    return troubles(judge(read_records(text), {}, {900'000, 980'000}, false));
+  };
+  EXPECT_THAT(troubles_with_slow(3), ElementsAre("disk.slow"));
+  EXPECT_THAT(troubles_with_slow(2), testing::Contains("server.waits"));
+}
+
 TEST(Causes, AProcessThatStoodStillHasNoSlowDisk) {
   const std::string at = "{\"t\":" + std::to_string(kNowMs - 100'000);
   const auto found = judged(
