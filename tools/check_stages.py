@@ -310,9 +310,16 @@ ONLY_FULL = []
 # beside them, nor beside what only --full has.
 ALONE = {'more_worlds', 'incidents', 'deploy', 'locks', 'ensemble'}
 
-# They run nothing of tests/clients, and take most of the hours: a mended suite leaves them passed.
-WITHOUT_CLIENTS = {'sim', 'more_worlds', 'sim_second', 'sim_third', 'sim_fourth', 'mutants',
-                   'model', 'fuzz', 'fuzz_second', 'fuzz_third', 'unit', 'asan', 'tsan'}
+# By stage, what it neither builds nor runs. These take most of the hours: a mend there leaves them
+# passed.
+FROM_OUTSIDE = ['tests/clients', 'tools/compare*']
+UNREAD = {
+    **dict.fromkeys(['unit', 'asan', 'tsan'], FROM_OUTSIDE),
+    **dict.fromkeys(['fuzz', 'fuzz_second', 'fuzz_third'], [*FROM_OUTSIDE, 'tests/unit/*_test.cc']),
+    **dict.fromkeys(
+        ['sim', 'more_worlds', 'sim_second', 'sim_third', 'sim_fourth', 'mutants', 'model'],
+        [*FROM_OUTSIDE, 'tests/unit/*_test.cc', 'tests/fuzz', 'tools/ctl', 'tools/bench']),
+}
 
 # Name, function, and what brings it into the ordinary check: a changed file with one of these in
 # its path. --full runs all.
@@ -368,13 +375,12 @@ STAGES = [
 
 def stage_versions():
     """By stage, a name for what it tests of the committed files; none if there is more."""
-    def name_of(*left_out):
-        files = git('ls-files', '--stage', '--', ':!*.md', *left_out)
+    def name_of(unread):
+        files = git('ls-files', '--stage', '--', *(f':!{path}' for path in ['*.md', *unread]))
         return hashlib.sha1('\n'.join(files).encode()).hexdigest()
     if not git('ls-files') or git('status', '-s'):
         return {}
-    whole, without_clients = name_of(), name_of(':!tests/clients')
-    return {name: without_clients if name in WITHOUT_CLIENTS else whole for name, _, _ in STAGES}
+    return {name: name_of(UNREAD.get(name, [])) for name, _, _ in STAGES}
 
 
 def load_passed():
