@@ -141,7 +141,9 @@ def _version_of_configuration(_slot, _request, reference, subject, _context):
 def _without_config_text(value):
     """The value with nothing in /zookeeper/config, which is known by its aversion."""
     if isinstance(value, Stat):
-        return value._replace(data_length=0) if value.aversion == -1 else value
+        has_text = value.aversion == -1 and value.data_length > 0
+        # The text was written by the transaction that named the members.
+        return value._replace(data_length=0, mzxid=value.czxid) if has_text else value
     if isinstance(value, MultiResult):
         return value._replace(value=_without_config_text(value.value))
     if type(value) in (list, tuple):
