@@ -146,25 +146,24 @@ class KazooTest(unittest.TestCase):
         print(f'ENSEMBLE_SEED={seed}', flush=True)
         chance = random.Random(seed)
         ensemble, writers = self.start(**HASTY_CONFIG)
-        for fault in range(FAULTS):
-            with self.subTest(fault=fault, seed=seed):
-                leader = ensemble.leader()
-                victim = chance.choice([leader, leader, *ensemble.others(leader)])
-                if chance.random() < 0.7:
-                    victim.kill()
-                    self.await_progress(ensemble, writers)
-                    victim.start()
-                else:
-                    victim.pause()
-                    missed = chance.randrange(100)
-                    # Fewer, if the other two lose each other meanwhile.
-                    with (contextlib.suppress(Closed, ConnectionError),
-                          WireClient(ensemble.leader()) as client):
-                        for _ in range(missed):
-                            client.set_data('/missed', b'')
-                    victim.resume()
-                ensemble.await_all_serve()
+        for _ in range(FAULTS):
+            leader = ensemble.leader()
+            victim = chance.choice([leader, leader, *ensemble.others(leader)])
+            if chance.random() < 0.7:
+                victim.kill()
                 self.await_progress(ensemble, writers)
+                victim.start()
+            else:
+                victim.pause()
+                missed = chance.randrange(100)
+                # Fewer, if the other two lose each other meanwhile.
+                with (contextlib.suppress(Closed, ConnectionError),
+                      WireClient(ensemble.leader()) as client):
+                    for _ in range(missed):
+                        client.set_data('/missed', b'')
+                victim.resume()
+            ensemble.await_all_serve()
+            self.await_progress(ensemble, writers)
         self.check(ensemble, writers)
 
     def test_a_rolling_restart_under_load_loses_no_session(self):

@@ -21,8 +21,7 @@ class LeaderKillTest(unittest.TestCase):
     def test_clients_of_other_members_notice_a_pause_and_nothing_else(self):
         with Ensemble(3) as ensemble:
             for kill in range(KILLS):
-                with self.subTest(kill=kill):
-                    self.kill_leader_under_load(ensemble, kill, self.leave_by_kill)
+                self.kill_leader_under_load(ensemble, kill, self.leave_by_kill)
 
     def test_a_leader_that_is_asked_to_stop_hands_over_first(self):
         with Ensemble(3) as ensemble:
