@@ -74,6 +74,7 @@ void LoneWriter::begin(const storage::Log::Write& write) {
 }
 
 Result<> LoneWriter::finish() {
+  CHECK(write_);
   const storage::Log::Write write = *std::exchange(write_, std::nullopt);
   if (written_) return *std::exchange(written_, std::nullopt);
   system::Aio::Ended ended;

@@ -93,14 +93,16 @@ TEST_F(LoneWriterTest, WritesAtItsPlace) {
 }
 
 TEST_F(LoneWriterTest, EndsItsWriteWhenAioIsForbiddenAndWritesAgainWhenItIsAllowed) {
-  writer_.begin({file_.get(), "the path", 0, std::as_bytes(std::span(text_))});
-  writer_.allow_aio(false);
-  EXPECT_FALSE(writer_.is_willing());
-  EXPECT_TRUE(writer_.finish());
-  writer_.allow_aio(false);
-  writer_.allow_aio(true);
-  writer_.begin({file_.get(), "the path", 4'096, std::as_bytes(std::span(text_))});
-  EXPECT_TRUE(writer_.finish());
+  // A stand-in that took real turns might end the write before the test does.
+  LoneWriter writer(io_, [] { std::this_thread::yield(); }, {});
+  writer.begin({file_.get(), "the path", 0, std::as_bytes(std::span(text_))});
+  writer.allow_aio(false);
+  EXPECT_FALSE(writer.is_willing());
+  EXPECT_TRUE(writer.finish());
+  writer.allow_aio(false);
+  writer.allow_aio(true);
+  writer.begin({file_.get(), "the path", 4'096, std::as_bytes(std::span(text_))});
+  EXPECT_TRUE(writer.finish());
   EXPECT_EQ(read(0), text_);
   EXPECT_EQ(read(4'096), text_);
 }
