@@ -116,8 +116,8 @@ def meson_tests(kind, log, full, extra_env=None, targets=('meson-test-prereq',),
     env = {'FULL': '1'} if full else {}
     env.update(extra_env or {})
     status = run(['meson', 'test', '-C', f'build/{kind}', '--no-rebuild', '--quiet',
-                  '--print-errorlogs', '--timeout-multiplier', '10' if full else '3', *names],
-                 log, env)
+                  '--print-errorlogs', '--timeout-multiplier', '10' if takes_long.is_set() else '3',
+                  *names], log, env)
     return with_status(count_junit(report), status)
 
 

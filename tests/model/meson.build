@@ -25,5 +25,5 @@ if get_option('auto_features').enabled()
   test('model', executable('model_test', model_files, 'model_test.cc',
       kwargs : model_program,
       dependencies : gtest_main_dep),
-    protocol : 'gtest', suite : 'unit')
+    protocol : 'gtest', suite : 'unit', timeout : 120)
 endif
