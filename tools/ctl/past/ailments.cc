@@ -9,9 +9,10 @@ namespace topod::ctl::past {
 
 namespace {
 
-// These three are bounds of the servers' histograms.
+// These four are bounds of the servers' histograms.
 constexpr int64_t kSlowFlushMs = 66;
 constexpr int64_t kSlowRequestMs = 263;
+constexpr int64_t kBelowAnyPauseMs = 525;
 constexpr int64_t kStuckRequestMs = 1'049;
 // Of few, the p99 is the slowest one, and any disk has such a one now and then.
 constexpr int64_t kSlowFlushingMs = 1'000;
@@ -148,7 +149,10 @@ class Ailments : RecordedFindings {
   void judge_disk(const Minute& minute) {
     const Durations& flushes = minute.flushes;
     if (flushes.p99_ms <= kSlowFlushMs || minute.flushing_ms < kSlowFlushingMs) return;
-    if (was_pause(minute.from_ms, minute.to_ms, flushes.p99_ms / 2)) return;
+    if (flushes.p99_ms > kBelowAnyPauseMs &&
+        was_pause(minute.from_ms, minute.to_ms, flushes.p99_ms / 2)) {
+      return;
+    }
     // Events know the time better.
     if (std::any_of(slow_flushes_.begin(), slow_flushes_.end(), [&](int64_t at_ms) {
           return minute.from_ms <= at_ms && at_ms <= minute.to_ms;

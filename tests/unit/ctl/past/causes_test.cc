@@ -164,5 +164,16 @@ TEST(Causes, AProcessThatStoodStillHasNoSlowDisk) {
   EXPECT_THAT(troubles(found), ElementsAre("server.paused"));
 }
 
+TEST(Causes, APauseDoesNotExplainFlushesThatWereShorterThanIt) {
+  const auto with = [](int64_t p99_ms) {
+    const Json slow = {{"flush", {180, p99_ms, 1'700}}, {"flushMs", 6'800}};
+    return judged(
+        10, [&](int64_t ago) { return ago == 2 ? slow : Json::object(); },
+        Json({{"t", kNowMs - 100'000}, {"event", "paused"}, {"ms", 1'700}, {"text", "a"}}).dump());
+  };
+  EXPECT_THAT(troubles(with(525)), ElementsAre("disk.slow", "server.paused"));
+  EXPECT_THAT(troubles(with(1'700)), ElementsAre("server.paused"));
+}
+
 }  // namespace
 }  // namespace topod::ctl::past
