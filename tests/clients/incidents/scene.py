@@ -175,13 +175,18 @@ class Scene(contextlib.ExitStack):
     def await_causes(self, *causes, asked=()):
         """Until doctor finds these wrong, and nothing else. Returns its findings."""
         last = []
+        # By the deadline, the incident may lie before the time that is asked for.
+        seen = {}
 
         def are_found():
-            last[:] = self.troubles(self.tool('doctor', '-o', 'json', *asked))
+            answer = self.tool('doctor', '-o', 'json', *asked)
+            last[:] = self.troubles(answer)
+            seen.setdefault(', '.join(name_of(one) for one in answer.json
+                                      if one['severity'] != 'good'), time.strftime('%T'))
             return sorted(map(name_of, last)) == sorted(causes)
 
         await_that(are_found,
-                   lambda: f'doctor finds {causes}:\n{self.tool("doctor", *asked).out}',
+                   lambda: f'doctor finds {causes}, but {seen}:\n{self.tool("doctor", *asked).out}',
                    float(os.environ.get('INCIDENT_DEADLINE', DEADLINE_S)), ASKED_EVERY_S)
         return last
 
