@@ -314,6 +314,7 @@ ALONE = {'more_worlds', 'incidents', 'deploy', 'locks', 'ensemble'}
 # passed.
 FROM_OUTSIDE = ['tests/clients', 'tools/compare*']
 UNREAD = {
+    'clang_tidy': ['tests/clients/*.py', 'tools/compare*'],
     **dict.fromkeys(['unit', 'asan', 'tsan'], FROM_OUTSIDE),
     **dict.fromkeys(['fuzz', 'fuzz_second', 'fuzz_third'], [*FROM_OUTSIDE, 'tests/unit/*_test.cc']),
     **dict.fromkeys(
