@@ -59,12 +59,14 @@ std::optional<entry::Founding> logged_founding(const std::string& log_dir,
 }
 
 // The same of the stored tree, which has outlived the log.
-bool tree_names_other_voters(const config::Config& config, storage::FileSystem& log_files,
-                             const storage::DataDir& dir) {
+bool tree_tells_of_others(const config::Config& config, storage::FileSystem& log_files,
+                          const storage::DataDir& dir) {
   const auto generation = current_generation(dir, log_files, log_folder(config));
   if (!generation || !*generation) return false;
   const auto tree = load_stored_tree(dir.tree_path(**generation));
   if (!tree) return false;
+  // It came to join others, and has stored nothing of theirs yet.
+  if (tree->state.applied == Zxid() && dir.identity().replaces_lost) return true;
   const state::Configuration agreed = state::configuration_of(tree->state);
   return std::any_of(
       agreed.members.begin(), agreed.members.end(), [&](const state::ConfiguredMember& member) {
@@ -100,7 +102,7 @@ bool others_have_data(const config::Config& config, storage::FileSystem& log_fil
                       const storage::DataDir& dir) {
   const auto founding = logged_founding(log_folder(config), log_files, dir.identity());
   if (!founding) {
-    if (has_other_voters(config) || tree_names_other_voters(config, log_files, dir)) return true;
+    if (has_other_voters(config) || tree_tells_of_others(config, log_files, dir)) return true;
     return waits_for_others(dir);
   }
   return std::any_of(founding->voters().begin(), founding->voters().end(),

@@ -256,6 +256,21 @@ TEST_F(MemberStart, WhereTheFileForbidsAnEmptyTreeABlankServerOnlyJoins) {
   EXPECT_TRUE(replica_config(config_, data_->identity).only_joins);
 }
 
+// Neither its file nor its tree names anybody else, and the log that did is damaged.
+TEST_F(MemberStart, ANewcomerThatLosesItsLogBeforeItHasATreeGoesOnWaiting) {
+  config_.begins_empty = false;
+  for (const bool discards : {false, true}) {
+    set_voters(3);
+    make_history();
+    list_itself_alone();
+    flip(segment(), 4'096 + 60);
+    const auto started = try_start(discards);
+    ASSERT_TRUE(started.has_value()) << started.error().what;
+    expect_blank_learner();
+    EXPECT_TRUE(replica_config(config_, data_->identity).only_joins);
+  }
+}
+
 TEST_F(MemberStart, WhatLiesBesideADamagedLogStaysWhereItIs) {
   config_.log_dir = config_.data_dir;
   make_history();
