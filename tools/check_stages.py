@@ -313,10 +313,15 @@ ALONE = {'more_worlds', 'incidents', 'deploy', 'locks', 'ensemble'}
 # By stage, what it neither builds nor runs. These take most of the hours: a mend there leaves them
 # passed.
 FROM_OUTSIDE = ['tests/clients', 'tools/compare*']
+FROM_INSIDE = ['tests/sim', 'tests/model', 'tests/fuzz', 'tests/unit/*_test.cc']
 UNREAD = {
+    **dict.fromkeys(['differential', 'topoctl', 'incidents', 'crashes', 'ensemble', 'clients',
+                     'members', 'asan_clients', 'tsan_clients', 'compare', 'compare_ensemble'],
+                    FROM_INSIDE),
     'clang_tidy': ['tests/clients/*.py', 'tools/compare*'],
     **dict.fromkeys(['unit', 'asan', 'tsan'], FROM_OUTSIDE),
-    **dict.fromkeys(['fuzz', 'fuzz_second', 'fuzz_third'], [*FROM_OUTSIDE, 'tests/unit/*_test.cc']),
+    **dict.fromkeys(['fuzz', 'fuzz_second', 'fuzz_third'],
+                    [*FROM_OUTSIDE, 'tests/unit/*_test.cc', 'tests/sim']),
     **dict.fromkeys(
         ['sim', 'more_worlds', 'sim_second', 'sim_third', 'sim_fourth', 'mutants', 'model'],
         [*FROM_OUTSIDE, 'tests/unit/*_test.cc', 'tests/fuzz', 'tools/ctl', 'tools/bench']),
