@@ -138,9 +138,10 @@ namespace {
 
 void set_damage(LogScan& scan, Zxid last_good, std::string reason, const LogTail& tail) {
   scan.verdict = LogVerdict::kDamaged;
-  scan.damage = LogDamage{
-      scan.begin,      scan.end,       std::move(reason),   last_good,          tail.valid_batches,
-      tail.first_zxid, tail.last_zxid, tail.accepted_epoch, tail.current_epoch, tail.end_zxid};
+  scan.damage =
+      LogDamage{scan.begin,         scan.end,        std::move(reason), last_good,
+                tail.valid_batches, tail.first_zxid, tail.last_zxid,    tail.accepted_epoch,
+                tail.current_epoch, tail.end_zxid,   tail.founding};
 }
 
 }  // namespace

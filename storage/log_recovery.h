@@ -34,6 +34,7 @@ struct LogDamage {
   Epoch accepted_epoch_behind;
   Epoch current_epoch_behind;
   std::optional<Zxid> end_zxid;  // last one of the whole log, if that can be told
+  std::string founding_behind;   // the last one; empty if there is none
 
   // For the operator: where, why, and what would be lost. `stored`: up to where the stored tree
   // holds everything.

@@ -90,6 +90,8 @@ class TailExaminer {
         tail_.accepted_epoch = std::max(tail_.accepted_epoch, epoch);
       } else if (record->kind == LogRecordKind::kCurrentEpoch) {
         tail_.current_epoch = std::max(tail_.current_epoch, epoch);
+      } else if (record->kind == LogRecordKind::kFounding) {
+        tail_.founding = record->payload;
       }
     }
   }

@@ -22,6 +22,7 @@ struct LogTail {
   Zxid last_zxid;
   Epoch accepted_epoch;
   Epoch current_epoch;
+  std::string founding;  // the last one; empty if there is none
   // Last zxid of the whole log, if its last batch, or the header of that, can be read.
   std::optional<Zxid> end_zxid;
 };

@@ -46,15 +46,17 @@ Result<> set_aside_log(const config::Config& config, storage::FileSystem& log_fi
   return move_log(log_files, config.log_dir, log_aside);
 }
 
-// Who votes, as FOUNDING tells; nothing: no log can be read.
+// Who votes, as the last readable FOUNDING tells; nothing: no log can be read.
 std::optional<entry::Founding> logged_founding(const std::string& log_dir,
                                                storage::FileSystem& log_files,
                                                const storage::DirectoryIdentity& identity) {
   const auto scan = storage::scan_log(log_files, log_dir, {identity.instance, identity.server}, {});
+  if (!scan) return std::nullopt;
+  // The voters may have changed since what is damaged was written.
+  const bool is_behind = scan->damage && !scan->damage->founding_behind.empty();
+  const std::string& last = is_behind ? scan->damage->founding_behind : scan->contents.founding();
   entry::Founding founding;
-  if (!scan || !founding.ParseFromString(scan->contents.founding()) || founding.ensemble() == 0) {
-    return std::nullopt;
-  }
+  if (!founding.ParseFromString(last) || founding.ensemble() == 0) return std::nullopt;
   return founding;
 }
 

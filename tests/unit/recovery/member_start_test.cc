@@ -106,6 +106,35 @@ TEST_F(MemberStart, WhoWasLeftAloneKeepsItsDamagedTreeThoughItsFileNamesOthers) 
   EXPECT_THAT(put_aside(), IsEmpty());
 }
 
+TEST_F(MemberStart, WhoWasLeftAloneBehindTheDamageKeepsItsData) {
+  feature_level_ = state::kConfigurationLevel;
+  start();
+  write_log();
+  const entry::Founding alone = founding_alone(data_->identity, EnsembleId(77));
+  append({{LogRecordKind::kFounding, {}, 0, alone.SerializeAsString()}});
+  data_.reset();
+  flip(segment(), 3 * 4'096 + 80);  // between the two FOUNDINGs
+  const auto started = try_start();
+  ASSERT_FALSE(started.has_value());
+  EXPECT_EQ(started.error().kind, Error::kDamaged);
+  EXPECT_THAT(put_aside(), IsEmpty());
+}
+
+TEST_F(MemberStart, WhoGotCompanyBehindTheDamageGetsItsDataFromThem) {
+  feature_level_ = state::kConfigurationLevel;
+  list_itself_alone();
+  start();
+  write_log();
+  entry::Founding grown = founding_alone(data_->identity, EnsembleId(77));
+  grown.add_voters()->set_server(3);
+  append({{LogRecordKind::kFounding, {}, 0, grown.SerializeAsString()}});
+  instance_ = data_->identity.instance;
+  data_.reset();
+  flip(segment(), 3 * 4'096 + 80);  // between the two FOUNDINGs
+  start();
+  expect_blank_learner();
+}
+
 TEST_F(MemberStart, OneOfThreeGetsItsDamagedDataFromTheOthersThoughItsFileNamesItAlone) {
   feature_level_ = state::kConfigurationLevel;
   make_history();
