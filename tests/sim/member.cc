@@ -334,6 +334,7 @@ void Member::turn() {
   inputs.swap(process_->inbox);
   for (const auto& input : inputs) input();
   if (process_->event_loop.end_turn()) schedule_turn();
+  if (world_.violation()) return;  // a real process would have ended; there may be no tree
   link_with_members();
   observe();
   for (const SessionId session : process_->heard) history_.heard(session, id_);

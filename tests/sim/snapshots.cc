@@ -104,7 +104,10 @@ void Snapshots::finish_receiving() {
   world_.note("has received a tree", snapshot->zxid, last_generation_);
   held_generation_ = last_generation_;
   const LinkId link = held_ = std::exchange(receiving_, LinkId{});
-  deliver_([this, link, snapshot] { events_.received(link, std::move(*snapshot)); });
+  deliver_([this, link, snapshot] {
+    // As in SnapshotReceiver, the loop hears nothing of a tree that it has given up meanwhile.
+    if (held_ == link) events_.received(link, std::move(*snapshot));
+  });
 }
 
 void Snapshots::cancel(LinkId link) {
@@ -114,7 +117,9 @@ void Snapshots::cancel(LinkId link) {
     receiving_ = LinkId{};
     remove(last_generation_);
   }
-  if (held_ == link && held_generation_ > tree_.generation()) remove(held_generation_);
+  if (held_ != link) return;
+  held_ = LinkId{};
+  if (held_generation_ > tree_.generation()) remove(held_generation_);
 }
 
 void Snapshots::remove(uint64_t generation) {
