@@ -143,6 +143,8 @@ bool follows_from(const Finding& cause, const Finding& effect, int64_t now_ms) {
   }
   if (!explains(cause_of(cause.key), effect.id())) return false;
   if (!cause.client.empty() && effect.id() == "connections.refused") return false;
+  // A client that is over its own limit is to be named, whatever befell the server meanwhile.
+  if (!effect.client.empty() && effect.numbers.value("why", "") == "maxClientCnxns") return false;
   // Keys harm only those who come to their port.
   const char* port = effect.id() == "connections.refused" ? "client" : "quorum";
   if (cause.numbers.contains("port") && cause.numbers["port"] != port) return false;

@@ -175,5 +175,18 @@ TEST(Causes, APauseDoesNotExplainFlushesThatWereShorterThanIt) {
   EXPECT_THAT(troubles(with(1'700)), ElementsAre("server.paused"));
 }
 
+TEST(Causes, APauseDoesNotExplainThatAClientIsOverItsOwnLimit) {
+  const auto with = [](const char* limit) {
+    const Json refusals = {{"refused", {{limit, 34}}},
+                           {"clients", {{{"who", "a"}, {"refused", 34}}}}};
+    return judged(
+        10, [&](int64_t ago) { return ago == 2 ? refusals : Json::object(); },
+        Json({{"t", kNowMs - 100'000}, {"event", "paused"}, {"ms", 1'700}, {"text", "a"}}).dump());
+  };
+  EXPECT_THAT(troubles(with("maxClientCnxns")),
+              ElementsAre("connections.refused", "server.paused"));
+  EXPECT_THAT(troubles(with("maxCnxns")), ElementsAre("server.paused"));
+}
+
 }  // namespace
 }  // namespace topod::ctl::past
