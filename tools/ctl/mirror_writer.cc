@@ -24,6 +24,13 @@ size_t data_hash(const client::Data& data) {
   return std::hash<std::string_view>()(data ? std::string_view(*data) : std::string_view());
 }
 
+// From now on this is what we have left in TO.
+void adopt(MirrorLedger::Known& known, const Stat& stat) {
+  known.to_czxid = stat.czxid;
+  known.to_version = stat.version;
+  known.to_aversion = stat.aversion;
+}
+
 }  // namespace
 
 Result<void> MirrorWriter::bring_some(std::set<std::string>& changed) {
@@ -157,9 +164,7 @@ void MirrorWriter::plan_looked_up(const std::string& relative, Item& item, Known
     return;
   }
   if (!item.to) return add_creation(relative, wanted);
-  known.to_czxid = item.to->stat.czxid;
-  known.to_version = item.to->stat.version;
-  known.to_aversion = item.to->stat.aversion;
+  adopt(known, item.to->stat);
   if (children_created(wanted.stat) > children_created(item.to->stat)) ledger_.count(relative);
   known.from_cversion = wanted.stat.cversion;
   if (same_data) known.from_mzxid = wanted.stat.mzxid;
@@ -175,7 +180,6 @@ void MirrorWriter::plan_removal(const std::string& relative, Item& item) {
   Known* found = ledger_.find(relative);
   if (found == nullptr) return;
   Known& known = *found;
-  int32_t version = known.to_version;
   if (item.is_looked_up) {
     if (!item.to) return ledger_.forget(relative);
     if (!item.to->trouble.empty())
@@ -189,10 +193,12 @@ void MirrorWriter::plan_removal(const std::string& relative, Item& item) {
       ++ledger_.figures().differing;
       if (!may_replace(relative, known, "is there, but not in the source")) return;
     }
-    version = item.to->stat.version;
+    // If the answer to this is lost too, the earlier doubt is forgotten.
+    adopt(known, item.to->stat);
   }
   const std::string path = to_.path_of(relative);
-  removals_.push_back({Step::Kind::kRemove, relative, client::remove_request(path, version), 0});
+  removals_.push_back(
+      {Step::Kind::kRemove, relative, client::remove_request(path, known.to_version), 0});
 }
 
 bool MirrorWriter::is_as_left(const Known& known, const std::optional<Seen>& to) {
@@ -299,9 +305,7 @@ void MirrorWriter::take_answer(const Step& step, const Item& item,
     ledger_.warn(to_.name() + ": " + to_.path_of(step.relative) +
                  " was made anew by somebody else; it is made as in " + from_.name());
   }
-  known.to_czxid = stat.czxid;
-  known.to_version = stat.version;
-  known.to_aversion = stat.aversion;
+  adopt(known, stat);
   if (step.kind != Step::Kind::kSetAcls) known.from_mzxid = wanted.mzxid;
   if (step.kind != Step::Kind::kSet) known.from_aversion = wanted.aversion;
   // Of two steps one may have failed.
