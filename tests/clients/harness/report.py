@@ -5,10 +5,12 @@ what they had said last.
 """
 
 import contextlib
+import functools
 import time
 import unittest
 import xml.etree.ElementTree as xml
 
+from . import sanitizers
 from .server import running_servers
 from .wire import four_letter
 
@@ -40,8 +42,9 @@ def _add_servers_state(error):
 class RecordingResult(unittest.TextTestResult):
     """A TextTestResult that also remembers each test's outcome and time in seconds."""
 
-    def __init__(self, *arguments, **named):
+    def __init__(self, findings, *arguments, **named):
         super().__init__(*arguments, **named)
+        self._findings = findings
         self.records = []
         self._started = 0.0
         self._subtest_failures = []
@@ -50,6 +53,13 @@ class RecordingResult(unittest.TextTestResult):
         self._started = time.monotonic()
         self._subtest_failures = []
         super().startTest(test)
+
+    def stopTestRun(self):
+        for finding in self._findings():
+            test = unittest.FunctionTestCase(sanitizers.findings)
+            self.failures.append((test, finding))
+            self._record(test, 'failure', finding)
+        super().stopTestRun()
 
     def _record(self, test, outcome, text=''):
         self.records.append((test.id(), outcome, text, time.monotonic() - self._started))
@@ -118,9 +128,10 @@ def write_junit(result, name, path):
 
 def run(suite, name, junit=None, verbosity=1, fail_fast=False):
     """Runs the suite; returns True when nothing failed. Finding no test is a failure."""
-    runner = unittest.TextTestRunner(verbosity=verbosity, resultclass=RecordingResult,
-                                     failfast=fail_fast)
-    result = runner.run(suite)
+    with sanitizers.findings() as findings:
+        result = unittest.TextTestRunner(
+            verbosity=verbosity, resultclass=functools.partial(RecordingResult, findings),
+            failfast=fail_fast).run(suite)
     if junit:
         write_junit(result, name, junit)
     passed, skipped = result.count('passed'), result.count('skipped')
