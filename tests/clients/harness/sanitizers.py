@@ -10,18 +10,26 @@ import pathlib
 import tempfile
 from unittest import mock
 
+# OpenSSL reads the key identifier of a shared certificate once, and tells other threads so by an
+# atomic flag. The library is not instrumented: the sanitizer sees the comparison, but not the flag.
+NO_RACES = 'race:^ASN1_STRING_cmp$\n'
+
 
 @contextlib.contextmanager
 def findings():
     """Gives a function that lists the reports of all programs that were started meanwhile."""
     with tempfile.TemporaryDirectory(prefix='sanitizers-', ignore_cleanup_errors=True) as folder:
         def reports():
-            texts = (path.read_text(errors='replace') for path in pathlib.Path(folder).iterdir())
+            paths = pathlib.Path(folder).glob('report.*')
+            texts = (path.read_text(errors='replace') for path in paths)
             return sorted(text for text in texts if 'Sanitizer:' in text)
 
         # Beside GCC's address sanitizer, only the summary of undefined behaviour gets into a file.
         ours = f'log_path={folder}/report:print_summary=1'
-        names = ('ASAN_OPTIONS', 'UBSAN_OPTIONS', 'TSAN_OPTIONS')
-        with mock.patch.dict(os.environ, {name: f'{os.environ.get(name, "")}:{ours}'.lstrip(':')
-                                          for name in names}):
+        no_races = pathlib.Path(folder, 'suppressions')
+        no_races.write_text(NO_RACES)
+        options = {'ASAN_OPTIONS': ours, 'UBSAN_OPTIONS': ours,
+                   'TSAN_OPTIONS': f'{ours}:suppressions={no_races}'}
+        with mock.patch.dict(os.environ, {name: f'{os.environ.get(name, "")}:{value}'.lstrip(':')
+                                          for name, value in options.items()}):
             yield reports
