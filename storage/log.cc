@@ -266,7 +266,10 @@ Result<> Log::enter_next_segment() {
   current_ = next;
   spares_.pop_front();
   end_ = {current_.number, 0};
-  return write_head();
+  TRY(write_head());
+  // Now the oldest may be one too many. By the next checkpoint a new file would be in preparation,
+  // and this one would have to be removed, which stops some disks for a tenth of a second.
+  return trim(keep_);
 }
 
 // ---- preparing space -----------------------------------------------------------------------

@@ -100,7 +100,7 @@ class Log {
 
   // Frees segments that are not needed. `keep` is where a restart would begin to read; older ones
   // stay as long as `LogOptions::retain_bytes` and the disk allow. One of them is reused for the
-  // next segment.
+  // next segment. It is done again, with the last `keep`, whenever a segment is begun.
   Result<> trim(LogPosition keep);
   // After `trim`, on a full disk: gives it back what no restart needs, but for a segment to go on
   // in.

@@ -199,6 +199,23 @@ TEST_F(LogTest, RetentionKeepsWhatTheOptionsSay) {
   EXPECT_EQ(log_->retained_bytes(), 3 * options_.segment_bytes);
 }
 
+TEST_F(LogTest, BetweenCheckpointsTheOldestSegmentBecomesTheNextUnlessARestartNeedsIt) {
+  options_.retain_bytes = 3 * options_.segment_bytes;
+  open();
+  append_transactions(1, 60);
+  const LogPosition checkpoint = log_->end();
+  ASSERT_TRUE(log_->trim(checkpoint).has_value());
+  int64_t last = 60;
+  for (const uint64_t further : {1U, 2U, 3U}) {
+    while (log_->end().segment < checkpoint.segment + further) append_transaction(++last);
+    const bool is_reused = further < 3;
+    EXPECT_EQ(disk_.exists(kTestDir + "/" + std::string(kSpareName)).value(), is_reused);
+    EXPECT_EQ(log_->retained_bytes(), (is_reused ? 3 : 4) * options_.segment_bytes);
+  }
+  power_loss(checkpoint);
+  EXPECT_EQ(zxids(checkpoint), range(61, last));
+}
+
 TEST_F(LogTest, RetentionKeepsWhatARestartNeeds) {
   open();
   append_transactions(1, 10);

@@ -94,7 +94,9 @@ Result<LogState> recovered_state(SimulatedFileSystem& disk, const Log& log,
 
 bool LogWorkload::open(SimulatedFileSystem& disk) {
   disk_ = &disk;
-  auto opened = Log::open(disk, kTestDir, kTestIdentity, small_log_options(), checkpoint_);
+  LogOptions options = small_log_options();
+  options.retain_bytes = random_() % 3 * options.segment_bytes;
+  auto opened = Log::open(disk, kTestDir, kTestIdentity, options, checkpoint_);
   if (!opened) {
     if (const auto* damage = std::get_if<LogDamage>(&opened.error())) {
       ADD_FAILURE() << "a crash was taken for damage: " << damage->describe();
