@@ -6,7 +6,6 @@ ordinary check runs several stages at once while unit tests still compile.
 import argparse
 import concurrent.futures
 import hashlib
-import json
 import os
 import pathlib
 import re
@@ -17,6 +16,7 @@ import time
 import xml.etree.ElementTree as ElementTree
 
 from check_changes import changed_files, git
+from check_record import SHARED, passed_for, save_passed, share, versions_of
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 OUT = ROOT / 'build' / 'check'
@@ -354,7 +354,8 @@ STAGES = [
     ('more_worlds', lambda log, full: worlds(log, '251..7500' if full else '251..500'),
      ['server/zab', 'server/replica', 'tests/sim']),
     ('deploy', suites('deploy', 'toposphere'),
-     ['conf/', 'tools/package', 'tools/toposphere', 'clients/deploy', 'clients/toposphere']),
+     ['conf/', 'tools/package', 'tools/check_record', 'tools/toposphere', 'clients/deploy',
+      'clients/toposphere']),
     ('locks', locks, ['tools/client', 'clients/locks']),
     ('ensemble', ensemble, ['clients/ensemble']),
     ('clients', suites(*REAL_CLIENTS), [f'clients/{name}/' for name in REAL_CLIENTS]),
@@ -380,34 +381,7 @@ STAGES = [
 
 
 def stage_versions():
-    """By stage, a name for what it tests of the committed files; none if there is more."""
-    def name_of(unread):
-        files = git('ls-files', '--stage', '--', *(f':!{path}' for path in ['*.md', *unread]))
-        return hashlib.sha1('\n'.join(files).encode()).hexdigest()
-    if not git('ls-files') or git('status', '-s'):
-        return {}
-    return {name: name_of(UNREAD.get(name, [])) for name, _, _ in STAGES}
-
-
-def load_passed():
-    """The counts of each stage that has passed, by "STAGE VERSION"."""
-    try:
-        return json.loads((OUT / 'passed.json').read_text())
-    except (OSError, ValueError):
-        return {}
-
-
-def passed_for(versions):
-    passed = load_passed()
-    return {name: passed[f'{name} {version}'] for name, version in versions.items()
-            if f'{name} {version}' in passed}
-
-
-def save_passed(name, version, result):
-    """Adds to what is there: another tools/check may run other stages at the same time."""
-    counts = [result.passed, result.failed, result.skipped]
-    passed = {**load_passed(), f'{name} {version}': counts}
-    (OUT / 'passed.json').write_text(json.dumps(passed, indent=1))
+    return versions_of({name: UNREAD.get(name, []) for name, _, _ in STAGES})
 
 
 def what_is_left():
@@ -469,6 +443,8 @@ def main():
     parser.add_argument('--list', action='store_true', help='name the stages')
     parser.add_argument('--left', action='store_true',
                         help='say what --full has still to run for this version; runs nothing')
+    parser.add_argument('--share', action='store_true',
+                        help=f'exchange what has passed with {SHARED}; runs nothing')
     parser.add_argument('stages', nargs='*')
     options = parser.parse_args()
     if options.list:
@@ -477,6 +453,11 @@ def main():
                   f'{name} (only with --full)' if changed is ONLY_FULL else
                   f'{name} (after a change in {", ".join(changed)}, and with --full)')
         return 0
+    if options.share:
+        if versions := stage_versions():
+            share(versions)
+        print(what_is_left() or 'complete')
+        return 0 if versions else 1
     if options.left:
         left = what_is_left()
         print(left or 'complete')
@@ -508,8 +489,9 @@ def main():
         print(f'{name}: {result} in {seconds:.0f} s', flush=True)
         if result.failed:
             show_failure(OUT / f'{name}.log')
-        elif versions:
-            save_passed(name, versions[name], result)
+        # Of code that has changed meanwhile nobody knows which the stage has seen.
+        elif versions and stage_versions().get(name) == versions[name]:
+            save_passed(name, versions[name], [result.passed, result.failed, result.skipped])
         total += result
     if total.skipped:
         print(f'{total.skipped} skipped')
