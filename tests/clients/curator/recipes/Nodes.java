@@ -31,16 +31,17 @@ final class Nodes {
             throws Exception {
         PersistentNode node = new PersistentNode(owner, CreateMode.EPHEMERAL, false,
                 "/nodes/persistent", Fixture.bytes("data"));
+        // Both creations are counted: listeners hear of the first after the wait for it has ended.
+        CountDownLatch twice = new CountDownLatch(2);
+        node.getListenable().addListener(path -> twice.countDown());
         node.start();
         Checks.check(node.waitForInitialCreate(Checks.DEADLINE_MS, TimeUnit.MILLISECONDS),
                 "PersistentNode is created");
         Stat before = other.checkExists().forPath("/nodes/persistent");
         Checks.checkEqual(owner.getZookeeperClient().getZooKeeper().getSessionId(),
                 before.getEphemeralOwner(), "its owner");
-        CountDownLatch again = new CountDownLatch(1);
-        node.getListenable().addListener(path -> again.countDown());
         other.delete().forPath("/nodes/persistent");
-        Checks.checkArrives(again, "deleted by another, it is created again");
+        Checks.checkArrives(twice, "deleted by another, it is created again");
         node.setData(Fixture.bytes("new"));
         Checks.checkBecomes(
                 () -> Fixture.text(other.getData().forPath("/nodes/persistent")).equals("new"),
