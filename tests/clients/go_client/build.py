@@ -12,15 +12,18 @@ MOVED = {'go.etcd.io/etcd/clientv3': 'go.etcd.io/etcd/client/v3',
          'go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes': 'go.etcd.io/etcd/api/v3rpc/rpctypes'}
 
 
+def with_local_imports(text):
+    for old, new in MOVED.items():
+        if not pathlib.Path(GO_SOURCES, 'src', old).exists():
+            text = text.replace(f'"{old}', f'"{new}')
+    return text
+
+
 def _overlay(folder, output):
     """The file that has Go read copies of the sources, whose imports are those of this machine."""
     copies = {}
     for source in pathlib.Path(folder).resolve().glob('*.go'):
-        text = source.read_text()
-        for old, new in MOVED.items():
-            if not pathlib.Path(GO_SOURCES, 'src', old).exists():
-                text = text.replace(f'"{old}', f'"{new}')
-        (output / source.name).write_text(text)
+        (output / source.name).write_text(with_local_imports(source.read_text()))
         copies[str(source)] = str(output / source.name)
     overlay = output / 'overlay.json'
     overlay.write_text(json.dumps({'Replace': copies}))
