@@ -74,7 +74,6 @@ subdir('proto')
 subdir('storage')
 subdir('server')
 subdir('tools')
-subdir('tests')
 
 # The operators' manual; conf/README.md names its pages. They lie as in the repository, so that they
 # find each other.
@@ -99,27 +98,27 @@ install_data(
 
 # What the programs say of themselves: a page of the manual for each, and the completion of the shell.
 man_page = find_program('tools/man_page')
-told = []
+generated_documents = []
 foreach page : [
   [topod, '8', 'topology server for ZooKeeper clients'],
   [topoctl, '1', 'looks after a topology in topod or ZooKeeper'],
   [topobench, '1', 'load generator for ZooKeeper servers'],
 ]
-  told += custom_target(
+  generated_documents += custom_target(
     output : page[0].name() + '.' + page[1],
     command : [man_page, page[0], page[1], meson.project_version(), page[2]],
     capture : true,
     install : true,
     install_dir : get_option('mandir') / 'man' + page[1])
 endforeach
-told += custom_target('completion',
+generated_documents += custom_target('completion',
   output : 'topoctl',
   command : [topoctl, 'completion', 'bash'],
   capture : true,
   install : true,
   install_dir : get_option('datadir') / 'bash-completion/completions')
 
-alias_target('installed', topod, topoctl, topobench, client_archive, told)
+alias_target('installed', topod, topoctl, topobench, client_archive, generated_documents)
 
 # Samples to start from, also where the manual has them, and the units that run it.
 samples = get_option('datadir') / 'topod'
@@ -143,3 +142,5 @@ endforeach
 install_data('conf/backup/topod-keep-backup', install_dir : get_option('bindir'),
   install_mode : 'rwxr-xr-x')
 install_data('conf/systemd/topod.sysusers', rename : 'topod.conf', install_dir : 'lib/sysusers.d')
+
+subdir('tests')

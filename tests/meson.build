@@ -6,15 +6,20 @@ test_program = {
   'override_options' : ['optimization=1'],
 }
 
-# Meson builds the programs of tests with everything else, so also before an installation. They are
-# there when optional features are asked for: tools/build does it for them.
-if get_option('auto_features').enabled()
-  subdir('unit')
-  subdir('scenario')
-  subdir('fuzz')
-endif
+unit_suites = ['unit', 'quick']
+# The programs that the client suites run, besides those that are installed.
+client_programs = []
+
 subdir('clients/c_client')
 subdir('clients/harness')
 subdir('clients/locks')
 subdir('sim')
 subdir('model')
+# Meson builds the programs of all declared tests before an installation. So tests are only declared
+# when optional features are enabled, which tools/build does when a test is requested.
+if get_option('auto_features').enabled()
+  subdir('unit')
+  subdir('scenario')
+  subdir('fuzz')
+  subdir('stages')
+endif

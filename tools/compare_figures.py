@@ -18,23 +18,6 @@ import compare_servers
 
 CPU_ROW = 'server CPU per 100,000 operations, s'
 PROBE_SECONDS_MAX = 2
-# Requirements that two cores, shared with the clients, miss in every run or in some; their
-# limits stand in bench/README.md. By figure and value, the worst ratio that is no step back: about
-# a fifth beyond what was measured, for so much do runs differ.
-KNOWN_MISSES = {
-    ('writes-one', 'throughput'): 1.6,
-    ('sessions', 'throughput'): 1.25,
-    ('sessions', 'cpu_seconds'): 0.45,
-    ('mixed-tail', 'p99.9_us'): 1,  # on a host that stops the machine, both sides wait alike
-    ('mixed-tail', 'cpu_seconds'): 0.72,
-    **{('locks', f'cycles_{contenders}'): 1.6 for contenders in (1, 10, 100)},
-    **{('locks', f'idle_p50_us_{contenders}'): 0.62 for contenders in (10, 100)},
-    ('writes-one-3', 'throughput'): 1.6,
-    ('writes-one-follower-3', 'throughput'): 1.6,
-    ('writes-3', 'throughput'): 3.3,
-    ('locks-3', 'throughput'): 2.75,
-    ('sessions-3', 'throughput'): 2,
-}
 
 
 @dataclasses.dataclass(frozen=True)

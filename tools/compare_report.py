@@ -3,8 +3,7 @@
 import operator
 import statistics
 
-from compare_figures import KNOWN_MISSES
-
+MISSED = '**missed**'
 HEADER = ('| figure | {topod} | {baseline} | ratio (rounds) | required | share of the limit |\n'
           '|---|--:|--:|--:|--:|--:|\n')
 
@@ -39,24 +38,18 @@ def ratios_of(results, name, value, other='baseline'):
     return ratios
 
 
-def required_text(figure, row, ratios, ours):
-    known = KNOWN_MISSES.get((figure.name, row.value))
-    demands = [('≥ {:g}', ratios, operator.ge, row.at_least, known),
-               ('≤ {:.2g}', ratios, operator.le, row.at_most, known),
-               ('≤ {:g} itself', ours, operator.le, row.value_at_most, None)]
-    return ', '.join(text.format(required) + verdict(values, holds, required, worst)
-                     for text, values, holds, required, worst in demands if required)
+def required_text(row, ratios, ours):
+    demands = [('≥ {:g}', ratios, operator.ge, row.at_least),
+               ('≤ {:.2g}', ratios, operator.le, row.at_most),
+               ('≤ {:g} itself', ours, operator.le, row.value_at_most)]
+    return ', '.join(text.format(required) + verdict(values, holds, required)
+                     for text, values, holds, required in demands if required)
 
 
-def verdict(values, holds, required, worst_known):
+def verdict(values, holds, required):
     if not values:
         return ''
-    median = statistics.median(values)
-    if holds(median, required):
-        return ' met'
-    if worst_known and holds(median, worst_known):
-        return f' **missed** as known (up to {worst_known:g})'
-    return ' **missed**'
+    return ' met' if holds(statistics.median(values), required) else f' {MISSED}'
 
 
 def limit_text(figure, row, results):
@@ -76,7 +69,7 @@ def line(figure, row, results):
         ratio = (f'{ratio_text(statistics.median(ratios))} '
                  f'({ratio_text(min(ratios))}–{ratio_text(max(ratios))}, {len(ratios)})')
     cells = [row.title, values_text(row, ours), values_text(row, theirs), ratio,
-             required_text(figure, row, ratios, ours), limit_text(figure, row, results)]
+             required_text(row, ratios, ours), limit_text(figure, row, results)]
     return '| ' + ' | '.join(cells) + ' |\n'
 
 

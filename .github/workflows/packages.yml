@@ -1,27 +1,29 @@
-# For whoever hosts the project: changes are checked, and a tag gets packages with their checksums.
+# Checks every change. A tag is tested with the extended tier, then packaged and published.
 name: packages
 on:
   pull_request:
   push:
     branches: [main]
     tags: ['*']
+permissions: {contents: read}
 
 jobs:
   check:
-    if: github.ref_type != 'tag'
     runs-on: ubuntu-24.04
-    # Tests make networks and mount folders.
+    # Tests create network namespaces and mount file systems.
     container: {image: 'debian:12', options: --privileged}
-    timeout-minutes: 120
+    timeout-minutes: 180
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
-        with: {fetch-depth: 0}
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$PWD"
-      - run: tools/check
+      - run: .ci/run
+      - if: github.ref_type == 'tag'
+        run: tools/check --extended
 
   package:
     if: github.ref_type == 'tag'
+    needs: check
     strategy:
       matrix:
         debian: [12, 13]
@@ -30,11 +32,11 @@ jobs:
     container: debian:${{ matrix.debian }}
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$PWD"
       # Under a name that stays: so the newest one has an address of its own.
       - run: cp "$(tools/package)" "topod-debian${{ matrix.debian }}-$(dpkg --print-architecture).deb"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.machine }}-debian-${{ matrix.debian }}
           path: topod-*.deb
@@ -45,9 +47,9 @@ jobs:
     runs-on: ubuntu-24.04
     permissions: {contents: write}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: {path: packages, merge-multiple: true}
-      - run: sha256sum *.deb > SHA256SUMS
+      - run: sha256sum -- *.deb > SHA256SUMS
         working-directory: packages
       - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag packages/*
         env: {GH_TOKEN: '${{ github.token }}'}

@@ -51,13 +51,19 @@ foreach source, dep : fuzzed
     continue
   endif
   if cpp.get_id() == 'clang'
-    fuzzers += executable(name + '_fuzz', source,
+    fuzzer = executable(name + '_fuzz', source,
       include_directories : root_include,
       implicit_include_directories : false,
       cpp_args : '-fsanitize=fuzzer',
       link_args : '-fsanitize=fuzzer',
       build_by_default : false,
       dependencies : [proto_dep, dep])
+    test('fuzz_' + name, find_program('../stages/fuzz'),
+      args : [fuzzer.full_path(), meson.current_source_dir() / 'corpus' / name + '_fuzz'],
+      depends : fuzzer,
+      timeout : 60,
+      suite : [['fuzz', 'fuzz_second', 'fuzz_third'][fuzzers.length() % 3], 'full'])
+    fuzzers += fuzzer
   endif
   test('replay_' + name,
     executable(name + '_replay', source, 'replay.cc',
@@ -65,7 +71,7 @@ foreach source, dep : fuzzed
       cpp_args : provider_args,
       dependencies : [proto_dep, dep]),
     args : meson.current_source_dir() / 'corpus' / name + '_fuzz',
-    suite : 'unit')
+    suite : unit_suites)
 endforeach
 if fuzzers.length() > 0
   alias_target('fuzzers', fuzzers)

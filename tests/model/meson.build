@@ -17,7 +17,7 @@ model_program = {
   'override_options' : ['optimization=3'],
 }
 
-executable('topod_model', model_files, 'main.cc',
+topod_model = executable('topod_model', model_files, 'main.cc',
   kwargs : model_program,
   build_by_default : false)
 
@@ -25,5 +25,5 @@ if get_option('auto_features').enabled()
   test('model', executable('model_test', model_files, 'model_test.cc',
       kwargs : model_program,
       dependencies : gtest_main_dep),
-    protocol : 'gtest', suite : 'unit', timeout : 120)
+    protocol : 'gtest', suite : unit_suites, timeout : 120)
 endif

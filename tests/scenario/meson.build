@@ -11,7 +11,7 @@ test('scenario', executable('scenario_test',
     '../unit/storage/simulated_file.cc',
     kwargs : test_program,
     dependencies : [loop_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'scenario', timeout : 120)
+  protocol : 'gtest', suite : unit_suites, timeout : 120)
 
 # Histories of several servers, without disks and clocks.
 test('ensemble', executable('ensemble_test',
@@ -23,4 +23,4 @@ test('ensemble', executable('ensemble_test',
     '../unit/replica/ensemble_driver.cc',
     kwargs : test_program,
     dependencies : [recovery_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'scenario', timeout : 120)
+  protocol : 'gtest', suite : unit_suites, timeout : 120)

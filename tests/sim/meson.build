@@ -1,5 +1,5 @@
 # Simulated worlds; tools/sim runs them.
-executable('topod_sim',
+topod_sim = executable('topod_sim',
   'ambushes.cc',
   'change_ambushes.cc',
   'client.cc',

@@ -2,12 +2,12 @@
 # Not secure.c: it needs a library that Debian does not have, and secure.py builds it.
 c_compiler = meson.get_compiler('c')
 zookeeper_dep = c_compiler.find_library('zookeeper_mt', has_headers : 'zookeeper/zookeeper.h',
-                                        required : false)
+                               required : false)
 if zookeeper_dep.found()
-  executable('c_client',
-             'acls.c', 'async_calls.c', 'checks.c', 'connection.c', 'failover.c', 'main.c',
-             'members.c', 'multi.c', 'reconnection.c', 'sync_calls.c', 'watches.c',
-             c_args : ['-DTHREADED', '-D_GNU_SOURCE'],
-             build_by_default : false,
-             dependencies : [zookeeper_dep, threads])
+  client_programs += executable('c_client',
+    'acls.c', 'async_calls.c', 'checks.c', 'connection.c', 'failover.c', 'main.c',
+    'members.c', 'multi.c', 'reconnection.c', 'sync_calls.c', 'watches.c',
+    c_args : ['-DTHREADED', '-D_GNU_SOURCE'],
+    build_by_default : false,
+    dependencies : [zookeeper_dep, threads])
 endif

@@ -12,7 +12,8 @@ class Differential(unittest.TestCase):
 
     def test_no_unintended_difference(self):
         kinds = ('apache', 'apache' if TESTS_APACHE else 'topod')
-        seeds = parse_seeds(os.environ.get('SEEDS', '1..40'))
+        seeds = [seed + int(os.environ.get('SEED_OFFSET', '0'))
+                 for seed in parse_seeds(os.environ.get('SEEDS', '1..40'))]
         differences, used = run_seeds(seeds, int(os.environ.get('OPS', '500')), kinds,
                                       say=lambda text: None)
         if TESTS_APACHE:

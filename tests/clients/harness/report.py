@@ -126,7 +126,17 @@ def write_junit(result, name, path):
     xml.ElementTree(suite).write(path, encoding='utf-8', xml_declaration=True)
 
 
-def run(suite, name, junit=None, verbosity=1, fail_fast=False):
+def write_tap(result, stream):
+    """The Test Anything Protocol, which Meson reads. Details of failures are on stderr."""
+    print(f'1..{len(result.records)}', file=stream)
+    for number, (test_id, outcome, text, _) in enumerate(result.records, 1):
+        name, reason = (' '.join(_printable(words).replace('#', '').split())
+                        for words in (test_id, text))
+        print('ok' if outcome in ('passed', 'skipped') else 'not ok', number, name,
+              *(['# SKIP', reason] if outcome == 'skipped' else []), file=stream, flush=True)
+
+
+def run(suite, name, junit=None, verbosity=1, fail_fast=False, tap=None):
     """Runs the suite; returns True when nothing failed. Finding no test is a failure."""
     with sanitizers.findings() as findings:
         result = unittest.TextTestRunner(
@@ -134,6 +144,8 @@ def run(suite, name, junit=None, verbosity=1, fail_fast=False):
             failfast=fail_fast).run(suite)
     if junit:
         write_junit(result, name, junit)
+    if tap:
+        write_tap(result, tap)
     passed, skipped = result.count('passed'), result.count('skipped')
     failed = result.count('failure', 'error')
     print(f'{name}: {passed} passed, {failed} failed, {skipped} skipped')

@@ -10,5 +10,5 @@ test('status', executable('status_test',
     'metrics_test.cc',
     kwargs : test_program,
     dependencies : [admin_dep, net_dep, config_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit', timeout : 60)
-test('admin', admin_test, protocol : 'gtest', suite : 'unit', timeout : 120)
+  protocol : 'gtest', suite : unit_suites, timeout : 60)
+test('admin', admin_test, protocol : 'gtest', suite : unit_suites, timeout : 120)

@@ -4,4 +4,4 @@ test('audit', executable('audit_test',
     '../state/state_driver.cc',
     kwargs : test_program,
     dependencies : [loop_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

@@ -8,4 +8,4 @@ client_test = executable('client_test',
   '../tls/certificates.cc',
   kwargs : test_program,
   dependencies : [client_dep, gtest_main_dep, gmock_dep])
-test('client', client_test, protocol : 'gtest', suite : 'unit', timeout : 60)
+test('client', client_test, protocol : 'gtest', suite : unit_suites, timeout : 60)

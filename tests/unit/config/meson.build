@@ -17,4 +17,4 @@ config_test = executable('config_test',
   cpp_args : '-DTOPOD_SAMPLE_CONFIG="@0@"'.format(
     meson.project_source_root() / 'conf' / 'topod.cfg'),
   dependencies : [config_dep, gtest_main_dep, gmock_dep])
-test('config', config_test, protocol : 'gtest', suite : 'unit', timeout : 120)
+test('config', config_test, protocol : 'gtest', suite : unit_suites, timeout : 120)

@@ -31,4 +31,4 @@ ctl_test = executable('ctl_test',
   kwargs : test_program,
   cpp_args : '-DPAST_SAMPLES="' + meson.current_source_dir() / 'past/samples"',
   dependencies : [ctl_dep, gtest_main_dep, gmock_dep])
-test('ctl', ctl_test, protocol : 'gtest', suite : 'unit', timeout : 120)
+test('ctl', ctl_test, protocol : 'gtest', suite : unit_suites, timeout : 120)

@@ -8,4 +8,4 @@ test('grpc', executable('grpc_test',
     'session_test.cc',
     kwargs : test_program,
     dependencies : [grpc_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

@@ -6,4 +6,4 @@ test('http', executable('http_test',
     '../tls/certificates.cc',
     kwargs : test_program,
     dependencies : [http_server_dep, net_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit', timeout : 60)
+  protocol : 'gtest', suite : unit_suites, timeout : 60)

@@ -9,4 +9,4 @@ test('loop', executable('loop_test',
     '../state/state_driver.cc',
     kwargs : test_program,
     dependencies : [admin_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit', timeout : 120)
+  protocol : 'gtest', suite : [unit_suites, 'asan'], timeout : 120)

@@ -10,4 +10,4 @@ test('monitor', executable('monitor_test',
     '../state/state_driver.cc',
     kwargs : test_program,
     dependencies : [admin_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

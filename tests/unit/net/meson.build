@@ -8,7 +8,7 @@ test('client_port', executable('client_port_test',
     '../tls/certificates.cc',
     kwargs : test_program,
     dependencies : [net_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)
 test('net', executable('net_test',
     'failed_handshakes_test.cc',
     'listening_socket_test.cc',
@@ -23,4 +23,4 @@ test('net', executable('net_test',
     '../tls/certificates.cc',
     kwargs : test_program,
     dependencies : [net_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

@@ -12,4 +12,4 @@ proto_test = executable('proto_test',
   'subjects_test.cc',
   kwargs : test_program,
   dependencies : [proto_dep, gtest_main_dep, gmock_dep, rapidcheck_dep])
-test('proto', proto_test, protocol : 'gtest', suite : 'unit', timeout : 120)
+test('proto', proto_test, protocol : 'gtest', suite : unit_suites, timeout : 120)

@@ -4,4 +4,4 @@ test('record', executable('record_test',
     'sketch_test.cc',
     kwargs : test_program,
     dependencies : [record_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit', timeout : 120)
+  protocol : 'gtest', suite : unit_suites, timeout : 120)

@@ -8,7 +8,7 @@ test('recovery', executable('recovery_test',
     '../state/state_driver.cc',
     kwargs : test_program,
     dependencies : [recovery_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit', timeout : 120)
+  protocol : 'gtest', suite : [unit_suites, 'asan'], timeout : 120)
 
 # Those that also run what was started.
 test('startup', executable('startup_test',
@@ -20,4 +20,4 @@ test('startup', executable('startup_test',
     '../storage/simulated_file.cc',
     kwargs : test_program,
     dependencies : [loop_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit', timeout : 120)
+  protocol : 'gtest', suite : [unit_suites, 'asan'], timeout : 120)

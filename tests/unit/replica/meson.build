@@ -38,4 +38,4 @@ test('replica', executable('replica_test',
     '../state/state_driver.cc',
     kwargs : test_program,
     dependencies : [recovery_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

@@ -5,4 +5,4 @@ test('sasl', executable('sasl_test',
     kwargs : test_program,
     cpp_args : '-DJAVA_LOGINS="@0@"'.format(meson.current_source_dir() / 'java_logins.txt'),
     dependencies : [sasl_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

@@ -5,4 +5,4 @@ test('server', executable('server_test',
     '../../../server/options.cc',
     kwargs : test_program,
     dependencies : [loop_dep, net_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

@@ -37,7 +37,7 @@ test('state',
   executable('state_test', state_test_sources,
     kwargs : test_program,
     dependencies : [state_dep, gtest_main_dep, gmock_dep, rapidcheck_dep]),
-  protocol : 'gtest', suite : 'unit', timeout : 120)
+  protocol : 'gtest', suite : unit_suites, timeout : 120)
 
 test('state_cost',
   executable('state_cost_test',
@@ -45,4 +45,4 @@ test('state_cost',
     'state_driver.cc',
     kwargs : test_program,
     dependencies : [state_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

@@ -20,7 +20,7 @@ if storage_test_sources.length() > 0
     executable('storage_test', storage_test_sources,
       kwargs : test_program,
       dependencies : [storage_dep, gtest_main_dep, gmock_dep]),
-    protocol : 'gtest', suite : 'unit', timeout : 300)
+    protocol : 'gtest', suite : [unit_suites, 'asan'], timeout : 300)
 endif
 
 # The tree at rest. LMDB's own system calls are recorded by a preloaded library.
@@ -52,4 +52,4 @@ test('storage_tree',
     ],
     dependencies : [storage_dep, gtest_main_dep, gmock_dep]),
   depends : [lmdb_recorder, crash_workload],
-  protocol : 'gtest', suite : 'unit', timeout : 600)
+  protocol : 'gtest', suite : [unit_suites, 'asan'], timeout : 600)

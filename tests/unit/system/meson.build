@@ -2,4 +2,4 @@ test('system', executable('system_test',
     'service_manager_test.cc',
     kwargs : test_program,
     dependencies : [system_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

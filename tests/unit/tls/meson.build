@@ -9,4 +9,4 @@ test('tls', executable('tls_test',
     kwargs : test_program,
     cpp_args : '-DJAVA_SUBJECTS="@0@"'.format(meson.current_source_dir() / 'java_subjects.txt'),
     dependencies : [config_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

@@ -6,4 +6,4 @@ test('zab', executable('zab_test',
     'sync_plan_test.cc',
     kwargs : test_program,
     dependencies : [zab_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

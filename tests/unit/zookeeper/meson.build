@@ -7,4 +7,4 @@ test('zookeeper', executable('zookeeper_test',
     'transactions_test.cc',
     kwargs : test_program,
     dependencies : [zookeeper_dep, snappy_dep, zlib_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : 'unit')
+  protocol : 'gtest', suite : unit_suites)

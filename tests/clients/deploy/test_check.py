@@ -1,0 +1,150 @@
+"""tools/check: what it counts, and the stamps on which `tools/package --release` relies.
+
+The check runs with the real Meson in a small project, whose tests do what each case says.
+"""
+
+import json
+import os
+import pathlib
+import runpy
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from harness.server import REPOSITORY
+
+PROJECT = """project('small')
+add_test_setup('ordinary')
+add_test_setup('full')
+sh = find_program('sh')
+test('tap', sh, args : ['-c', 'eval "$SOURCE"'], protocol : 'tap', suite : 'source',
+  workdir : meson.project_source_root())
+test('plain', sh, args : ['-c', 'true'], suite : 'sim')
+test('large', sh, args : ['-c', 'true'], suite : ['sim', 'full_size'])
+"""
+TWO_PASS = "printf '1..3\\nok 1 a\\nok 2 b\\nok 3 c # SKIP no root\\n'"
+
+
+def git(clone, *words):
+    subprocess.run(['git', '-c', 'user.name=test', '-c', 'user.email=test@example.invalid',
+                    '-c', 'commit.gpgsign=false', *words],
+                   cwd=clone, check=True, capture_output=True)
+
+
+def commit(clone):
+    git(clone, 'add', '-A')
+    git(clone, 'commit', '-m', 'a change')
+
+
+def check(clone, *words, source=TWO_PASS):
+    return subprocess.run([sys.executable, 'tools/lib/check.py', *words], cwd=clone,
+                          env={**os.environ, 'SOURCE': source}, capture_output=True, text=True)
+
+
+class SmallProject(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.here = self.folder / 'here'
+        (self.here / 'tools/lib').mkdir(parents=True)
+        (self.here / 'meson.build').write_text(PROJECT)
+        for name in ('.gitignore', 'tools/lib/check.py', 'tools/build'):
+            shutil.copy(REPOSITORY / name, self.here / name)
+        git(self.here, 'init')
+        commit(self.here)
+
+    def assert_ends(self, done, status, line):
+        self.assertEqual((done.returncode, done.stdout.splitlines()[-1]), (status, line),
+                         done.stdout + done.stderr)
+
+
+class Counting(SmallProject):
+    def test_cases_are_counted_and_skipped_ones_are_not_passed(self):
+        self.assert_ends(check(self.here, 'source', 'sim'), 0, '3 passed, 0 failed')
+
+    def test_a_failed_case_fails_the_check(self):
+        done = check(self.here, 'source', source="printf '1..2\\nok 1 a\\nnot ok 2 b\\n'")
+        self.assert_ends(done, 1, '1 passed, 1 failed')
+
+    def test_a_runner_that_dies_after_its_cases_fails_the_check(self):
+        done = check(self.here, 'source', source=f'{TWO_PASS}; exit 9')
+        self.assert_ends(done, 1, '2 passed, 1 failed')
+
+    def test_a_stage_without_tests_fails_and_counts_no_earlier_run(self):
+        check(self.here, 'source')
+        self.assert_ends(check(self.here, 'wire'), 1, '0 passed, 1 failed')
+
+    def test_a_resumed_run_counts_only_what_it_runs(self):
+        self.assert_ends(check(self.here, '--full', 'source'), 0, '2 passed, 0 failed')
+        self.assert_ends(check(self.here, '--full', 'source', 'sim'), 0, '2 passed, 0 failed')
+
+
+class Stamps(SmallProject):
+    def left(self, clone):
+        said = check(clone, '--left').stdout
+        self.assertIn('left are:', said)
+        return said.split()
+
+    def elsewhere(self):
+        """A clone that has been given the stamps after the stage source has passed."""
+        self.assertEqual(check(self.here, '--full', 'source').returncode, 0)
+        self.assertEqual(check(self.here, '--share').returncode, 0)
+        git(self.folder, 'clone', 'here', 'there')
+        there = self.folder / 'there'
+        shutil.copytree(self.here / '.ci', there / '.ci')
+        return there
+
+    def test_a_clone_trusts_other_stamps_only_after_share(self):
+        there = self.elsewhere()
+        self.assertIn('source', self.left(there))
+        check(there, '--share')
+        self.assertNotIn('source', self.left(there))
+
+    def test_stamps_of_another_tree_do_not_count(self):
+        there = self.elsewhere()
+        (there / 'main.cc').touch()
+        self.assertEqual(check(there, '--share').returncode, 1)
+        commit(there)
+        check(there, '--share')
+        self.assertIn('source', self.left(there))
+
+    def test_a_corrupt_file_is_named(self):
+        there = self.elsewhere()
+        (there / '.ci/passed.json').write_text('["source')
+        self.assertIn('.ci/passed.json counts as empty', check(there, '--share').stdout)
+        self.assertIn('source', self.left(there))
+
+    def test_a_stage_that_fails_gets_no_stamp(self):
+        self.assertEqual(check(self.here, '--full', 'source', source='false').returncode, 1)
+        self.assertIn('source', self.left(self.here))
+
+    def test_a_stage_during_which_the_tree_changed_gets_no_stamp(self):
+        done = check(self.here, '--full', 'source', source=f'touch main.cc; {TWO_PASS}')
+        self.assertEqual(done.returncode, 0)
+        (self.here / 'main.cc').unlink()
+        self.assertIn('source', self.left(self.here))
+
+
+class Declarations(unittest.TestCase):
+    def setUp(self):
+        self.check = runpy.run_path(str(REPOSITORY / 'tools/lib/check.py'))
+
+    def test_the_tiers_of_meson_are_those_of_the_check(self):
+        listed = subprocess.run(['meson', 'introspect', '--tests', REPOSITORY / 'build/release'],
+                                check=True, capture_output=True, text=True).stdout
+        tests = [{suite.partition(':')[2] for suite in test['suite']}
+                 for test in json.loads(listed)]
+        if not tests:
+            self.skipTest('the tests are not configured: run tools/check deploy')
+        for suites in tests:
+            self.assertTrue(suites & {*self.check['STAGES']}, suites)
+            self.assertEqual('quick' in suites, bool(suites & {*self.check['QUICK']}), suites)
+            if 'extended' in suites:
+                self.assertTrue(suites & {*self.check['EXTENDED']}, suites)
+
+    def test_the_nightly_workflow_runs_every_stage_of_full(self):
+        text = (REPOSITORY / '.github/workflows/nightly.yml').read_text()
+        matrix = text.partition('stages:')[2].partition('runs-on')[0]
+        self.assertCountEqual([word for word in matrix.split() if word != '-'],
+                              self.check['TIERS']['full'])
