@@ -1,6 +1,6 @@
 #include "proto/jute.h"
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod {
 

@@ -5,8 +5,8 @@
 
 #include <asio/post.hpp>
 
-#include "proto/error.h"
-#include "proto/local_socket.h"
+#include "proto/base/error.h"
+#include "proto/base/local_socket.h"
 #include "server/config/logging.h"
 #include "server/config/text_file.h"
 #include "server/join/invitations.h"

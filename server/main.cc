@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <string>
 
-#include "proto/escape.h"
+#include "proto/base/escape.h"
 #include "server/config/command_line.h"
 #include "server/config/logging.h"
 #include "server/named_files.h"

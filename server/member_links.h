@@ -21,7 +21,7 @@
 
 #include <asio/io_context.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/config.h"
 #include "server/door.h"
 #include "server/loop/event_loop.h"

@@ -15,7 +15,7 @@
 
 #include <asio/io_context.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/admin/http_status.h"
 #include "server/admin/metrics_page.h"
 #include "server/http/server.h"

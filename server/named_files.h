@@ -1,7 +1,7 @@
 // The files that the configuration names, for `--check`: it finds what a start would refuse.
 #pragma once
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/config.h"
 
 namespace topod::server {

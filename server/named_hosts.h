@@ -1,7 +1,7 @@
 // The hosts that the configuration names, for `--check`.
 #pragma once
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/config.h"
 
 namespace topod::server {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/subjects.h"
+#include "proto/base/subjects.h"
 #include "server/recovery/replica_config.h"
 #include "server/state/state.h"
 #include "server/zab/membership.h"

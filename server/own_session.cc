@@ -6,7 +6,7 @@
 
 #include <utility>
 
-#include "proto/local_socket.h"
+#include "proto/base/local_socket.h"
 #include "proto/records.h"
 
 namespace topod::server {

@@ -9,7 +9,7 @@
 #include <fstream>
 #include <system_error>
 
-#include "proto/local_socket.h"
+#include "proto/base/local_socket.h"
 #include "server/config/changes.h"
 #include "server/config/logging.h"
 #include "server/config/operator_key.h"

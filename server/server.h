@@ -12,7 +12,7 @@
 #include <asio/signal_set.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/audit/audit_log.h"
 #include "server/client_access.h"
 #include "server/config/config.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/limits.h"
 #include "storage/data_dir.h"
 #include "storage/tree_schema.h"

@@ -19,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/file.h"
 #include "storage/identity.h"
 

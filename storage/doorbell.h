@@ -12,7 +12,7 @@
 #include <chrono>
 #include <ctime>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::storage {
 

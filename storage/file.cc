@@ -23,7 +23,7 @@
 #include <system_error>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::storage {
 namespace {

@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 
 namespace topod::storage {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "storage/log_segment.h"
 
 namespace topod::storage {

@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <string>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/lmdb.h"
 #include "storage/row_writer.h"
 #include "storage/tree_schema.h"

@@ -12,7 +12,7 @@
 #include <cstring>
 #include <ctime>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::storage::lmdb {
 

@@ -18,7 +18,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 
 namespace topod::storage::lmdb {
 

@@ -29,7 +29,7 @@
 #include <memory>
 #include <string>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/file.h"
 
 namespace topod::storage {

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/tree_schema.h"
 
 namespace topod::storage {

@@ -4,8 +4,8 @@
 #include <cstring>
 #include <utility>
 
-#include "proto/check.h"
-#include "proto/mutants.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 
 namespace topod::storage {
 namespace {

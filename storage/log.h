@@ -19,7 +19,7 @@
 #include <variant>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/file.h"
 #include "storage/log_contents.h"
 #include "storage/log_format.h"

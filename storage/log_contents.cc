@@ -6,7 +6,7 @@
 #include <limits>
 #include <utility>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 
 namespace topod::storage {
 namespace {

@@ -9,7 +9,7 @@
 #include <charconv>
 #include <cstring>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::storage {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <string>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/log_recovery.h"
 
 namespace topod::storage {

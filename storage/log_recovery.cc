@@ -4,7 +4,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "storage/log_tail.h"
 
 namespace topod::storage {

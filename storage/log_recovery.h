@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/file.h"
 #include "storage/log_contents.h"
 #include "storage/log_format.h"

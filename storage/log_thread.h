@@ -24,7 +24,7 @@
 #include <thread>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/doorbell.h"
 #include "storage/log.h"
 

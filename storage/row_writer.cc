@@ -4,7 +4,7 @@
 #include <cstring>
 #include <vector>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::storage {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/checkpoint.h"
 #include "storage/lmdb.h"
 #include "storage/tree_schema.h"

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/file.h"
 #include "storage/store.h"
 

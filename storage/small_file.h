@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/file.h"
 
 namespace topod::storage {

@@ -5,8 +5,8 @@
 
 #include <xxhash.h>
 
-#include "proto/check.h"
-#include "proto/mutants.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 #include "storage/data_dir.h"
 #include "storage/row_writer.h"
 

@@ -16,7 +16,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/lmdb.h"
 #include "storage/store.h"
 #include "storage/tree_schema.h"

@@ -24,7 +24,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/limits.h"
 #include "storage/checkpoint.h"
 #include "storage/file.h"

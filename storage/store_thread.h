@@ -22,7 +22,7 @@
 #include <optional>
 #include <thread>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/limits.h"
 #include "storage/checkpoint.h"
 #include "storage/scrub.h"

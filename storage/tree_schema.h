@@ -43,7 +43,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "proto/limits.h"
 

@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/histogram.h"
+#include "proto/base/histogram.h"
+#include "proto/base/moment.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/peer_figures.h"
 #include "server/replica/replica.h"

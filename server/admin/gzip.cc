@@ -2,7 +2,7 @@
 
 #include <zlib.h>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::admin {
 

@@ -9,7 +9,7 @@
 
 #include <prometheus/metric_family.h>
 
-#include "proto/histogram.h"
+#include "proto/base/histogram.h"
 
 namespace topod::admin {
 

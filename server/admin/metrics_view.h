@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/histogram.h"
+#include "proto/base/histogram.h"
 #include "server/admin/figures.h"
 #include "server/admin/view.h"
 

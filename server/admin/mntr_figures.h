@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include "proto/histogram.h"
+#include "proto/base/histogram.h"
 #include "server/admin/figures.h"
 #include "server/admin/view.h"
 

@@ -4,7 +4,7 @@
 #include <ctime>
 #include <iterator>
 
-#include "proto/escape.h"
+#include "proto/base/escape.h"
 #include "server/admin/text.h"
 
 namespace topod::admin {

@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "proto/escape.h"
+#include "proto/base/escape.h"
 #include "server/config/logging.h"
 
 namespace topod::audit {

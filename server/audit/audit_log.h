@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "server/config/config.h"
 #include "server/config/text_file.h"

@@ -1,7 +1,7 @@
-// What reading a configuration takes of proto/address.h.
+// What reading a configuration takes of proto/base/address.h.
 #pragma once
 
-#include "proto/address.h"
+#include "proto/base/address.h"
 
 namespace topod::config {
 

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::config {
 

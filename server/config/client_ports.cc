@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/address.h"
+#include "proto/base/address.h"
 
 namespace topod::config {
 

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/escape.h"
+#include "proto/base/escape.h"
 
 namespace topod::config {
 namespace {

@@ -6,7 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::config {
 

@@ -1,7 +1,7 @@
-// What reading a configuration takes of proto/text.h.
+// What reading a configuration takes of proto/base/text.h.
 #pragma once
 
-#include "proto/text.h"
+#include "proto/base/text.h"
 
 namespace topod::config {
 

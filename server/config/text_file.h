@@ -9,7 +9,7 @@
 
 #include <tl/expected.hpp>
 
-#include "proto/encoding.h"
+#include "proto/base/encoding.h"
 
 namespace topod::config {
 

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/jute.h"
 
 namespace topod::grpc {

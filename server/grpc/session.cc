@@ -4,7 +4,7 @@
 #include <array>
 #include <span>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/etcd_status.h"
 #include "server/grpc/methods.h"
 #include "server/grpc/percent.h"

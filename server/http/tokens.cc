@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/config/text.h"
 
 namespace topod::http {

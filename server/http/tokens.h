@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/text_file.h"
 
 namespace topod::http {

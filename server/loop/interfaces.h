@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "proto/histogram.h"
+#include "proto/base/histogram.h"
+#include "proto/base/moment.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/output.h"
 #include "server/state/state.h"
 

@@ -8,9 +8,9 @@
 #include <cstdint>
 #include <deque>
 
+#include "proto/base/mutants.h"
 #include "proto/ids.h"
 #include "proto/log_record.h"
-#include "proto/mutants.h"
 #include "storage/log_format.h"
 
 namespace topod::loop {

@@ -10,7 +10,7 @@
 #include <asio/io_context.hpp>
 #include <asio/thread_pool.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "server/config/config.h"
 #include "server/loop/interfaces.h"

@@ -18,7 +18,7 @@
 #include <asio/io_context.hpp>
 #include <asio/posix/stream_descriptor.hpp>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::loop {
 

@@ -22,7 +22,7 @@
 #include <asio/steady_timer.hpp>
 #include <asio/thread_pool.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/limits.h"
 #include "proto/peer.pb.h"
 #include "server/loop/interfaces.h"

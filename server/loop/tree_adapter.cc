@@ -6,7 +6,7 @@
 
 #include <asio/post.hpp>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/config/logging.h"
 #include "server/recovery/state_rows.h"
 #include "server/recovery/stored_tree.h"

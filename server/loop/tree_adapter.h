@@ -13,7 +13,7 @@
 
 #include <asio/io_context.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/config.h"
 #include "server/loop/interfaces.h"
 #include "server/replica/replica.h"

@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "proto/base/path_prefix.h"
 #include "proto/codes.h"
 #include "proto/jute.h"
-#include "proto/path_prefix.h"
 #include "server/state/path.h"
 
 namespace topod::monitor {

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "proto/histogram.h"
+#include "proto/base/histogram.h"
 #include "proto/ids.h"
 #include "server/admin/metrics_view.h"
 #include "server/monitor/bounded_labels.h"

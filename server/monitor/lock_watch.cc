@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "proto/path_prefix.h"
+#include "proto/base/path_prefix.h"
 
 namespace topod::monitor {
 

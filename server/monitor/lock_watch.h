@@ -14,7 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "proto/histogram.h"
+#include "proto/base/histogram.h"
 #include "proto/ids.h"
 #include "server/monitor/bounded_labels.h"
 #include "server/state/state.h"

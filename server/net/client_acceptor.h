@@ -8,7 +8,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/net/client_options.h"
 
 namespace topod::net {

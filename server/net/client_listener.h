@@ -16,7 +16,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/loop/interfaces.h"
 #include "server/net/client_acceptor.h"
 #include "server/net/client_connection.h"

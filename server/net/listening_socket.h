@@ -6,7 +6,7 @@
 
 #include <asio/ip/tcp.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/address.h"
 
 namespace topod::net {

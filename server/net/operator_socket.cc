@@ -6,7 +6,7 @@
 #include <cstring>
 #include <utility>
 
-#include "proto/local_socket.h"
+#include "proto/base/local_socket.h"
 #include "server/net/listening_socket.h"
 
 namespace topod::net {

@@ -11,7 +11,7 @@
 #include <asio/posix/stream_descriptor.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 
 namespace topod::net {
 

@@ -12,7 +12,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/address.h"
 
 namespace topod::net {

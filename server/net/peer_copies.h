@@ -20,7 +20,7 @@
 #include <deque>
 #include <optional>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 
 namespace topod::net {
 

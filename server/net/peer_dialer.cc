@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/net/listening_socket.h"
 #include "server/net/peer_options.h"
 

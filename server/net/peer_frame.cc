@@ -2,7 +2,7 @@
 
 #include <xxhash.h>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/jute.h"
 #include "proto/limits.h"
 

@@ -4,7 +4,7 @@
 
 #include <xxhash.h>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/config/text_file.h"
 #include "server/net/peer_frame.h"
 #include "server/tls/secrets.h"

@@ -16,7 +16,7 @@
 #include <asio/steady_timer.hpp>
 #include <asio/thread_pool.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/text_file.h"
 #include "server/net/peer_options.h"
 #include "server/tls/openssl.h"

@@ -5,7 +5,7 @@
 #include <asio/buffer.hpp>
 #include <asio/post.hpp>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/limits.h"
 #include "server/join/knock.h"
 #include "server/tls/subject.h"

@@ -6,7 +6,7 @@
 
 #include <asio/post.hpp>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/system/entropy.h"
 
 namespace topod::net {

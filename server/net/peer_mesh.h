@@ -29,7 +29,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/peer_figures.h"
 #include "server/net/peer_acceptor.h"

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "proto/path_prefix.h"
+#include "proto/base/path_prefix.h"
 
 namespace topod::record {
 

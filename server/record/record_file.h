@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "storage/file.h"
 
 namespace topod::record {

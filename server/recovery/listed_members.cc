@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "proto/text.h"
+#include "proto/base/text.h"
 #include "server/state/configuration.h"
 #include "storage/file.h"
 #include "storage/small_file.h"

@@ -6,7 +6,7 @@
 
 #include <set>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "server/config/config.h"
 #include "server/recovery/startup.h"

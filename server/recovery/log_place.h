@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/config.h"
 #include "storage/data_dir.h"
 #include "storage/file.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <optional>
 
+#include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
 #include "proto/instance.h"
-#include "proto/mutants.h"
 #include "server/config/logging.h"
 #include "server/recovery/log_place.h"
 #include "server/recovery/open_directory.h"

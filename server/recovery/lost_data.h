@@ -6,8 +6,8 @@
 
 #include <string>
 
+#include "proto/base/error.h"
 #include "proto/entry.pb.h"
-#include "proto/error.h"
 #include "proto/ids.h"
 #include "server/config/config.h"
 #include "server/system/entropy.h"

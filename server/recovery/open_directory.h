@@ -3,7 +3,7 @@
 // loop.
 #pragma once
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/config.h"
 #include "server/recovery/startup.h"
 #include "server/system/entropy.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
-#include "proto/mutants.h"
 #include "server/config/logging.h"
 #include "server/state/configuration.h"
 #include "server/system/clock.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/entry.pb.h"
 #include "proto/limits.h"
 #include "server/state/evaluate.h"

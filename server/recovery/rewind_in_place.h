@@ -3,7 +3,7 @@
 // crash between them, the next start does it. Runs before the event loop.
 #pragma once
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/config.h"
 #include "server/recovery/startup.h"
 #include "storage/data_dir.h"

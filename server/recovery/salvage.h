@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/recovery/stored_tree.h"
 
 namespace topod::recovery {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 #include "server/config/logging.h"
 #include "server/recovery/log_place.h"
 #include "server/recovery/lost_data.h"

@@ -14,7 +14,7 @@
 #include <string>
 #include <utility>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/config.h"
 #include "server/recovery/stored_tree.h"
 #include "server/replica/replica.h"

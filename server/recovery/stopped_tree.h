@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/recovery/stored_tree.h"
 #include "server/zab/journal.h"
 #include "storage/data_dir.h"

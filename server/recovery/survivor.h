@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "server/state/configuration.h"
 #include "server/system/entropy.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 #include "proto/limits.h"
-#include "proto/mutants.h"
 #include "server/state/read.h"
 
 namespace topod::replica {

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "proto/base/moment.h"
 #include "proto/codes.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/client_figures.h"
 #include "server/replica/output.h"
 #include "server/state/acl.h"

@@ -4,7 +4,7 @@
 #include <map>
 #include <unordered_map>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/ids.h"
 #include "server/replica/connection.h"
 

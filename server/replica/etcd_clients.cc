@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 #include "server/state/etcd_deletions.h"
 #include "server/state/rewind_mark.h"
 

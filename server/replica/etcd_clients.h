@@ -16,11 +16,11 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/base/histogram.h"
+#include "proto/base/moment.h"
 #include "proto/entry.pb.h"
 #include "proto/etcd.pb.h"
-#include "proto/histogram.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/config.h"
 #include "server/replica/connection_table.h"
 #include "server/replica/etcd_answers.h"

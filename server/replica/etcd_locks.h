@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "proto/base/moment.h"
 #include "proto/entry.pb.h"
 #include "proto/etcd.pb.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/etcd_calls.h"
 #include "server/replica/forwarding.h"
 #include "server/state/etcd_read.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 #include "server/replica/etcd_clients.h"
 #include "server/replica/etcd_cluster.h"
 #include "server/state/etcd_keys.h"

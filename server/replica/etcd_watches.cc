@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 #include "server/state/rewind_mark.h"
 
 namespace topod::replica {

@@ -14,9 +14,9 @@
 #include <set>
 #include <string>
 
+#include "proto/base/moment.h"
 #include "proto/etcd.pb.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/config.h"
 #include "server/replica/connection_table.h"
 #include "server/replica/etcd_answers.h"

@@ -1,8 +1,8 @@
 #include "server/replica/forwarding.h"
 
-#include "proto/check.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 #include "proto/limits.h"
-#include "proto/mutants.h"
 
 namespace topod::replica {
 

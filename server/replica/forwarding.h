@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <functional>
 
+#include "proto/base/moment.h"
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/config.h"
 #include "server/replica/forwards.h"
 #include "server/replica/member_changes.h"

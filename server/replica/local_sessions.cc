@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/limits.h"
 
 namespace topod::replica {

@@ -9,8 +9,8 @@
 #include <unordered_map>
 #include <vector>
 
+#include "proto/base/moment.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/config.h"
 #include "server/replica/connection.h"
 #include "server/state/sessions.h"

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "proto/base/mutants.h"
 #include "proto/jute.h"
-#include "proto/mutants.h"
 #include "proto/records.h"
 
 namespace topod::replica {

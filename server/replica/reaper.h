@@ -5,9 +5,9 @@
 #include <cstdint>
 #include <vector>
 
+#include "proto/base/moment.h"
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/config.h"
 #include "server/replica/write_times.h"
 #include "server/state/state.h"

@@ -14,10 +14,10 @@
 #include <utility>
 #include <vector>
 
+#include "proto/base/histogram.h"
+#include "proto/base/moment.h"
 #include "proto/entry.pb.h"
-#include "proto/histogram.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "proto/peer.pb.h"
 #include "server/replica/clients.h"
 #include "server/replica/config.h"

@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "proto/base/moment.h"
 #include "proto/codes.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/client_figures.h"
 #include "server/replica/connection_table.h"
 #include "server/replica/output.h"

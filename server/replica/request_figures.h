@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "proto/base/histogram.h"
 #include "proto/codes.h"
-#include "proto/histogram.h"
 #include "server/zab/output.h"
 
 namespace topod::replica {

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "proto/base/moment.h"
 #include "proto/codes.h"
-#include "proto/moment.h"
 #include "proto/records.h"
 #include "server/replica/config.h"
 #include "server/replica/connection.h"

@@ -7,8 +7,8 @@
 #include <map>
 #include <vector>
 
+#include "proto/base/moment.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/connection_table.h"
 #include "server/replica/session_tracker.h"
 

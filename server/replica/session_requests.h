@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
+#include "proto/base/moment.h"
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "proto/records.h"
 #include "server/replica/config.h"
 #include "server/replica/connection_table.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/base/mutants.h"
 #include "proto/limits.h"
-#include "proto/mutants.h"
 #include "server/state/rewind_mark.h"
 
 namespace topod::replica {

@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <vector>
 
+#include "proto/base/moment.h"
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "server/replica/config.h"
 #include "server/state/expiry.h"
 #include "server/state/state.h"

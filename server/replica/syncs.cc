@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 
 namespace topod::replica {
 

@@ -9,8 +9,8 @@
 #include <span>
 #include <vector>
 
+#include "proto/base/moment.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "proto/peer.pb.h"
 #include "server/replica/config.h"
 #include "server/replica/session_tracker.h"

@@ -10,8 +10,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "proto/base/moment.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 
 namespace topod::replica {
 

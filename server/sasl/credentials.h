@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/config.h"
 #include "server/config/text_file.h"
 #include "server/sasl/digest_users.h"

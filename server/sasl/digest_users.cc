@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/config/text.h"
 #include "server/sasl/user_lines.h"
 

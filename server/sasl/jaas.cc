@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "proto/text.h"
+#include "proto/base/text.h"
 
 namespace topod::sasl {
 

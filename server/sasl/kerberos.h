@@ -11,7 +11,7 @@
 
 #include <tl/expected.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/sasl/login_reply.h"
 
 namespace topod::sasl {

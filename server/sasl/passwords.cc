@@ -5,8 +5,8 @@
 #include <charconv>
 #include <optional>
 
-#include "proto/check.h"
-#include "proto/text.h"
+#include "proto/base/check.h"
+#include "proto/base/text.h"
 #include "server/sasl/user_lines.h"
 
 namespace topod::sasl {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/text.h"
+#include "proto/base/text.h"
 
 namespace topod::sasl {
 

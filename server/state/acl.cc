@@ -10,9 +10,9 @@
 #include <tuple>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
+#include "proto/base/subjects.h"
 #include "proto/jute.h"
-#include "proto/subjects.h"
 
 namespace topod::state {
 

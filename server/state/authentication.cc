@@ -7,8 +7,8 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 
-#include "proto/address.h"
-#include "proto/check.h"
+#include "proto/base/address.h"
+#include "proto/base/check.h"
 #include "server/state/acl.h"
 
 namespace topod::state {

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <new>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::state {
 

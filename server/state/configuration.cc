@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "proto/text.h"
+#include "proto/base/text.h"
 #include "server/state/path.h"
 
 namespace topod::state {

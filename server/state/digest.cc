@@ -7,7 +7,7 @@
 #include <cstring>
 #include <string>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/state/sessions.h"
 
 namespace topod::state {

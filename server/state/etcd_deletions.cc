@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "proto/mutants.h"
-#include "proto/text.h"
+#include "proto/base/mutants.h"
+#include "proto/base/text.h"
 #include "server/state/etcd_changes.h"
 #include "server/state/etcd_names.h"
 #include "server/state/etcd_requests.h"

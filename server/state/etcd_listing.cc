@@ -6,7 +6,7 @@
 #include <compare>
 #include <utility>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/state/etcd_deletions.h"
 #include "server/state/etcd_keys.h"
 #include "server/state/rewind_mark.h"

@@ -3,7 +3,7 @@
 #include <charconv>
 #include <cstdint>
 
-#include "proto/text.h"
+#include "proto/base/text.h"
 #include "server/state/path.h"
 
 namespace topod::state {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/state/etcd_keys.h"
 #include "server/state/etcd_listing.h"
 

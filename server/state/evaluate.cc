@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
 #include "proto/instance.h"
-#include "proto/mutants.h"
 #include "server/state/etcd_deletions.h"
 #include "server/state/etcd_requests.h"
 #include "server/state/evaluate_etcd.h"

@@ -1,7 +1,7 @@
 // delete, setData, setACL and the check of a multi.
 #include <limits>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 #include "server/state/etcd_keys.h"
 #include "server/state/evaluation.h"
 #include "server/state/path.h"

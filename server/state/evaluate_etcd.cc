@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "proto/error.h"
-#include "proto/mutants.h"
+#include "proto/base/error.h"
+#include "proto/base/mutants.h"
 #include "server/state/etcd_keys.h"
 #include "server/state/etcd_read.h"
 #include "server/state/etcd_requests.h"

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/state/blob_arena.h"
 #include "server/state/tree.h"
 

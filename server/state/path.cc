@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <cstring>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::state {
 

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/state/path.h"
 
 namespace topod::state {

@@ -2,8 +2,8 @@
 // setting them all again after a reconnect.
 #include <array>
 
+#include "proto/base/mutants.h"
 #include "proto/limits.h"
-#include "proto/mutants.h"
 #include "server/state/read_operations.h"
 
 namespace topod::state {

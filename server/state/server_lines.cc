@@ -4,7 +4,7 @@
 #include <charconv>
 #include <utility>
 
-#include "proto/text.h"
+#include "proto/base/text.h"
 
 namespace topod::state {
 namespace {

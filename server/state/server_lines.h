@@ -12,7 +12,7 @@
 
 #include <tl/expected.hpp>
 
-#include "proto/address.h"
+#include "proto/base/address.h"
 #include "proto/ids.h"
 
 namespace topod::state {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::state {
 

@@ -5,7 +5,7 @@
 
 #include <xxhash.h>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::state {
 

@@ -4,8 +4,8 @@
 #include <bit>
 #include <unordered_map>
 
-#include "proto/check.h"
-#include "proto/mutants.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 #include "server/state/watched_paths.h"
 
 namespace topod::state {

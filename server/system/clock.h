@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "proto/moment.h"
+#include "proto/base/moment.h"
 
 namespace topod::system {
 

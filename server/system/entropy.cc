@@ -2,7 +2,7 @@
 
 #include <sys/random.h>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::system {
 

@@ -10,7 +10,7 @@
 #include <array>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/tls/expiry.h"
 #include "server/tls/secrets.h"
 

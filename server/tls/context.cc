@@ -6,7 +6,7 @@
 #include <array>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::tls {
 

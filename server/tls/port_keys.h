@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/config/text_file.h"
 #include "server/config/tls_options.h"
 #include "server/tls/authority.h"

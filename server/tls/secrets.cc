@@ -5,7 +5,7 @@
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::tls {
 

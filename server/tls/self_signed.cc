@@ -2,7 +2,7 @@
 
 #include <openssl/ec.h>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::tls {
 

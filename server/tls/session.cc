@@ -9,7 +9,7 @@
 #include <cstring>
 #include <ctime>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::tls {
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/subjects.h"
+#include "proto/base/subjects.h"
 
 namespace topod::tls {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "proto/histogram.h"
+#include "proto/base/histogram.h"
 #include "proto/ids.h"
 
 namespace topod::zab {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/base/mutants.h"
 #include "proto/instance.h"
-#include "proto/mutants.h"
 #include "server/zab/member_entries.h"
 
 namespace topod::zab {

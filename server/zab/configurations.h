@@ -18,9 +18,9 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
-#include "proto/mutants.h"
 #include "server/zab/quorum.h"
 
 namespace topod::zab {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/base/mutants.h"
 #include "proto/limits.h"
-#include "proto/mutants.h"
 
 namespace topod::zab {
 

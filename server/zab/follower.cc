@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "proto/check.h"
-#include "proto/mutants.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 
 namespace topod::zab {
 

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "proto/base/moment.h"
+#include "proto/base/mutants.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
-#include "proto/mutants.h"
 #include "proto/peer.pb.h"
 #include "server/zab/parts.h"
 

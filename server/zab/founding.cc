@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "proto/base/mutants.h"
 #include "proto/instance.h"
-#include "proto/mutants.h"
 #include "server/zab/membership.h"
 
 namespace topod::zab {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/limits.h"
 
 namespace topod::zab {

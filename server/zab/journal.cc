@@ -1,7 +1,7 @@
 #include "server/zab/journal.h"
 
-#include "proto/check.h"
-#include "proto/mutants.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 
 namespace topod::zab {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
-#include "proto/mutants.h"
 #include "server/zab/sync_plan.h"
 
 namespace topod::zab {

@@ -21,9 +21,9 @@
 #include <utility>
 #include <vector>
 
+#include "proto/base/moment.h"
+#include "proto/base/mutants.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
-#include "proto/mutants.h"
 #include "proto/peer.pb.h"
 #include "server/zab/learner.h"
 #include "server/zab/parts.h"

@@ -2,8 +2,8 @@
 // and snapshots.
 #include <algorithm>
 
+#include "proto/base/mutants.h"
 #include "proto/limits.h"
-#include "proto/mutants.h"
 #include "server/zab/leader.h"
 
 namespace topod::zab {

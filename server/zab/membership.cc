@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <vector>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 #include "proto/instance.h"
-#include "proto/mutants.h"
 
 namespace topod::zab {
 

@@ -34,9 +34,9 @@
 #include <utility>
 #include <vector>
 
+#include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
-#include "proto/mutants.h"
 #include "proto/peer.pb.h"
 #include "server/zab/config.h"
 #include "server/zab/configurations.h"

@@ -10,8 +10,8 @@
 #include <map>
 #include <vector>
 
+#include "proto/base/mutants.h"
 #include "proto/ids.h"
-#include "proto/mutants.h"
 
 namespace topod::zab {
 

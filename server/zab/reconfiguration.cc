@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "proto/base/mutants.h"
 #include "proto/instance.h"
-#include "proto/mutants.h"
 
 namespace topod::zab {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 
 namespace topod::zab {
 

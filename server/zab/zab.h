@@ -14,9 +14,9 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/base/moment.h"
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
-#include "proto/moment.h"
 #include "proto/peer.pb.h"
 #include "server/zab/broadcast_figures.h"
 #include "server/zab/config.h"

@@ -1,7 +1,7 @@
 // What the members of an ensemble tell each other.
 #include <algorithm>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/zab/zab.h"
 
 namespace topod::zab {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 #include "server/zab/zab.h"
 
 namespace topod::zab {

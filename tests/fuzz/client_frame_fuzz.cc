@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/entry.pb.h"
 #include "proto/frame.h"
 #include "proto/records.h"

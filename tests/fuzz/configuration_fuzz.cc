@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/state/configuration.h"
 
 namespace topod::state {

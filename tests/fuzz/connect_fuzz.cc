@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/records.h"
 #include "tests/unit/replica/replica_driver.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/entry.pb.h"
 #include "server/state/etcd_deletions.h"
 #include "server/state/etcd_requests.h"

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/state/path.h"
 #include "tools/ctl/etcd_export.h"
 

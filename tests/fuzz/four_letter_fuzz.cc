@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/admin/four_letter.h"
 
 namespace topod::admin {

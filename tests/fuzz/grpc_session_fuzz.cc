@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/grpc/session.h"
 
 namespace {

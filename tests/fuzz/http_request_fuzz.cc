@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/http/request.h"
 
 namespace {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/join/client_list.h"
 #include "server/join/invitations.h"
 #include "server/join/knock.h"

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/grpc/json_session.h"
 
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "storage/lmdb_pages.h"
 #include "storage/store.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "storage/tree_schema.h"
 
 namespace topod::storage {

@@ -17,7 +17,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "storage/log_reader.h"
 #include "storage/log_repair.h"
 #include "tests/unit/storage/simulated_file.h"

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/sasl/digest_md5.h"
 #include "server/sasl/digest_users.h"
 #include "server/sasl/jaas.h"

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/net/peer_frame.h"
 #include "server/net/peer_handshake.h"
 

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/net/peer_handshake.h"
 #include "server/net/peer_wire.h"
 #include "server/tls/context.h"

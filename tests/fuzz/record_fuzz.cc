@@ -2,7 +2,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "tools/ctl/past/judgement.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "storage/snapshot_stream.h"
 
 namespace topod::storage {

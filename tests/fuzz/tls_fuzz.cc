@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "proto/check.h"
-#include "proto/subjects.h"
+#include "proto/base/check.h"
+#include "proto/base/subjects.h"
 #include "server/tls/context.h"
 #include "server/tls/session.h"
 #include "server/tls/stores.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/recovery/state_rows.h"
 #include "tools/zookeeper/conversion.h"
 

@@ -7,7 +7,7 @@
 
 #include <asio/executor_work_guard.hpp>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/frame.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"

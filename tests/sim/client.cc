@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "tests/unit/proto/replies.h"
 
 namespace topod::sim {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/check.h"
-#include "proto/mutants.h"
+#include "proto/base/check.h"
+#include "proto/base/mutants.h"
 
 namespace topod::sim {
 

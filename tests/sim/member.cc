@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/recovery/listed_members.h"
 #include "server/replica/invariants.h"
 #include "server/replica/known_members.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/frame.h"
 #include "proto/records.h"
 #include "tests/unit/proto/replies.h"

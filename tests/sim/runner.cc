@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/mutants.h"
+#include "proto/base/mutants.h"
 #include "tests/unit/storage/temporary_folder.h"
 
 namespace topod::sim {

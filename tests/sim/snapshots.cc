@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/peer.pb.h"
 #include "server/loop/snapshot_sender.h"
 #include "server/recovery/stored_tree.h"

@@ -11,7 +11,7 @@
 #include <limits>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::bench {
 

@@ -2,7 +2,7 @@
 
 #include <random>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/frame.h"
 #include "proto/jute.h"
 #include "proto/records.h"

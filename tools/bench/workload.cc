@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <random>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::bench {
 

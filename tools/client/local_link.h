@@ -5,7 +5,7 @@
 
 #include <asio/ip/tcp.hpp>
 
-#include "proto/local_socket.h"
+#include "proto/base/local_socket.h"
 
 namespace topod::client {
 

@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "proto/encoding.h"
+#include "proto/base/encoding.h"
 #include "server/tls/context.h"
 #include "server/tls/stores.h"
 #include "tools/client/core/tls_end.h"

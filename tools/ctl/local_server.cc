@@ -6,7 +6,7 @@
 #include <chrono>
 #include <filesystem>
 
-#include "proto/local_socket.h"
+#include "proto/base/local_socket.h"
 #include "server/config/config.h"
 #include "server/config/text_file.h"
 #include "server/tls/authority.h"

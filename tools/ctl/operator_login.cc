@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "proto/address.h"
+#include "proto/base/address.h"
 #include "server/config/operator_key.h"
 #include "server/config/peer_trust.h"
 #include "server/config/properties.h"

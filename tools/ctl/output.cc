@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "tools/ctl/text.h"
 
 namespace topod::ctl {

@@ -5,8 +5,8 @@
 // `text` is one item a line with tabs between fields and without headings, for cut and grep.
 //
 // Clients choose much of what is printed, so only `print_raw` lets unprintable characters (see
-// proto/escape.h) reach a terminal. Tables and sentences are always escaped. Output that scripts
-// read is escaped only on a terminal.
+// proto/base/escape.h) reach a terminal. Tables and sentences are always escaped. Output that
+// scripts read is escaped only on a terminal.
 #pragma once
 
 #include <cstdio>

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "proto/encoding.h"
+#include "proto/base/encoding.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/consent.h"
 #include "tools/ctl/inheritance.h"

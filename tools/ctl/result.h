@@ -7,7 +7,7 @@
 
 #include <tl/expected.hpp>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "tools/client/core/error.h"
 
 namespace topod::ctl {

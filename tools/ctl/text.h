@@ -1,5 +1,5 @@
 // Small pure functions on text: encodings, times, sizes, patterns. `escaped` and `shell_word` come
-// with proto/escape.h.
+// with proto/base/escape.h.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/escape.h"
+#include "proto/base/escape.h"
 #include "tools/client/core/queue.h"
 
 namespace topod::ctl {

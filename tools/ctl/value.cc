@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "proto/subjects.h"
+#include "proto/base/subjects.h"
 #include "server/state/acl.h"
 #include "tools/ctl/text.h"
 

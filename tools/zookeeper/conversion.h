@@ -6,7 +6,7 @@
 
 #include <cstdint>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "server/state/sessions.h"
 #include "server/state/state.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 
 namespace topod::zookeeper {

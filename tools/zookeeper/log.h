@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "storage/file.h"
 

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "tools/zookeeper/rebuilt_tree.h"
 #include "tools/zookeeper/replay.h"

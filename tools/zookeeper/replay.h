@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "tools/zookeeper/files.h"
 #include "tools/zookeeper/log.h"

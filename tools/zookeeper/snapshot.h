@@ -13,7 +13,7 @@
 
 #include <memory>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "tools/zookeeper/rebuilt_tree.h"
 #include "tools/zookeeper/streams.h"

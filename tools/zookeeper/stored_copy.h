@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "server/state/state.h"
 
 namespace topod::zookeeper {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 
 namespace topod::zookeeper {
 

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "proto/error.h"
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "tools/zookeeper/rebuilt_tree.h"
 

@@ -25,7 +25,7 @@
 #include <string_view>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/config/config.h"
 #include "server/recovery/replica_config.h"
 #include "tests/unit/replica/replica_driver.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/jute.h"
 
 namespace topod::grpc {

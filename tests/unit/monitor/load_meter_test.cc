@@ -2,8 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include "proto/base/path_prefix.h"
 #include "proto/jute.h"
-#include "proto/path_prefix.h"
 #include "tests/unit/state/state_driver.h"
 
 namespace topod::monitor {

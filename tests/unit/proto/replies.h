@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/frame.h"
 #include "proto/records.h"
 

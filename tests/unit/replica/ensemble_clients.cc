@@ -1,5 +1,5 @@
 // The client connections of an EnsembleDriver: what they send, and what they are answered.
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/records.h"
 #include "tests/unit/proto/encode.h"
 #include "tests/unit/replica/ensemble_driver.h"

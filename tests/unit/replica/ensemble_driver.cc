@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/limits.h"
 #include "server/recovery/replay.h"
 #include "server/replica/invariants.h"

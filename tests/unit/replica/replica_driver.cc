@@ -1,6 +1,6 @@
 #include "tests/unit/replica/replica_driver.h"
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "tests/unit/proto/encode.h"
 
 namespace topod::replica {

@@ -1,5 +1,5 @@
 // Three voters restore one backup while the clients of the lost history keep running.
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "server/recovery/rewind.h"
 #include "server/state/rewind_mark.h"
 #include "tests/unit/replica/etcd_fixture.h"

@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "tests/unit/replica/ensemble_driver.h"
 
 namespace topod::replica {

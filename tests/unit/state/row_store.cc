@@ -1,6 +1,6 @@
 #include "tests/unit/state/row_store.h"
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::state {
 

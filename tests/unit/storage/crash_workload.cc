@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "storage/store.h"
 #include "tests/unit/storage/crash_history.h"
 #include "tests/unit/storage/fillable_disk.h"

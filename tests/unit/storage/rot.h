@@ -6,7 +6,7 @@
 #include <iterator>
 #include <string>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::storage {
 

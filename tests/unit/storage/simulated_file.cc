@@ -5,7 +5,7 @@
 #include <cstring>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::storage {
 namespace {}  // namespace

@@ -6,7 +6,7 @@
 #include <string>
 #include <system_error>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::storage {
 

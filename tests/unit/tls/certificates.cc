@@ -4,7 +4,7 @@
 #include <openssl/pkcs12.h>
 #include <openssl/x509v3.h>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 namespace topod::tls {
 

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/subjects.h"
+#include "proto/base/subjects.h"
 #include "server/tls/openssl.h"
 
 namespace topod::tls {

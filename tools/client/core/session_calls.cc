@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "proto/frame.h"
 #include "tools/client/core/session.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/check.h"
+#include "proto/base/check.h"
 #include "tools/ctl/member.h"
 #include "tools/ctl/text.h"
 

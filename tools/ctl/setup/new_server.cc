@@ -11,7 +11,7 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
-#include "proto/address.h"
+#include "proto/base/address.h"
 #include "server/config/machine.h"
 #include "tools/ctl/context.h"
 #include "tools/ctl/text.h"

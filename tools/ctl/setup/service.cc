@@ -14,7 +14,7 @@
 #include <filesystem>
 #include <vector>
 
-#include "proto/local_socket.h"
+#include "proto/base/local_socket.h"
 #include "storage/file.h"
 #include "tools/ctl/context.h"
 #include "tools/ctl/text.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "proto/address.h"
+#include "proto/base/address.h"
 #include "server/config/properties.h"
 #include "server/config/text_file.h"
 #include "server/state/server_lines.h"

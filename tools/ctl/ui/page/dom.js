@@ -3,7 +3,7 @@
 // Text is only ever set as text, styles as properties: no value can become markup.
 const SVG_TAGS = new Set(['svg', 'g', 'path', 'line', 'rect', 'circle', 'polyline', 'polygon']);
 
-// As in proto/escape.h: control characters, line separators and changes of direction.
+// As in proto/base/escape.h: control characters, line separators and changes of direction.
 export const UNPRINTABLE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 export const utf8_bytes = (text) => [...new TextEncoder().encode(text)];
 const hex_escapes = (text) => utf8_bytes(text).map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('');

@@ -113,7 +113,7 @@ export function long_name(name, behind = 0) {
 
 export const empty = (title, ...rest) => h('div', {class: 'empty'}, h('b', {}, title), h('p', {}, rest));
 
-// The page's counterparts of shell_word and shell_operand in proto/escape.h, with the same results.
+// The page's counterparts of shell_word and shell_operand in proto/base/escape.h, with the same results.
 const octal_escapes = (text) =>
   utf8_bytes(text).map((byte) => (byte === 0 ? '\\134000' : `\\${byte.toString(8).padStart(3, '0')}`)).join('');
 export function in_shell(word) {

@@ -1,4 +1,4 @@
-#include "proto/subjects.h"
+#include "proto/base/subjects.h"
 
 #include <gmock/gmock.h>
 

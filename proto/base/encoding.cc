@@ -1,4 +1,4 @@
-#include "proto/encoding.h"
+#include "proto/base/encoding.h"
 
 #include <algorithm>
 #include <cstdint>

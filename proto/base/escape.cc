@@ -1,4 +1,4 @@
-#include "proto/escape.h"
+#include "proto/base/escape.h"
 
 #include <algorithm>
 #include <optional>

@@ -1,11 +1,11 @@
-#include "proto/address.h"
+#include "proto/base/address.h"
 
 #include <arpa/inet.h>
 
 #include <algorithm>
 #include <charconv>
 
-#include "proto/text.h"
+#include "proto/base/text.h"
 
 namespace topod {
 namespace {

@@ -1,4 +1,4 @@
-#include "proto/subjects.h"
+#include "proto/base/subjects.h"
 
 #include <algorithm>
 #include <array>
@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "proto/text.h"
+#include "proto/base/text.h"
 
 namespace topod {
 

@@ -1,4 +1,4 @@
-#include "proto/escape.h"
+#include "proto/base/escape.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck.h>

@@ -1,4 +1,4 @@
-#include "proto/check.h"
+#include "proto/base/check.h"
 
 #include <cstdio>
 #include <cstdlib>

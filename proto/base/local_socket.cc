@@ -1,4 +1,4 @@
-#include "proto/local_socket.h"
+#include "proto/base/local_socket.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>

@@ -1,4 +1,4 @@
-#include "proto/histogram.h"
+#include "proto/base/histogram.h"
 
 #include <gtest/gtest.h>
 
