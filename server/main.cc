@@ -8,12 +8,12 @@
 #include <string>
 
 #include "proto/base/escape.h"
+#include "server/app/named_files.h"
+#include "server/app/named_hosts.h"
+#include "server/app/server.h"
 #include "server/config/command_line.h"
 #include "server/config/logging.h"
-#include "server/named_files.h"
-#include "server/named_hosts.h"
 #include "server/recovery/startup.h"
-#include "server/server.h"
 #include "server/system/bus_errors.h"
 #include "storage/lmdb.h"
 #include "storage/verify.h"

@@ -18,7 +18,7 @@ struct LiveKey {
   void (*take)(Config& running, const Config& read);
 };
 
-// Whoever uses these values asks for them each time, or is told (server/server.cc).
+// Whoever uses these values asks for them each time, or is told (server/app/server.cc).
 constexpr LiveKey kLiveKeys[] = {
     {"logLevel", take_field<&Config::log_level>},
     {"4lw.commands.whitelist", take_field<&Config::four_letter_words>},

@@ -359,7 +359,7 @@ void Member::schedule_tick() {
   });
 }
 
-// As server/server.cc does it.
+// As server/app/server.cc does it.
 void Member::note_listed() {
   const zab::Membership& membership = process_->replica.zab().membership();
   knows_members_ |= membership.has_configuration();
@@ -376,7 +376,7 @@ std::set<ServerId> Member::departed_servers() const {
   return replica::departed_servers(process_->replica, config_.members, config_.begins_empty);
 }
 
-// As server/member_links.h does it.
+// As server/app/member_links.h does it.
 void Member::link_with_members() {
   const zab::Membership& membership = process_->replica.zab().membership();
   if (membership.revision() == process_->followed) return;

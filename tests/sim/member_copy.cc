@@ -30,7 +30,7 @@ Member::Member(const Member& original, Place place)
   durable_logs_.copied(instance_, machine());
 }
 
-// As server/member_links.cc does it, but after the turn.
+// As server/app/member_links.cc does it, but after the turn.
 void Member::end_as_copy() {
   world_.after(0, [this, life = life_] {
     if (life != life_) return;

@@ -1,4 +1,4 @@
-#include "server/door.h"
+#include "server/app/door.h"
 
 #include <ctime>
 #include <utility>
@@ -7,11 +7,11 @@
 
 #include "proto/base/error.h"
 #include "proto/base/local_socket.h"
+#include "server/app/own_session.h"
 #include "server/config/logging.h"
 #include "server/config/text_file.h"
 #include "server/join/invitations.h"
 #include "server/join/token.h"
-#include "server/own_session.h"
 #include "server/state/configuration.h"
 #include "server/state/path.h"
 

@@ -12,7 +12,7 @@
 
 #include <asio/io_context.hpp>
 
-#include "server/certificate_ends.h"
+#include "server/app/certificate_ends.h"
 #include "server/tls/port_keys.h"
 
 namespace topod::server {

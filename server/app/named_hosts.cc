@@ -1,11 +1,11 @@
-#include "server/named_hosts.h"
+#include "server/app/named_hosts.h"
 
 #include <string>
 #include <vector>
 
+#include "server/app/options.h"
 #include "server/config/logging.h"
 #include "server/net/listening_socket.h"
-#include "server/options.h"
 
 namespace topod::server {
 

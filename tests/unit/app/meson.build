@@ -1,8 +1,8 @@
-test('server', executable('server_test',
+test('app', executable('app_test',
     'certificate_ends_test.cc',
     'options_test.cc',
-    '../../../server/certificate_ends.cc',
-    '../../../server/options.cc',
+    '../../../server/app/certificate_ends.cc',
+    '../../../server/app/options.cc',
     kwargs : test_program,
     dependencies : [loop_dep, net_dep, gtest_main_dep, gmock_dep]),
   protocol : 'gtest', suite : unit_suites)

@@ -1,4 +1,4 @@
-#include "server/key_watch.h"
+#include "server/app/key_watch.h"
 
 #include <chrono>
 #include <ctime>

@@ -1,4 +1,4 @@
-#include "server/server.h"
+#include "server/app/server.h"
 
 #include <algorithm>
 #include <chrono>
@@ -10,12 +10,12 @@
 #include <system_error>
 
 #include "proto/base/local_socket.h"
+#include "server/app/options.h"
 #include "server/config/changes.h"
 #include "server/config/logging.h"
 #include "server/config/operator_key.h"
 #include "server/config/text_file.h"
 #include "server/config/version.h"
-#include "server/options.h"
 #include "server/recovery/feature_level.h"
 #include "server/recovery/founding_zxid.h"
 #include "server/recovery/listed_members.h"

@@ -1,4 +1,4 @@
-#include "server/client_access.h"
+#include "server/app/client_access.h"
 
 #include <algorithm>
 #include <utility>

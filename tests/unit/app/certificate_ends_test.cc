@@ -1,4 +1,4 @@
-#include "server/certificate_ends.h"
+#include "server/app/certificate_ends.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

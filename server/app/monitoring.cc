@@ -1,11 +1,11 @@
-#include "server/monitoring.h"
+#include "server/app/monitoring.h"
 
 #include <chrono>
 #include <utility>
 
+#include "server/app/options.h"
 #include "server/config/logging.h"
 #include "server/net/listening_socket.h"
-#include "server/options.h"
 #include "server/record/record_file.h"
 
 namespace topod::server {

@@ -22,8 +22,8 @@
 #include <asio/io_context.hpp>
 
 #include "proto/base/error.h"
+#include "server/app/door.h"
 #include "server/config/config.h"
-#include "server/door.h"
 #include "server/loop/event_loop.h"
 #include "server/loop/log_adapter.h"
 #include "server/loop/snapshot_adapter.h"

@@ -1,12 +1,12 @@
-#include "server/named_files.h"
+#include "server/app/named_files.h"
 
 #include <filesystem>
 #include <string>
 #include <system_error>
 
+#include "server/app/options.h"
 #include "server/config/logging.h"
 #include "server/http/tokens.h"
-#include "server/options.h"
 #include "server/sasl/credentials.h"
 #include "server/tls/port_keys.h"
 #include "storage/data_dir.h"

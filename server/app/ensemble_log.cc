@@ -1,4 +1,4 @@
-#include "server/ensemble_log.h"
+#include "server/app/ensemble_log.h"
 
 #include <string>
 #include <utility>

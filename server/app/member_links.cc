@@ -1,4 +1,4 @@
-#include "server/member_links.h"
+#include "server/app/member_links.h"
 
 #include <algorithm>
 #include <chrono>
@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "server/admin/members_in_file.h"
+#include "server/app/options.h"
 #include "server/config/logging.h"
 #include "server/config/peer_trust.h"
 #include "server/net/peer_acceptor.h"
-#include "server/options.h"
 #include "server/recovery/lost_data.h"
 #include "server/replica/known_members.h"
 #include "server/state/configuration.h"

@@ -1,5 +1,5 @@
 // What a configuration means to the parts of a server.
-#include "server/options.h"
+#include "server/app/options.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/own_session.h"
+#include "server/app/own_session.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>

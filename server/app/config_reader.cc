@@ -1,4 +1,4 @@
-#include "server/config_reader.h"
+#include "server/app/config_reader.h"
 
 #include <utility>
 
