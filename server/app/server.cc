@@ -20,7 +20,7 @@
 #include "server/recovery/founding_zxid.h"
 #include "server/recovery/listed_members.h"
 #include "server/recovery/replica_config.h"
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/requests.h"
 #include "server/system/bus_errors.h"
 #include "server/system/clock.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "proto/base/mutants.h"
-#include "server/state/etcd_deletions.h"
+#include "server/state/etcd/deletions.h"
 #include "server/state/rewind_mark.h"
 
 namespace topod::replica {

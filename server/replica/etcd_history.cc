@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "proto/etcd.pb.h"
-#include "server/state/etcd_wire.h"
+#include "server/state/etcd/wire.h"
 
 namespace topod::replica {
 

@@ -1,7 +1,7 @@
 #include "server/replica/etcd_locks.h"
 
-#include "server/state/etcd_keys.h"
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/keys.h"
+#include "server/state/etcd/requests.h"
 
 namespace topod::replica {
 

@@ -15,7 +15,7 @@
 #include "proto/ids.h"
 #include "server/replica/etcd_calls.h"
 #include "server/replica/forwarding.h"
-#include "server/state/etcd_read.h"
+#include "server/state/etcd/read.h"
 #include "server/state/state.h"
 
 namespace topod::replica {

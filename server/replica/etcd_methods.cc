@@ -5,7 +5,7 @@
 #include "proto/base/mutants.h"
 #include "server/replica/etcd_clients.h"
 #include "server/replica/etcd_cluster.h"
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd/keys.h"
 
 namespace topod::replica {
 

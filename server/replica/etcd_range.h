@@ -11,7 +11,7 @@
 #include "proto/ids.h"
 #include "server/replica/etcd_calls.h"
 #include "server/replica/etcd_history.h"
-#include "server/state/etcd_listing.h"
+#include "server/state/etcd/listing.h"
 #include "server/state/state.h"
 
 namespace topod::replica {

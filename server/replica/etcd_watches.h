@@ -22,8 +22,8 @@
 #include "server/replica/etcd_answers.h"
 #include "server/replica/etcd_calls.h"
 #include "server/replica/etcd_history.h"
-#include "server/state/etcd_keys.h"
-#include "server/state/etcd_missed.h"
+#include "server/state/etcd/keys.h"
+#include "server/state/etcd/missed.h"
 #include "server/state/evaluate.h"
 #include "server/state/state.h"
 

@@ -5,7 +5,7 @@
 
 #include "proto/jute.h"
 #include "proto/limits.h"
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd/keys.h"
 
 namespace topod::replica {
 

@@ -9,9 +9,9 @@
 #include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
 #include "proto/instance.h"
-#include "server/state/etcd_deletions.h"
-#include "server/state/etcd_requests.h"
-#include "server/state/evaluate_etcd.h"
+#include "server/state/etcd/deletions.h"
+#include "server/state/etcd/evaluate.h"
+#include "server/state/etcd/requests.h"
 #include "server/state/evaluation.h"
 
 namespace topod::state {

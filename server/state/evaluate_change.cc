@@ -2,7 +2,7 @@
 #include <limits>
 
 #include "proto/base/mutants.h"
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd/keys.h"
 #include "server/state/evaluation.h"
 #include "server/state/path.h"
 

@@ -7,8 +7,8 @@
 
 #include "proto/base/check.h"
 #include "proto/entry.pb.h"
-#include "server/state/etcd_deletions.h"
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/deletions.h"
+#include "server/state/etcd/requests.h"
 
 namespace topod::state {
 namespace {

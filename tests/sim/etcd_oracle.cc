@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "proto/jute.h"
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/requests.h"
 #include "tests/sim/history.h"
 
 namespace topod::sim {

@@ -6,7 +6,7 @@
 #include "server/recovery/lost_data.h"
 #include "server/recovery/replay.h"
 #include "server/recovery/replica_config.h"
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/requests.h"
 #include "storage/log_recovery.h"
 #include "tests/sim/process.h"
 

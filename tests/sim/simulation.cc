@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/requests.h"
 #include "tests/sim/client.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/epilogues.h"

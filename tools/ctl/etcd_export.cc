@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "server/state/etcd_names.h"
+#include "server/state/etcd/names.h"
 #include "tools/ctl/text.h"
 
 namespace topod::ctl {

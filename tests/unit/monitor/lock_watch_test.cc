@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/state/etcd_keys.h"
-#include "tests/unit/state/etcd_driver.h"
+#include "server/state/etcd/keys.h"
+#include "tests/unit/state/etcd/driver.h"
 
 namespace topod::monitor {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "proto/etcd.pb.h"
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/requests.h"
 #include "tests/unit/replica/ensemble_driver.h"
 
 namespace topod::replica {

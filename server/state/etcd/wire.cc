@@ -1,4 +1,4 @@
-#include "server/state/etcd_wire.h"
+#include "server/state/etcd/wire.h"
 
 #include <google/protobuf/io/coded_stream.h>
 

@@ -1,12 +1,12 @@
-#include "server/state/etcd_read.h"
+#include "server/state/etcd/read.h"
 
 #include <algorithm>
 #include <string>
 #include <vector>
 
 #include "proto/base/error.h"
-#include "server/state/etcd_keys.h"
-#include "server/state/etcd_listing.h"
+#include "server/state/etcd/keys.h"
+#include "server/state/etcd/listing.h"
 
 namespace topod::state {
 

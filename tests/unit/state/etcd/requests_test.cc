@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "server/state/etcd_keys.h"
-#include "server/state/etcd_missed.h"
-#include "tests/unit/state/etcd_driver.h"
+#include "server/state/etcd/keys.h"
+#include "server/state/etcd/missed.h"
+#include "tests/unit/state/etcd/driver.h"
 
 namespace topod::state {
 namespace {

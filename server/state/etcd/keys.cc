@@ -1,11 +1,11 @@
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd/keys.h"
 
 #include <algorithm>
 #include <charconv>
 
-#include "server/state/etcd_names.h"
-#include "server/state/etcd_requests.h"
-#include "server/state/key_walk.h"
+#include "server/state/etcd/key_walk.h"
+#include "server/state/etcd/names.h"
+#include "server/state/etcd/requests.h"
 #include "server/state/path.h"
 
 namespace topod::state {

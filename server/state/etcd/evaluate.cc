@@ -1,4 +1,4 @@
-#include "server/state/evaluate_etcd.h"
+#include "server/state/etcd/evaluate.h"
 
 #include <algorithm>
 #include <string>
@@ -7,9 +7,9 @@
 
 #include "proto/base/error.h"
 #include "proto/base/mutants.h"
-#include "server/state/etcd_keys.h"
-#include "server/state/etcd_read.h"
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/keys.h"
+#include "server/state/etcd/read.h"
+#include "server/state/etcd/requests.h"
 #include "server/state/evaluation.h"
 #include "server/state/path.h"
 

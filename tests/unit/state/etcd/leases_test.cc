@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "server/state/etcd_keys.h"
-#include "server/state/key_walk.h"
-#include "tests/unit/state/etcd_driver.h"
+#include "server/state/etcd/key_walk.h"
+#include "server/state/etcd/keys.h"
+#include "tests/unit/state/etcd/driver.h"
 #include "tests/unit/state/row_store.h"
 
 namespace topod::state {

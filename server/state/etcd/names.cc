@@ -1,4 +1,4 @@
-#include "server/state/etcd_names.h"
+#include "server/state/etcd/names.h"
 
 #include <charconv>
 #include <cstdint>

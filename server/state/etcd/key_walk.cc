@@ -1,10 +1,10 @@
-#include "server/state/key_walk.h"
+#include "server/state/etcd/key_walk.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "server/state/etcd_names.h"
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/names.h"
+#include "server/state/etcd/requests.h"
 #include "server/state/path.h"
 
 namespace topod::state {

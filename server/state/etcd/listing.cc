@@ -1,4 +1,4 @@
-#include "server/state/etcd_listing.h"
+#include "server/state/etcd/listing.h"
 
 #include <google/protobuf/io/coded_stream.h>
 
@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "proto/base/error.h"
-#include "server/state/etcd_deletions.h"
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd/deletions.h"
+#include "server/state/etcd/keys.h"
 #include "server/state/rewind_mark.h"
 
 namespace topod::state {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "proto/etcd.pb.h"
-#include "server/state/etcd_read.h"
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/read.h"
+#include "server/state/etcd/requests.h"
 #include "tests/unit/state/state_driver.h"
 
 namespace topod::state {

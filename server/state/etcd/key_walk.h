@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "proto/ids.h"
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd/keys.h"
 #include "server/state/state.h"
 
 namespace topod::state {

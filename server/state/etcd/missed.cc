@@ -1,9 +1,9 @@
-#include "server/state/etcd_missed.h"
+#include "server/state/etcd/missed.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "server/state/etcd_deletions.h"
+#include "server/state/etcd/deletions.h"
 
 namespace topod::state {
 

@@ -13,8 +13,8 @@
 
 #include "proto/ids.h"
 #include "server/state/acl.h"
-#include "server/state/etcd_keys.h"
-#include "server/state/key_walk.h"
+#include "server/state/etcd/key_walk.h"
+#include "server/state/etcd/keys.h"
 #include "server/state/state.h"
 
 namespace topod::state {

@@ -1,11 +1,11 @@
-#include "server/state/etcd_changes.h"
+#include "server/state/etcd/changes.h"
 
 #include <algorithm>
 #include <string_view>
 #include <tuple>
 #include <utility>
 
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd/keys.h"
 
 namespace topod::state {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/unit/state/etcd_driver.h"
+#include "tests/unit/state/etcd/driver.h"
 
 namespace topod::state {
 namespace {

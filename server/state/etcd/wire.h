@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/state/etcd_read.h"
+#include "server/state/etcd/read.h"
 #include "server/state/tree.h"
 
 namespace topod::state {

@@ -1,6 +1,6 @@
 // Listings of etcd's API that are made in pieces, beside those that are made at once, and both
 // beside a walk over all znodes.
-#include "server/state/etcd_listing.h"
+#include "server/state/etcd/listing.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@
 #include <array>
 #include <random>
 
-#include "tests/unit/state/etcd_driver.h"
+#include "tests/unit/state/etcd/driver.h"
 
 namespace topod::state {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/state/etcd_deletions.h"
+#include "server/state/etcd/deletions.h"
 
 #include <algorithm>
 #include <charconv>
@@ -8,9 +8,9 @@
 
 #include "proto/base/mutants.h"
 #include "proto/base/text.h"
-#include "server/state/etcd_changes.h"
-#include "server/state/etcd_names.h"
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/changes.h"
+#include "server/state/etcd/names.h"
+#include "server/state/etcd/requests.h"
 #include "server/state/path.h"
 #include "server/state/tree_writer.h"
 

@@ -1,4 +1,4 @@
-#include "server/state/etcd_requests.h"
+#include "server/state/etcd/requests.h"
 
 #include <algorithm>
 #include <charconv>
@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "server/state/etcd_keys.h"
-#include "server/state/etcd_names.h"
-#include "server/state/key_walk.h"
+#include "server/state/etcd/key_walk.h"
+#include "server/state/etcd/keys.h"
+#include "server/state/etcd/names.h"
 #include "server/state/path.h"
 
 namespace topod::state {

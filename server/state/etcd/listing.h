@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "proto/etcd.pb.h"
-#include "server/state/etcd_read.h"
-#include "server/state/etcd_wire.h"
-#include "server/state/key_walk.h"
+#include "server/state/etcd/key_walk.h"
+#include "server/state/etcd/read.h"
+#include "server/state/etcd/wire.h"
 #include "server/state/state.h"
 
 namespace topod::state {

@@ -1,5 +1,5 @@
 // The list of deletions, and what the state tells a watch that has been away.
-#include "server/state/etcd_missed.h"
+#include "server/state/etcd/missed.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "server/state/etcd_deletions.h"
+#include "server/state/etcd/deletions.h"
 #include "server/state/path.h"
-#include "tests/unit/state/etcd_driver.h"
+#include "tests/unit/state/etcd/driver.h"
 #include "tests/unit/state/row_store.h"
 
 namespace topod::state {

@@ -20,7 +20,7 @@
 
 #include "proto/ids.h"
 #include "server/state/acl.h"
-#include "server/state/etcd_keys.h"
+#include "server/state/etcd/keys.h"
 #include "server/state/evaluate.h"
 #include "server/state/state.h"
 
