@@ -8,7 +8,7 @@
 
 #include "server/grpc/message_queue.h"
 #include "server/grpc/message_reader.h"
-#include "server/replica/etcd_calls.h"
+#include "server/replica/etcd/calls.h"
 
 namespace topod::grpc {
 

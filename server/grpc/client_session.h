@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "proto/limits.h"
-#include "server/replica/etcd_calls.h"
+#include "server/replica/etcd/calls.h"
 
 namespace topod::grpc {
 

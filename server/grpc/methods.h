@@ -6,7 +6,7 @@
 
 #include <tl/expected.hpp>
 
-#include "server/replica/etcd_calls.h"
+#include "server/replica/etcd/calls.h"
 
 namespace topod::grpc {
 

@@ -24,7 +24,7 @@
 
 #include "server/grpc/call.h"
 #include "server/grpc/client_session.h"
-#include "server/replica/etcd_calls.h"
+#include "server/replica/etcd/calls.h"
 
 namespace topod::grpc {
 

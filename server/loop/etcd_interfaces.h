@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "proto/ids.h"
-#include "server/replica/etcd_calls.h"
+#include "server/replica/etcd/calls.h"
 #include "server/state/state.h"
 
 namespace topod::loop {

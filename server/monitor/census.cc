@@ -6,7 +6,7 @@
 
 #include "server/config/logging.h"
 #include "server/replica/client_figures.h"
-#include "server/replica/etcd_calls.h"
+#include "server/replica/etcd/calls.h"
 
 namespace topod::monitor {
 

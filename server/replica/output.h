@@ -13,7 +13,7 @@
 #include "proto/ids.h"
 #include "server/replica/audited.h"
 #include "server/replica/client_bytes.h"
-#include "server/replica/etcd_calls.h"
+#include "server/replica/etcd/calls.h"
 #include "server/replica/login.h"
 #include "server/zab/output.h"
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "proto/etcd.pb.h"
-#include "server/replica/etcd_calls.h"
+#include "server/replica/etcd/calls.h"
 #include "tests/sim/history.h"
 #include "tests/sim/network.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/replica/local_writes.h"
+#include "server/replica/zk/local_writes.h"
 
 namespace topod::sim {
 

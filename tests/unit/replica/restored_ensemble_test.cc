@@ -2,7 +2,7 @@
 #include "proto/base/check.h"
 #include "server/recovery/rewind.h"
 #include "server/state/rewind_mark.h"
-#include "tests/unit/replica/etcd_fixture.h"
+#include "tests/unit/replica/etcd/fixture.h"
 
 namespace topod::replica {
 namespace {

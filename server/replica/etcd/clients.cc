@@ -1,0 +1,375 @@
+#include "server/replica/etcd/clients.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "proto/base/mutants.h"
+#include "server/state/etcd/deletions.h"
+#include "server/state/rewind_mark.h"
+
+namespace topod::replica {
+
+namespace {
+// Numbers of syncs above this are ours; those of ZooKeeper's clients stay below. So do the numbers
+// of connections: `Forwarding` knows our writes each by a name of its own.
+constexpr uint64_t kEtcdNumbers = uint64_t{1} << 63;
+constexpr int64_t kEndAgainMs = 1'000;
+constexpr int64_t kAskForDeletionsMs = 1'000;
+
+int32_t op_of(EtcdMethod method) { return Usage::kEtcdOps + static_cast<int32_t>(method); }
+}  // namespace
+
+EtcdClients::EtcdClients(const Parts& parts)
+    : parts_(parts),
+      answers_(parts.config, parts.state, parts.zab),
+      watches_(parts.config, parts.state, connections_, answers_),
+      locks_(parts.state, parts.forwarding),
+      last_number_(kEtcdNumbers) {}
+
+// ---- connections and calls -------------------------------------------------------------------
+
+void EtcdClients::opened(ConnectionId id, std::string_view address, uint16_t port,
+                         std::string url) {
+  if (!std::exchange(is_active_, true)) watches_.begin();
+  Connection& connection = connections_.add(id);
+  connection.address = address;
+  connection.port = port;
+  urls_[id] = std::move(url);
+  connection.is_authenticated_enough = parts_.config.required_schemes.empty();
+  proved(id, {{std::string(state::kSchemeIp), connection.address}});
+}
+
+void EtcdClients::proved(ConnectionId id, std::vector<state::AuthId> ids) {
+  Connection* const connection = connections_.find(id);
+  if (connection == nullptr) return;
+  // Of too many to be kept, it has none.
+  static_cast<void>(connection->add_ids(std::move(ids), parts_.config.required_schemes));
+}
+
+void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::string_view bytes,
+                          Moment now) {
+  Connection* const connection = connections_.find(stream.connection);
+  if (connection == nullptr) return;
+  now_ = now;
+  connection->usage.asked(bytes.size());
+  connection->usage.vote(op_of(method));
+  Call& call = calls_[stream];
+  call.method = method;
+  ++call.unanswered;
+  if (!connection->is_authenticated_enough) return refuse(stream, etcd::kDenied);
+  const bool is_probe = method == EtcdMethod::kHealth || method == EtcdMethod::kHealthWatch ||
+                        method == EtcdMethod::kStatus;
+  if (!deletions_due_ms_ && !is_probe) {
+    deletions_due_ms_ = now.monotonic_ms();
+    ask_for_deletions();
+  }
+  if (!is_probe && (!held_.empty() || state::pending_rewind(parts_.state) != SessionId{})) {
+    held_.push_back({stream, method, std::string(bytes), {}, -1});
+    return;
+  }
+  take(stream, method, bytes);
+}
+
+// Until the first leader has stamped the mark of a rewind, the revision may be lower than the ones
+// that clients saw after an earlier restore of the same backup.
+void EtcdClients::release_held() {
+  if (held_.empty() || state::pending_rewind(parts_.state) != SessionId{}) return;
+  for (const Read& held : std::exchange(held_, {})) {
+    if (calls_.contains(held.stream)) take(held.stream, held.method, held.message);
+  }
+}
+
+void EtcdClients::ended(const EtcdStream& stream) {
+  const auto call = calls_.find(stream);
+  // Watches go on until they are cancelled.
+  if (call == calls_.end() || call->second.method != EtcdMethod::kLeaseKeepAlive) return;
+  call->second.has_ended = true;
+  if (call->second.unanswered == 0) end(stream, {});
+}
+
+void EtcdClients::answered(const EtcdStream& stream) {
+  const auto call = calls_.find(stream);
+  if (call == calls_.end()) return;
+  --call->second.unanswered;
+  if (!is_streaming(call->second.method)) {
+    calls_.erase(call);
+  } else if (call->second.has_ended && call->second.unanswered == 0) {
+    end(stream, {});
+  }
+}
+
+void EtcdClients::end(const EtcdStream& stream, EtcdStatus status) {
+  if (!calls_.contains(stream)) return;
+  answers_.end(stream, std::move(status));
+  cancelled(stream);
+}
+
+void EtcdClients::cancelled(const EtcdStream& stream) {
+  const auto call = calls_.find(stream);
+  if (call == calls_.end()) return;
+  if (call->second.method == EtcdMethod::kWatch) watches_.remove(stream);
+  if (call->second.method == EtcdMethod::kLock) locks_.give_up(stream, now_);
+  if (call->second.write != 0) forget_write(call->second.write);
+  calls_.erase(call);
+}
+
+void EtcdClients::closed(ConnectionId id) {
+  for (auto next = calls_.lower_bound({id, 0});
+       next != calls_.end() && next->first.connection == id;) {
+    cancelled((next++)->first);
+  }
+  full_.erase(id);
+  urls_.erase(id);
+  connections_.remove(id);
+}
+
+void EtcdClients::collect(std::vector<EtcdAnswer>& answers) {
+  answers_.take(answers);
+  for (const EtcdAnswer& answer : answers) {
+    Connection* const connection = connections_.find(answer.stream.connection);
+    if (connection == nullptr || !answer.message) continue;
+    // Its call may be forgotten by now. What is long is a range, or events.
+    const EtcdMethod method = answer.end ? EtcdMethod::kRange : EtcdMethod::kWatch;
+    connection->usage.answered(op_of(method), 0, static_cast<int64_t>(answer.message->size()));
+  }
+}
+
+void EtcdClients::set_full(ConnectionId id, bool is_full) {
+  full_.erase(id);
+  if (is_full) full_.insert(id);
+}
+
+void EtcdClients::end_all(const etcd::Refusal& why, bool with_watches) {
+  while (!writes_.empty()) end(writes_.begin()->second.stream, etcd::kTimedOut.status());
+  std::erase_if(
+      held_, [&](const Read& held) { return with_watches || held.method != EtcdMethod::kWatch; });
+  gathered_.clear();
+  asked_.clear();
+  confirmed_.clear();
+  ranges_.clear();
+  postponed_.clear();
+  for (auto next = calls_.begin(); next != calls_.end();) {
+    const auto [stream, call] = *next++;
+    const bool is_watch = call.method == EtcdMethod::kWatch;
+    // "no leader" ends the watches of etcd's client; after this they go on elsewhere.
+    if (!is_watch || with_watches) end(stream, (is_watch ? etcd::kLeaderChanged : why).status());
+  }
+}
+
+// ---- writes ----------------------------------------------------------------------------------
+
+std::optional<etcd::Refusal> EtcdClients::why_not_write(bool makes_space) const {
+  if (is_hopeless_) return etcd::kNoLeader;
+  if (parts_.state.feature_level < state::kEtcdLevel) return etcd::kTooOldMembers;
+  const zab::Need need = makes_space ? zab::Need::kReserve : zab::Need::kRoom;
+  if (!admits(parts_.forwarding.disk_space(), need)) return etcd::kNoSpace;
+  return std::nullopt;
+}
+
+void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
+                        bool makes_space) {
+  if (const auto why = why_not_write(makes_space)) {
+    refuse(stream, *why);
+    return;
+  }
+  const Connection& connection = *connections_.find(stream.connection);
+  entry_.clear_time_ms();
+  const uint64_t number = parts_.forwarding.number(entry_);
+  entry::ClientWrite& write = *entry_.mutable_etcd_write();
+  write.Clear();  // it keeps its memory, which that of the entry would free
+  write.set_connection(stream.connection.value());
+  write.set_op(static_cast<int32_t>(op));
+  write.mutable_body()->assign(bytes);
+  for (const state::AuthId& id : connection.ids) {
+    entry::AuthId* const copy = write.add_auth_ids();
+    copy->set_scheme(id.scheme);
+    copy->set_id(id.id);
+  }
+  write.set_skip_acl(parts_.config.skip_acl || connection.is_super);
+  write.set_enforce_quota(parts_.config.enforce_quota);
+  writes_[number] = {stream, bytes.size(), now_.monotonic_us};
+  write_bytes_ += bytes.size();
+  calls_.at(stream).write = number;
+  parts_.forwarding.submit(entry_, ConnectionId(kEtcdNumbers | number), now_);
+}
+
+bool EtcdClients::waits_for(ConnectionId name) const {
+  return (name.value() & kEtcdNumbers) != 0 && writes_.contains(name.value() & ~kEtcdNumbers);
+}
+
+void EtcdClients::forget_write(uint64_t number) {
+  const auto write = writes_.find(number);
+  write_bytes_ -= write->second.bytes;
+  writes_.erase(write);
+}
+
+void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effects, Moment now) {
+  // Whoever leads counts the time of leases, wherever their clients are.
+  if (entry.has_etcd_write()) {
+    if (effects.session != SessionId{}) {
+      parts_.tracker.touch(*parts_.state.sessions.find(effects.session), now);
+    }
+    if (effects.closed_session != SessionId{}) parts_.tracker.forget(effects.closed_session);
+  }
+  if (!is_active_) return;
+  now_ = now;
+  watches_.applied(effects);
+  if (entry.has_etcd_write() && !effects.ignored) answer_write(entry, effects);
+  if (effects.may_delete) answer_locks();
+}
+
+void EtcdClients::answer_write(const entry::Entry& entry, const state::Effects& effects) {
+  if (!parts_.forwarding.is_ours(entry.origin())) return;
+  const auto found = writes_.find(entry.origin().forward_number());
+  const bool is_queued = effects.etcd_code == 0 &&
+                         entry.etcd_write().op() == static_cast<int32_t>(state::EtcdWrite::kLock);
+  if (found == writes_.end()) {
+    if (is_queued) locks_.queued(std::nullopt, entry.etcd_write(), effects.body, now_);
+    return;
+  }
+  const EtcdStream stream = found->second.stream;
+  const int64_t took_us = now_.monotonic_us - found->second.arrived_us;
+  forget_write(found->first);
+  Call& call = calls_.at(stream);
+  call.write = 0;
+  writes_us_.add(took_us);
+  Usage& usage = connections_.find(stream.connection)->usage;
+  usage.slowest_us.note(op_of(call.method), took_us);
+  usage.znodes += growth_by(effects);
+  if (is_queued) {
+    locks_.queued(stream, entry.etcd_write(), effects.body, now_);
+    return answer_locks();
+  }
+  if (effects.etcd_code != 0) {
+    answers_.end(stream, {effects.etcd_code, effects.body});
+  } else {
+    answers_.answer_with(stream, effects.body);
+  }
+  answered(stream);
+}
+
+// Who has no clients of etcd pays nothing for the list, so a server that has some asks for it.
+void EtcdClients::ask_for_deletions() {
+  if (!deletions_due_ms_ || now_.monotonic_ms() < *deletions_due_ms_) return;
+  if (parts_.state.feature_level < state::kWholeEtcdLevel || !parts_.forwarding.is_serving())
+    return;
+  deletions_due_ms_ = now_.monotonic_ms() + kAskForDeletionsMs;
+  if (state::lists_deletions(parts_.state) || why_not_write(false)) return;
+  entry_.Clear();
+  parts_.forwarding.number(entry_);
+  entry_.mutable_etcd_write()->set_op(static_cast<int32_t>(state::EtcdWrite::kListDeletions));
+  parts_.forwarding.submit(entry_, kThisServer, now_);
+}
+
+// ---- reads that the leader confirms ------------------------------------------------------------
+
+void EtcdClients::ask_leader() {
+  release_held();
+  if (gathered_.empty()) return;
+  const uint64_t number = ++last_number_;
+  const std::vector<Read>& reads = asked_[number] = std::exchange(gathered_, {});
+  if (!parts_.forwarding.is_ready()) return;  // `resume` follows
+  if (parts_.syncs.is_confirmed(parts_.state.applied)) {
+    // This server is alone, and has renewed the leases by itself.
+    static_cast<void>(renew(reads));
+    synced(number);
+  } else {
+    ask(number, reads);
+  }
+}
+
+void EtcdClients::ask(uint64_t number, const std::vector<Read>& reads) {
+  std::vector<SessionId> leases;
+  for (const Read& read : reads) {
+    if (read.method == EtcdMethod::kLeaseTimeToLive) leases.push_back(read.lease);
+  }
+  parts_.syncs.ask(number, renew(reads), leases);
+}
+
+// Returns what the leader must be told; nothing, if it is this server.
+std::vector<peer::Touch> EtcdClients::renew(const std::vector<Read>& reads) {
+  std::vector<peer::Touch> touches;
+  for (const Read& read : reads) {
+    if (read.method != EtcdMethod::kLeaseKeepAlive) continue;
+    const state::Session* const session = parts_.state.sessions.find(read.lease);
+    // Sessions of ZooKeeper's clients are none of our business.
+    if (session != nullptr && !state::is_lease(*session)) continue;
+    if (!parts_.tracker.is_active()) {
+      // Perhaps it was granted by another member, and is not known here yet.
+      if (!MUTANT(EtcdRenewalsLost)) touches.push_back(touch_of(read.lease, 0));
+    } else if (session != nullptr) {
+      parts_.tracker.touch(*session, now_);
+    }
+  }
+  return touches;
+}
+
+void EtcdClients::told_ends(uint64_t number,
+                            const google::protobuf::RepeatedField<int64_t>& left_ms) {
+  const auto asked = asked_.find(number);
+  if (asked == asked_.end()) return;
+  auto next = left_ms.begin();
+  for (Read& read : asked->second) {
+    if (read.method != EtcdMethod::kLeaseTimeToLive || next == left_ms.end()) continue;
+    read.left_ms = *next++;
+  }
+}
+
+void EtcdClients::resume() {
+  is_hopeless_ = false;
+  for (const auto& [number, reads] : asked_) ask(number, reads);
+}
+
+bool EtcdClients::synced(uint64_t number) {
+  if (number < kEtcdNumbers) return false;
+  const auto found = asked_.find(number);
+  if (found == asked_.end()) return true;
+  std::move(found->second.begin(), found->second.end(), std::back_inserter(confirmed_));
+  asked_.erase(found);
+  return true;
+}
+
+void EtcdClients::answer_reads() {
+  has_more_reads_ = false;
+  if (!is_active_) return;
+  if (!confirmed_.empty() || !ranges_.empty() || !postponed_.empty()) answer_confirmed();
+  if (watches_.are_behind()) watches_.catch_up();
+}
+
+void EtcdClients::answer_confirmed() {
+  const size_t ranges = ranges_.size();
+  std::deque<Read> waiting;
+  while (!confirmed_.empty() && answers_.bytes() < limits::kTurnWorkBytes) {
+    Read read = std::move(confirmed_.front());
+    confirmed_.pop_front();
+    if (!calls_.contains(read.stream)) continue;
+    if (full_.contains(read.stream.connection)) {
+      waiting.push_back(std::move(read));
+    } else {
+      carry_out(read);
+    }
+  }
+  if (ranges_.size() == ranges) go_on_with_a_range();  // else one has begun in this turn
+  has_more_reads_ = !confirmed_.empty() || !ranges_.empty();
+  confirmed_.insert(confirmed_.begin(), std::make_move_iterator(waiting.begin()),
+                    std::make_move_iterator(waiting.end()));
+}
+
+// ---- time --------------------------------------------------------------------------------------
+
+void EtcdClients::tick(Moment now, std::optional<int64_t> leaderless_ms) {
+  if (!is_active_) return;
+  now_ = now;
+  watches_.tick(now);
+  ask_for_deletions();
+  const int64_t now_ms = now.monotonic_ms();
+  is_hopeless_ = leaderless_ms && now_ms - *leaderless_ms > parts_.config.failover_hold_ms;
+  if (!is_hopeless_) return;
+  // Clients come back with their watches at once, and perhaps to this server again.
+  const bool with_watches = now_ms - ended_ms_ >= kEndAgainMs;
+  if (with_watches) ended_ms_ = now_ms;
+  end_all(etcd::kNoLeader, with_watches);
+}
+
+}  // namespace topod::replica

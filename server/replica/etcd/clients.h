@@ -1,0 +1,203 @@
+// The clients of etcd's API that are connected to this server, and their calls.
+//
+// A client spreads its calls over all members and expects each to know what any has answered. So a
+// read waits until the leader has confirmed what is committed, once for all that wait, unless it
+// asks for less. Writes go through the log and are held over a change of leader, as those of
+// ZooKeeper's clients. A lease belongs to no connection: the leader alone knows when it ends, so
+// each renewal is answered by it. Pure; one thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "proto/base/histogram.h"
+#include "proto/base/moment.h"
+#include "proto/entry.pb.h"
+#include "proto/etcd.pb.h"
+#include "proto/ids.h"
+#include "server/replica/config.h"
+#include "server/replica/connection_table.h"
+#include "server/replica/etcd/answers.h"
+#include "server/replica/etcd/calls.h"
+#include "server/replica/etcd/locks.h"
+#include "server/replica/etcd/range.h"
+#include "server/replica/etcd/watches.h"
+#include "server/replica/forwarding.h"
+#include "server/replica/session_tracker.h"
+#include "server/replica/syncs.h"
+#include "server/state/etcd/read.h"
+#include "server/state/etcd/requests.h"
+#include "server/state/evaluate.h"
+#include "server/state/state.h"
+#include "server/zab/zab.h"
+
+namespace topod::replica {
+
+class EtcdClients {
+ public:
+  struct Parts {
+    const ReplicaConfig& config;
+    const state::State& state;
+    const zab::Zab& zab;
+    SessionTracker& tracker;
+    Forwarding& forwarding;
+    Syncs& syncs;
+  };
+  explicit EtcdClients(const Parts& parts);
+
+  // ---- inputs --------------------------------------------------------------------------------
+  // `url`: where the client has reached this server.
+  void opened(ConnectionId id, std::string_view address, uint16_t port, std::string url);
+  // Identities that the client has proved before its first call.
+  void proved(ConnectionId id, std::vector<state::AuthId> ids);
+  // `bytes` need only live during the call.
+  void message(const EtcdStream& stream, EtcdMethod method, std::string_view bytes, Moment now);
+  // The client will send no more on this stream, and waits for its end.
+  void ended(const EtcdStream& stream);
+  // Nobody waits for an answer any more.
+  void cancelled(const EtcdStream& stream);
+  void closed(ConnectionId id);
+
+  // ---- what happens to the replica -----------------------------------------------------------
+  void applied(const entry::Entry& entry, const state::Effects& effects, Moment now);
+  // There is a leader again, who has heard of nothing that waits.
+  void resume();
+  // The end of a turn: asks the leader for the reads that have come in it.
+  void ask_leader();
+  // The leader says how long the leases of this round live.
+  void told_ends(uint64_t number, const google::protobuf::RepeatedField<int64_t>& left_ms);
+  // False: not a number of this class.
+  bool synced(uint64_t number);
+  // Answers reads that the leader has confirmed, and watches that are behind: about a turn's work.
+  void answer_reads();
+  // `leaderless_ms`: since when this server does not serve.
+  void tick(Moment now, std::optional<int64_t> leaderless_ms);
+  // Somebody waits for the write that was given to `Forwarding` under this name.
+  [[nodiscard]] bool waits_for(ConnectionId name) const;
+  // Ends all calls. What they have asked to write may still happen.
+  void end_all(const etcd::Refusal& why, bool with_watches = true);
+  // The state was replaced by a later one.
+  void state_replaced() { watches_.begin(); }
+
+  void collect(std::vector<EtcdAnswer>& answers);
+  // The client takes no answers, or does so again: its reads wait meanwhile.
+  void set_full(ConnectionId id, bool is_full);
+
+  // ---- for the driver's decisions and the administrator ---------------------------------------
+  [[nodiscard]] const Connection* find(ConnectionId id) const { return connections_.find(id); }
+  [[nodiscard]] const std::map<ConnectionId, Connection*>& by_id() const {
+    return connections_.by_id();
+  }
+  // From the turn that read a write to its answer, since the start.
+  [[nodiscard]] const Histogram& writes_us() const { return writes_us_; }
+  // Writes that wait for the log, and their bytes.
+  [[nodiscard]] size_t outstanding() const { return writes_.size(); }
+  [[nodiscard]] size_t outstanding_bytes() const { return write_bytes_; }
+  // `answer_reads` would answer some.
+  [[nodiscard]] bool has_more_reads() const { return has_more_reads_ || watches_.are_behind(); }
+  // There has been a client of etcd, so there is a history.
+  [[nodiscard]] bool is_active() const { return is_active_; }
+  [[nodiscard]] const EtcdWatches& watches() const { return watches_; }
+
+ private:
+  struct Call {
+    EtcdMethod method = EtcdMethod::kRange;
+    size_t unanswered = 0;   // messages
+    bool has_ended = false;  // the client has sent all
+    uint64_t write = 0;      // its number, if it is one
+  };
+  // What the leader must confirm.
+  struct Read {
+    EtcdStream stream;
+    EtcdMethod method = EtcdMethod::kRange;
+    std::string message;
+    SessionId lease = {};  // to be renewed, or whose end is asked for
+    int64_t left_ms = -1;  // until that; -1: not known
+  };
+  struct Write {
+    EtcdStream stream;
+    size_t bytes = 0;
+    int64_t arrived_us = 0;
+  };
+
+  // etcd_clients.cc
+  void write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
+             bool makes_space);
+  [[nodiscard]] std::optional<etcd::Refusal> why_not_write(bool makes_space) const;
+  void answer_write(const entry::Entry& entry, const state::Effects& effects);
+  void forget_write(uint64_t number);
+  void release_held();
+  void answer_locks();
+  void ask_for_deletions();
+  void answer_confirmed();
+  [[nodiscard]] std::vector<peer::Touch> renew(const std::vector<Read>& reads);
+  void ask(uint64_t number, const std::vector<Read>& reads);
+  void refuse(const EtcdStream& stream, const etcd::Refusal& why) { end(stream, why.status()); }
+  void end(const EtcdStream& stream, EtcdStatus status);
+  // An answer has been given to one message of the call.
+  void answered(const EtcdStream& stream);
+
+  // etcd_methods.cc
+  void take(const EtcdStream& stream, EtcdMethod method, std::string_view bytes);
+  // Asks the leader before it is carried out.
+  void wait(const EtcdStream& stream, EtcdMethod method, std::string_view bytes,
+            SessionId lease = {});
+  void carry_out(const Read& read);
+  // Makes a piece of its answer; a long one goes on in another turn.
+  void go_on(EtcdRange range);
+  void go_on_with_a_range();
+  // It begins anew later.
+  void postpone(const EtcdRange& range);
+  template <class Request>
+  void write_if_sound(const EtcdStream& stream, state::EtcdWrite op, const Request& request,
+                      std::string_view bytes, bool makes_space);
+  void range(const EtcdStream& stream, std::string_view bytes);
+  void txn(const EtcdStream& stream, std::string_view bytes);
+  void grant(const EtcdStream& stream, std::string_view bytes);
+  void lock(const EtcdStream& stream, std::string_view bytes);
+  void keep_alive(const EtcdStream& stream, SessionId lease);
+  void show_lease(const Read& read);
+  void list_leases(const EtcdStream& stream);
+  void list_members(const EtcdStream& stream);
+  [[nodiscard]] state::EtcdReader reader_of(const EtcdStream& stream) const;
+  // Nothing: it has been answered with an error.
+  template <class Request>
+  [[nodiscard]] std::optional<Request> parse(const EtcdStream& stream, std::string_view bytes);
+  template <class Response>
+  void answer(const EtcdStream& stream, state::EtcdResult<Response> response);
+
+  Parts parts_;
+  ConnectionTable connections_;
+  EtcdAnswers answers_;
+  EtcdWatches watches_;
+  EtcdLocks locks_;
+  std::map<EtcdStream, Call> calls_;
+  std::map<uint64_t, Write> writes_;  // by their forward numbers
+  size_t write_bytes_ = 0;
+  Histogram writes_us_;
+  std::vector<Read> held_;      // messages of any method, while a rewind is pending
+  std::vector<Read> gathered_;  // in this turn
+  std::map<uint64_t, std::vector<Read>> asked_;  // by the number that the leader was given
+  std::deque<Read> confirmed_;                   // and not answered yet
+  std::deque<EtcdRange> ranges_;                 // with a part of their answers
+  std::deque<Read> postponed_;                   // long ranges that found no room in there
+  std::set<ConnectionId> full_;
+  std::map<ConnectionId, std::string> urls_;  // where each of them has reached this server
+  bool has_more_reads_ = false;
+  uint64_t last_number_;
+  bool is_active_ = false;
+  // When to look whether deletions are listed; nothing: no client has needed them yet.
+  std::optional<int64_t> deletions_due_ms_;
+  bool is_hopeless_ = false;  // there has been no leader for too long
+  int64_t ended_ms_ = 0;      // when watches were last ended for that
+  Moment now_;
+  entry::Entry entry_;
+};
+
+}  // namespace topod::replica

@@ -1,0 +1,291 @@
+// What each method of etcd's API asks of this server.
+#include <algorithm>
+#include <utility>
+
+#include "proto/base/mutants.h"
+#include "server/replica/etcd/clients.h"
+#include "server/replica/etcd/cluster.h"
+#include "server/state/etcd/keys.h"
+
+namespace topod::replica {
+
+namespace {
+// Long answers to ranges that are made at the same time: each takes memory.
+constexpr size_t kLongRangesMax = 4;
+// HealthCheckResponse: its only field is the status, SERVING or NOT_SERVING.
+constexpr std::string_view kServing("\x08\x01", 2);
+constexpr std::string_view kNotServing("\x08\x02", 2);
+}  // namespace
+
+template <class Request>
+std::optional<Request> EtcdClients::parse(const EtcdStream& stream, std::string_view bytes) {
+  Request request;
+  if (request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return request;
+  refuse(stream, etcd::kUndecodable);
+  return std::nullopt;
+}
+
+template <class Response>
+void EtcdClients::answer(const EtcdStream& stream, state::EtcdResult<Response> response) {
+  if (!response) {
+    refuse(stream, response.error());
+    return;
+  }
+  answers_.answer(stream, std::move(*response));
+  answered(stream);
+}
+
+state::EtcdReader EtcdClients::reader_of(const EtcdStream& stream) const {
+  const Connection& connection = *connections_.find(stream.connection);
+  return {.ids = connection.ids, .skip_acl = parts_.config.skip_acl || connection.is_super};
+}
+
+void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_view bytes) {
+  switch (method) {
+    case EtcdMethod::kRange: range(stream, bytes); break;
+    case EtcdMethod::kPut:
+      if (const auto request = parse<etcd::PutRequest>(stream, bytes)) {
+        write_if_sound(stream, state::EtcdWrite::kPut, *request, bytes, false);
+      }
+      break;
+    case EtcdMethod::kDeleteRange:
+      if (const auto request = parse<etcd::DeleteRangeRequest>(stream, bytes)) {
+        write_if_sound(stream, state::EtcdWrite::kDeleteRange, *request, bytes, true);
+      }
+      break;
+    case EtcdMethod::kTxn: txn(stream, bytes); break;
+    case EtcdMethod::kWatch:
+      if (const auto request = parse<etcd::WatchRequest>(stream, bytes)) {
+        watches_.message(stream, *request);
+      }
+      break;
+    case EtcdMethod::kLeaseGrant: grant(stream, bytes); break;
+    case EtcdMethod::kLeaseRevoke:
+      write(stream, state::EtcdWrite::kLeaseRevoke, bytes, true);
+      break;
+    case EtcdMethod::kLeaseKeepAlive:
+      if (const auto request = parse<etcd::LeaseKeepAliveRequest>(stream, bytes)) {
+        wait(stream, method, {}, SessionId(request->id()));
+      }
+      break;
+    case EtcdMethod::kLock: lock(stream, bytes); break;
+    case EtcdMethod::kStatus:
+      answer<etcd::StatusResponse>(stream, status_of(parts_.config, parts_.state, parts_.zab));
+      break;
+    case EtcdMethod::kAlarm:
+      if (const auto request = parse<etcd::AlarmRequest>(stream, bytes)) {
+        if (request->action() != etcd::AlarmRequest::ACTIVATE) {
+          answer<etcd::AlarmResponse>(stream, alarms_of(parts_.config, parts_.zab));
+        } else {
+          refuse(stream, etcd::kNoSuchAlarm);
+        }
+      }
+      break;
+    case EtcdMethod::kLeaseTimeToLive:
+      if (const auto request = parse<etcd::LeaseTimeToLiveRequest>(stream, bytes)) {
+        wait(stream, method, bytes, SessionId(request->id()));
+      }
+      break;
+    case EtcdMethod::kMemberList:
+      if (const auto request = parse<etcd::MemberListRequest>(stream, bytes)) {
+        if (request->linearizable()) {
+          wait(stream, method, bytes);
+        } else {
+          list_members(stream);
+        }
+      }
+      break;
+    case EtcdMethod::kLeaseLeases: wait(stream, method, bytes); break;
+    case EtcdMethod::kHealth:
+      answers_.answer_as_is(stream,
+                            std::string(parts_.forwarding.is_serving() ? kServing : kNotServing));
+      answered(stream);
+      break;
+    case EtcdMethod::kHealthWatch:
+      // Without a leader it ends like all calls, and its client asks again.
+      if (!parts_.forwarding.is_serving()) return refuse(stream, etcd::kNoLeader);
+      answers_.tell_as_is(stream, ClientBytes(std::string(kServing)));
+      break;
+    case EtcdMethod::kNothing: answer<etcd::LeaseRevokeResponse>(stream, {}); break;
+  }
+}
+
+template <class Request>
+void EtcdClients::write_if_sound(const EtcdStream& stream, state::EtcdWrite op,
+                                 const Request& request, std::string_view bytes, bool makes_space) {
+  const auto known = state::objection_to(request, parts_.state.feature_level);
+  if (const auto objection = known ? known : state::objection_to_size(parts_.state, request)) {
+    refuse(stream, *objection);
+  } else {
+    write(stream, op, bytes, makes_space);
+  }
+}
+
+void EtcdClients::wait(const EtcdStream& stream, EtcdMethod method, std::string_view bytes,
+                       SessionId lease) {
+  gathered_.push_back({stream, method, std::string(bytes), lease, -1});
+}
+
+void EtcdClients::carry_out(const Read& read) {
+  switch (read.method) {
+    case EtcdMethod::kRange:
+      if (auto request = parse<etcd::RangeRequest>(read.stream, read.message)) {
+        go_on(EtcdRange(read.stream, parts_.state, std::move(*request)));
+      }
+      break;
+    case EtcdMethod::kTxn:
+      if (const auto request = parse<etcd::TxnRequest>(read.stream, read.message)) {
+        const state::EtcdReader reader = reader_of(read.stream);
+        const auto recall = [&](auto& listing) { watches_.history().recall(listing, reader); };
+        answer(read.stream, state::read_txn(parts_.state, reader, *request, recall));
+      }
+      break;
+    case EtcdMethod::kLeaseKeepAlive: keep_alive(read.stream, read.lease); break;
+    case EtcdMethod::kLeaseTimeToLive: show_lease(read); break;
+    case EtcdMethod::kLeaseLeases: list_leases(read.stream); break;
+    case EtcdMethod::kMemberList: list_members(read.stream); break;
+    default: break;
+  }
+}
+
+void EtcdClients::go_on(EtcdRange range) {
+  const EtcdStream stream = range.stream();
+  auto answer = range.go_on(reader_of(stream), watches_.history());
+  if (!answer) {
+    answers_.count_work(limits::kTurnWorkBytes);
+    if (ranges_.size() < kLongRangesMax) {
+      ranges_.push_back(std::move(range));
+    } else {
+      postpone(range);
+    }
+  } else if (!*answer) {
+    refuse(stream, answer->error());
+  } else {
+    answers_.answer_with(stream, std::move(**answer));
+    answered(stream);
+  }
+}
+
+// With one in each turn, after the short ones, so that nobody waits for long.
+void EtcdClients::go_on_with_a_range() {
+  while (!ranges_.empty()) {
+    EtcdRange range = std::move(ranges_.front());
+    ranges_.pop_front();
+    if (!calls_.contains(range.stream())) continue;
+    if (!full_.contains(range.stream().connection)) {
+      go_on(std::move(range));
+      break;
+    }
+    postpone(range);
+  }
+  if (postponed_.empty() || ranges_.size() == kLongRangesMax) return;
+  confirmed_.push_back(std::move(postponed_.front()));
+  postponed_.pop_front();
+}
+
+void EtcdClients::postpone(const EtcdRange& range) {
+  postponed_.push_back(
+      {range.stream(), EtcdMethod::kRange, range.request().SerializeAsString(), {}, -1});
+}
+
+void EtcdClients::range(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = parse<etcd::RangeRequest>(stream, bytes);
+  if (!request) return;
+  // Its revision may be one that another member has told.
+  const bool is_applied = Zxid(request->revision()) <= parts_.state.applied;
+  if (const auto objection = state::objection_to(*request, parts_.state.feature_level)) {
+    refuse(stream, *objection);
+  } else if ((request->serializable() && is_applied) || MUTANT(EtcdReadUnconfirmed)) {
+    confirmed_.push_back({stream, EtcdMethod::kRange, std::string(bytes), {}, -1});
+  } else {
+    wait(stream, EtcdMethod::kRange, bytes);
+  }
+}
+
+void EtcdClients::txn(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = parse<etcd::TxnRequest>(stream, bytes);
+  if (!request) return;
+  if (state::is_read_only(*request) && !state::objection_to(*request, parts_.state.feature_level)) {
+    wait(stream, EtcdMethod::kTxn, bytes);
+  } else {
+    write_if_sound(stream, state::EtcdWrite::kTxn, *request, bytes, state::only_deletes(*request));
+  }
+}
+
+void EtcdClients::list_members(const EtcdStream& stream) {
+  const auto url = urls_.find(stream.connection);
+  if (url == urls_.end()) return;  // the client has gone
+  answer<etcd::MemberListResponse>(stream, members_of(parts_.config, parts_.state, url->second));
+}
+
+// ---- locks -------------------------------------------------------------------------------------
+
+void EtcdClients::lock(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = parse<etcd::LockRequest>(stream, bytes);
+  if (!request) return;
+  if (parts_.state.feature_level < state::kWholeEtcdLevel)
+    return refuse(stream, etcd::kNeedsLevel4);
+  write_if_sound(stream, state::EtcdWrite::kLock, state::place_in(*request), bytes, false);
+}
+
+void EtcdClients::answer_locks() {
+  for (auto& [stream, result] : locks_.take_decided()) answer(stream, std::move(result));
+}
+
+// ---- leases ------------------------------------------------------------------------------------
+
+void EtcdClients::grant(const EtcdStream& stream, std::string_view bytes) {
+  auto request = parse<etcd::LeaseGrantRequest>(stream, bytes);
+  if (!request) return;
+  if (const auto objection = state::objection_to(*request, parts_.state.feature_level)) {
+    refuse(stream, *objection);
+  } else {
+    request->set_ttl(std::max(request->ttl(), state::kLeaseSecondsMin));
+    write(stream, state::EtcdWrite::kLeaseGrant, request->SerializeAsString(), false);
+  }
+}
+
+// The leader has renewed it, unless its end was under way: that is applied here by now.
+void EtcdClients::keep_alive(const EtcdStream& stream, SessionId lease) {
+  const state::Session* const session = parts_.state.sessions.find(lease);
+  etcd::LeaseKeepAliveResponse response;
+  response.set_id(lease.value());
+  if (session != nullptr && state::is_lease(*session)) {
+    response.set_ttl(state::lifetime_ms(*session) / 1000);
+  }
+  answers_.tell(stream, std::move(response));
+  answered(stream);
+}
+
+void EtcdClients::show_lease(const Read& read) {
+  const auto request = parse<etcd::LeaseTimeToLiveRequest>(read.stream, read.message);
+  if (!request) return;
+  const state::State& state = parts_.state;
+  const state::Session* const session = state.sessions.find(read.lease);
+  etcd::LeaseTimeToLiveResponse response;
+  response.set_id(request->id());
+  response.set_ttl(-1);
+  if (session != nullptr && state::is_lease(*session)) {
+    // Whoever leads knows it by itself. A new leader gives it a little more than its time.
+    const int64_t left_ms =
+        read.left_ms >= 0 ? read.left_ms : parts_.tracker.left_ms(read.lease, now_);
+    response.set_ttl(std::min(left_ms, state::lifetime_ms(*session)) / 1000);
+    response.set_granted_ttl(state::lifetime_ms(*session) / 1000);
+    for (const NodeId id : session->ephemerals) {
+      if (!request->keys()) break;
+      const state::NodeSlot slot = state.tree.by_id(id);
+      response.add_keys(state::key_of(state, slot, state.tree.path(slot)));
+    }
+  }
+  answer<etcd::LeaseTimeToLiveResponse>(read.stream, std::move(response));
+}
+
+void EtcdClients::list_leases(const EtcdStream& stream) {
+  etcd::LeaseLeasesResponse response;
+  for (const auto& [id, session] : parts_.state.sessions) {
+    if (state::is_lease(session)) response.add_leases()->set_id(id.value());
+  }
+  answer<etcd::LeaseLeasesResponse>(stream, std::move(response));
+}
+
+}  // namespace topod::replica

@@ -1,0 +1,44 @@
+#include "server/replica/etcd/range.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "proto/limits.h"
+
+namespace topod::replica {
+
+namespace {
+// Some changes make a listing begin anew. Where they never end, it is made in one turn at last.
+constexpr int kBeginningsMax = 4;
+}  // namespace
+
+std::optional<EtcdRange::Answer> EtcdRange::go_on(const state::EtcdReader& reader,
+                                                  const EtcdHistory& history) {
+  if (shown_ && shown_ != state_->changed && !catch_up(reader, history)) {
+    listing_ = state::EtcdListing(*state_, listing_.request());
+    shown_.reset();
+    ++begun_;
+  }
+  if (!shown_ && listing_.is_of_the_past()) history.recall(listing_, reader);
+  shown_ = state_->changed;
+  const auto is_complete =
+      listing_.go_on(reader, begun_ < kBeginningsMax ? limits::kTurnWorkBytes : SIZE_MAX);
+  if (!is_complete) return tl::unexpected(is_complete.error());
+  if (!*is_complete) return std::nullopt;
+  return listing_.take();
+}
+
+// False: the listing is of no use any more.
+bool EtcdRange::catch_up(const state::EtcdReader& reader, const EtcdHistory& history) {
+  if (history.after() > *shown_) return false;
+  listing_.tree_changed();
+  if (listing_.is_of_the_past()) {
+    history.recall(listing_, reader, *shown_);
+    return true;
+  }
+  return std::all_of(history.first_after(*shown_), history.end(), [&](const EtcdEvent& one) {
+    return listing_.changed(reader, one.key, one.is_new, one.is_deletion);
+  });
+}
+
+}  // namespace topod::replica

@@ -1,0 +1,44 @@
+// A range that a client of etcd has asked for, on its way. A long one takes several turns of the
+// loop, so that others are served meanwhile; what happens to its keys between them, the history
+// tells. Pure; one thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "proto/etcd.pb.h"
+#include "proto/ids.h"
+#include "server/replica/etcd/calls.h"
+#include "server/replica/etcd/history.h"
+#include "server/state/etcd/listing.h"
+#include "server/state/state.h"
+
+namespace topod::replica {
+
+class EtcdRange {
+ public:
+  using Answer = state::EtcdResult<std::vector<std::string>>;
+
+  // `state` must outlive it.
+  EtcdRange(const EtcdStream& stream, const state::State& state, etcd::RangeRequest request)
+      : stream_(stream), state_(&state), listing_(state, std::move(request)) {}
+
+  [[nodiscard]] const EtcdStream& stream() const { return stream_; }
+  [[nodiscard]] const etcd::RangeRequest& request() const { return listing_.request(); }
+  // About a turn's work. Nothing: it is to go on in another turn. Else the answer without its
+  // header, of the state as it is now, or as it was at the revision that is asked for.
+  [[nodiscard]] std::optional<Answer> go_on(const state::EtcdReader& reader,
+                                            const EtcdHistory& history);
+
+ private:
+  [[nodiscard]] bool catch_up(const state::EtcdReader& reader, const EtcdHistory& history);
+
+  EtcdStream stream_;
+  const state::State* state_;
+  state::EtcdListing listing_;
+  std::optional<Zxid> shown_;  // the state that the listing fits, once it has begun
+  int begun_ = 1;
+};
+
+}  // namespace topod::replica

@@ -1,0 +1,313 @@
+#include "server/replica/etcd/watches.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "proto/base/mutants.h"
+#include "server/state/rewind_mark.h"
+
+namespace topod::replica {
+
+namespace {
+
+// Of one connection, where "maxWatchesPerConnection" sets no limit.
+constexpr uint32_t kWatchesPerConnection = 100'000;
+// A response with what a watch has missed ends behind so much, as those of etcd do.
+constexpr size_t kResponseRevisions = 1'000;
+constexpr size_t kResponseBytes = size_t{1} * 1024 * 1024;
+// Passing an event takes about as long as writing so many bytes.
+constexpr size_t kEventWorkBytes = 32;
+
+// An event as a field of a WatchResponse, so that it is serialized once for all watches.
+void append_event(ClientBytes& response, const EtcdEvent& event, bool with_past) {
+  constexpr int kEventsTag = etcd::WatchResponse::kEventsFieldNumber << 3 | 2;
+  response.own += static_cast<char>(kEventsTag);
+  size_t length = event.bytes.size() + (with_past ? event.past.size() : 0);
+  for (; length >= 0x80; length >>= 7) response.own += static_cast<char>((length & 0x7f) | 0x80);
+  response.own += static_cast<char>(length);
+  event.bytes.append_to(response);
+  if (with_past) event.past.append_to(response);
+}
+
+}  // namespace
+
+void EtcdWatches::message(const EtcdStream& stream, const etcd::WatchRequest& request) {
+  switch (request.request_union_case()) {
+    case etcd::WatchRequest::kCreateRequest: create(stream, request.create_request()); break;
+    case etcd::WatchRequest::kCancelRequest: {
+      const WatchId id{stream, request.cancel_request().watch_id()};
+      if (!watches_.contains(id)) return;
+      erase(id);
+      etcd::WatchResponse response;
+      response.set_watch_id(id.number);
+      response.set_canceled(true);
+      answers_.tell(stream, std::move(response));
+      break;
+    }
+    case etcd::WatchRequest::kProgressRequest:
+      awaiting_progress_.insert(stream);
+      tell_progress();
+      break;
+    case etcd::WatchRequest::REQUEST_UNION_NOT_SET: break;
+  }
+}
+
+void EtcdWatches::refuse(const EtcdStream& stream, std::string why) {
+  etcd::WatchResponse response;
+  response.set_watch_id(-1);
+  response.set_created(true);
+  response.set_canceled(true);
+  response.set_cancel_reason(std::move(why));
+  answers_.tell(stream, std::move(response));
+}
+
+void EtcdWatches::cancel_as_compacted(const WatchId& id, Zxid oldest) {
+  etcd::WatchResponse response;
+  response.set_watch_id(id.number);
+  response.set_canceled(true);
+  response.set_compact_revision(oldest.value());
+  answers_.tell(id.stream, std::move(response));
+}
+
+// The one that the client asks for, or else one that this stream has never had: it may still speak
+// of a watch that is over. -1: it is taken.
+int64_t EtcdWatches::number_for(const EtcdStream& stream, int64_t asked) {
+  if (asked != 0) return watches_.contains({stream, asked}) ? -1 : asked;
+  int64_t& next = next_numbers_[stream];
+  while (watches_.contains({stream, next})) ++next;
+  return next++;
+}
+
+void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateRequest& request) {
+  // No key at all means from the first one on.
+  const std::string_view key =
+      request.key().empty() ? std::string_view("\0", 1) : std::string_view(request.key());
+  Watch watch{.range = state::KeyRange(key, request.range_end()), .from = {}};
+  const WatchId id{stream, number_for(stream, request.watch_id())};
+  const uint32_t limit = config_.watch_limit_per_connection != 0
+                             ? config_.watch_limit_per_connection
+                             : kWatchesPerConnection;
+  if (watch.range.is_empty()) {
+    refuse(stream, "etcdserver: the range of the watch is empty");
+    return;
+  }
+  if (id.number < 0) {
+    refuse(stream, "etcdserver: the id of the watch is taken");
+    return;
+  }
+  if (const auto count = counts_.find(stream.connection);
+      count != counts_.end() && count->second >= limit) {
+    refuse(stream, "etcdserver: too many watches");
+    return;
+  }
+  const int64_t revision = state::revision_of(state_).value();
+  const Zxid start(request.start_revision());
+  watch.from = start > Zxid(0) ? start : Zxid(revision + 1);
+  for (const int filter : request.filters()) {
+    if (filter == etcd::WatchCreateRequest::NOPUT) watch.wants_puts = false;
+    if (filter == etcd::WatchCreateRequest::NODELETE) watch.wants_deletions = false;
+  }
+  watch.wants_progress = request.progress_notify();
+  watch.wants_past = request.prev_kv();
+  watch.wants_fragments = request.fragment();
+
+  etcd::WatchResponse created;
+  created.set_watch_id(id.number);
+  created.set_created(true);
+  // Some clients go on from its revision if they are cut off before the events come.
+  answers_.tell(stream, std::move(created), Zxid(watch.from.value() - 1));
+  // The client may hold values that a rewind has undone, unless it starts with no values at all.
+  if (const Zxid floor = state::rewind_floor(state_);
+      start > state::kFirstRevision && start < floor) {
+    return cancel_as_compacted(id, floor);
+  }
+  ++counts_[stream.connection];
+  if (MUTANT(EtcdWatchSkips)) watch.from = std::max(watch.from, Zxid(revision + 1));
+  // Most have missed little, and do not wait for those that have the tree searched.
+  if (watch.from > history_.after()) tell_of_history(id, watch);
+  if (watch.is_behind) behind_.push_back(id);
+  watches_.emplace(id, std::move(watch));
+}
+
+// ---- what was missed -------------------------------------------------------------------------
+
+void EtcdWatches::catch_up() {
+  const size_t before = answers_.bytes();
+  while (!behind_.empty() && answers_.bytes() - before < limits::kTurnWorkBytes) {
+    const WatchId id = behind_.front();
+    const auto found = watches_.find(id);
+    if (found == watches_.end() || !found->second.is_behind) {
+      behind_.pop_front();
+    } else if (found->second.missed || found->second.from <= history_.after()) {
+      tell_of_state(id, found->second);
+    } else {
+      tell_of_history(id, found->second);
+    }
+  }
+  tell_progress();
+}
+
+void EtcdWatches::tell_of_history(const WatchId& id, Watch& watch) {
+  Response response;
+  auto event = history_.first_after(Zxid(watch.from.value() - 1));
+  for (; event != history_.end() && !response.ends_before(event->zxid); ++event) {
+    if (watch.range.contains(event->key)) add(id, watch, *event, response);
+    answers_.count_work(kEventWorkBytes);
+  }
+  send(id, response);
+  if (event != history_.end()) {
+    watch.from = event->zxid;
+    return;
+  }
+  watch.is_behind = false;
+  (watch.range.is_single() ? by_key_[watch.range.key()] : of_ranges_).insert(id);
+}
+
+void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
+  if (!watch.missed) {
+    watch.missed = std::make_unique<state::MissedChanges>(state_, watch.range, watch.from);
+  }
+  state::MissedChanges& missed = *watch.missed;
+  if (missed.is_searching()) return answers_.count_work(missed.search(limits::kTurnWorkBytes));
+  if (missed.compacted()) {
+    cancel_as_compacted(id, *missed.compacted());
+    return erase(id);
+  }
+  Response response;
+  for (; !missed.empty() && !response.ends_before(missed.front().zxid); missed.pop()) {
+    answers_.count_work(kEventWorkBytes);
+    const state::MissedChanges::Change& change = missed.front();
+    const state::NodeSlot slot =
+        change.is_deletion ? state::kNoNode : state::find_key(state_, change.key);
+    // Of what has become of it meanwhile, the history will tell.
+    const bool is_stale = slot == state::kNoNode || state_.tree.fields(slot).mzxid != change.zxid;
+    if (!change.is_deletion && is_stale) continue;
+    EtcdEvent event = event_of(state_, change.zxid, change.key, slot);
+    event.acl = change.is_deletion ? change.acl : state_.checked_acl(state_.tree.acl(slot));
+    add(id, watch, event, response);
+  }
+  send(id, response);
+  if (!missed.empty()) return;
+  watch.from = Zxid(missed.until().value() + 1);
+  watch.missed.reset();
+}
+
+bool EtcdWatches::is_behind(const EtcdStream& stream) const {
+  return std::any_of(behind_.begin(), behind_.end(),
+                     [&](const WatchId& id) { return id.stream == stream; });
+}
+
+// It begins behind the present: told of progress, its client would go back to this revision.
+bool EtcdWatches::is_ahead(const Watch& watch) const {
+  return watch.from.value() - 1 > state::revision_of(state_).value();
+}
+
+// It says that every watch of the stream has been told of all up to its revision.
+void EtcdWatches::tell_progress() {
+  std::erase_if(awaiting_progress_, [&](const EtcdStream& stream) {
+    if (is_behind(stream)) return false;
+    for (auto one = watches_.lower_bound({stream, 0});
+         one != watches_.end() && one->first.stream == stream; ++one) {
+      if (is_ahead(one->second)) return true;
+    }
+    etcd::WatchResponse response;
+    response.set_watch_id(-1);
+    answers_.tell(stream, std::move(response));
+    return true;
+  });
+}
+
+// ---- telling ---------------------------------------------------------------------------------
+
+bool EtcdWatches::wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const {
+  if (event.zxid < watch.from) return false;
+  if (event.is_deletion ? !watch.wants_deletions : !watch.wants_puts) return false;
+  if (event.acl.empty() || config_.skip_acl) return true;
+  const Connection* const connection = connections_.find(id.stream.connection);
+  return connection != nullptr && state::permits(event.acl, kPermRead, connection->ids);
+}
+
+bool EtcdWatches::Response::ends_before(Zxid next) const {
+  return next != last && (revisions >= kResponseRevisions || bytes >= kResponseBytes);
+}
+
+void EtcdWatches::add(const WatchId& id, const Watch& watch, const EtcdEvent& event,
+                      Response& response) {
+  if (!wants(id, watch, event)) return;
+  const size_t bytes = event.bytes.size() + (watch.wants_past ? event.past.size() : 0);
+  if (watch.wants_fragments && response.events.size() + bytes > kResponseBytes) {
+    send(id, response, event.zxid == response.last);
+  }
+  append_event(response.events, event, watch.wants_past);
+  response.bytes += bytes;
+  if (std::exchange(response.last, event.zxid) != event.zxid) ++response.revisions;
+}
+
+// Its header says up to where the watch has been told everything.
+void EtcdWatches::send(const WatchId& id, Response& response, bool is_fragment) {
+  if (response.events.empty()) return;
+  using etcd::WatchResponse;
+  ClientBytes message = answers_.header(response.last, response.events.own.size());
+  state::append_number(WatchResponse::kWatchIdFieldNumber, id.number, message.own);
+  state::append_number(WatchResponse::kFragmentFieldNumber, is_fragment ? 1 : 0, message.own);
+  message.take(response.events);
+  answers_.tell_as_is(id.stream, std::move(message));
+}
+
+void EtcdWatches::applied(const state::Effects& effects) {
+  if (effects.events.empty()) return;
+  std::map<WatchId, Response> told;
+  for (state::KeyChange& change : state::key_changes(state_, effects)) {
+    EtcdEvent event = event_of(state_, effects, std::move(change));
+    const auto share = [&](std::string bytes) { return answers_.share(std::move(bytes)); };
+    event.bytes.share(share);
+    event.past.share(share);
+    const auto tell = [&](const WatchId& id) {
+      const Watch& watch = watches_.at(id);
+      if (watch.range.contains(event.key)) add(id, watch, event, told[id]);
+    };
+    const auto same_key = by_key_.find(event.key);
+    if (same_key != by_key_.end())
+      std::for_each(same_key->second.begin(), same_key->second.end(), tell);
+    std::for_each(of_ranges_.begin(), of_ranges_.end(), tell);
+    history_.add(std::move(event));
+  }
+  for (auto& [id, response] : told) send(id, response);
+}
+
+void EtcdWatches::erase(WatchId id) {
+  const auto found = watches_.find(id);
+  if (found->second.range.is_single() && !found->second.is_behind) {
+    const auto same_key = by_key_.find(found->second.range.key());
+    same_key->second.erase(id);
+    if (same_key->second.empty()) by_key_.erase(same_key);
+  } else {
+    of_ranges_.erase(id);
+  }
+  watches_.erase(found);
+  if (--counts_[id.stream.connection] == 0) counts_.erase(id.stream.connection);
+}
+
+void EtcdWatches::remove(const EtcdStream& stream) {
+  next_numbers_.erase(stream);
+  awaiting_progress_.erase(stream);
+  while (true) {
+    const auto first = watches_.lower_bound({stream, std::numeric_limits<int64_t>::min()});
+    if (first == watches_.end() || first->first.stream != stream) return;
+    erase(first->first);
+  }
+}
+
+void EtcdWatches::tick(Moment now) {
+  if (now.monotonic_ms() - progress_ms_ < limits::kEtcdProgressMs) return;
+  progress_ms_ = now.monotonic_ms();
+  for (const auto& [id, watch] : watches_) {
+    if (!watch.wants_progress || watch.is_behind || is_ahead(watch)) continue;
+    etcd::WatchResponse response;
+    response.set_watch_id(id.number);
+    answers_.tell(id.stream, std::move(response));
+  }
+}
+
+}  // namespace topod::replica

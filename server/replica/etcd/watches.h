@@ -1,0 +1,118 @@
+// Watches of etcd's API. A stream has any number of them. Pure; one thread.
+//
+// A client resumes each watch from the revision after the last one that it saw, which may be weeks
+// ago for a quiet key, or before this server started. What the history does not know any more, the
+// state tells (etcd_missed.h). Such a watch catches up in turns with all other work, and only then
+// hears of changes as they come.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "proto/base/moment.h"
+#include "proto/etcd.pb.h"
+#include "proto/ids.h"
+#include "server/replica/config.h"
+#include "server/replica/connection_table.h"
+#include "server/replica/etcd/answers.h"
+#include "server/replica/etcd/calls.h"
+#include "server/replica/etcd/history.h"
+#include "server/state/etcd/keys.h"
+#include "server/state/etcd/missed.h"
+#include "server/state/evaluate.h"
+#include "server/state/state.h"
+
+namespace topod::replica {
+
+class EtcdWatches {
+ public:
+  EtcdWatches(const ReplicaConfig& config, const state::State& state,
+              const ConnectionTable& connections, EtcdAnswers& answers)
+      : config_(config), state_(state), connections_(connections), answers_(answers) {}
+
+  // There are clients of etcd: changes are remembered from now on.
+  void begin() { history_.begin(state_.changed); }
+
+  void message(const EtcdStream& stream, const etcd::WatchRequest& request);
+  // The stream is over.
+  void remove(const EtcdStream& stream);
+  // An entry has been evaluated.
+  void applied(const state::Effects& effects);
+  // Tells watches that began in the past what they have missed: about a turn's work.
+  void catch_up();
+  [[nodiscard]] bool are_behind() const { return !behind_.empty(); }
+  void tick(Moment now);
+
+  [[nodiscard]] uint64_t count_of(ConnectionId id) const {
+    const auto found = counts_.find(id);
+    return found == counts_.end() ? 0 : found->second;
+  }
+  [[nodiscard]] const EtcdHistory& history() const { return history_; }
+  // Of what several clients are told, and some have yet to be sent; each counted once.
+  [[nodiscard]] size_t shared_bytes() const {
+    return answers_.shared_bytes() - history_.shared_bytes();
+  }
+
+ private:
+  struct WatchId {
+    EtcdStream stream;
+    int64_t number = 0;
+    auto operator<=>(const WatchId&) const = default;
+  };
+  struct Watch {
+    state::KeyRange range;
+    Zxid from;  // the first revision that it wants
+    bool wants_puts = true;
+    bool wants_deletions = true;
+    bool wants_progress = false;
+    bool wants_past = false;
+    bool wants_fragments = false;
+    bool is_behind = true;
+    std::unique_ptr<state::MissedChanges> missed = {};  // while the history is too short for it
+  };
+  // Events on their way to a watch. Those of one revision belong into one response.
+  struct Response {
+    ClientBytes events;
+    Zxid last;
+    size_t revisions = 0;
+    size_t bytes = 0;  // with those of fragments that have left
+    [[nodiscard]] bool ends_before(Zxid next) const;
+  };
+
+  void create(const EtcdStream& stream, const etcd::WatchCreateRequest& request);
+  void refuse(const EtcdStream& stream, std::string why);
+  void cancel_as_compacted(const WatchId& id, Zxid oldest);
+  [[nodiscard]] int64_t number_for(const EtcdStream& stream, int64_t asked);
+  // Each makes one response at most.
+  void tell_of_history(const WatchId& id, Watch& watch);
+  void tell_of_state(const WatchId& id, Watch& watch);
+  [[nodiscard]] bool is_behind(const EtcdStream& stream) const;
+  [[nodiscard]] bool is_ahead(const Watch& watch) const;
+  void erase(WatchId id);  // a copy: callers name it by the key that goes
+  [[nodiscard]] bool wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const;
+  void add(const WatchId& id, const Watch& watch, const EtcdEvent& event, Response& response);
+  void send(const WatchId& id, Response& response, bool is_fragment = false);
+  void tell_progress();
+
+  const ReplicaConfig& config_;
+  const state::State& state_;
+  const ConnectionTable& connections_;
+  EtcdAnswers& answers_;
+  EtcdHistory history_;
+  std::map<WatchId, Watch> watches_;
+  std::deque<WatchId> behind_;  // some may be over
+  // The others: those of one key, and of ranges.
+  std::map<std::string, std::set<WatchId>, std::less<>> by_key_;
+  std::set<WatchId> of_ranges_;
+  std::map<ConnectionId, uint32_t> counts_;
+  std::map<EtcdStream, int64_t> next_numbers_;
+  std::set<EtcdStream> awaiting_progress_;  // they have asked while one of their watches was behind
+  int64_t progress_ms_ = 0;                 // when it was last told
+};
+
+}  // namespace topod::replica

@@ -1,0 +1,260 @@
+// Requests of a live connection: some are answered at once, some go into the log, some wait.
+#include <algorithm>
+#include <utility>
+
+#include "proto/base/mutants.h"
+#include "proto/frame.h"
+#include "server/replica/zk/clients.h"
+#include "server/replica/zk/long_requests.h"
+#include "server/state/path.h"
+#include "server/state/read.h"
+
+namespace topod::replica {
+
+namespace {
+
+// Requests that may change what those behind them are allowed to do, or end the connection. A
+// `reconfig` is answered some time after its evaluation, and answers keep their order.
+bool is_barrier(OpCode op) {
+  return op == OpCode::kReconfig || (!is_write(op) && !state::is_read(op) && op != OpCode::kSync);
+}
+
+void fill(entry::ClientWrite& write, const Connection& connection, OpCode op, std::string_view body,
+          const ReplicaConfig& config) {
+  write.set_session(connection.session.value());
+  write.set_connection(connection.id.value());
+  write.set_op(static_cast<int32_t>(op));
+  write.mutable_body()->assign(body);  // `set_body` would allocate a copy first
+  for (const state::AuthId& id : connection.ids) {
+    entry::AuthId* copy = write.add_auth_ids();
+    copy->set_scheme(id.scheme);
+    copy->set_id(id.id);
+  }
+  write.set_skip_acl(config.skip_acl || connection.is_super);
+  write.set_enforce_quota(config.enforce_quota);
+  write.set_ttl_enabled(config.ttl_nodes_enabled);
+  if (op == OpCode::kReconfig) write.set_reconfig_enabled(config.reconfig_enabled.value_or(false));
+}
+
+}  // namespace
+
+void Clients::request(Connection& connection, std::string_view bytes, Moment now) {
+  if (connection.close_requested) return;
+  JuteReader reader(bytes);
+  RequestHeader header;
+  header.read(reader);
+  if (!reader.ok()) {
+    replies_.close(connection, CloseReason::kMalformedRequest);
+    return;
+  }
+  if (connection.phase != Connection::Phase::kLive) {
+    wait(connection, header, bytes, now);
+    connection.has_barrier = true;
+    return;
+  }
+  activity_.touch(connection, now_);
+  const auto op = static_cast<OpCode>(header.op);
+  // Clients give up on a server that does not answer a ping, so it must not wait behind a write for
+  // the disk.
+  if (op == OpCode::kPing) {
+    handler_.carry_out(connection, header, reader.rest(), now.monotonic_us);
+    return;
+  }
+  const Way way = way_of(connection, op, reader.rest(), now.monotonic_us);
+  if (way == Way::kLog && !connection.has_barrier) {
+    PendingRequest& request = connection.enqueue(header.xid, op, bytes.size(), now, outstanding_);
+    request.is_barrier = connection.has_barrier = is_barrier(op);
+    forward(connection, request, reader.rest());
+    return;
+  }
+  if (way == Way::kAnswer &&
+      (connection.pending.empty() || (MUTANT(ReadsOvertakeWrites) && state::is_read(op)))) {
+    answer(connection, header, reader.rest(), now.monotonic_us);
+    return;
+  }
+  wait(connection, header, bytes, now);
+  PendingRequest& request = connection.pending.back();
+  if (connection.pending.size() == 1) {
+    connection.has_barrier = true;  // `advance` takes it away
+    advance(connection);
+    return;
+  }
+  // A sync asks the leader at once, though it is answered in its turn. Writes behind it wait: they
+  // could be committed before the leader is confirmed. And a write that cannot be logged now must
+  // not be overtaken by a later one that can.
+  connection.has_barrier |= request.is_barrier || is_write(op) ||
+                            (way == Way::kLeader && !confirm_sync(connection, request));
+}
+
+// What answers a request once its turn has come.
+Clients::Way Clients::way_of(const Connection& connection, OpCode op, std::string_view body,
+                             int64_t arrived_us) const {
+  if (is_write(op)) {
+    if (op == OpCode::kReconfig && awaits_members(arrived_us)) return Way::kMembers;
+    if (handler_.may_forward(connection, op, body)) return Way::kLog;
+    return handler_.must_upgrade(connection, op, body) ? Way::kUpgrade : Way::kAnswer;
+  }
+  if (logins_.takes(op, body)) return Way::kLogin;
+  if (is_long_set_watches(op, body) && connection.may_ask(op)) return Way::kParts;
+  if (handler_.must_wait_for_turn(op, body)) return Way::kTurn;
+  const bool asks_leader =
+      op == OpCode::kSync && connection.may_ask(op) && !connection.is_read_only;
+  return asks_leader ? Way::kLeader : Way::kAnswer;
+}
+
+// A new ensemble serves some ticks before its members are in the state, and no change can build on
+// what is not there.
+bool Clients::awaits_members(int64_t since_us) const {
+  if (now_.monotonic_us - since_us > config_.failover_hold_ms * 1000) return false;
+  if (first_members_) return true;
+  return config_.feature_level >= state::kConfigurationLevel && !config_.members.empty() &&
+         state_.tree.data(state_.tree.find(state::kConfigPath))
+             .value_or(std::string_view{})
+             .empty();
+}
+
+// Asks the leader for confirmation, once per sync, after the sync has arrived: an earlier
+// confirmation would prove nothing about now.
+bool Clients::confirm_sync(Connection& connection, PendingRequest& request) {
+  if (request.sync_number == 0) {
+    request.sync_number = ++sync_number_;
+    request.sync_confirmed = syncs_.is_confirmed(state_.applied);
+    if (request.sync_confirmed) return true;
+    waiting_syncs_.emplace(request.sync_number, connection.id);
+    if (forwarding_.is_ready()) {
+      syncs_.ask(request.sync_number, touch_of(connection.session, connection.timeout_ms));
+    }
+  }
+  return request.sync_confirmed;
+}
+
+void Clients::wait(Connection& connection, const RequestHeader& header, std::string_view bytes,
+                   Moment now) {
+  PendingRequest& request = connection.enqueue(header.xid, static_cast<OpCode>(header.op),
+                                               bytes.size(), now, outstanding_);
+  request.frame = bytes;
+  request.is_barrier =
+      is_barrier(request.op) ||
+      handler_.is_held_by(connection, request.op, bytes.substr(kRequestHeaderBytes));
+  ++connection.waiting;
+}
+
+void Clients::forward(Connection& connection, PendingRequest& request, std::string_view body) {
+  entry_.Clear();
+  request.forward_number = forwarding_.number(entry_);
+  if (request.op == OpCode::kCloseSession) {
+    entry::CloseSession* close_session = entry_.mutable_close_session();
+    close_session->set_session(connection.session.value());
+    close_session->set_connection(connection.id.value());
+    connection.close_requested = true;
+  } else {
+    fill(*entry_.mutable_write(), connection, request.op, body, config_);
+  }
+  forwarding_.submit(entry_, connection.id, now_);
+}
+
+// Answers can only be held back while no write behind them is in the log: once that is applied,
+// they would show its effects. So no write behind them may go there meanwhile.
+bool Clients::may_hold_answers(const Connection& connection) {
+  return connection.waiting == connection.pending.size();
+}
+
+// They are while the client has much to read.
+bool Clients::must_hold_answers(const Connection& connection) {
+  return connection.out.size() + connection.unsent_bytes > limits::kUnsentPauseBytes &&
+         may_hold_answers(connection) && !connection.is_read_only;
+}
+
+// Carries out what stands at the front of the queue until a request that waits for the log, or for
+// the client to read.
+void Clients::advance(Connection& connection) {
+  if (connection.holds_answers || connection.waits_for_turn) return;
+  while (!connection.pending.empty() && connection.phase == Connection::Phase::kLive) {
+    PendingRequest& front = connection.pending.front();
+    if (front.forward_number != 0) break;
+    if (must_hold_answers(connection)) {
+      connection.holds_answers = true;
+      connection.has_barrier = true;
+      return;
+    }
+    const std::string_view body = std::string_view(front.frame).substr(kRequestHeaderBytes);
+    const Way way = way_of(connection, front.op, body, front.arrived_us);
+    if (way == Way::kLog) {
+      --connection.waiting;
+      forward(connection, front, body);
+      break;
+    }
+    if (way == Way::kMembers) {
+      early_.push_back(connection.id);
+      break;
+    }
+    if (way == Way::kLogin) {
+      logins_.ask(connection, front);
+      break;
+    }
+    if (connection.out.own_size() > config_.max_unsent_bytes) {
+      replies_.close(connection, CloseReason::kTooMuchUnsent);
+      break;
+    }
+    if ((way == Way::kTurn && may_hold_answers(connection)) ||
+        (way == Way::kParts && !handler_.set_some_watches(connection, front))) {
+      wait_for_turn(connection);
+      return;
+    }
+    if (way == Way::kUpgrade) {
+      sessions_.upgrade(connection);
+      break;
+    }
+    if (way == Way::kLeader && !confirm_sync(connection, front)) break;
+    if (way != Way::kParts) {
+      answer(connection, {front.xid, static_cast<int32_t>(front.op)}, body, front.arrived_us);
+    }
+    connection.pop_pending(outstanding_);
+  }
+  if (connection.has_barrier) release_barrier(connection);
+}
+
+// The barrier is gone: forwards the writes that waited behind it, up to the next one.
+void Clients::release_barrier(Connection& connection) {
+  connection.has_barrier = false;
+  if (connection.phase != Connection::Phase::kLive) return;
+  for (PendingRequest& request : connection.pending) {
+    if (request.is_barrier || (request.sync_number != 0 && !request.sync_confirmed)) {
+      connection.has_barrier = true;
+      return;
+    }
+    if (request.forward_number != 0 || !is_write(request.op)) continue;
+    if (connection.close_requested) return;
+    const std::string_view body = std::string_view(request.frame).substr(kRequestHeaderBytes);
+    if (!handler_.may_forward(connection, request.op, body)) {
+      connection.has_barrier = true;
+      return;
+    }
+    --connection.waiting;
+    forward(connection, request, body);
+  }
+}
+
+// What stands behind the request waits, too: writes that were in the log would change its answer.
+void Clients::wait_for_turn(Connection& connection) {
+  connection.waits_for_turn = true;
+  connection.has_barrier = true;
+  queue_.push_back(connection.id);
+}
+
+bool Clients::go_on(Moment now) {
+  handler_.work().begin_turn();
+  if (queue_.empty()) return false;
+  now_ = now;
+  while (!queue_.empty() && handler_.work().has_room()) {
+    Connection* connection = connections_.find(queue_.front());
+    queue_.pop_front();
+    if (connection == nullptr) continue;
+    connection->waits_for_turn = false;
+    advance(*connection);
+  }
+  // Otherwise it waits for clients to take their answers.
+  return !queue_.empty() && handler_.work().answers_fit();
+}
+
+}  // namespace topod::replica

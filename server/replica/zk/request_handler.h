@@ -1,0 +1,92 @@
+// Which requests go into the log, as things are now; and carries out those that this server answers
+// by itself: reads, pings, authentication, and writes that are refused at once. Pure; one thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "proto/base/moment.h"
+#include "proto/codes.h"
+#include "proto/records.h"
+#include "server/replica/config.h"
+#include "server/replica/connection.h"
+#include "server/replica/forwarding.h"
+#include "server/replica/zk/long_requests.h"
+#include "server/replica/zk/reply_writer.h"
+#include "server/replica/zk/turn_work.h"
+#include "server/state/long_answers.h"
+#include "server/state/read.h"
+#include "server/state/state.h"
+#include "server/state/watches.h"
+
+namespace topod::replica {
+
+class RequestHandler {
+ public:
+  RequestHandler(const ReplicaConfig& config, state::State& state, const Forwarding& forwarding,
+                 state::Watches& watches, ReplyWriter& replies, const Moment& now);
+
+  // A write that may not is answered by this server.
+  [[nodiscard]] bool may_forward(const Connection& connection, OpCode op,
+                                 std::string_view body) const {
+    return is_write(op) && !connection.is_local && may_log(connection, op, body);
+  }
+  // The log's order and numbers are those of sessions that the ensemble knows: it must know this
+  // one before the write can go there.
+  [[nodiscard]] bool must_upgrade(const Connection& connection, OpCode op,
+                                  std::string_view body) const {
+    return connection.is_local && !connection.is_read_only && is_write(op) &&
+           op != OpCode::kCloseSession && may_log(connection, op, body);
+  }
+  // Reads before a write must be answered before it is applied, whether or not the client takes
+  // their answers. So a write goes into the log ahead of only so many as fit `maxUnsentBytes`.
+  [[nodiscard]] bool is_held_by(const Connection& connection, OpCode read,
+                                std::string_view body) const;
+
+  // Answers one request, after everything before it.
+  void carry_out(Connection& connection, const RequestHeader& header, std::string_view body,
+                 int64_t arrived_us);
+  // The same for a session that only this server knows.
+  void carry_out_locally(Connection& connection, const RequestHeader& header, std::string_view body,
+                         int64_t arrived_us);
+  // Goes on with a setWatches that is carried out in parts. True: it is answered.
+  [[nodiscard]] bool set_some_watches(Connection& connection, const PendingRequest& request);
+
+  // Its answer is long, and enough has been done in this turn.
+  [[nodiscard]] bool must_wait_for_turn(OpCode op, std::string_view body) const {
+    return !work_.has_room() && is_long(state_.tree, op, body, state::kLongAnswerBytes);
+  }
+  // No `reconfig` is given to the leader, whoever asks.
+  [[nodiscard]] bool is_reconfig_disabled() const {
+    return state_.feature_level < state::kConfigurationLevel || config_.reconfig_enabled == false;
+  }
+  // The request would give an ephemeral znode to a session that may not have any.
+  [[nodiscard]] bool must_not_own(const Connection& connection, OpCode op,
+                                  std::string_view body) const;
+  [[nodiscard]] TurnWork& work() { return work_; }
+  [[nodiscard]] const state::LongAnswers& long_answers() const { return long_answers_; }
+  // The state was replaced.
+  void forget() { long_answers_.clear(); }
+
+ private:
+  [[nodiscard]] bool may_log(const Connection& connection, OpCode write,
+                             std::string_view body) const;
+  [[nodiscard]] ErrorCode answer(Connection& connection, OpCode op, std::string_view body,
+                                 std::string& out);
+  void authenticate(Connection& connection, const RequestHeader& header, std::string_view body);
+  [[nodiscard]] state::Reader reader_of(const Connection& connection) const;
+
+  const ReplicaConfig& config_;
+  state::State& state_;
+  const Forwarding& forwarding_;
+  state::Watches& watches_;
+  ReplyWriter& replies_;
+  const Moment& now_;
+  state::LongAnswers long_answers_;
+  TurnWork work_;
+  state::LongAnswer long_answer_{long_answers_, nullptr};  // to the request being carried out
+  std::string events_;                                     // reused to keep its memory
+};
+
+}  // namespace topod::replica

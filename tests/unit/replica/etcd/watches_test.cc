@@ -1,0 +1,303 @@
+// Watches of etcd's clients: what they are told, and from when on.
+#include "tests/unit/replica/etcd/fixture.h"
+#include "tests/unit/state/state_driver.h"
+
+namespace topod::replica {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+struct Asked {
+  std::string range_end = {};
+  int64_t start = 0;
+  bool fragment = false;
+};
+
+class EtcdWatching : public EtcdFixture {
+ protected:
+  EtcdStream watch(Client& client, std::string_view key, const Asked& asked = {}) {
+    etcd::WatchRequest request;
+    etcd::WatchCreateRequest& create = *request.mutable_create_request();
+    create.set_key(std::string(key));
+    create.set_range_end(asked.range_end);
+    create.set_start_revision(asked.start);
+    create.set_fragment(asked.fragment);
+    return ensemble_.call(client, EtcdMethod::kWatch, request.SerializeAsString());
+  }
+  // "PUT key=value" or "DELETE key" of each event; also "created" and "compacted".
+  std::vector<std::string> told(const EtcdStream& stream) {
+    ensemble_.advance(100);
+    std::vector<std::string> all;
+    for (const auto& response : take<etcd::WatchResponse>(stream)) {
+      EXPECT_TRUE(response.has_header());
+      if (response.created()) all.emplace_back("created");
+      if (response.compact_revision() != 0) all.emplace_back("compacted");
+      for (const etcd::Event& event : response.events()) {
+        EXPECT_LE(event.kv().mod_revision(), response.header().revision());
+        all.push_back(event.type() == etcd::Event::PUT
+                          ? "PUT " + event.kv().key() + "=" + event.kv().value()
+                          : "DELETE " + event.kv().key());
+      }
+    }
+    return all;
+  }
+};
+
+TEST_F(EtcdWatching, AWatchIsToldOfChangesThroughAnyMember) {
+  Client& client = ensemble_.open_etcd(follower_);
+  const EtcdStream key = watch(client, "/a/b");
+  const EtcdStream range = watch(client, "/a/", {.range_end = "/a0"});
+  Client& writer = ensemble_.open_etcd(leader_);
+  put(writer, "/a/b", "1");
+  put(writer, "/a/c", "2");
+  remove(writer, "/a/b");
+  ensemble_.run();
+  EXPECT_THAT(told(key), ElementsAre("created", "PUT /a/b=1", "DELETE /a/b"));
+  EXPECT_THAT(told(range), ElementsAre("created", "PUT /a/b=1", "PUT /a/c=2", "DELETE /a/b"));
+}
+
+TEST_F(EtcdWatching, AWatchFromAnEarlierRevisionMissesNothing) {
+  Client& client = ensemble_.open_etcd(1);
+  const int64_t first = put(client, "/a", "1");
+  put(client, "/a", "2");
+  remove(client, "/a");
+  EXPECT_THAT(told(watch(client, "/a", {.start = first})),
+              ElementsAre("created", "PUT /a=1", "PUT /a=2", "DELETE /a"));
+  EXPECT_THAT(told(watch(client, "/a", {.start = first + 1})),
+              ElementsAre("created", "PUT /a=2", "DELETE /a"));
+}
+
+// The events before the restart are forgotten; the state tells what matters.
+TEST_F(EtcdWatching, AfterARestartAWatchIsToldTheLastValuesAndAllDeletions) {
+  Client& before = ensemble_.open_etcd(1);
+  put(before, "/d/gone", "1");
+  const int64_t quiet = put(before, "/d/quiet", "1");
+  put(before, "/d/busy", "1");
+  remove(before, "/d/gone");
+  put(before, "/d/busy", "2");
+  restart(1);
+  Client& client = ensemble_.open_etcd(1);
+  put(client, "/d/new", "1");
+  const EtcdStream stream = watch(client, "/d/quiet", {.start = quiet + 1});
+  EXPECT_THAT(told(stream), ElementsAre("created"));
+  EXPECT_THAT(told(watch(client, "/d/quiet", {.start = quiet})),
+              ElementsAre("created", "PUT /d/quiet=1"));
+  EXPECT_THAT(told(watch(client, "/d/gone", {.start = quiet})),
+              ElementsAre("created", "DELETE /d/gone"));
+  const EtcdStream all = watch(client, "/d/", {.range_end = "/d0", .start = quiet + 1});
+  EXPECT_THAT(told(all), ElementsAre("created", "DELETE /d/gone", "PUT /d/busy=2", "PUT /d/new=1"));
+  put(client, "/d/quiet", "2");
+  EXPECT_THAT(told(stream), ElementsAre("PUT /d/quiet=2"));
+  EXPECT_THAT(told(all), ElementsAre("PUT /d/quiet=2"));
+}
+
+TEST_F(EtcdWatching, AMemberThatNeverHadAClientOfEtcdKnowsAsMuch) {
+  Client& client = ensemble_.open_etcd(leader_);
+  const int64_t first = put(client, "/d/a", "1");
+  remove(client, "/d/a");
+  ensemble_.run();
+  EXPECT_THAT(
+      told(watch(ensemble_.open_etcd(follower_), "/d/", {.range_end = "/d0", .start = first})),
+      ElementsAre("created", "DELETE /d/a"));
+}
+
+TEST_F(EtcdWatching, ARangeThatMayHaveLostKeysBeforeTheListIsCompacted) {
+  ensemble_.write(1, "/before");
+  Client& client = ensemble_.open_etcd(1);
+  const EtcdStream stream = watch(client, "/", {.range_end = "0", .start = 2});
+  const int64_t first = take<etcd::WatchResponse>(stream).at(1).compact_revision();
+  EXPECT_GT(first, 2);
+  put(client, "/after", "1");
+  EXPECT_THAT(told(stream), IsEmpty());
+  EXPECT_THAT(told(watch(client, "/", {.range_end = "0", .start = first})),
+              ElementsAre("created", "PUT /after=1"));
+}
+
+TEST_F(EtcdWatching, WhatAClientMayNotReadIsLeftOutOfWhatItHasMissed) {
+  const int64_t first = put(ensemble_.open_etcd(1), "/d/open", "1");
+  auto& owner = ensemble_.connect(1);
+  ensemble_.run();
+  for (const std::string_view path : {"/d/kept", "/d/gone"}) {
+    ensemble_.request(owner, 1, OpCode::kCreate,
+                      state::create(path, "1", {.acl = {{kPermAll, "ip", "10.0.0.1"}}}).body);
+  }
+  ensemble_.request(owner, 2, OpCode::kDelete, state::remove("/d/gone").body);
+  ensemble_.run();
+  restart(1);
+  const Asked asked{.range_end = "/d0", .start = first};
+  EXPECT_THAT(told(watch(ensemble_.open_etcd(1), "/d/", asked)),
+              ElementsAre("created", "PUT /d/open=1"));
+  EXPECT_THAT(told(watch(ensemble_.open_etcd(1, "10.0.0.1"), "/d/", asked)),
+              ElementsAre("created", "PUT /d/open=1", "PUT /d/kept=1", "DELETE /d/gone"));
+}
+
+// From the history, and after a restart from the state.
+TEST_F(EtcdWatching, MuchThatWasMissedComesInFewResponsesWhoseHeadersSayHowFarTheyReach) {
+  Client& writer = ensemble_.open_etcd(1);
+  const int64_t first = put(writer, "/d/first", "1");
+  for (int i = 1; i < 1'500; ++i) put(writer, "/d/" + std::to_string(i), "1");
+  for (const bool restarts : {false, true}) {
+    if (restarts) restart(1);
+    Client& client = ensemble_.open_etcd(1);
+    const EtcdStream stream = watch(client, "/d/", {.range_end = "/d0", .start = first});
+    ensemble_.advance(100);
+    const auto responses = take<etcd::WatchResponse>(stream);
+    ASSERT_EQ(responses.size(), 3U);
+    EXPECT_EQ(responses[0].header().revision(), first - 1);
+    EXPECT_EQ(responses[1].events_size(), 1'000);
+    EXPECT_EQ(responses[1].header().revision(), responses[1].events(999).kv().mod_revision());
+    EXPECT_EQ(responses[2].events_size(), 500);
+  }
+}
+
+TEST_F(EtcdWatching, ProgressIsToldOnlyBehindAllThatWasMissed) {
+  const int64_t first = put(ensemble_.open_etcd(1), "/a", "1");
+  restart(1);
+  Client& client = ensemble_.open_etcd(1);
+  const Moment now = ensemble_.now(1);
+  const EtcdStream stream{client.connection, 101};
+  etcd::WatchRequest create;
+  create.mutable_create_request()->set_key("/a");
+  create.mutable_create_request()->set_start_revision(first);
+  etcd::WatchRequest progress;
+  progress.mutable_progress_request();
+  for (const etcd::WatchRequest& request : {create, progress}) {
+    ensemble_.replica(1).etcd(now).message(stream, EtcdMethod::kWatch, request.SerializeAsString(),
+                                           now);
+  }
+  ensemble_.advance(100);
+  const auto responses = take<etcd::WatchResponse>(stream);
+  ASSERT_EQ(responses.size(), 3U);
+  EXPECT_EQ(responses[1].events_size(), 1);
+  EXPECT_EQ(responses[2].watch_id(), -1);
+}
+
+TEST_F(EtcdWatching, ALongRevisionIsCutOnlyForWhoAsksForFragments) {
+  Client& client = ensemble_.open_etcd(1);
+  const EtcdStream whole = watch(client, "/d/", {.range_end = "/d0"});
+  const EtcdStream cut = watch(client, "/d/", {.range_end = "/d0", .fragment = true});
+  etcd::TxnRequest txn;
+  for (const char* key : {"/d/a", "/d/b", "/d/c", "/d/d", "/d/e"}) {
+    *txn.add_success()->mutable_request_put() = put_of(key, std::string(400'000, 'x'));
+  }
+  const int64_t revision =
+      ask<etcd::TxnResponse>(client, EtcdMethod::kTxn, txn).header().revision();
+  const auto shape = [&](const EtcdStream& stream) {
+    ensemble_.advance(100);
+    std::string text;
+    for (const auto& response : take<etcd::WatchResponse>(stream)) {
+      text += std::to_string(response.events_size()) + (response.fragment() ? "+" : " ");
+    }
+    return text;
+  };
+  EXPECT_EQ(shape(whole), "0 5 ");
+  EXPECT_EQ(shape(cut), "0 2+2+1 ");
+  EXPECT_EQ(shape(watch(client, "/d/", {.range_end = "/d0", .start = revision, .fragment = true})),
+            "0 2+2+1 ");
+}
+
+TEST_F(EtcdWatching, AWatchOfTheFutureWaitsForIt) {
+  Client& client = ensemble_.open_etcd(1);
+  const int64_t now = put(client, "/a", "1");
+  // The write after the next one.
+  const EtcdStream stream = watch(client, "/a", {.start = now + 2});
+  put(client, "/a", "2");
+  put(client, "/a", "3");
+  EXPECT_THAT(told(stream), ElementsAre("created", "PUT /a=3"));
+}
+
+TEST_F(EtcdWatching, NoProgressIsToldThatLiesBeforeTheBeginningOfAWatch) {
+  ensemble_.advance(1'000);  // the first configuration is a change, too
+  Client& client = ensemble_.open_etcd(1);
+  const EtcdStream stream = watch(client, "/a", {.start = put(client, "/b", "1") + 2});
+  EXPECT_THAT(told(stream), ElementsAre("created"));
+  const auto answers_to_progress = [&] {
+    etcd::WatchRequest progress;
+    progress.mutable_progress_request();
+    ensemble_.send(client, stream, EtcdMethod::kWatch, progress.SerializeAsString());
+    return take<etcd::WatchResponse>(stream).size();
+  };
+  EXPECT_EQ(answers_to_progress(), 0U);
+  put(client, "/b", "2");
+  EXPECT_EQ(answers_to_progress(), 1U);
+}
+
+TEST_F(EtcdWatching, ManyWatchesOfOneStreamEndOneByOne) {
+  Client& client = ensemble_.open_etcd(1);
+  const EtcdStream stream = watch(client, "/a");
+  etcd::WatchRequest second;
+  second.mutable_create_request()->set_key("/b");
+  ensemble_.send(client, stream, EtcdMethod::kWatch, second.SerializeAsString());
+  etcd::WatchRequest cancel;
+  cancel.mutable_cancel_request()->set_watch_id(0);
+  ensemble_.send(client, stream, EtcdMethod::kWatch, cancel.SerializeAsString());
+  const auto responses = take<etcd::WatchResponse>(stream);
+  ASSERT_EQ(responses.size(), 3u);
+  EXPECT_EQ(responses[1].watch_id(), 1);
+  EXPECT_TRUE(responses[2].canceled());
+  // The client may still cancel the one that is over.
+  second.mutable_create_request()->set_key("/c");
+  ensemble_.send(client, stream, EtcdMethod::kWatch, second.SerializeAsString());
+  EXPECT_EQ(take<etcd::WatchResponse>(stream).at(0).watch_id(), 2);
+  put(client, "/a", "1");
+  put(client, "/b", "1");
+  EXPECT_THAT(told(stream), ElementsAre("PUT /b=1"));
+  ensemble_.replica(1).etcd(ensemble_.now(1)).cancelled(stream);
+  put(client, "/b", "2");
+  EXPECT_THAT(told(stream), IsEmpty());
+}
+
+TEST_F(EtcdWatching, ALongEventTakesItsMemoryOnceHoweverManyWatch) {
+  const std::string value(200'000, 'x');
+  std::vector<EtcdStream> streams;
+  Client& client = ensemble_.open_etcd(follower_);
+  for (int i = 0; i < 10; ++i) streams.push_back(watch(client, "/large"));
+  const int64_t revision = put(client, "/large", value);
+  ensemble_.run();
+  for (int i = 0; i < 10; ++i) streams.push_back(watch(client, "/large", {.start = revision}));
+  for (const EtcdAnswer& answer : ensemble_.etcd_answers) {
+    EXPECT_LT(answer.message ? answer.message->own_size() : 0, 1'000U);
+  }
+  // The history of recent events has it anyway.
+  EXPECT_EQ(ensemble_.replica(follower_).etcd().watches().shared_bytes(), 0U);
+  for (const EtcdStream& stream : streams) {
+    EXPECT_THAT(told(stream), ElementsAre("created", "PUT /large=" + value));
+  }
+}
+
+TEST_F(EtcdWatching, AWaiterSeesTheLockBeforeItGoUnderItsOwnName) {
+  Client& client = ensemble_.open_etcd(follower_);
+  const int64_t lease = grant(client, 60);
+  const std::string key = "/p/locks/" + std::to_string(lease);
+  const int64_t revision = put(client, key, "holder", lease);
+  const EtcdStream waiter = watch(client, key, {.start = revision + 1});
+  etcd::LeaseRevokeRequest revoke;
+  revoke.set_id(lease);
+  ask<etcd::LeaseRevokeResponse>(client, EtcdMethod::kLeaseRevoke, revoke);
+  EXPECT_THAT(told(waiter), ElementsAre("created", "DELETE " + key));
+}
+
+TEST_F(EtcdWatching, AClientThatWillAskNoMoreIsStillTold) {
+  Client& client = ensemble_.open_etcd(1);
+  const EtcdStream stream = watch(client, "/a");
+  ensemble_.replica(1).etcd(ensemble_.now(1)).ended(stream);
+  put(client, "/a", "1");
+  EXPECT_THAT(told(stream), ElementsAre("created", "PUT /a=1"));
+}
+
+TEST_F(EtcdWatching, WithoutALeaderForLongWatchesEndSoThatClientsGoElsewhere) {
+  Client& client = ensemble_.open_etcd(follower_);
+  const EtcdStream stream = watch(client, "/a");
+  ensemble_.isolate(follower_);
+  ensemble_.advance(6'000);
+  take<etcd::WatchResponse>(stream);
+  EXPECT_EQ(ended_.value(), etcd::kLeaderChanged.status());
+  const EtcdStream again = watch(client, "/a");
+  ensemble_.advance(2'000);
+  take<etcd::WatchResponse>(again);
+  EXPECT_EQ(ended_.value(), etcd::kLeaderChanged.status()) << "it must not wait here, either";
+}
+
+}  // namespace
+}  // namespace topod::replica
