@@ -12,7 +12,7 @@
 
 #include "server/config/config.h"
 #include "server/join/knock.h"
-#include "server/net/peer_link.h"
+#include "server/net/peer/link.h"
 
 namespace topod::server {
 

@@ -9,7 +9,7 @@
 #include "server/app/options.h"
 #include "server/config/logging.h"
 #include "server/config/peer_trust.h"
-#include "server/net/peer_acceptor.h"
+#include "server/net/peer/acceptor.h"
 #include "server/recovery/lost_data.h"
 #include "server/replica/known_members.h"
 #include "server/state/configuration.h"

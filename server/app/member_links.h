@@ -29,7 +29,7 @@
 #include "server/loop/snapshot_adapter.h"
 #include "server/loop/tree_adapter.h"
 #include "server/monitor/administration.h"
-#include "server/net/peer_mesh.h"
+#include "server/net/peer/mesh.h"
 #include "server/replica/replica.h"
 #include "server/system/entropy.h"
 #include "storage/data_dir.h"

@@ -5,8 +5,8 @@
 
 #include "server/config/config.h"
 #include "server/loop/event_loop.h"
-#include "server/net/client_options.h"
-#include "server/net/peer_options.h"
+#include "server/net/client/options.h"
+#include "server/net/peer/options.h"
 #include "storage/data_dir.h"
 
 namespace topod::server {

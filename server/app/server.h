@@ -30,7 +30,7 @@
 #include "server/monitor/administration.h"
 #include "server/monitor/quota_warning.h"
 #include "server/monitor/recorder.h"
-#include "server/net/client_listener.h"
+#include "server/net/client/listener.h"
 #include "server/recovery/replay.h"
 #include "server/recovery/startup.h"
 #include "server/replica/replica.h"

@@ -17,7 +17,7 @@
 
 namespace topod::join {
 
-// What members say first begins with other bytes (server/net/peer_handshake.cc).
+// What members say first begins with other bytes (server/net/peer/handshake.cc).
 inline constexpr char kKnockType = 5;
 
 struct Knock {

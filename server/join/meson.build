@@ -4,7 +4,7 @@ join_lib = static_library('join',
   'invitations.cc',
   'knock.cc',
   'token.cc',
-  '../net/peer_frame.cc',
+  '../net/peer/frame.cc',
   include_directories : root_include,
   implicit_include_directories : false,
   dependencies : [config_dep, xxhash_dep])

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "proto/base/check.h"
-#include "server/net/peer_frame.h"
-#include "server/net/peer_handshake.h"
+#include "server/net/peer/frame.h"
+#include "server/net/peer/handshake.h"
 
 namespace topod::net {
 namespace {

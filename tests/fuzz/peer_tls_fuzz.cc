@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "proto/base/check.h"
-#include "server/net/peer_handshake.h"
-#include "server/net/peer_wire.h"
+#include "server/net/peer/handshake.h"
+#include "server/net/peer/wire.h"
 #include "server/tls/context.h"
 #include "server/tls/self_signed.h"
 

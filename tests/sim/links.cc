@@ -6,7 +6,7 @@
 
 #include "proto/limits.h"
 #include "proto/peer.pb.h"
-#include "server/net/peer_options.h"
+#include "server/net/peer/options.h"
 #include "server/state/state.h"
 
 namespace topod::sim {

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "server/loop/interfaces.h"
-#include "server/net/peer_copies.h"
+#include "server/net/peer/copies.h"
 #include "tests/sim/network.h"
 
 namespace topod::sim {

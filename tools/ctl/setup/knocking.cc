@@ -11,7 +11,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/write.hpp>
 
-#include "server/net/peer_frame.h"
+#include "server/net/peer/frame.h"
 #include "server/tls/context.h"
 #include "server/tls/session.h"
 #include "tools/client/address.h"

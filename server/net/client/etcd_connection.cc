@@ -1,0 +1,237 @@
+#include "server/net/client/etcd_connection.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <asio/buffer.hpp>
+#include <asio/post.hpp>
+
+#include "proto/limits.h"
+#include "server/grpc/json_session.h"
+#include "server/grpc/methods.h"
+#include "server/grpc/session.h"
+#include "server/net/client/listener.h"
+#include "server/system/clock.h"
+
+namespace topod::net {
+
+using asio::ip::tcp;
+
+namespace {
+// Clients keep idle connections for ever. One that has been silent for so long is asked whether it
+// lives, and has so long to answer.
+constexpr int64_t kSilentMs = 60'000;
+constexpr int64_t kPongMs = 20'000;
+// How long a client may take to notice that its connection was closed.
+constexpr int64_t kEtcdLingerMs = 2'000;
+// A buffer that has grown beyond this is not kept: idle connections are many.
+constexpr size_t kKeptOutBytes = size_t{4} * 1024;
+}  // namespace
+
+EtcdConnection::EtcdConnection(ClientListener& listener, ConnectionId id, ClientWire wire,
+                               std::string address, uint16_t port, int64_t now_ms)
+    : ClientSocket(listener, id, std::move(wire), std::move(address), port, now_ms),
+      heard_ms_(now_ms) {
+  wire_.share_records();
+}
+
+loop::EtcdHandler& EtcdConnection::handler() { return listener_.etcd().handler(); }
+
+void EtcdConnection::start(std::string_view bytes) {
+  busy_since_ms_ = opened_ms_;
+  const grpc::SessionLimits limits{
+      .message_bytes_max = static_cast<size_t>(listener_.options().max_frame_bytes),
+      .unsent_pause_bytes = listener_.options().unsent_pause_bytes};
+  grpc::Service& service = *this;
+  if (bytes.starts_with(grpc::kHttp2)) {
+    session_ = std::make_unique<grpc::Session>(service, limits);
+  } else {
+    session_ = std::make_unique<grpc::JsonSession>(service, limits);
+  }
+  session_->receive(bytes);
+  send_in_turn();
+  wait_readable();
+}
+
+// Without a buffer of its own: most connections are idle.
+void EtcdConnection::wait_readable() {
+  wire_.socket().async_wait(tcp::socket::wait_read,
+                            [this, alive = shared_from_this()](const asio::error_code& error) {
+                              if (!error && !is_dropped_) read();
+                            });
+}
+
+void EtcdConnection::read() {
+  auto& room = listener_.etcd().room();
+  asio::error_code error;
+  const size_t size = wire_.socket().read_some(asio::buffer(room), error);
+  if (error && error != asio::error::would_block && error != asio::error::try_again) {
+    if (!closing()) ++listener_.figures().dropped;
+    fail({});
+    return;
+  }
+  listener_.figures().bytes_received += size;
+  if (size > 0 && !closing()) take({room.data(), size});
+  if (!is_dropped_) wait_readable();
+}
+
+void EtcdConnection::take(std::string_view bytes) {
+  heard_ms_ = busy_since_ms_ = system::coarse_ms();
+  pinged_ms_ = -1;
+  send_in_turn();
+  if (!wire_.is_secure()) {
+    session_->receive(bytes);
+    return;
+  }
+  std::string plaintext;
+  const std::string broken = wire_.decrypt(bytes, plaintext);
+  session_->receive(plaintext);
+  if (!broken.empty()) {
+    fail("TLS: " + broken);
+  } else if (wire_.has_ended()) {
+    close_after_sending();
+  }
+}
+
+// ---- calls --------------------------------------------------------------------------------------
+
+bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::string_view message) {
+  if (!handler().etcd_message({id_, stream}, method, message)) return false;
+  if (listener_.options().max_requests_per_second > 0) {
+    listener_.asked(*this);
+    if (!listener_.may_ask(*this)) {
+      ++listener_.figures().delayed_requests;
+      listener_.slow_down(shared_from_this());
+      return false;
+    }
+  }
+  if (system::coarse_ms() - busy_since_ms_ < limits::kFrameBudgetMs) return true;
+  // Lets other connections and timers run first.
+  asio::post(wire_.socket().get_executor(), [this, alive = shared_from_this()] { resume(); });
+  return false;
+}
+
+void EtcdConnection::ended(int32_t stream) { handler().etcd_ended({id_, stream}); }
+
+void EtcdConnection::cancelled(int32_t stream) { handler().etcd_cancelled({id_, stream}); }
+
+void EtcdConnection::finished(std::optional<replica::EtcdMethod> method, int32_t code) {
+  const std::string_view name = method ? grpc::name_of(*method) : "refused";
+  ++listener_.figures().etcd.calls[{name, grpc::code_name(code)}];
+}
+
+void EtcdConnection::answer(replica::EtcdAnswer answer) {
+  session_->answer(answer.stream.stream, std::move(answer.message), answer.end);
+  tell_if_full();
+  send_in_turn();
+}
+
+void EtcdConnection::resume() {
+  if (is_dropped_) return;
+  busy_since_ms_ = system::coarse_ms();
+  session_->resume();
+  send_in_turn();
+}
+
+void EtcdConnection::go_on_reading() {
+  if (listener_.may_ask(*this)) {
+    resume();
+  } else if (!is_dropped_) {
+    listener_.slow_down(shared_from_this());
+  }
+}
+
+// ---- what goes out ------------------------------------------------------------------------------
+
+size_t EtcdConnection::go_on_sending(size_t bytes_max) {
+  const size_t written = write(bytes_max);
+  if (is_dropped_) return written;
+  session_->go_on();
+  tell_if_full();
+  note_unsent();
+  if (unsent_bytes() > listener_.options().max_unsent_bytes) {
+    fail(listener_.slow_reader(*this));
+  } else if (is_blocked_) {
+    return written;
+  } else if (!is_all_out() || session_->has_output()) {
+    send_in_turn();
+  } else {
+    if (out_.own.capacity() > kKeptOutBytes) out_ = {};
+    if (session_->is_over()) close_after_sending();
+    if (closing()) finish_sending();
+  }
+  return written;
+}
+
+size_t EtcdConnection::write(size_t bytes_max) {
+  size_t done = 0;
+  while (!is_blocked_ && !is_dropped_ && done < bytes_max) {
+    if (out_.empty()) {
+      // A long answer is not to be copied again each time that the buffer doubles.
+      const size_t unsent = std::min(session_->unsent_bytes(), limits::kReadChunkBytes);
+      if (unsent > kKeptOutBytes) out_.own.reserve(2 * unsent);
+      session_->write(out_.own, limits::kReadChunkBytes);
+    }
+    if (is_all_out()) break;
+    done += write_some(bytes_max - done);
+  }
+  return done;
+}
+
+void EtcdConnection::tell_if_full() {
+  const bool is_full = session_->unsent_answers_bytes() > listener_.options().unsent_pause_bytes;
+  if (std::exchange(is_full_, is_full) != is_full) handler().etcd_full(id_, is_full);
+}
+
+void EtcdConnection::stop_reading() {
+  session_->go_away();
+  send_in_turn();
+}
+
+void EtcdConnection::close_after_sending() {
+  if (closing()) return;
+  begin_closing();
+  listener_.etcd().note_end(*this, session_->error());
+  send_in_turn();
+}
+
+void EtcdConnection::finish_sending() {
+  if (is_shut_) return;
+  wire_.say_end();
+  asio::error_code ignored;
+  if (wire_.unsent_bytes() > 0) wire_.write(out_, wire_.unsent_bytes(), ignored);
+  shut_down();
+}
+
+std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
+  if (closing()) {
+    return now_ms - closing_since_ms_ >= kEtcdLingerMs ? std::optional<std::string>("")
+                                                       : std::nullopt;
+  }
+  if (!session_->is_greeted()) {
+    if (now_ms - opened_ms_ < listener_.options().sessionless_timeout_ms) return std::nullopt;
+    ++listener_.figures().sessionless_closed;
+    return "it has not begun to speak";
+  }
+  if (now_ms - heard_ms_ < kSilentMs) return std::nullopt;
+  if (pinged_ms_ < 0) {
+    if (!session_->ping()) {
+      return session_->calls() > 0 ? std::nullopt : std::optional<std::string>("");
+    }
+    pinged_ms_ = now_ms;
+    send_in_turn();
+  }
+  if (now_ms - pinged_ms_ < kPongMs) return std::nullopt;
+  return "the client is silent";
+}
+
+void EtcdConnection::drop() {
+  if (!is_dropped_) session_->forget_answers();
+  ClientSocket::drop();
+}
+
+void EtcdConnection::tell_closed(std::string_view reason) {
+  listener_.etcd().closed(*this, reason);
+}
+
+}  // namespace topod::net

@@ -1,0 +1,71 @@
+// A connection of etcd's API: the session of one client. What comes is read at once, for
+// back-pressure is the session's business; what is to be sent goes out in turn with the other
+// connections.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "proto/ids.h"
+#include "server/grpc/client_session.h"
+#include "server/loop/etcd_interfaces.h"
+#include "server/net/client/socket.h"
+
+namespace topod::net {
+
+class EtcdConnection final : public ClientSocket, private grpc::Service {
+ public:
+  EtcdConnection(ClientListener& listener, ConnectionId id, ClientWire wire, std::string address,
+                 uint16_t port, int64_t now_ms);
+
+  // `bytes` have been read already, and decrypted; they tell if the client speaks gRPC or JSON.
+  void start(std::string_view bytes);
+  void answer(replica::EtcdAnswer answer);
+  void resume();
+  void go_on_reading() override;
+  // The client is told to go elsewhere; what runs is finished.
+  void stop_reading() override;
+  void close_after_sending() override;
+  [[nodiscard]] std::optional<std::string> overdue(int64_t now_ms) override;
+  void drop() override;
+  void tell_closed(std::string_view reason) override;
+
+  [[nodiscard]] size_t unsent_bytes() const override {
+    return session_->unsent_bytes() + out_.size() + wire_.unsent_bytes();
+  }
+  [[nodiscard]] size_t own_unsent_bytes() const override {
+    return session_->own_unsent_bytes() + out_.size() + wire_.unsent_bytes();
+  }
+  // What many are told is free when the last of them has it.
+  [[nodiscard]] size_t held_bytes() const override { return unsent_bytes(); }
+
+ private:
+  // Of the session.
+  bool message(int32_t stream, replica::EtcdMethod method, std::string_view message) override;
+  void ended(int32_t stream) override;
+  void cancelled(int32_t stream) override;
+  void finished(std::optional<replica::EtcdMethod> method, int32_t code) override;
+
+  [[nodiscard]] loop::EtcdHandler& handler();
+  void wait_readable();
+  void read();
+  void take(std::string_view bytes);
+  size_t go_on_sending(size_t bytes_max) override;
+  size_t write(size_t bytes_max);
+  [[nodiscard]] bool is_all_out() const { return out_.empty() && wire_.unsent_bytes() == 0; }
+  // Tells the loop if the client has ceased to take its answers, or has begun again.
+  void tell_if_full();
+  void finish_sending();
+
+  std::unique_ptr<grpc::ClientSession> session_;  // since the start
+  int64_t heard_ms_;                              // when anything came last
+  int64_t pinged_ms_ = -1;                        // since then
+  int64_t busy_since_ms_ = 0;                     // with the requests that came at once
+  bool is_full_ = false;                          // the loop knows that the client takes no answers
+};
+
+}  // namespace topod::net

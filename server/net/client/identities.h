@@ -1,0 +1,22 @@
+// What a client's certificate proves about it. Any thread.
+#pragma once
+
+#include <openssl/x509.h>
+
+#include <string>
+#include <vector>
+
+#include "server/loop/interfaces.h"
+#include "server/net/client/options.h"
+
+namespace topod::net {
+
+// Its ids of the scheme x509, and `super` if the configuration says so; none if its subject is
+// empty or has text that is not valid.
+[[nodiscard]] std::vector<state::AuthId> identities_of(const X509& certificate,
+                                                       const ClientTls& tls);
+
+// Of a subject or issuer, not longer than a line of the log should be.
+[[nodiscard]] std::string name_for_log(const X509_NAME* name);
+
+}  // namespace topod::net

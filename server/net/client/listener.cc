@@ -1,0 +1,363 @@
+#include "server/net/client/listener.h"
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "server/config/logging.h"
+#include "server/net/client/etcd_connection.h"
+#include "server/net/client/identities.h"
+#include "server/net/listening_socket.h"
+#include "server/system/clock.h"
+
+namespace topod::net {
+
+using asio::ip::tcp;
+
+namespace {
+
+constexpr auto kSweepPeriod = std::chrono::milliseconds(500);
+// An attempt to send takes as long as sending so much, even if there is nothing.
+constexpr size_t kSendCostBytes = size_t{1} * 1024;
+// Certificates are looked at again so many at a time, about a millisecond's work, until one does
+// not hold: clients that are closed come back, and not all at once.
+constexpr auto kCheckPeriod = std::chrono::milliseconds(100);
+constexpr size_t kChecksMax = 8;
+// Requests that come too fast are looked at again so often.
+constexpr auto kRatePeriod = std::chrono::milliseconds(10);
+
+}  // namespace
+
+ClientListener::ClientListener(asio::io_context& io, ClientOptions options)
+    : io_(io),
+      options_(std::move(options)),
+      plain_(io),
+      secure_(io),
+      beside_(io),
+      operator_(io),
+      sweep_timer_(io),
+      check_timer_(io),
+      rate_timer_(io),
+      etcd_(*this) {}
+
+Result<> ClientListener::listen() {
+  const auto listen_at = [this](ClientAcceptor& acceptor, const auto& address, const char* port) {
+    if (!address) return Result<>{};
+    auto listening = acceptor.listen(*address, options_);
+    return listening ? listening : failure(port + listening.error().what);
+  };
+  TRY(listen_at(plain_, options_.plain, "client port: "));
+  TRY(listen_at(secure_, options_.secure, "secure client port: "));
+  return listen_at(beside_, options_.etcd, "etcd port: ");
+}
+
+void ClientListener::start(loop::ClientHandler& handler) {
+  handler_ = &handler;
+  if (options_.tls.keys != nullptr) {
+    handshakes_.emplace(io_, options_.tls, figures_,
+                        [this](HandshakeResult result) { handshake_ended(std::move(result)); });
+  }
+  const auto start_port = [this](ClientAcceptor& acceptor, bool by_tls) {
+    if (acceptor.port() == 0) return;
+    acceptor.start([this, by_tls](tcp::socket socket, const tcp::endpoint& peer) {
+      accepted(std::move(socket), peer, by_tls);
+    });
+  };
+  start_port(plain_, false);
+  start_port(secure_, true);
+  start_port(beside_, plain_.port() == 0);
+  sweep();
+}
+
+Result<> ClientListener::serve_operator(const std::string& path) {
+  return operator_.start(path, [this](tcp::socket socket) {
+    const std::string address(config::kLoopbackIpv4Address);
+    ++figures_.accepted;
+    ++per_address_[address];
+    asio::error_code ignored;
+    socket.non_blocking(true, ignored);
+    open(std::move(socket), address, 0, {{std::string(state::kSchemeSuper), ""}}, {});
+  });
+}
+
+void ClientListener::accepted(tcp::socket socket, const tcp::endpoint& peer, bool by_tls) {
+  ++figures_.accepted;
+  const std::string address = text_of(peer.address());
+  const std::string_view limit = limit_reached(address);
+  if (!limit.empty()) {
+    ++figures_.rejected;
+    handler_->connection_rejected(address, peer.port(), limit);
+    return;
+  }
+  asio::error_code error;
+  socket.non_blocking(true, error);
+  ++per_address_[address];
+  if (by_tls) {
+    handshakes_->begin(std::move(socket), {address, peer.port(), system::coarse_ms(), {}});
+  } else {
+    open(std::move(socket), address, peer.port(), {}, {});
+  }
+}
+
+void ClientListener::open(ClientWire wire, const std::string& address, uint16_t port,
+                          std::vector<state::AuthId> ids, std::string_view plaintext) {
+  const ConnectionId id(++last_id_);
+  auto connection = std::make_shared<ClientConnection>(*this, id, std::move(wire), address, port,
+                                                       system::coarse_ms());
+  add(connection);
+  handler_->client_opened(id, address, port);
+  if (!ids.empty()) handler_->client_proved(id, std::move(ids));
+  connection->start(plaintext);
+}
+
+void ClientListener::add(std::shared_ptr<ClientSocket> socket) {
+  if (socket->wire().is_secure()) ++figures_.secure_connections;
+  const ConnectionId id = socket->id();
+  sockets_.emplace(id, std::move(socket));
+}
+
+void ClientListener::begin_tls(ClientConnection& connection, tcp::socket socket,
+                               std::string_view first_bytes) {
+  NewClient client{connection.address(), connection.port(), system::coarse_ms(),
+                   std::string(first_bytes)};
+  ++per_address_[client.address];
+  failed(connection, {});
+  handshakes_->begin(std::move(socket), std::move(client));
+}
+
+void ClientListener::begin_etcd(ClientConnection& connection, ClientWire wire,
+                                std::string_view first_bytes) {
+  const std::string bytes(first_bytes);
+  const std::string address = connection.address();
+  const uint16_t port = connection.port();
+  asio::error_code ignored;
+  std::string url =
+      (wire.is_secure() ? "https://" : "http://") + text_of(wire.socket().local_endpoint(ignored));
+  std::vector<state::AuthId> ids;
+  if (const tls::CertificatePtr certificate = wire.certificate()) {
+    ids = identities_of(*certificate, options_.tls);
+  }
+  ++per_address_[address];
+  failed(connection, {});
+  const ConnectionId id(++last_id_);
+  const auto etcd = std::make_shared<EtcdConnection>(*this, id, std::move(wire), address, port,
+                                                     system::coarse_ms());
+  add(etcd);
+  ++figures_.etcd.connections;
+  etcd_.handler().etcd_opened(id, address, port, std::move(url));
+  if (!ids.empty()) etcd_.handler().etcd_proved(id, std::move(ids));
+  etcd->start(bytes);
+}
+
+void ClientListener::handshake_ended(HandshakeResult result) {
+  if (result.session == nullptr || stopping_) {
+    forget(result.address);
+    return;
+  }
+  open({std::move(*result.socket), std::move(result.session)}, result.address, result.port,
+       std::move(result.ids), result.plaintext);
+}
+
+void ClientListener::forget(const std::string& address) {
+  const auto it = per_address_.find(address);
+  if (it != per_address_.end() && --it->second == 0) per_address_.erase(it);
+}
+
+std::string_view ClientListener::limit_reached(const std::string& address) const {
+  const size_t open = socket_count() + figures_.shaking_hands;
+  if (options_.max_connections > 0 && open >= options_.max_connections) return "maxCnxns";
+  if (open >= options_.max_connections_by_files) return "open files (ulimit -n)";
+  if (options_.max_connections_per_address > 0) {
+    const auto it = per_address_.find(address);
+    if (it != per_address_.end() && it->second >= options_.max_connections_per_address) {
+      return "maxClientCnxns";
+    }
+  }
+  return {};
+}
+
+void ClientListener::sweep() {
+  sweep_timer_.expires_after(kSweepPeriod);
+  sweep_timer_.async_wait([this](const asio::error_code& error) {
+    if (error) return;
+    const int64_t now = system::coarse_ms();
+    if (handshakes_) handshakes_->tick(now);
+    rates_.tick(now);
+    etcd_.tick(now);
+    std::vector<std::pair<std::shared_ptr<ClientSocket>, std::string>> overdue;
+    for (const auto& [id, socket] : sockets_) {
+      if (auto why = socket->overdue(now)) overdue.emplace_back(socket, std::move(*why));
+    }
+    for (const auto& [socket, why] : overdue) failed(*socket, why);
+    sweep();
+  });
+}
+
+bool ClientListener::may_ask(const ClientSocket& socket) const {
+  return rates_.may_ask(socket.address(), system::coarse_ms());
+}
+
+void ClientListener::asked(const ClientSocket& socket) {
+  rates_.asked(socket.address(), options_.max_requests_per_second, system::coarse_ms());
+}
+
+void ClientListener::slow_down(std::shared_ptr<ClientSocket> socket) {
+  slowed_down_.push_back(std::move(socket));
+  if (slowed_down_.size() > 1) return;
+  rate_timer_.expires_after(kRatePeriod);
+  rate_timer_.async_wait([this](const asio::error_code& error) {
+    const auto all = std::exchange(slowed_down_, {});
+    if (error) return;
+    for (const auto& slowed : all) slowed->go_on_reading();
+  });
+}
+
+void ClientListener::check_certificates() {
+  const bool is_under_way = !unchecked_.empty();
+  unchecked_.clear();
+  for (const auto& [id, socket] : sockets_) {
+    if (socket->wire().is_secure()) unchecked_.push_back(id);
+  }
+  if (!is_under_way) check_some_certificates();
+}
+
+void ClientListener::check_some_certificates() {
+  for (size_t checks = 0; checks < kChecksMax && !unchecked_.empty(); ++checks) {
+    const ConnectionId id = unchecked_.back();
+    unchecked_.pop_back();
+    const auto found = sockets_.find(id);
+    if (found == sockets_.end()) continue;
+    const std::string why = found->second->wire().distrust(*options_.tls.keys);
+    if (why.empty()) continue;
+    failed(*found->second, "its certificate no longer holds: " + why);
+    break;
+  }
+  if (unchecked_.empty()) return;
+  check_timer_.expires_after(kCheckPeriod);
+  check_timer_.async_wait([this](const asio::error_code& error) {
+    if (!error) check_some_certificates();
+  });
+}
+
+void ClientListener::set_limits(const ClientOptions& options) {
+  static_cast<config::ConnectionLimits&>(options_) = options;
+  options_.unsent_pause_bytes = options.unsent_pause_bytes;
+}
+
+void ClientListener::stop_reading() {
+  stopping_ = true;
+  plain_.stop();
+  secure_.stop();
+  beside_.stop();
+  operator_.stop();
+  for (const auto& socket : all()) socket->stop_reading();
+}
+
+ClientListener::Sockets ClientListener::all() const {
+  Sockets all;
+  all.reserve(sockets_.size());
+  for (const auto& [id, socket] : sockets_) all.push_back(socket);
+  return all;
+}
+
+void ClientListener::close_after_sending_all() {
+  for (const auto& socket : all()) socket->close_after_sending();
+}
+
+void ClientListener::close_all() {
+  sweep_timer_.cancel();
+  check_timer_.cancel();
+  rate_timer_.cancel();
+  if (handshakes_) handshakes_->stop();
+  for (const auto& socket : all()) failed(*socket, {});
+}
+
+size_t ClientListener::send(ConnectionId id, replica::ClientBytes& bytes) {
+  const auto connection = find<ClientConnection>(id);
+  if (connection == nullptr) {
+    bytes.clear();
+    return 0;
+  }
+  connection->send(bytes);
+  return connection->unsent_bytes();
+}
+
+void ClientListener::close_after_sending(ConnectionId id) {
+  if (const auto socket = find<ClientSocket>(id)) socket->close_after_sending();
+}
+
+void ClientListener::resume_reading(ConnectionId id) {
+  if (const auto connection = find<ClientConnection>(id)) connection->resume();
+}
+
+std::vector<loop::ClientSocket> ClientListener::sockets() const {
+  std::vector<loop::ClientSocket> sockets;
+  sockets.reserve(sockets_.size());
+  for (const auto& [id, socket] : sockets_) sockets.push_back(socket->describe());
+  std::sort(sockets.begin(), sockets.end(),
+            [](const auto& left, const auto& right) { return left.id < right.id; });
+  return sockets;
+}
+
+bool ClientListener::all_sent() const {
+  return std::all_of(sockets_.begin(), sockets_.end(),
+                     [](const auto& item) { return item.second->unsent_bytes() == 0; });
+}
+
+void ClientListener::failed(ClientSocket& socket, std::string_view reason) {
+  const std::shared_ptr<ClientSocket> alive = socket.shared_from_this();
+  alive->drop();
+  if (sockets_.erase(alive->id()) == 0) return;
+  if (alive->wire().is_secure()) --figures_.secure_connections;
+  forget(alive->address());
+  alive->tell_closed(reason);
+}
+
+// Each connection may use up the rest of the turn: whoever comes first has his answer first, and a
+// very long one does not keep the others waiting.
+bool ClientListener::go_on_sending() {
+  if (held_bytes() > options_.max_unsent_bytes_total) close_slowest_readers();
+  if (in_turn_.empty()) return false;
+  for (size_t left = limits::kTurnWorkBytes; left > 0 && !in_turn_.empty();) {
+    const std::shared_ptr<ClientSocket> socket = std::move(in_turn_.front());
+    in_turn_.pop_front();
+    left -= std::min(left, std::max(socket->take_turn(left), kSendCostBytes));
+  }
+  return !in_turn_.empty();
+}
+
+size_t ClientListener::held_bytes() const {
+  const bool are_shared = figures_.etcd.connections > 0;
+  return own_unsent_bytes_ + (are_shared ? etcd_.handler().etcd_shared_bytes() : 0);
+}
+
+void ClientListener::close_slowest_readers() {
+  while (held_bytes() > options_.max_unsent_bytes_total && !sockets_.empty()) {
+    const auto slowest =
+        std::max_element(sockets_.begin(), sockets_.end(), [](const auto& left, const auto& right) {
+          return left.second->held_bytes() < right.second->held_bytes();
+        });
+    failed(*slowest->second, slow_reader(*slowest->second));
+  }
+}
+
+std::string ClientListener::slow_reader(const ClientSocket& socket) {
+  ++figures_.slow_readers_closed;
+  return "client does not read: " + std::to_string(socket.unsent_bytes()) + " of all " +
+         std::to_string(figures_.unsent_bytes) + " bytes unsent";
+}
+
+uint64_t raise_open_file_limit() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;
+  if (limit.rlim_cur < limit.rlim_max) {
+    limit.rlim_cur = limit.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &limit);
+    getrlimit(RLIMIT_NOFILE, &limit);
+  }
+  return limit.rlim_cur;
+}
+
+}  // namespace topod::net

@@ -1,0 +1,150 @@
+// The client ports, plain and with TLS: accepts, limits and owns the connections of all clients,
+// whatever they speak, and gives each its turn to send. Loop thread only. Errors of one connection
+// end that connection.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/steady_timer.hpp>
+
+#include "proto/base/error.h"
+#include "server/loop/interfaces.h"
+#include "server/net/client/acceptor.h"
+#include "server/net/client/connection.h"
+#include "server/net/client/etcd_port.h"
+#include "server/net/client/handshakes.h"
+#include "server/net/client/operator_socket.h"
+#include "server/net/client/options.h"
+#include "server/net/client/request_rates.h"
+#include "server/net/client/socket.h"
+
+namespace topod::net {
+
+class ClientListener final : public loop::ClientNet {
+ public:
+  ClientListener(asio::io_context& io, ClientOptions options);
+
+  // Binds and listens; the error says which address and why. Connections are accepted from
+  // `start` on.
+  [[nodiscard]] Result<> listen();
+  void start(loop::ClientHandler& handler);
+  // After `start`. Whoever connects there is super, and no limit on connections keeps him out.
+  [[nodiscard]] Result<> serve_operator(const std::string& path);
+  // Takes over the limits alone; who is connected stays.
+  void set_limits(const ClientOptions& options);
+  // Whom to trust may have changed: closes, one after the other, connections whose certificates no
+  // longer hold.
+  void check_certificates();
+  // Takes no more connections and reads nothing more from those there are.
+  void stop_reading();
+  // Clients see the end of their stream; what they still send is read and dropped.
+  void close_after_sending_all();
+  void close_all();
+
+  size_t send(ConnectionId id, replica::ClientBytes& bytes) override;
+  bool go_on_sending() override;
+  void close_after_sending(ConnectionId id) override;
+  void resume_reading(ConnectionId id) override;
+  [[nodiscard]] size_t socket_count() const override { return sockets_.size(); }
+  [[nodiscard]] std::vector<loop::ClientSocket> sockets() const override;
+  [[nodiscard]] const loop::ClientPortFigures& port_figures() const override { return figures_; }
+
+  // For etcd's clients, who come to all ports.
+  [[nodiscard]] EtcdPort& etcd() { return etcd_; }
+  // 0: there is none.
+  [[nodiscard]] uint16_t port() const { return plain_.port(); }
+  [[nodiscard]] uint16_t secure_port() const { return secure_.port(); }
+  // Whether the kernel has taken everything that was given to `send`.
+  [[nodiscard]] bool all_sent() const;
+
+  // For its connections.
+  [[nodiscard]] const ClientOptions& options() const { return options_; }
+  [[nodiscard]] loop::ClientPortFigures& figures() { return figures_; }
+  [[nodiscard]] loop::ClientHandler& handler() { return *handler_; }
+  // `reason`: for the log; empty: nothing was wrong.
+  void failed(ClientSocket& socket, std::string_view reason);
+  // Its first bytes are those of a TLS handshake: it goes on as a new connection.
+  void begin_tls(ClientConnection& connection, asio::ip::tcp::socket socket,
+                 std::string_view first_bytes);
+  // Its first bytes are HTTP/2's: it goes on as a new connection.
+  void begin_etcd(ClientConnection& connection, ClientWire wire, std::string_view first_bytes);
+  void send_in_turn(std::shared_ptr<ClientSocket> socket) { in_turn_.push_back(std::move(socket)); }
+  // Whether its address may ask for one more thing now. Only where there is such a limit.
+  [[nodiscard]] bool may_ask(const ClientSocket& socket) const;
+  void asked(const ClientSocket& socket);
+  // It goes on reading requests a little later.
+  void slow_down(std::shared_ptr<ClientSocket> socket);
+  // Of all connections, without what several of them have to be sent: that is shared, and limited
+  // by whoever makes it.
+  [[nodiscard]] size_t own_unsent_bytes() const { return own_unsent_bytes_; }
+  [[nodiscard]] bool is_much_unsent() const {
+    return figures_.unsent_bytes > options_.max_unsent_bytes_total / 2;
+  }
+  // By so much, modulo 2^64.
+  void unsent_changed(size_t more, size_t more_own) {
+    figures_.unsent_bytes += more;
+    own_unsent_bytes_ += more_own;
+  }
+  // Counts it, and says why it is closed.
+  [[nodiscard]] std::string slow_reader(const ClientSocket& socket);
+  // Null: it is gone. Whoever names a connection was told what it speaks when it was opened.
+  template <class Connection>
+  [[nodiscard]] std::shared_ptr<Connection> find(ConnectionId id) const {
+    const auto found = sockets_.find(id);
+    return found == sockets_.end() ? nullptr : std::static_pointer_cast<Connection>(found->second);
+  }
+
+ private:
+  void accepted(asio::ip::tcp::socket socket, const asio::ip::tcp::endpoint& peer, bool by_tls);
+  using Sockets = std::vector<std::shared_ptr<ClientSocket>>;
+
+  void open(ClientWire wire, const std::string& address, uint16_t port,
+            std::vector<state::AuthId> ids, std::string_view plaintext);
+  void add(std::shared_ptr<ClientSocket> socket);
+  [[nodiscard]] Sockets all() const;
+  void handshake_ended(HandshakeResult result);
+  void forget(const std::string& address);
+  [[nodiscard]] std::string_view limit_reached(const std::string& address) const;
+  void sweep();
+  void check_some_certificates();
+  // The memory that clients take by not reading.
+  [[nodiscard]] size_t held_bytes() const;
+  void close_slowest_readers();
+
+  asio::io_context& io_;
+  ClientOptions options_;
+  ClientAcceptor plain_;
+  ClientAcceptor secure_;
+  ClientAcceptor beside_;  // for etcd's clients
+  OperatorSocket operator_;
+  asio::steady_timer sweep_timer_;
+  asio::steady_timer check_timer_;
+  asio::steady_timer rate_timer_;
+  loop::ClientHandler* handler_ = nullptr;
+  uint64_t last_id_ = 0;
+  bool stopping_ = false;
+  std::unordered_map<ConnectionId, std::shared_ptr<ClientSocket>> sockets_;
+  std::unordered_map<std::string, uint32_t> per_address_;  // handshakes, too
+  std::deque<std::shared_ptr<ClientSocket>> in_turn_;      // with something to send
+  RequestRates rates_;
+  Sockets slowed_down_;
+  std::vector<ConnectionId> unchecked_;  // certificates
+  size_t own_unsent_bytes_ = 0;
+  loop::ClientPortFigures figures_;
+  EtcdPort etcd_;
+  std::optional<ClientHandshakes> handshakes_;  // last: its threads end first
+};
+
+// Raises the soft limit of open files to the hard one; returns what is in force.
+uint64_t raise_open_file_limit();
+
+}  // namespace topod::net

@@ -1,0 +1,41 @@
+// Connections that others have made to this member and that are in their handshake: how many there
+// may be, for how long, and who may have a session of TLS. Loop thread only; times in milliseconds.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/net/failed_handshakes.h"
+#include "server/net/peer/keys.h"
+#include "server/net/peer/link.h"
+
+namespace topod::net {
+
+class PeerStrangers {
+ public:
+  PeerStrangers(asio::io_context& io, const PeerKeys& keys) : io_(io), keys_(keys) {}
+
+  // Starts the link, after a delay if many handshakes from its address fail. Beyond
+  // kPeerStrangersMax, the oldest connection of the address that has the most is closed.
+  void add(const std::shared_ptr<PeerLink>& link, int64_t now_ms);
+  // Of a connection that has ended, or has become a member's link. Others are not known here.
+  void remove(const PeerLink& link, int64_t now_ms);
+  // Closes those that are older than this.
+  void drop_slow(int64_t handshake_max_ms, int64_t now_ms);
+  void close_all();
+  // For the session of a connection that asks for TLS, or why it may have none.
+  [[nodiscard]] tl::expected<tls::ContextPtr, std::string> context() const;
+
+ private:
+  void make_room(int64_t now_ms);
+  void note_end(const PeerLink& link, int64_t now_ms);
+
+  asio::io_context& io_;
+  const PeerKeys& keys_;
+  std::vector<std::shared_ptr<PeerLink>> links_;  // oldest first
+  FailedHandshakes failed_;
+};
+
+}  // namespace topod::net
