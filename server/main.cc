@@ -12,9 +12,9 @@
 #include "server/app/named_hosts.h"
 #include "server/app/server.h"
 #include "server/config/command_line.h"
-#include "server/config/logging.h"
 #include "server/recovery/startup.h"
 #include "server/system/bus_errors.h"
+#include "server/system/logging.h"
 #include "storage/lmdb.h"
 #include "storage/verify.h"
 
@@ -45,7 +45,7 @@ constexpr int kExitFailed = 1;
 constexpr int kExitDamaged = 3;
 
 int fail(const topod::Error& error) {
-  topod::config::log(topod::config::Event::kStartFailed, topod::config::LogLevel::kError, "start",
+  topod::system::log(topod::system::Event::kStartFailed, topod::system::LogLevel::kError, "start",
                      "topod does not start", {{"why", error.text()}});
   return error.kind == topod::Error::kDamaged ? kExitDamaged : kExitFailed;
 }
@@ -100,10 +100,10 @@ int main(int count, char** arguments) {
   if (line->task == CommandLine::Task::kVerify) return verify(loaded->config);
   // `--check` prints every remark, regardless of logLevel.
   const bool only_checks = line->task == CommandLine::Task::kCheck;
-  topod::config::start_logging(only_checks ? topod::config::LogLevel::kInfo
+  topod::system::start_logging(only_checks ? topod::system::LogLevel::kInfo
                                            : loaded->config.log_level);
   for (const auto& remark : loaded->remarks) {
-    topod::config::log(remark.level, "config", topod::config::to_string(remark));
+    topod::system::log(remark.level, "config", topod::config::to_string(remark));
   }
   if (only_checks) {
     for (const auto check : {topod::server::check_named_files, topod::server::check_named_hosts}) {

@@ -12,7 +12,7 @@
 #include "server/admin/figures.h"
 #include "server/admin/mntr_figures.h"
 #include "server/admin/view.h"
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::admin {
 
@@ -58,6 +58,6 @@ struct LatencyMs {
 [[nodiscard]] std::string_view short_name_of(OpCode operation);
 // "Mon Nov 23 06:28:39 UTC 2026".
 [[nodiscard]] std::string date_text(int64_t at_ms);
-using config::hex;
+using system::hex;
 
 }  // namespace topod::admin

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 
@@ -37,7 +37,7 @@ void CertificateEnds::note(std::string_view port, const tls::Expiry& expiry, int
   warn_of_list(port, expiry, now_s, warned.list);
   const bool is_early = now_s < expiry.valid_from_s;
   if (std::exchange(warned.is_early, is_early) || !is_early) return;
-  config::log_error("tls",
+  system::log_error("tls",
                     "the certificate or its CA is not valid yet, so clients refuse it: check the "
                     "clock, or replace the certificate (topoctl rekey replaces the CA)",
                     {{"port", port}, {"validFrom", date_of(expiry.valid_from_s)}});
@@ -51,11 +51,11 @@ void CertificateEnds::warn_of_certificate(std::string_view port, int64_t end_s, 
   if (mark == std::end(kWarnDays) || *mark >= warned_days) return;
   warned_days = *mark;
   if (left_s <= 0) {
-    config::log(config::Event::kCertificateEnds, config::LogLevel::kError, "tls",
+    system::log(system::Event::kCertificateEnds, system::LogLevel::kError, "tls",
                 "a certificate has ended: nobody who checks it connects any more",
                 {{"port", port}, {"ended", date_of(end_s)}});
   } else {
-    config::log(config::Event::kCertificateEnds, config::LogLevel::kWarn, "tls",
+    system::log(system::Event::kCertificateEnds, system::LogLevel::kWarn, "tls",
                 "a certificate ends soon", {{"port", port}, {"ends", date_of(end_s)}});
   }
 }
@@ -69,11 +69,11 @@ void CertificateEnds::warn_of_list(std::string_view port, const tls::Expiry& exp
   }
   if (std::exchange(warned, age) == age) return;
   if (age == ListAge::kEnded) {
-    config::log(config::Event::kCertificateEnds, config::LogLevel::kError, "tls",
+    system::log(system::Event::kCertificateEnds, system::LogLevel::kError, "tls",
                 "a revocation list has ended: all certificates of its CA are refused",
                 {{"port", port}, {"ended", date_of(expiry.list_s)}});
   } else if (age == ListAge::kOld) {
-    config::log(config::Event::kCertificateEnds, config::LogLevel::kWarn, "tls",
+    system::log(system::Event::kCertificateEnds, system::LogLevel::kWarn, "tls",
                 "a revocation list ends soon: from then on all certificates of its CA are "
                 "refused",
                 {{"port", port}, {"ends", date_of(expiry.list_s)}});

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 
@@ -24,7 +24,7 @@ void ClientAccess::tick(int64_t now_s) {
   warning_due_s_ = now_s + kDayS;
   for (const auto& [name, client] : list_.clients) {
     if (!client.ends_soon(now_s)) continue;
-    config::log_warn("tls", "a client's certificate ends soon: topoctl client makes a new one",
+    system::log_warn("tls", "a client's certificate ends soon: topoctl client makes a new one",
                      {{"client", name}, {"days", (client.until_s - now_s) / kDayS}});
   }
 }

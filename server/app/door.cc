@@ -8,12 +8,12 @@
 #include "proto/base/error.h"
 #include "proto/base/local_socket.h"
 #include "server/app/own_session.h"
-#include "server/config/logging.h"
 #include "server/config/text_file.h"
 #include "server/join/invitations.h"
 #include "server/join/token.h"
 #include "server/state/configuration.h"
 #include "server/state/path.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 
@@ -52,15 +52,15 @@ std::string Door::answer(const Visit& visit) const {
   const config::Secret key = join::token_of(knock->token_id, welcome.secret).key;
   if (welcome.secret.empty() || !join::is_proved(visit.knock, key, visit.session)) return {};
   if (knock->is_rekey) {
-    config::log_info("join", "handed over the new secrets", {{"to", visit.address}});
+    system::log_info("join", "handed over the new secrets", {{"to", visit.address}});
     return encode(welcome, key, visit.session);
   }
   welcome = let_in(*knock, visit);
   if (welcome.verdict == Welcome::Verdict::kLetIn) {
-    config::log_info("join", "let in a newcomer",
+    system::log_info("join", "let in a newcomer",
                      {{"from", visit.address}, {"server", welcome.server}});
   } else {
-    config::log_warn("join", "refused a newcomer", {{"from", visit.address}, {"why", welcome.why}});
+    system::log_warn("join", "refused a newcomer", {{"from", visit.address}, {"why", welcome.why}});
   }
   return encode(welcome, key, visit.session);
 }

@@ -3,19 +3,19 @@
 #include <string>
 #include <utility>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 
 namespace {
 
-std::pair<config::Event, const char*> told_as(zab::Role role) {
+std::pair<system::Event, const char*> told_as(zab::Role role) {
   switch (role) {
-    case zab::Role::kLeading: return {config::Event::kLeading, "leading"};
-    case zab::Role::kFollowing: return {config::Event::kFollowing, "following"};
+    case zab::Role::kLeading: return {system::Event::kLeading, "leading"};
+    case zab::Role::kFollowing: return {system::Event::kFollowing, "following"};
     case zab::Role::kLooking: break;
   }
-  return {config::Event::kLooking, "looking for a leader"};
+  return {system::Event::kLooking, "looking for a leader"};
 }
 
 }  // namespace
@@ -31,17 +31,17 @@ void EnsembleLog::log_role() {
   }
   logged_role_ = replica_.zab().role();
   logged_leader_ = leader;
-  const config::LogField previous = last_leader_
-                                        ? config::LogField("previous", last_leader_->value())
-                                        : config::LogField("previous", "");
+  const system::LogField previous = last_leader_
+                                        ? system::LogField("previous", last_leader_->value())
+                                        : system::LogField("previous", "");
   if (leader && serving) last_leader_ = leader;
   logged_serving_ = serving;
   const auto [event, role] = told_as(logged_role_);
-  config::log(event, config::LogLevel::kInfo, "ensemble", role,
+  system::log(event, system::LogLevel::kInfo, "ensemble", role,
               {{"serving", serving},
                {"leader", administration_.figures().leader},
                {"epoch", replica_.zab().promises().current_epoch.value()},
-               {"zxid", config::hex(replica_.state().applied.value())},
+               {"zxid", system::hex(replica_.state().applied.value())},
                {"votes", replica_.zab().membership().votes()},
                {"why", replica_.zab().last_change()}},
               {previous});
@@ -57,7 +57,7 @@ void EnsembleLog::log_members() {
   for (const zab::PeerConfig& member : membership.members()) {
     ids += (ids.empty() ? "" : ",") + std::to_string(member.id.value());
   }
-  config::log(config::Event::kMembersChanged, config::LogLevel::kInfo, "ensemble",
+  system::log(system::Event::kMembersChanged, system::LogLevel::kInfo, "ensemble",
               "the members have changed", {{"members", ids}});
 }
 
@@ -69,7 +69,7 @@ void EnsembleLog::log_mismatch() {
   logged_mismatches_ = mismatches.count;
   const bool drops_commits =
       std::exchange(logged_drops_, mismatches.dropped_commits) != mismatches.dropped_commits;
-  config::log(config::Event::kDiverged, config::LogLevel::kError, "ensemble",
+  system::log(system::Event::kDiverged, system::LogLevel::kError, "ensemble",
               drops_commits ? "servers are not in the same state: acknowledged writes were lost. "
                               "This server keeps them in a damaged-N folder of its data directory"
                             : "servers are not in the same state",
@@ -82,7 +82,7 @@ void EnsembleLog::log_feature_level() {
   const uint32_t level = replica_.state().feature_level;
   if (level == logged_level_) return;
   logged_level_ = level;
-  config::log_info("ensemble", "feature level raised: older versions of topod refuse these data",
+  system::log_info("ensemble", "feature level raised: older versions of topod refuse these data",
                    {{"level", level}});
 }
 

@@ -6,7 +6,7 @@
 
 #include <asio/post.hpp>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 
@@ -60,11 +60,11 @@ void KeyWatch::run() {
 // A look that finds the files unchanged changes nothing, not even that they cannot be used.
 void KeyWatch::looked(Port& port, const Look& look) {
   if (!look.error.empty()) {
-    config::log_error("tls", "new keys cannot be used, the old ones stay in use",
+    system::log_error("tls", "new keys cannot be used, the old ones stay in use",
                       {{"port", port.name}, {"why", look.error}});
     ends_.set_outdated(port.name, true);
   } else if (look.is_renewed) {
-    config::log(config::Event::kKeysRenewed, config::LogLevel::kInfo, "tls", "new keys are in use",
+    system::log(system::Event::kKeysRenewed, system::LogLevel::kInfo, "tls", "new keys are in use",
                 {{"port", port.name}});
     ends_.set_outdated(port.name, false);
     port.renewed();

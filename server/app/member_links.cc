@@ -7,13 +7,13 @@
 
 #include "server/admin/members_in_file.h"
 #include "server/app/options.h"
-#include "server/config/logging.h"
 #include "server/config/peer_trust.h"
 #include "server/net/peer/acceptor.h"
 #include "server/recovery/lost_data.h"
 #include "server/replica/known_members.h"
 #include "server/state/configuration.h"
 #include "server/system/clock.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 
@@ -151,8 +151,8 @@ void MemberLinks::open_late(const replica::Replica& replica) {
   if (!trouble.empty() && trouble != told_trouble_) {
     // Most single servers stay alone.
     const auto level =
-        agreed.members.size() > 1 ? config::LogLevel::kWarn : config::LogLevel::kInfo;
-    config::log(level, kPart, "there are no links with other servers", {{"why", trouble}});
+        agreed.members.size() > 1 ? system::LogLevel::kWarn : system::LogLevel::kInfo;
+    system::log(level, kPart, "there are no links with other servers", {{"why", trouble}});
   }
   told_trouble_ = std::move(trouble);
 }
@@ -163,10 +163,10 @@ void MemberLinks::end_as_copy(const std::string& why) {
   const auto renounced =
       recovery::renounce_copy(config_, storage::posix_file_system(), *parts_->dir, entropy_, why);
   if (!renounced) {
-    config::log_error(kPart, "cannot mark the data directory as a copy: do not start it again",
+    system::log_error(kPart, "cannot mark the data directory as a copy: do not start it again",
                       {{"why", renounced.error().text()}});
   }
-  config::log(config::Event::kFatal, config::LogLevel::kError, kPart,
+  system::log(system::Event::kFatal, system::LogLevel::kError, kPart,
               "this server is a copy of a running member: it gives up its vote and exits",
               {{"why", why}, {"advice", recovery::advice_for_copy(config_)}});
   std::_Exit(kExitCopy);
@@ -209,7 +209,7 @@ void MemberLinks::tell_role(const state::Configuration& agreed) {
   if (told_role_ == role) return;
   const bool was_member = !told_role_.empty() && told_role_ != "guest";
   told_role_ = role;
-  config::log_info("ensemble",
+  system::log_info("ensemble",
                    !is_guest ? "this server is a member"
                    : was_member
                        ? "this server was removed from its ensemble: it goes on serving as "
@@ -224,7 +224,7 @@ void MemberLinks::tell_about_file(const state::Configuration& agreed) {
       admin::text_of_ids(admin::differences_in(config_, agreed.members).all());
   if (std::exchange(told_differing_, differing) != differing && !differing.empty() &&
       !config_.members.empty()) {
-    config::log_info("ensemble",
+    system::log_info("ensemble",
                      "the configuration file names other members than the ensemble has agreed on, "
                      "which is what counts",
                      {{"file", ids_of(config_.members)},
@@ -260,7 +260,7 @@ void MemberLinks::tell_about_data(const zab::Membership& membership) {
 
 void MemberLinks::warn_once(std::string_view what) {
   if (!warned_.insert(what).second) return;
-  config::log_warn("ensemble", what, {{"dataDir", config_.data_dir}});
+  system::log_warn("ensemble", what, {{"dataDir", config_.data_dir}});
 }
 
 // What this server says of itself in handshakes.

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "server/app/options.h"
-#include "server/config/logging.h"
 #include "server/net/listening_socket.h"
 #include "server/record/record_file.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 
@@ -56,7 +56,7 @@ Result<> Monitoring::listen() {
   http_ = std::make_unique<http::Server>(std::move(tokens));
   if (auto served = serve_metrics(); !served) return failure("metrics: " + served.error().what);
   if (auto served = serve_status(); !served) {
-    config::log_error("monitoring", "the HTTP status is not served",
+    system::log_error("monitoring", "the HTTP status is not served",
                       {{"why", served.error().what}});
   }
   return {};
@@ -67,7 +67,7 @@ Result<> Monitoring::serve_metrics() {
   if (config_.metrics_port >= 0) {
     metrics_port_ =
         TRY(serve_http(config_.metrics_address, config_.metrics_port, {.handler = answer}));
-    config::log_info("monitoring", "metrics for Prometheus at /metrics",
+    system::log_info("monitoring", "metrics for Prometheus at /metrics",
                      {{"address", config_.metrics_address}, {"port", metrics_port_}});
   }
   if (config_.metrics_https_port >= 0) {
@@ -81,7 +81,7 @@ Result<> Monitoring::serve_metrics() {
                         .needs_tls = true,
                         .needs_certificate = config_.metrics_tls.peer_certificate ==
                                              config::PeerCertificate::kNeeded}));
-    config::log_info("monitoring", "metrics for Prometheus by HTTPS at /metrics",
+    system::log_info("monitoring", "metrics for Prometheus by HTTPS at /metrics",
                      {{"address", config_.metrics_address}, {"port", metrics_https_port_}});
   }
   return {};
@@ -100,7 +100,7 @@ Result<> Monitoring::serve_status() {
   }
   const uint16_t port =
       TRY(serve_http(config_.status_address, config_.status_port, std::move(service)));
-  config::log_info("monitoring", "HTTP status at /healthz, /readyz and /commands",
+  system::log_info("monitoring", "HTTP status at /healthz, /readyz and /commands",
                    {{"address", config_.status_address}, {"port", port}});
   return {};
 }

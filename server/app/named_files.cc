@@ -5,9 +5,9 @@
 #include <system_error>
 
 #include "server/app/options.h"
-#include "server/config/logging.h"
 #include "server/http/tokens.h"
 #include "server/sasl/credentials.h"
+#include "server/system/logging.h"
 #include "server/tls/port_keys.h"
 #include "storage/data_dir.h"
 #include "storage/foreign_data.h"
@@ -47,7 +47,7 @@ Result<> check_named_files(const config::Config& config) {
     const auto keys = tls::PortKeys::load(status_tls(config), "ssl.quorum.");
     // A start goes on without it, too.
     if (!keys) {
-      config::log_error("monitoring", "the HTTP status cannot be served",
+      system::log_error("monitoring", "the HTTP status cannot be served",
                         {{"why", keys.error().text()}});
     }
   }

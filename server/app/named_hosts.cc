@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "server/app/options.h"
-#include "server/config/logging.h"
 #include "server/net/listening_socket.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 
@@ -38,7 +38,7 @@ Result<> check_named_hosts(const config::Config& config) {
     for (const config::HostPort& place : quorum_addresses(member)) {
       const auto found = net::address_of(place.host);
       if (found) continue;
-      config::log_warn("config", "this machine does not know where another member is",
+      system::log_warn("config", "this machine does not know where another member is",
                        {{"server", member.id.value()}, {"why", found.error().what}});
     }
   }

@@ -12,7 +12,6 @@
 #include "proto/base/local_socket.h"
 #include "server/app/options.h"
 #include "server/config/changes.h"
-#include "server/config/logging.h"
 #include "server/config/operator_key.h"
 #include "server/config/text_file.h"
 #include "server/config/version.h"
@@ -23,6 +22,7 @@
 #include "server/state/etcd/requests.h"
 #include "server/system/bus_errors.h"
 #include "server/system/clock.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 
@@ -38,7 +38,7 @@ constexpr auto kRecordMax = milliseconds(1'000);
 
 // The disk's content is unknown after an error; the next start reads it again.
 [[noreturn]] void die(const char* part, const std::string& why) {
-  config::log(config::Event::kFatal, config::LogLevel::kError, part,
+  system::log(system::Event::kFatal, system::LogLevel::kError, part,
               "fatal error, the process ends", {{"why", why}});
   std::abort();
 }
@@ -168,14 +168,14 @@ void Server::serve() {
   listener_->start(*loop_);
   serve_operator();
   if (founds()) {
-    config::log_info("start", "serving clients",
+    system::log_info("start", "serving clients",
                      {{"port", listener_->port()},
                       {"securePort", listener_->secure_port()},
                       {"epoch", replica_->zab().promises().current_epoch.value()},
-                      {"zxid", config::hex(replica_->state().applied.value())}});
+                      {"zxid", system::hex(replica_->state().applied.value())}});
     return;
   }
-  config::log_info("start", "waiting for the other members",
+  system::log_info("start", "waiting for the other members",
                    {{"port", listener_->port()},
                     {"securePort", listener_->secure_port()},
                     {"members", replica_->zab().membership().members().size()}});
@@ -187,18 +187,18 @@ void Server::serve_operator() {
   if (config_.peer_secret_file.empty() && config_.client_tls.authority_file.empty()) return;
   const auto served = listener_->serve_operator(config_.data_dir + "/" + kOperatorSocketName);
   if (served) return;
-  config::log_warn("start", "there is no socket for topoctl, and nobody can join here",
+  system::log_warn("start", "there is no socket for topoctl, and nobody can join here",
                    {{"why", served.error().what}});
 }
 
 void Server::warn_of_what_keeps_it_from_voting() const {
   if (replica_->zab().membership().seeks_lost_data() && !config_.begins_empty) {
-    config::log_warn("start",
+    system::log_warn("start",
                      "waiting for members with data: beginsEmpty=false, and the data directory is "
                      "empty. Mount its disk, or restore a backup",
                      {{"dataDir", config_.data_dir}});
   } else if (replica_->zab().membership().seeks_lost_data()) {
-    config::log_warn(
+    system::log_warn(
         "start",
         "this server has lost its data and needs a member that still has them. If none "
         "has, nobody serves until the ensemble is restored, see topoctl restore "
@@ -276,7 +276,7 @@ void Server::serve_monitoring() {
 void Server::log_summary(const recovery::OpenedData& data,
                          const recovery::Replayed& replayed) const {
   const storage::LogScan& scan = data.log->recovered();
-  config::log(config::Event::kStart, config::LogLevel::kInfo, "start", "loaded",
+  system::log(system::Event::kStart, system::LogLevel::kInfo, "start", "loaded",
               {{"version", config::topod_version()},
                {"dataDir", config_.data_dir},
                {"new", data.created},
@@ -287,7 +287,7 @@ void Server::log_summary(const recovery::OpenedData& data,
                {"uncommitted", replayed.uncommitted},
                {"replayMs", replayed.milliseconds},
                {"tornTail", scan.verdict == storage::LogVerdict::kTornTail},
-               {"zxid", config::hex(replica_->state().applied.value())},
+               {"zxid", system::hex(replica_->state().applied.value())},
                {"openFilesMax", open_files_max_}},
               {{"server", config_.server_id.value()}});
 }
@@ -366,7 +366,7 @@ void Server::note_listed() {
   if (!awaits_listed_ || replica_->member_changes().awaits_listed()) return;
   awaits_listed_ = false;
   if (const auto noted = recovery::note_listed(config_); !noted) {
-    config::log_warn("ensemble", "cannot note that the servers of the file have joined",
+    system::log_warn("ensemble", "cannot note that the servers of the file have joined",
                      {{"why", noted.error().text()}});
   }
 }
@@ -406,7 +406,7 @@ void Server::await_signal() {
       begin_stop(signal);
       return;
     }
-    config::log_info("config",
+    system::log_info("config",
                      "asked to read the configuration and the files of keys and users again");
     config_reader_.ask();
     links_.refresh_keys();
@@ -419,15 +419,15 @@ void Server::await_signal() {
 void Server::take_config(const config::LoadResult& result) {
   if (!result) {
     for (const config::ConfigError& error : result.error()) {
-      config::log_error("config", config::to_string(error));
+      system::log_error("config", config::to_string(error));
     }
-    config::log_error("config", "nothing has changed, for the configuration has errors");
+    system::log_error("config", "nothing has changed, for the configuration has errors");
     return;
   }
   for (const config::ConfigRemark& remark : result->remarks) {
-    config::log(remark.level, "config", config::to_string(remark));
+    system::log(remark.level, "config", config::to_string(remark));
   }
-  const config::LogLevel level = config_.log_level;
+  const system::LogLevel level = config_.log_level;
   const config::Changes changes = config::take_changes(config_, result->config);
   if (config::members_may_change(config_)) {
     replica_->set_operator_keys(config::operator_keys(result->config));
@@ -437,18 +437,18 @@ void Server::take_config(const config::LoadResult& result) {
   administration_->words_changed();
   monitoring_.words_changed();
   // What has changed is told by the level that tells more.
-  config::set_log_level(std::min(level, config_.log_level));
-  config::log(config::Event::kConfigRead, config::LogLevel::kInfo, "config", "read again",
+  system::set_log_level(std::min(level, config_.log_level));
+  system::log(system::Event::kConfigRead, system::LogLevel::kInfo, "config", "read again",
               {{"changed", config::listed(changes.taken)}});
   if (!changes.need_restart.empty()) {
-    config::log_warn("config", "some changed keys have no effect before the next start",
+    system::log_warn("config", "some changed keys have no effect before the next start",
                      {{"keys", config::listed(changes.need_restart)}});
   }
-  config::set_log_level(config_.log_level);
+  system::set_log_level(config_.log_level);
 }
 
 void Server::begin_stop(int signal) {
-  config::log(config::Event::kStop, config::LogLevel::kInfo, "stop",
+  system::log(system::Event::kStop, system::LogLevel::kInfo, "stop",
               "asked to stop: answering what was read", {{"signal", signal}});
   stopping_ = true;
   administration_->set_stopping();
@@ -483,8 +483,8 @@ void Server::finish() {
   log_->stop();
   tree_->stop(*replica_);
   if (audit_log_) audit_log_->note_server("serverStop", clock_.now().wall_ms);
-  config::log_info("stop", "stopped",
-                   {{"zxid", config::hex(replica_->state().applied.value())},
+  system::log_info("stop", "stopped",
+                   {{"zxid", system::hex(replica_->state().applied.value())},
                     {"znodes", replica_->state().tree.size()}});
 }
 

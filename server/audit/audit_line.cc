@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "proto/base/escape.h"
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::audit {
 
@@ -127,7 +127,7 @@ std::string users_of(const replica::Audited& record) {
 void write_apache(const replica::Audited& record, const replica::Audited::Item& item,
                   std::string_view operation, int64_t wall_ms, std::string& out) {
   ApacheLine line(wall_ms, out);
-  line.add("session", config::hex(record.session.value()));
+  line.add("session", system::hex(record.session.value()));
   line.add("user", users_of(record));
   line.add("ip", address_of(record));
   line.add("operation", operation);
@@ -162,8 +162,8 @@ void end_json(const nlohmann::ordered_json& json, std::string& out) {
 void write_json(const replica::Audited& record, const replica::Audited::Item& item,
                 std::string_view operation, int64_t wall_ms, ServerId server, std::string& out) {
   nlohmann::ordered_json json = begin_json(wall_ms, server);
-  json["session"] = config::hex(record.session.value());
-  if (record.zxid != Zxid{}) json["zxid"] = config::hex(record.zxid.value());
+  json["session"] = system::hex(record.session.value());
+  if (record.zxid != Zxid{}) json["zxid"] = system::hex(record.zxid.value());
   json["users"] = nlohmann::ordered_json::array();
   for (const state::AuthId& id : record.ids) {
     if (id.scheme == state::kSchemeIp) continue;

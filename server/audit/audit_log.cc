@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "server/audit/audit_line.h"
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::audit {
 
@@ -106,7 +106,7 @@ void AuditLog::write(const std::vector<Waiting>& batch) {
   }
   for (size_t begin = 0; begin < lines.size();) {
     const size_t end = lines.find('\n', begin);
-    config::log_of_client(config::LogLevel::kInfo, "audit",
+    system::log_of_client(system::LogLevel::kInfo, "audit",
                           std::string_view(lines).substr(begin, end - begin));
     begin = end + 1;
   }
@@ -123,10 +123,10 @@ void AuditLog::write_file(const std::string& lines, size_t count) {
   }
   if (!opened) missing_ += count;
   if (!opened && !is_broken_) {
-    config::log_error("audit", "changes are not written down until this is mended",
+    system::log_error("audit", "changes are not written down until this is mended",
                       {{"why", opened.error().text()}});
   } else if (opened && is_broken_) {
-    config::log_info("audit", "changes are written down again");
+    system::log_info("audit", "changes are written down again");
   }
   is_broken_ = !opened;
 }
@@ -135,7 +135,7 @@ void AuditLog::tell_missing() {
   if (is_broken_) return;  // that has been told, and the number grows
   const uint64_t missing = missing_.exchange(0);
   if (missing == 0) return;
-  config::log_warn("audit", "some changes are not written down", {{"missing", missing}});
+  system::log_warn("audit", "some changes are not written down", {{"missing", missing}});
 }
 
 }  // namespace topod::audit

@@ -67,7 +67,7 @@ tl::unexpected<CommandLineExit> mistake(const std::string& text) {
 // What the options mean together.
 tl::expected<CommandLine, CommandLineExit> settle(CommandLine line, const Flags& flags) {
   if (!flags.log_level.empty()) {
-    line.overrides.log_level = parse_log_level(flags.log_level);
+    line.overrides.log_level = system::parse_log_level(flags.log_level);
     if (!line.overrides.log_level) {
       return mistake("--log-level: expected trace, debug, info, warn or error");
     }

@@ -39,7 +39,7 @@ class Loader {
   LoadResult load(std::string_view text) {
     const auto decoded = decoded_text(std::string(text));
     if (!decoded) {
-      remark(LogLevel::kError, file_, 0, "", decoded.error());
+      remark(system::LogLevel::kError, file_, 0, "", decoded.error());
       return tl::unexpected(std::move(errors_));
     }
     config_.file = file_;
@@ -53,7 +53,7 @@ class Loader {
     check_relations();
     settle_words();
     settle_peer_trust(config_, read_file_,
-                      [this](LogLevel level, std::string_view key, std::string what) {
+                      [this](system::LogLevel level, std::string_view key, std::string what) {
                         remark_on(level, key, std::move(what));
                       });
     if (!options_.strict) forgive_unused();
@@ -61,7 +61,7 @@ class Loader {
     // What is missing may be there under a misspelt name.
     std::copy_if(remarks_.begin(), remarks_.end(), std::back_inserter(errors_),
                  [](const ConfigRemark& remark) {
-                   return remark.level == LogLevel::kWarn && remark.line > 0;
+                   return remark.level == system::LogLevel::kWarn && remark.line > 0;
                  });
     return tl::unexpected(std::move(errors_));
   }
@@ -86,21 +86,21 @@ class Loader {
   void forgive_unused();
 
   // Of what is probably a mistake.
-  [[nodiscard]] LogLevel doubtful_level() const {
-    return options_.strict ? LogLevel::kError : LogLevel::kWarn;
+  [[nodiscard]] system::LogLevel doubtful_level() const {
+    return options_.strict ? system::LogLevel::kError : system::LogLevel::kWarn;
   }
-  void remark(LogLevel level, const std::string& file, int line, std::string_view key,
+  void remark(system::LogLevel level, const std::string& file, int line, std::string_view key,
               std::string text) {
-    auto& list = level == LogLevel::kError ? errors_ : remarks_;
+    auto& list = level == system::LogLevel::kError ? errors_ : remarks_;
     list.push_back({level, file, line, std::string(key), std::move(text)});
   }
   // About a key of the main file, with the line it stands in, if it does.
-  void remark_on(LogLevel level, std::string_view key, std::string text) {
+  void remark_on(system::LogLevel level, std::string_view key, std::string text) {
     const auto line = lines_.find(key);
     remark(level, file_, line == lines_.end() ? 0 : line->second, key, std::move(text));
   }
   void fail_on(std::string_view key, std::string text) {
-    remark_on(LogLevel::kError, key, std::move(text));
+    remark_on(system::LogLevel::kError, key, std::move(text));
   }
   // A key that is there and has no value yet had a bad one, which has been told.
   void fail_without(std::string_view key, std::string text) {
@@ -124,7 +124,7 @@ class Loader {
 void Loader::read_properties(std::string_view text, const std::string& file) {
   const auto properties = parse_properties(text);
   if (!properties) {
-    remark(LogLevel::kError, file, properties.error().line, "",
+    remark(system::LogLevel::kError, file, properties.error().line, "",
            "expected " + properties.error().expected);
     return;
   }
@@ -133,7 +133,7 @@ void Loader::read_properties(std::string_view text, const std::string& file) {
     const std::string_view name = without_prefix(property.key);
     const auto [place, is_new] = lines_.try_emplace(std::string(name), property.line);
     if (is_new) continue;
-    remark(LogLevel::kWarn, file, place->second, name,
+    remark(system::LogLevel::kWarn, file, place->second, name,
            "written again in line " + std::to_string(property.line) + ", which is what counts");
     place->second = property.line;
   }
@@ -151,10 +151,10 @@ void Loader::take(const Property& property, const std::string& file) {
   }
   if (MembershipReader::owns(name)) {
     if (!MembershipReader::id_in(name)) {
-      remark(LogLevel::kError, file, property.line, name,
+      remark(system::LogLevel::kError, file, property.line, name,
              "expected a key that ends in " + expected_number(0, kServerIdMax));
     } else if (const auto expected = membership_.add(name, property.value)) {
-      remark(LogLevel::kError, file, property.line, name,
+      remark(system::LogLevel::kError, file, property.line, name,
              "expected " + *expected + ", not " + shown(name, property.value));
       has_bad_member_ = true;
     }
@@ -162,7 +162,7 @@ void Loader::take(const Property& property, const std::string& file) {
     dynamic_file_ = property.value;
   } else if (const AppliedKey* applied = find_applied_key(name)) {
     if (const auto expected = applied->apply(property.value, config_)) {
-      remark(LogLevel::kError, file, property.line, name,
+      remark(system::LogLevel::kError, file, property.line, name,
              "expected " + *expected + ", not " + shown(name, property.value));
     } else if (applied->doubt != nullptr) {
       if (const auto doubt = applied->doubt(property.value)) {
@@ -181,13 +181,13 @@ void Loader::ignore(const IgnoredKey& known, const Property& property, const std
   const std::string_view name = without_prefix(property.key);
   const std::string reason(known.reason);
   if (is_harmless(known, property.value)) {
-    remark(LogLevel::kInfo, file, property.line, name, "ignored: " + reason);
+    remark(system::LogLevel::kInfo, file, property.line, name, "ignored: " + reason);
   } else if (known.is_protection) {
-    remark(LogLevel::kError, file, property.line, name,
+    remark(system::LogLevel::kError, file, property.line, name,
            "expected " + std::string(known.harmless.empty() ? "none" : known.harmless) + ", not " +
                shown(name, property.value) + ": " + reason);
   } else {
-    remark(LogLevel::kWarn, file, property.line, name,
+    remark(system::LogLevel::kWarn, file, property.line, name,
            shown(name, property.value) + " is ignored: " + reason);
   }
 }
@@ -210,7 +210,7 @@ void Loader::read_dynamic_file() {
   }
   const auto properties = parse_properties(*text);
   if (!properties) {
-    remark(LogLevel::kError, dynamic_file_, properties.error().line, "",
+    remark(system::LogLevel::kError, dynamic_file_, properties.error().line, "",
            "expected " + properties.error().expected);
     return;
   }
@@ -223,7 +223,7 @@ void Loader::take_dynamic(const Property& property, const std::string& file) {
     take(property, file);
     return;
   }
-  remark(LogLevel::kError, file, property.line, shown("", property.key),
+  remark(system::LogLevel::kError, file, property.line, shown("", property.key),
          "expected server.N, group.N, weight.N, cell.N or version in a dynamic configuration");
 }
 
@@ -232,7 +232,7 @@ void Loader::apply_overrides() {
   if (overrides_.client_port) config_.client_port = *overrides_.client_port;
   if (overrides_.log_level) config_.log_level = *overrides_.log_level;
   if (overrides_.client_address && read_host(*overrides_.client_address, config_.client_address)) {
-    remark(LogLevel::kError, "", 0, "--client-address",
+    remark(system::LogLevel::kError, "", 0, "--client-address",
            "expected a host name or an address without a port, not " +
                shown("", *overrides_.client_address));
   }
@@ -242,7 +242,7 @@ void Loader::settle_members() {
   auto members = membership_.finish();
   if (!members) {
     for (std::string& wrong : members.error()) {
-      remark(LogLevel::kError, dynamic_file_.empty() ? file_ : dynamic_file_, 0, "",
+      remark(system::LogLevel::kError, dynamic_file_.empty() ? file_ : dynamic_file_, 0, "",
              "expected " + wrong);
     }
     return;
@@ -257,7 +257,7 @@ void Loader::settle_members() {
       std::count_if(config_.members.begin(), config_.members.end(),
                     [](const Member& member) { return member.role == MemberRole::kParticipant; });
   if (voters % 2 == 0) {
-    remark(LogLevel::kWarn, file_, 0, "",
+    remark(system::LogLevel::kWarn, file_, 0, "",
            std::to_string(voters) + " voting servers survive the loss of " +
                std::to_string((voters - 1) / 2) + ", no more than " + std::to_string(voters - 1) +
                " would");
@@ -272,21 +272,22 @@ void Loader::read_server_id() {
   const std::string path = is_in_key ? file_ : config_.data_dir + "/myid";
   auto text = is_in_key ? std::to_string(config_.own_id) : read_file_(path).and_then(decoded_text);
   if (const auto known = id_of_data(text, config_.data_dir, read_file_); known && !is_in_key) {
-    remark(LogLevel::kWarn, path, 0, "", "it gives no id; the data here are of server " + *known);
+    remark(system::LogLevel::kWarn, path, 0, "",
+           "it gives no id; the data here are of server " + *known);
     text = *known;
   }
   if (!text) {
     if (config_.members.size() == 1)
       config_.server_id = config_.members.front().id;
     else
-      remark(LogLevel::kError, path, 0, "",
+      remark(system::LogLevel::kError, path, 0, "",
              "expected this server's id, one of " + listed_ids() +
                  ", in a line of its own: " + text.error());
     return;
   }
   const auto id = parse_whole_number(trimmed(*text));
   if (!id || *id < 0 || *id > kServerIdMax) {
-    remark(LogLevel::kError, path, 1, "",
+    remark(system::LogLevel::kError, path, 1, "",
            "expected " + expected_number(0, kServerIdMax) + ", not " + shown("", trimmed(*text)));
     return;
   }
@@ -294,11 +295,11 @@ void Loader::read_server_id() {
   if (find_self(config_) != nullptr || has_bad_member_) return;
   const std::string ids = listed_ids();
   if (add_guest()) {
-    remark(LogLevel::kInfo, path, 1, "",
+    remark(system::LogLevel::kInfo, path, 1, "",
            "server " + std::to_string(*id) + " is in no server line (" + ids +
                "): unless the ensemble knows it as a member, it starts as a guest");
   } else {
-    remark(LogLevel::kError, path, 1, "",
+    remark(system::LogLevel::kError, path, 1, "",
            "expected the id of a server line (" + ids + "), not " + std::to_string(*id) +
                ": add a line server." + std::to_string(*id) + ", or correct the id");
   }
@@ -361,11 +362,11 @@ void Loader::check_relations() {
     fail_on("dataDir", "expected: the directory that holds the data (or --data-dir)");
   }
   if (!config_.super_digest.empty() && !config_.digest_enabled) {
-    remark_on(LogLevel::kWarn, "DigestAuthenticationProvider.superDigest",
+    remark_on(system::LogLevel::kWarn, "DigestAuthenticationProvider.superDigest",
               "nobody can become super while DigestAuthenticationProvider.enabled is false");
   }
   if (config_.skip_acl) {
-    remark_on(LogLevel::kWarn, "skipACL", "every client may read and change everything");
+    remark_on(system::LogLevel::kWarn, "skipACL", "every client may read and change everything");
   }
   tell(settle_tls(config_));
   tell(find_login_faults(config_));
@@ -382,7 +383,7 @@ void Loader::forgive_unused() {
         return !is_of_clients && !is_unused_tls_key(config_, error.key);
       });
   for (auto error = unused; error != errors_.end(); ++error) {
-    error->level = LogLevel::kWarn;
+    error->level = system::LogLevel::kWarn;
     remarks_.push_back(std::move(*error));
   }
   errors_.erase(unused, errors_.end());
@@ -394,7 +395,7 @@ void Loader::settle_words() {
         word == kEveryWord ||
         std::find(kFourLetterWords.begin(), kFourLetterWords.end(), word) != kFourLetterWords.end();
     if (!is_known) {
-      remark_on(LogLevel::kWarn, "4lw.commands.whitelist",
+      remark_on(system::LogLevel::kWarn, "4lw.commands.whitelist",
                 shown("", word) + " is not a four-letter word");
     }
   }
@@ -414,7 +415,7 @@ void check_data_dir(const Config& config, const std::string& file,
   std::error_code error;
   const std::filesystem::file_status status = std::filesystem::status(config.data_dir, error);
   const auto fail = [&](std::string text) {
-    errors.push_back({LogLevel::kError, file, 0, "dataDir", std::move(text)});
+    errors.push_back({system::LogLevel::kError, file, 0, "dataDir", std::move(text)});
   };
   if (status.type() == std::filesystem::file_type::not_found) {
     if (!config.create_data_dir) {
@@ -430,7 +431,7 @@ void check_secret_files(const Config& config, const std::string& file,
                         std::vector<ConfigError>& errors) {
   const auto check = [&](const char* key, const std::string& path) {
     if (path.empty() || !is_open_to_others(path)) return;
-    errors.push_back({LogLevel::kError, file, 0, key,
+    errors.push_back({system::LogLevel::kError, file, 0, key,
                       "expected a file that others cannot read or write, not " + shown("", path) +
                           ": " + kHowToClose});
   };
@@ -478,7 +479,7 @@ LoadResult load_config(const std::optional<std::string>& file, const Overrides& 
     auto read = read_small_file(*file);
     if (!read) {
       return tl::unexpected(std::vector<ConfigError>{
-          {LogLevel::kError, *file, 0, "", "cannot be read: " + read.error()}});
+          {system::LogLevel::kError, *file, 0, "", "cannot be read: " + read.error()}});
     }
     text = std::move(*read);
   }

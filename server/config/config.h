@@ -21,10 +21,10 @@
 #include "proto/ids.h"
 #include "proto/limits.h"
 #include "server/config/address.h"
-#include "server/config/logging.h"
 #include "server/config/secret.h"
 #include "server/config/server_lines.h"
 #include "server/config/tls_options.h"
+#include "server/system/logging.h"
 
 namespace topod::config {
 
@@ -136,7 +136,7 @@ struct Config : ConnectionLimits {
   // Four-letter words that are answered; kEveryWord stands for all.
   std::vector<std::string> four_letter_words = {"srvr", "stat", "ruok", "isro", "envi", "mntr",
                                                 "conf", "wchs", "dirs", "cons", "hash", "past"};
-  LogLevel log_level = LogLevel::kInfo;
+  system::LogLevel log_level = system::LogLevel::kInfo;
   // Port of the metrics for Prometheus; 0: the kernel picks one; -1: not served.
   int32_t metrics_port = -1;
   std::string metrics_address{kAnyIpv4Address};
@@ -209,7 +209,7 @@ struct Overrides {
   std::optional<std::string> data_dir;
   std::optional<std::string> client_address;
   std::optional<uint16_t> client_port;
-  std::optional<LogLevel> log_level;
+  std::optional<system::LogLevel> log_level;
 };
 
 struct ConfigOptions {
@@ -219,7 +219,7 @@ struct ConfigOptions {
 
 // An error or a warning about the configuration; never contains a secret.
 struct ConfigRemark {
-  LogLevel level = LogLevel::kError;
+  system::LogLevel level = system::LogLevel::kError;
   std::string file;  // empty: the command line
   int line = 0;      // 0: no particular one
   std::string key;   // may be empty

@@ -187,7 +187,7 @@ Expected admin_server(std::string_view value, Config& config) {
 }
 
 Expected log_level(std::string_view value, Config& config) {
-  const std::optional<LogLevel> level = parse_log_level(lower_case(value));
+  const std::optional<system::LogLevel> level = system::parse_log_level(lower_case(value));
   if (!level) return "one of trace, debug, info, warn, error";
   config.log_level = *level;
   return std::nullopt;

@@ -8,7 +8,6 @@ config_lib = static_library('config',
   'config_node.cc',
   'config_values.cc',
   'http_keys.cc',
-  'logging.cc',
   'login_keys.cc',
   'lost_id.cc',
   'machine.cc',
@@ -23,8 +22,8 @@ config_lib = static_library('config',
   include_directories : root_include,
   implicit_include_directories : false,
   cpp_args : '-DTOPOD_VERSION="@0@"'.format(meson.project_version()),
-  dependencies : [state_dep, tls_session_dep, fmt_dep, spdlog_dep])
+  dependencies : [system_dep, state_dep, tls_session_dep])
 config_dep = declare_dependency(
   link_with : config_lib,
   include_directories : root_include,
-  dependencies : [state_dep, tls_session_dep, fmt_dep, spdlog_dep])
+  dependencies : [system_dep, state_dep, tls_session_dep])

@@ -19,17 +19,17 @@ void read_secrets(Config& config, const ReadFile& read_file, const TellOfKey& te
   const std::string& path = config.peer_secret_file;
   if (!path.empty()) {
     if (config.peer_auth_off) {
-      tell(LogLevel::kError, "peerAuth",
+      tell(system::LogLevel::kError, "peerAuth",
            "expected secret, for there is a peerSecretFile: leave out one of the two");
     }
     if (auto secret = read_peer_secret(path, false, read_file)) {
       config.peer_secret = std::move(*secret);
     } else {
-      tell(LogLevel::kError, kSecretKey, secret.error());
+      tell(system::LogLevel::kError, kSecretKey, secret.error());
     }
     const std::string_view encoding = other_encoding(config.peer_secret.reveal());
     if (!encoding.empty()) {
-      tell(LogLevel::kWarn, kSecretKey,
+      tell(system::LogLevel::kWarn, kSecretKey,
            shown(kSecretKey, path) + " is saved as " + std::string(encoding) +
                ": the other servers need the very same bytes");
     }
@@ -37,13 +37,13 @@ void read_secrets(Config& config, const ReadFile& read_file, const TellOfKey& te
   const std::string& next_path = config.peer_secret_next_file;
   if (next_path.empty()) return;
   if (path.empty()) {
-    tell(LogLevel::kError, kNextSecretKey,
+    tell(system::LogLevel::kError, kNextSecretKey,
          "expected a peerSecretFile, too: the next secret is believed and never shown");
   }
   if (auto secret = read_peer_secret(next_path, true, read_file)) {
     config.peer_secret_next = std::move(*secret);
   } else {
-    tell(LogLevel::kWarn, kNextSecretKey,
+    tell(system::LogLevel::kWarn, kNextSecretKey,
          secret.error() + "; until there is one, only that of peerSecretFile is believed");
   }
 }
@@ -73,11 +73,11 @@ void check_peers_are_believed_for_a_reason(const Config& config, const TellOfKey
   const std::optional<std::string> open = reachable_peer_port(config);
   if (!open) return;
   if (config.peer_auth_off) {
-    tell(LogLevel::kWarn, "peerAuth",
+    tell(system::LogLevel::kWarn, "peerAuth",
          "whoever reaches the port of a server may join the ensemble as another");
     return;
   }
-  tell(LogLevel::kError, kSecretKey,
+  tell(system::LogLevel::kError, kSecretKey,
        "expected, for " + *open +
            " can be reached from other machines: a file with the same secret on every server; or "
            "peerAuth=none to believe whoever reaches the port");
@@ -90,27 +90,27 @@ void check_tls(Config& config, const TellOfKey& tell) {
   if (tls.keys.path.empty()) {
     if (has_secret) return;
     if (config.dials_peers_by_tls) {
-      tell(LogLevel::kError, kKeyStoreKey,
+      tell(system::LogLevel::kError, kKeyStoreKey,
            "expected, for sslQuorum is true and there is no peerSecretFile: one of the two must "
            "tell members from strangers");
       return;
     }
     // As before TLS was served.
     config.peer_port_takes_both = false;
-    tell(LogLevel::kWarn, "portUnification",
+    tell(system::LogLevel::kWarn, "portUnification",
          "true is ignored: TLS between servers needs a peerSecretFile or ssl.quorum.keyStore");
     return;
   }
   if (tls.trusted.path.empty()) {
-    tell(LogLevel::kError, "ssl.quorum.trustStore.location",
+    tell(system::LogLevel::kError, "ssl.quorum.trustStore.location",
          "expected, for there is a key store: the file with the CAs of the other servers");
   }
   if (tls.peer_certificate != PeerCertificate::kNeeded) {
-    tell(LogLevel::kWarn, "ssl.quorum.clientAuth",
+    tell(system::LogLevel::kWarn, "ssl.quorum.clientAuth",
          "is taken as need: servers always show each other their certificates");
   }
   if (!tls.checks_server_name && !has_secret) {
-    tell(LogLevel::kWarn, "ssl.quorum.hostnameVerification",
+    tell(system::LogLevel::kWarn, "ssl.quorum.hostnameVerification",
          "whoever has any certificate of a trusted CA may join the ensemble as another server");
   }
 }

@@ -22,7 +22,8 @@ namespace topod::config {
 [[nodiscard]] bool believes_peers_for_a_reason(const Config& config);
 
 // Tells the operator about a key.
-using TellOfKey = std::function<void(LogLevel level, std::string_view key, std::string text)>;
+using TellOfKey =
+    std::function<void(system::LogLevel level, std::string_view key, std::string text)>;
 
 // Reads the secrets that the configuration names, and tells what does not fit together.
 void settle_peer_trust(Config& config, const ReadFile& read_file, const TellOfKey& tell);

@@ -102,9 +102,9 @@ void Port::refresh() {
   // Each change is told once, and so is each error.
   const auto tell = [](const Result<bool>& refreshed, const char* change) {
     if (!refreshed) {
-      config::log_error("http", "what was in use before stays", {{"why", refreshed.error().what}});
+      system::log_error("http", "what was in use before stays", {{"why", refreshed.error().what}});
     } else if (*refreshed) {
-      config::log_info("http", change);
+      system::log_info("http", change);
     }
   };
   if (service_.keys != nullptr) tell(service_.keys->refresh(), "new keys and certificates");
@@ -127,7 +127,7 @@ std::optional<Answer> Port::refusal_of(const Connection& who, const Request& req
   const bool is_open = tokens_ == nullptr && !service_.needs_certificate;
   if (is_open || is_probe(request.path) || who.has_certificate()) return std::nullopt;
   if (tokens_ != nullptr && tokens_->accept(request.authorization)) return std::nullopt;
-  log_.log(system::coarse_ms(), config::LogLevel::kInfo, "refused a request",
+  log_.log(system::coarse_ms(), system::LogLevel::kInfo, "refused a request",
            {{"peer", who.peer()},
             {"path", request.path},
             {"why", request.authorization.empty() ? "neither certificate nor token"
@@ -161,7 +161,7 @@ void Port::stop_answering() {
 }
 
 void Port::note_failed_tls(const std::string& peer, const std::string& why) {
-  log_.log(system::coarse_ms(), config::LogLevel::kInfo, "refused a connection",
+  log_.log(system::coarse_ms(), system::LogLevel::kInfo, "refused a connection",
            {{"peer", peer}, {"why", why}});
 }
 

@@ -15,11 +15,11 @@
 #include <asio/steady_timer.hpp>
 #include <asio/thread_pool.hpp>
 
-#include "server/config/logging.h"
 #include "server/http/answer.h"
 #include "server/http/connection.h"
 #include "server/http/request.h"
 #include "server/http/tokens.h"
+#include "server/system/logging.h"
 #include "server/tls/port_keys.h"
 
 namespace topod::http {
@@ -77,7 +77,7 @@ class Port {
   asio::steady_timer refresh_timer_;
   const Service service_;
   Tokens* const tokens_;
-  config::RateLimitedLog log_{"http"};
+  system::RateLimitedLog log_{"http"};
   std::vector<std::shared_ptr<Connection>> connections_;  // the oldest first
   asio::thread_pool workers_;
 };

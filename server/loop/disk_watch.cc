@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 #include "storage/file.h"
 
 namespace topod::loop {
@@ -21,15 +21,15 @@ constexpr int64_t kLookAgainMs = 1'000;
 void tell(zab::DiskSpace space) {
   switch (space) {
     case zab::DiskSpace::kEnough:
-      return config::log(config::Event::kDiskSpace, config::LogLevel::kInfo, "disk",
+      return system::log(system::Event::kDiskSpace, system::LogLevel::kInfo, "disk",
                          "there is space on the disk again");
     case zab::DiskSpace::kReserve:
-      return config::log(
-          config::Event::kDiskFull, config::LogLevel::kError, "disk",
+      return system::log(
+          system::Event::kDiskFull, system::LogLevel::kError, "disk",
           "no space on the disk: unless another member leads and has some, writes are refused but "
           "for deletes. Reads and sessions go on. Delete data, or make space");
     case zab::DiskSpace::kNone:
-      return config::log(config::Event::kDiskFull, config::LogLevel::kError, "disk",
+      return system::log(system::Event::kDiskFull, system::LogLevel::kError, "disk",
                          "no space on the disk, and the reserve is used up: all writes and new "
                          "sessions are refused, reads go on. Make space");
   }
@@ -74,7 +74,7 @@ void DiskWatch::look_for_data(int64_t now_ms) {
   const auto exists = storage::posix_file_system().exists(facts_.lasting_file);
   are_data_gone_ = exists && !*exists;
   if (!are_data_gone_) return;
-  config::log(config::Event::kDamage, config::LogLevel::kError, "disk",
+  system::log(system::Event::kDamage, system::LogLevel::kError, "disk",
               "the data directory was removed under this server: what it holds is in memory "
               "alone, until it stops or its log needs another file. Writes are refused but "
               "for deletes. Save the data now, with topoctl export",

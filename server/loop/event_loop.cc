@@ -102,7 +102,7 @@ bool EventLoop::may_write() const {
 
 void EventLoop::client_closed(ConnectionId id, std::string_view reason) {
   if (!reason.empty())
-    log_about(id, config::LogLevel::kWarn, "closed connection", {"reason", reason});
+    log_about(id, system::LogLevel::kWarn, "closed connection", {"reason", reason});
   if (observer_ != nullptr) observer_->client_closes(id);
   replica_.connection_closed(id);
   audited_supers_.erase(id);
@@ -130,7 +130,7 @@ void EventLoop::connection_rejected(std::string_view address, uint16_t port,
                                     std::string_view limit) {
   ++rejections_.try_emplace(std::string(limit)).first->second;
   if (observer_ != nullptr) observer_->client_refused(address);
-  client_log_.log(now().monotonic_ms(), config::LogLevel::kWarn, "refused connection",
+  client_log_.log(now().monotonic_ms(), system::LogLevel::kWarn, "refused connection",
                   {{"limit", limit}, {"peer", peer_text(address, port)}});
 }
 
@@ -184,7 +184,7 @@ void EventLoop::etcd_closed(ConnectionId id) {
 
 void EventLoop::login_answered(replica::LoginAnswer answer) {
   if (!answer.refusal.empty()) {
-    log_about(answer.connection, config::LogLevel::kWarn, "refused a login by SASL",
+    log_about(answer.connection, system::LogLevel::kWarn, "refused a login by SASL",
               {"reason", answer.refusal});
   }
   replica_.login_answered(std::move(answer), now());
@@ -329,34 +329,34 @@ void EventLoop::send_to_clients(replica::Output& output) {
       drained_.push_back(client.connection);
     }
     if (client.undecodable) {
-      log_about(client.connection, config::LogLevel::kInfo,
+      log_about(client.connection, system::LogLevel::kInfo,
                 "answered a request that cannot be decoded",
                 {"operation", name_of(*client.undecodable)});
     }
     if (client.close == replica::CloseReason::kNone) continue;
     if (client.close != replica::CloseReason::kClosedByClient) {
-      log_about(client.connection, config::LogLevel::kInfo, "closing connection",
+      log_about(client.connection, system::LogLevel::kInfo, "closing connection",
                 {"reason", replica::name_of(client.close)});
     }
     net_.close_after_sending(client.connection);
   }
 }
 
-void EventLoop::log_about(ConnectionId id, config::LogLevel level, std::string_view sentence,
-                          const config::LogField& why) {
+void EventLoop::log_about(ConnectionId id, system::LogLevel level, std::string_view sentence,
+                          const system::LogField& why) {
   const replica::Connection* connection = replica_.clients().find(id);
   if (connection == nullptr) return;
   client_log_.log(now().monotonic_ms(), level, sentence,
                   {why,
                    {"peer", peer_text(connection->address, connection->port)},
                    {"connection", id.value()},
-                   {"session", config::hex(connection->shown_session().value())}});
+                   {"session", system::hex(connection->shown_session().value())}});
 }
 
 void EventLoop::log_expired(const replica::ExpiredSession& expired) {
   client_log_.log(
-      now().monotonic_ms(), config::LogLevel::kInfo, "session expired",
-      {{"session", config::hex(expired.session.value())},
+      now().monotonic_ms(), system::LogLevel::kInfo, "session expired",
+      {{"session", system::hex(expired.session.value())},
        {"timeoutMs", expired.timeout_ms},
        {"ephemerals", expired.ephemerals},
        {"peer", expired.address.empty() ? "unknown" : peer_text(expired.address, expired.port)}});

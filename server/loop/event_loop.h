@@ -16,12 +16,12 @@
 #include "proto/ids.h"
 #include "proto/limits.h"
 #include "proto/peer.pb.h"
-#include "server/config/logging.h"
 #include "server/loop/etcd_interfaces.h"
 #include "server/loop/interfaces.h"
 #include "server/replica/replica.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
+#include "server/system/logging.h"
 
 namespace topod::loop {
 
@@ -110,8 +110,8 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   void carry_out_for_peers(replica::Output& output);
   void send_to_clients(replica::Output& output);
   // `why`: the field that stands first.
-  void log_about(ConnectionId id, config::LogLevel level, std::string_view sentence,
-                 const config::LogField& why);
+  void log_about(ConnectionId id, system::LogLevel level, std::string_view sentence,
+                 const system::LogField& why);
   void log_expired(const replica::ExpiredSession& expired);
   void go_on_answering();
   void resume_paused();
@@ -148,7 +148,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   // Carrying out the replica's outputs has given it no new input.
   bool is_settled_ = true;
   std::map<std::string, uint64_t, std::less<>> rejections_;
-  config::RateLimitedLog client_log_{"client"};
+  system::RateLimitedLog client_log_{"client"};
 };
 
 }  // namespace topod::loop

@@ -4,8 +4,8 @@
 
 #include <asio/post.hpp>
 
-#include "server/config/logging.h"
 #include "server/system/clock.h"
+#include "server/system/logging.h"
 
 namespace topod::loop {
 
@@ -63,7 +63,7 @@ void LogAdapter::history_read(const storage::HistoryRequest& request,
   auto entries = book_.take(request, answer, system::monotonic_ms());
   const bool gone = entries.empty();
   if (gone) {
-    config::log_info("log", "a peer needs more history than the log still holds",
+    system::log_info("log", "a peer needs more history than the log still holds",
                      {{"link", request.link.value()}, {"why", answer.why}});
   }
   events_.history_read(request.link, std::move(entries), gone);
@@ -91,7 +91,7 @@ void LogAdapter::stop() {
   history_.stop();
   thread_->stop();
   if (thread_->queued_bytes() > 0) {
-    config::log_warn("log", "some records could not be written; nobody has been told that they are",
+    system::log_warn("log", "some records could not be written; nobody has been told that they are",
                      {{"bytes", thread_->queued_bytes()}});
   }
 }
@@ -102,7 +102,7 @@ void LogAdapter::durable(const storage::LogDurable& durable) {
   flushes_.bytes.add(static_cast<int64_t>(durable.bytes));
   book_.durable(durable.last_sequence, durable.end);
   if (durable.flush_ns / 1'000'000 > warning_ms_) {
-    config::log(config::Event::kFlushSlow, config::LogLevel::kWarn, "log",
+    system::log(system::Event::kFlushSlow, system::LogLevel::kWarn, "log",
                 "a flush took long; is the disk shared or slow?",
                 {{"ms", durable.flush_ns / 1'000'000}});
   }

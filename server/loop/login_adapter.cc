@@ -6,7 +6,7 @@
 
 #include <asio/post.hpp>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::loop {
 
@@ -36,7 +36,7 @@ Result<> LoginAdapter::start() {
   marks_ = sasl::marks_of_credentials(config_);
   use(TRY(sasl::read_credentials(config_)));
   if (!credentials_->passwords.empty()) {
-    config::log_warn("login",
+    system::log_warn("login",
                      "logins by DIGEST-MD5 are served: a historic mechanism (RFC 6331), that "
                      "hides passwords badly from who can listen. Prefer certificates or Kerberos",
                      {{"users", credentials_->passwords.size()}});
@@ -65,14 +65,14 @@ void LoginAdapter::refresh() {
     if (!read) {
       const std::string why = read.error().text();
       if (std::exchange(told_trouble_, why) != why) {
-        config::log_error("login", "files changed and cannot be used: what they held before counts",
+        system::log_error("login", "files changed and cannot be used: what they held before counts",
                           {{"why", why}});
       }
       marks_.clear();  // what mends it may not show in the marks
       return;
     }
     told_trouble_.clear();
-    config::log_info("login", "read again who may log in");
+    system::log_info("login", "read again who may log in");
     asio::post(io_,
                [this, credentials = std::move(*read)]() mutable { use(std::move(credentials)); });
   });

@@ -5,9 +5,9 @@
 #include <asio/post.hpp>
 
 #include "proto/limits.h"
-#include "server/config/logging.h"
 #include "server/loop/snapshot_sender.h"
 #include "server/recovery/stored_tree.h"
+#include "server/system/logging.h"
 #include "storage/data_dir.h"
 
 namespace topod::loop {
@@ -46,9 +46,9 @@ bool SnapshotReceiver::begin(LinkId link, const peer::SnapshotBegin& part) {
   incoming_->link = link;
   incoming_->generation = ++last_generation_;
   incoming_->path = storage::tree_path(data_dir_, incoming_->generation);
-  config::log_info(
+  system::log_info(
       "snapshot", "receiving a whole tree",
-      {{"link", link.value()}, {"zxid", config::hex(part.zxid())}, {"tree", incoming_->path}});
+      {{"link", link.value()}, {"zxid", system::hex(part.zxid())}, {"tree", incoming_->path}});
   work(incoming_,
        [this, zxid = Zxid(part.zxid()), meta = part.meta()](const IncomingPtr& incoming) {
          auto sink = storage::SnapshotSink::create(incoming->path, options_, meta, self_);
@@ -116,7 +116,7 @@ void SnapshotReceiver::work(const IncomingPtr& incoming,
     if (wrong.empty()) return;
     incoming->cancelled = true;  // what still waits is not worth anything
     reply(incoming, [this, link = incoming->link, wrong] {
-      config::log_error("snapshot", "a received tree is not used", {{"why", wrong}});
+      system::log_error("snapshot", "a received tree is not used", {{"why", wrong}});
       cancel(link);
       outside_.broken(link, "its snapshot is broken: " + wrong);
     });
@@ -148,7 +148,7 @@ std::string SnapshotReceiver::finish(const IncomingPtr& incoming,
     snapshot.state = std::make_unique<state::State>(std::move(*state));
     snapshot.zxid = zxid;
     snapshot.generation = incoming->generation;
-    snapshot.digest = config::hex(static_cast<int64_t>(snapshot.state->digest.low()));
+    snapshot.digest = system::hex(static_cast<int64_t>(snapshot.state->digest.low()));
     const LinkId link = incoming->link;
     received_[link] = incoming->generation;
     incoming_.reset();
@@ -162,7 +162,7 @@ void SnapshotReceiver::remove(const std::string& path) {
   const auto exists = files.exists(path);
   if (!exists || !*exists) return;
   if (const auto removed = storage::remove_folder(files, path); !removed) {
-    config::log_warn("snapshot", "a received tree cannot be removed; the next start tries again",
+    system::log_warn("snapshot", "a received tree cannot be removed; the next start tries again",
                      {{"why", removed.error().what}});
   }
 }

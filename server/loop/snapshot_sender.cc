@@ -5,7 +5,7 @@
 
 #include <asio/post.hpp>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::loop {
 
@@ -108,8 +108,8 @@ void SnapshotSender::produced(const std::shared_ptr<Stream>& stream, Part part) 
   if (part.kind == Part::Kind::kBegin) {
     outgoing.zxid = part.zxid;
     outside_.hold_log(stream->link, part.position);
-    config::log_info("snapshot", "streaming the stored tree to a peer",
-                     {{"link", stream->link.value()}, {"zxid", config::hex(part.zxid.value())}});
+    system::log_info("snapshot", "streaming the stored tree to a peer",
+                     {{"link", stream->link.value()}, {"zxid", system::hex(part.zxid.value())}});
   }
   outgoing.ready.push_back(std::move(part));
   pump();
@@ -169,7 +169,7 @@ bool SnapshotSender::pump(LinkId link, Outgoing& outgoing) {
 }
 
 void SnapshotSender::fail(LinkId link, const std::string& why) {
-  config::log_warn("snapshot", "the stream of the stored tree to a peer has ended early",
+  system::log_warn("snapshot", "the stream of the stored tree to a peer has ended early",
                    {{"link", link.value()}, {"why", why}});
   finish(link, false);
 }

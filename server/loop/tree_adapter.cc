@@ -7,10 +7,10 @@
 #include <asio/post.hpp>
 
 #include "proto/base/check.h"
-#include "server/config/logging.h"
 #include "server/recovery/state_rows.h"
 #include "server/recovery/stored_tree.h"
 #include "server/system/bus_errors.h"
+#include "server/system/logging.h"
 
 namespace topod::loop {
 
@@ -110,8 +110,8 @@ void TreeAdapter::replace_damaged(const replica::Replica& replica, const std::st
   const auto free = files_.free_bytes(config_.data_dir);
   const uint64_t needed_bytes = stored_bytes(replica.state().tree);
   if (free && *free < needed_bytes) return put_off_replacement(why, needed_bytes, now_ms);
-  config::log(
-      config::Event::kDamage, config::LogLevel::kError, "store",
+  system::log(
+      system::Event::kDamage, system::LogLevel::kError, "store",
       "the stored tree is damaged, and is written anew from memory. Nothing is lost; clients "
       "wait meanwhile, some seconds per million znodes. Examine the disk",
       {{"why", why}, {"znodes", replica.state().tree.size()}});
@@ -130,14 +130,14 @@ void TreeAdapter::replace_damaged(const replica::Replica& replica, const std::st
   start_over();
   previous_ = position_;
   start(std::move(replaced->store));
-  config::log_warn("store", "the stored tree is whole again", {{"kept", replaced->kept}});
+  system::log_warn("store", "the stored tree is whole again", {{"kept", replaced->kept}});
 }
 
 void TreeAdapter::put_off_replacement(const std::string& why, uint64_t needed_bytes,
                                       int64_t now_ms) {
   no_space_ms_ = now_ms;
-  config::log(
-      config::Event::kDamage, config::LogLevel::kError, "store",
+  system::log(
+      system::Event::kDamage, system::LogLevel::kError, "store",
       "the stored tree is damaged, and there is no space to write it anew. Make some before "
       "the next restart",
       {{"why", why}, {"neededBytes", needed_bytes}});
@@ -158,7 +158,7 @@ void TreeAdapter::retire(std::shared_ptr<storage::StoreThread> thread,
     thread.reset();
     const auto done = then();
     if (done) return;
-    config::log_warn("store",
+    system::log_warn("store",
                      "the tree that was replaced is still there; the next start tries again",
                      {{"why", done.error().what}});
   };
@@ -327,7 +327,7 @@ void TreeAdapter::stop(const replica::Replica& replica) {
     thread_->stop();
   }
   if (thread_->busy()) {
-    config::log_warn("store",
+    system::log_warn("store",
                      "the last checkpoint could not be written; the next start reads the log");
   }
 }

@@ -4,9 +4,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/config/logging.h"
 #include "server/replica/client_figures.h"
 #include "server/replica/etcd/calls.h"
+#include "server/system/logging.h"
 
 namespace topod::monitor {
 
@@ -49,7 +49,7 @@ Json json_of(const Census& census, std::string_view who) {
       client["mostly"] = name_of_op(counter->tag);
     }
     if (measure == Census::kSessions && counter->told == 1) {
-      client["session"] = config::hex(counter->tag);
+      client["session"] = system::hex(counter->tag);
     }
   }
   return client;

@@ -5,8 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/config/logging.h"
 #include "server/state/read.h"
+#include "server/system/logging.h"
 
 namespace topod::monitor {
 
@@ -70,7 +70,7 @@ void put_ensemble(Json& line, const Figures& figures) {
   line["role"] = name_of(figures.role);
   put(line, "leader", std::max<int64_t>(figures.leader, 0));
   put(line, "epoch", figures.epoch.value());
-  line["zxid"] = config::hex(figures.applied.value());
+  line["zxid"] = system::hex(figures.applied.value());
   for (const loop::PeerFigures& peer : figures.peers) {
     if (peer.state == loop::PeerState::kLinked) line["linked"].push_back(peer.server.value());
   }

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "server/config/logging.h"
 #include "server/state/path.h"
+#include "server/system/logging.h"
 
 namespace topod::monitor {
 
@@ -26,7 +26,7 @@ void QuotaWarning::tick(const state::State& state, int64_t now_ms) {
   };
   const state::QuotaLimits& limits = quota->limits;
   const state::NodeSlot directory = state.tree.by_id(state.last_soft_quota_excess);
-  config::log_warn(
+  system::log_warn(
       "quota", "exceeded, not enforced",
       {{"path", state.tree.path(directory).substr(state::kQuotaPath.size(), kPathBytesShown)},
        {"znodes", quota->usage.count},

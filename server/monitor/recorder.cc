@@ -5,15 +5,15 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/config/logging.h"
 #include "server/config/version.h"
+#include "server/system/logging.h"
 
 namespace topod::monitor {
 
 namespace {
 
-using config::Event;
-using config::LogLevel;
+using system::Event;
+using system::LogLevel;
 
 constexpr int64_t kMinuteMs = 60'000;
 // Rates over less would be chance.
@@ -52,11 +52,11 @@ void Recorder::tick(Moment now, bool has_leader) {
       std::abs(jump_ms) >= kJumpMs) {
     end_look(true);
     parts_.record.shift(jump_ms);
-    config::log(Event::kClockJumped, LogLevel::kInfo, "machine", "the clock has jumped",
+    system::log(Event::kClockJumped, LogLevel::kInfo, "machine", "the clock has jumped",
                 {{"ms", jump_ms}});
   }
   if (passed_ms >= kPauseMs) {
-    config::log(Event::kPaused, LogLevel::kInfo, "machine", "the server stood still",
+    system::log(Event::kPaused, LogLevel::kInfo, "machine", "the server stood still",
                 {{"ms", passed_ms}});
   }
   const int64_t left_ms = look_ends_ms_ - now.monotonic_ms();

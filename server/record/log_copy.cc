@@ -11,7 +11,7 @@ namespace topod::record {
 
 namespace {
 
-using config::Event;
+using system::Event;
 
 constexpr size_t kTextBytesMax = 400;
 // A fatal error ends the process next. A disk that hangs must not keep it from that.
@@ -67,20 +67,20 @@ std::string discreet(std::string_view text, int path_depth) {
 
 LogCopy::LogCopy(Record& record, const system::Clock& clock, int path_depth)
     : record_(record), clock_(clock), path_depth_(path_depth) {
-  config::set_log_reader(this);
+  system::set_log_reader(this);
 }
 
 LogCopy::~LogCopy() {
-  config::set_log_reader(nullptr);
+  system::set_log_reader(nullptr);
   end_minute();
 }
 
-Json LogCopy::json_of(const config::LogLine& line) const {
+Json LogCopy::json_of(const system::LogLine& line) const {
   Json json = {{"t", clock_.now().wall_ms}, {"severity", name_of(line.level)}, {"part", line.part}};
   if (line.event != Event::kNone) json["event"] = id_of(line.event);
   json["text"] = discreet(line.sentence, path_depth_);
-  for (const config::LogFields& fields : {line.fields, line.codes}) {
-    for (const config::LogField& field : fields) {
+  for (const system::LogFields& fields : {line.fields, line.codes}) {
+    for (const system::LogField& field : fields) {
       if (field.value.empty()) continue;
       Json value = field.is_text ? Json() : Json::parse(field.value, nullptr, false);
       if (!value.is_number() && !value.is_boolean()) value = discreet(field.value, path_depth_);
@@ -90,11 +90,11 @@ Json LogCopy::json_of(const config::LogLine& line) const {
   return json;
 }
 
-void LogCopy::logged(const config::LogLine& line) {
+void LogCopy::logged(const system::LogLine& line) {
   const bool is_event = line.event != Event::kNone;
   // A link that comes and goes must not hide the loss of another.
   std::string key(line.sentence);
-  for (const config::LogField& code : line.codes) key += " " + code.value;
+  for (const system::LogField& code : line.codes) key += " " + code.value;
   {
     const std::lock_guard lock(mutex_);
     const bool has_room = is_event || bytes_ < kBytesPerMinute;

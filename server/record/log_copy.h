@@ -12,13 +12,13 @@
 #include <string>
 #include <string_view>
 
-#include "server/config/logging.h"
 #include "server/record/record.h"
 #include "server/system/clock.h"
+#include "server/system/logging.h"
 
 namespace topod::record {
 
-class LogCopy final : public config::LogReader {
+class LogCopy final : public system::LogReader {
  public:
   static constexpr uint64_t kLinesPerSentence = 3;
   // Doctor judges by those, and an election has several.
@@ -32,7 +32,7 @@ class LogCopy final : public config::LogReader {
   LogCopy(const LogCopy&) = delete;
   LogCopy& operator=(const LogCopy&) = delete;
 
-  void logged(const config::LogLine& line) override;
+  void logged(const system::LogLine& line) override;
   // Tells how many were left out, and counts anew.
   void end_minute();
 
@@ -42,7 +42,7 @@ class LogCopy final : public config::LogReader {
     uint64_t left_out = 0;
     std::string last = {};  // of those left out
   };
-  [[nodiscard]] Json json_of(const config::LogLine& line) const;
+  [[nodiscard]] Json json_of(const system::LogLine& line) const;
 
   Record& record_;
   const system::Clock& clock_;

@@ -7,7 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::record {
 
@@ -139,7 +139,7 @@ void Record::write_until_stopped(RecordFile file) {
     const Result<> done = file.write(std::move(lines), unfinished);
     // Where another process has it, this one is about to say that it does not start.
     if (!std::exchange(has_failed, !done) && !done && done.error().code != EWOULDBLOCK) {
-      config::log_info("record", "the record is kept in memory until it can be written",
+      system::log_info("record", "the record is kept in memory until it can be written",
                        {{"why", done.error().what}});
     }
     lock.lock();

@@ -6,12 +6,12 @@
 #include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
 #include "proto/instance.h"
-#include "server/config/logging.h"
 #include "server/recovery/log_place.h"
 #include "server/recovery/open_directory.h"
 #include "server/recovery/stored_tree.h"
 #include "server/state/configuration.h"
 #include "server/system/entropy.h"
+#include "server/system/logging.h"
 #include "storage/log_recovery.h"
 #include "storage/log_segment.h"
 #include "storage/small_file.h"
@@ -143,8 +143,8 @@ Result<> begin_anew(const config::Config& config, storage::FileSystem& log_files
   }
   storage::FileSystem& files = storage::posix_file_system();
   const auto aside = TRY(storage::make_damaged_folder(files, dir.path()));
-  config::log(
-      config::Event::kDamage, config::LogLevel::kError, "start",
+  system::log(
+      system::Event::kDamage, system::LogLevel::kError, "start",
       "this server has lost what it had stored. The rest is put aside; it begins as a blank "
       "learner, and votes again once the others have brought it up to date",
       {{"why", why}, {"kept", aside}});

@@ -4,10 +4,10 @@
 #include <optional>
 #include <utility>
 
-#include "server/config/logging.h"
 #include "server/recovery/log_place.h"
 #include "server/recovery/lost_data.h"
 #include "server/system/entropy.h"
+#include "server/system/logging.h"
 #include "storage/lost_identity.h"
 
 namespace topod::recovery {
@@ -89,7 +89,7 @@ Result<storage::DataDir> open_directory(const config::Config& config, const Star
   auto dir = TRY(storage::DataDir::open_or_create(files, config.data_dir, identity,
                                                   {options.log_files, log_dir}));
   if (!dir.identity_damage().empty()) {
-    config::log_warn(
+    system::log_warn(
         "start",
         dir.is_identified()
             ? "the data directory's identity is not as it was written; the log tells it"

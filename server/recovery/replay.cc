@@ -5,9 +5,9 @@
 
 #include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
-#include "server/config/logging.h"
 #include "server/state/configuration.h"
 #include "server/system/clock.h"
+#include "server/system/logging.h"
 #include "storage/history_reader.h"
 #include "storage/log_reader.h"
 
@@ -78,7 +78,7 @@ class Replay {
     }
     if (!replica_.replay(record.zxid, record.payload)) {
       TRY(check_level(record));
-      return damaged("the log entry at zxid " + config::hex(record.zxid.value()) +
+      return damaged("the log entry at zxid " + system::hex(record.zxid.value()) +
                      " cannot be decoded");
     }
     if (observe_) observe_(record, true);

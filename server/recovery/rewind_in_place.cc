@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <string>
 
-#include "server/config/logging.h"
 #include "server/recovery/founding_zxid.h"
 #include "server/recovery/lost_data.h"
 #include "server/recovery/rewind.h"
 #include "server/recovery/stopped_tree.h"
 #include "server/system/clock.h"
+#include "server/system/logging.h"
 #include "storage/small_file.h"
 
 namespace topod::recovery {
@@ -33,10 +33,10 @@ Result<> rewind_state(OpenedData& data) {
   const size_t sessions = state.sessions.size();
   rewind(state, used);
   data.promises.accepted_epoch = data.promises.current_epoch = epoch_of(state.applied);
-  config::log_warn("start",
+  system::log_warn("start",
                    "acknowledged writes may have been discarded, so all sessions and leases are "
                    "expired and etcd watches start over",
-                   {{"sessions", sessions}, {"zxid", config::hex(state.applied.value())}});
+                   {{"sessions", sessions}, {"zxid", system::hex(state.applied.value())}});
   return {};
 }
 
@@ -60,7 +60,7 @@ Result<> store_rewound_state(const storage::Store::Options& options, OpenedData&
 
   storage::RecordBatch batch;
   batch.add(LogRecordKind::kSnapshot, data.state->applied, data.generation,
-            config::hex(static_cast<int64_t>(data.state->digest.low())));
+            system::hex(static_cast<int64_t>(data.state->digest.low())));
   batch.add(LogRecordKind::kAcceptedEpoch, Zxid(), data.promises.accepted_epoch.value(), {});
   batch.add(LogRecordKind::kCurrentEpoch, Zxid(), data.promises.current_epoch.value(), {});
   if (!data.log->has_room(batch.bytes().size())) TRY(data.log->begin_segment());

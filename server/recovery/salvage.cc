@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "server/config/logging.h"
 #include "server/recovery/state_rows.h"
+#include "server/system/logging.h"
 #include "storage/loader.h"
 
 namespace topod::recovery {
@@ -130,10 +130,10 @@ std::string Salvaged::describe() const {
 }
 
 void Salvaged::log_losses() const {
-  for (const std::string& znode : lost) config::log_warn("start", "lost", {{"znode", znode}});
+  for (const std::string& znode : lost) system::log_warn("start", "lost", {{"znode", znode}});
   const uint64_t all = unreadable + below;
   if (all > lost.size()) {
-    config::log_warn("start", "lost, and not named here", {{"znodes", all - lost.size()}});
+    system::log_warn("start", "lost, and not named here", {{"znodes", all - lost.size()}});
   }
 }
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "proto/base/mutants.h"
-#include "server/config/logging.h"
 #include "server/recovery/log_place.h"
 #include "server/recovery/lost_data.h"
 #include "server/recovery/open_directory.h"
@@ -12,6 +11,7 @@
 #include "server/recovery/salvage.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
+#include "server/system/logging.h"
 #include "storage/log_reader.h"
 #include "storage/log_repair.h"
 #include "storage/log_segment.h"
@@ -85,7 +85,7 @@ class Opening {
   Result<> keep_diverged_trees() const;
   void take_log(std::unique_ptr<storage::Log> log);
   [[nodiscard]] std::string digest_text() const {
-    return config::hex(static_cast<int64_t>(data_.state->digest.low()));
+    return system::hex(static_cast<int64_t>(data_.state->digest.low()));
   }
   [[nodiscard]] auto try_open_log() const {
     return storage::Log::open(*data_.log_files, data_.log_dir, data_.log_identity, log_options_,
@@ -299,7 +299,7 @@ Result<> Opening::open_behind_rest(Salvaged rest) {
       data_.dir.path(), data_.generation, store_options(), *data_.state,
       checkpoint_meta(*data_.state, data_.promises, data_.identity, position)));
   data_.store = std::move(replaced.store);
-  config::log(config::Event::kDamage, config::LogLevel::kWarn, "start",
+  system::log(system::Event::kDamage, system::LogLevel::kWarn, "start",
               "going on with what is left of the damaged tree, as ordered",
               {{"why", tree_damage_}, {"kept", replaced.kept}});
   rest.log_losses();
@@ -347,7 +347,7 @@ Result<> Opening::refuse_without_tree(const std::optional<LogDamage>& damage) co
 
 Result<> Opening::set_aside_tree() {
   const auto aside = TRY(data_.dir.set_aside("tree." + std::to_string(data_.generation)));
-  config::log(config::Event::kDamage, config::LogLevel::kWarn, "start",
+  system::log(system::Event::kDamage, system::LogLevel::kWarn, "start",
               "going on without the damaged tree, as ordered",
               {{"why", tree_damage_}, {"kept", aside}});
   return {};
@@ -377,7 +377,7 @@ Result<std::optional<LogPosition>> Opening::cut_log(const LogDamage& damage,
   const auto from = storage::set_aside_damaged(files, data_.log_dir, aside, data_.log_identity,
                                                log_options_, damage, base, founding);
   if (!from) return log_failure(from.error());
-  config::log(config::Event::kDamage, config::LogLevel::kWarn, "start",
+  system::log(system::Event::kDamage, system::LogLevel::kWarn, "start",
               "going on without the damaged part of the log, as ordered",
               {{"why", damage.describe()}, {"kept", aside}});
   return *from;

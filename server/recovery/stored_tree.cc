@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/config/logging.h"
 #include "server/recovery/state_rows.h"
+#include "server/system/logging.h"
 #include "storage/loader.h"
 #include "storage/log_recovery.h"
 
@@ -84,7 +84,7 @@ Result<StoredTree> load_stored_tree(const std::string& path, uint32_t feature_le
   }
   if (tree.state.digest != state::Digest(meta.digest_low, meta.digest_high)) {
     return damaged(path + ": the rows do not add up to the digest of their checkpoint at zxid " +
-                   config::hex(meta.zxid.value()));
+                   system::hex(meta.zxid.value()));
   }
   return tree;
 }
@@ -113,9 +113,9 @@ Result<std::optional<uint64_t>> current_generation(const storage::DataDir& dir,
 Result<> check_follows(const storage::LogRecordView& record, Zxid last) {
   const auto predecessor = static_cast<int64_t>(record.number);
   if (Zxid(predecessor) == last) return {};
-  return damaged("the log goes on at zxid " + config::hex(record.zxid.value()) + " after " +
-                 config::hex(predecessor) + ", but what is stored before it ends at " +
-                 config::hex(last.value()) + ". Restore both from the same backup");
+  return damaged("the log goes on at zxid " + system::hex(record.zxid.value()) + " after " +
+                 system::hex(predecessor) + ", but what is stored before it ends at " +
+                 system::hex(last.value()) + ". Restore both from the same backup");
 }
 
 Result<> remove_unfinished(storage::FileSystem& files, const std::string& fresh) {
@@ -175,7 +175,7 @@ Result<ReplacedStore> replace_damaged_tree(const std::string& data_dir, uint64_t
 Result<> put_aside_diverged_tree(const std::string& data_dir, uint64_t generation) {
   const auto aside = TRY(storage::set_aside(storage::posix_file_system(), data_dir,
                                             "tree." + std::to_string(generation)));
-  config::log_warn("store",
+  system::log_warn("store",
                    "the tree that differed from the ensemble's is kept; look at it, then remove it",
                    {{"kept", aside}});
   return {};

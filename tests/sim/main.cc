@@ -9,7 +9,7 @@
 #include <string>
 #include <thread>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 #include "tests/sim/epilogues.h"
 #include "tests/sim/fault_menu.h"
 #include "tests/sim/runner.h"
@@ -21,7 +21,7 @@ int run_one(uint64_t seed, const SimulationOptions& options) {
   if (options.trace != nullptr) {
     // A broken CHECK must not take the last lines with it.
     *options.trace << std::unitbuf;
-    config::start_logging(config::LogLevel::kWarn, options.trace);
+    system::start_logging(system::LogLevel::kWarn, options.trace);
   }
   const Outcome outcome = simulate(seed, options);
   std::cout.flush();

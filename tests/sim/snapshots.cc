@@ -99,7 +99,7 @@ void Snapshots::finish_receiving() {
   auto snapshot = std::make_shared<replica::ReceivedSnapshot>();
   snapshot->zxid = tree->meta.zxid;
   snapshot->generation = last_generation_;
-  snapshot->digest = config::hex(static_cast<int64_t>(tree->meta.digest_low));
+  snapshot->digest = system::hex(static_cast<int64_t>(tree->meta.digest_low));
   snapshot->state = std::make_unique<state::State>(std::move(tree->state));
   world_.note("has received a tree", snapshot->zxid, last_generation_);
   held_generation_ = last_generation_;

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "server/config/logging.h"
 #include "server/net/listening_socket.h"
+#include "server/system/logging.h"
 
 namespace topod::net {
 
@@ -35,7 +35,7 @@ void ClientAcceptor::accept() {
                              accept();
                              return;
                            }
-                           config::log_warn("client", "cannot accept connections for a moment",
+                           system::log_warn("client", "cannot accept connections for a moment",
                                             {{"why", error.message()}});
                            timer_.expires_after(kAcceptPause);
                            timer_.async_wait([this](const asio::error_code& timer_error) {

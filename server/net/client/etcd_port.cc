@@ -38,7 +38,7 @@ void EtcdPort::closed(const EtcdConnection& connection, std::string_view reason)
 }
 
 void EtcdPort::log(const EtcdConnection& connection, std::string_view reason) {
-  log_.log(system::coarse_ms(), config::LogLevel::kWarn, "closed connection of an etcd client",
+  log_.log(system::coarse_ms(), system::LogLevel::kWarn, "closed connection of an etcd client",
            {{"reason", reason},
             {"peer", to_string(config::HostPort{connection.address(), connection.port()})},
             {"connection", connection.id().value()}});

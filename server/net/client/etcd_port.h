@@ -7,8 +7,8 @@
 
 #include "proto/ids.h"
 #include "proto/limits.h"
-#include "server/config/logging.h"
 #include "server/loop/etcd_interfaces.h"
+#include "server/system/logging.h"
 
 namespace topod::net {
 
@@ -40,7 +40,7 @@ class EtcdPort final : public loop::EtcdNet {
 
   ClientListener& listener_;
   loop::EtcdHandler* handler_ = nullptr;
-  config::RateLimitedLog log_{"client"};
+  system::RateLimitedLog log_{"client"};
   std::array<char, limits::kReadChunkBytes> room_;
 };
 

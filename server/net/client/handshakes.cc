@@ -70,7 +70,7 @@ void ClientHandshakes::note_failure(const HandshakeResult& result) {
   const auto times =
       refusals_.times_to_log(result.address, result.why + " " + result.subject, now_ms);
   if (!times) return;
-  log_.log(now_ms, config::LogLevel::kWarn, "refused a client's TLS handshake",
+  log_.log(now_ms, system::LogLevel::kWarn, "refused a client's TLS handshake",
            {{"reason", loop::kHandshakeFailures[place]},
             {"why", result.why},
             {"peer", to_string(config::HostPort{result.address, result.port})},

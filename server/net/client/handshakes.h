@@ -13,10 +13,10 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
-#include "server/config/logging.h"
 #include "server/net/client/handshake.h"
 #include "server/net/client/refusal_log.h"
 #include "server/net/failed_handshakes.h"
+#include "server/system/logging.h"
 
 namespace topod::net {
 
@@ -55,7 +55,7 @@ class ClientHandshakes {
   Ended ended_;
   FailedHandshakes failed_;
   RefusalLog refusals_;
-  config::RateLimitedLog log_{"client"};
+  system::RateLimitedLog log_{"client"};
   std::vector<std::unique_ptr<Thread>> threads_;
   size_t next_ = 0;  // thread
 };

@@ -6,11 +6,11 @@
 #include <chrono>
 #include <utility>
 
-#include "server/config/logging.h"
 #include "server/net/client/etcd_connection.h"
 #include "server/net/client/identities.h"
 #include "server/net/listening_socket.h"
 #include "server/system/clock.h"
+#include "server/system/logging.h"
 
 namespace topod::net {
 

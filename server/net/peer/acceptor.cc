@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "server/config/logging.h"
 #include "server/net/listening_socket.h"
+#include "server/system/logging.h"
 
 namespace topod::net {
 
@@ -17,7 +17,7 @@ Result<config::HostPort> listening_place(config::HostPort address) {
   // Debian's installer gives a machine's own name the address 127.0.1.1, where no other machine can
   // reach it.
   if (found.is_loopback() && address.host != "localhost") {
-    config::log_warn("peer",
+    system::log_warn("peer",
                      "this server's own name leads to a loopback address, probably by /etc/hosts: "
                      "listening for members on all addresses instead",
                      {{"name", address.host}});
@@ -38,7 +38,7 @@ Result<> PeerAcceptor::listen(const config::HostPort& named) {
   asio::error_code ignored;
   const tcp::endpoint endpoint = acceptor_.local_endpoint(ignored);
   port_ = endpoint.port();
-  config::log_info("peer", "listening for members", {{"address", text_of(endpoint)}});
+  system::log_info("peer", "listening for members", {{"address", text_of(endpoint)}});
   return {};
 }
 
@@ -61,7 +61,7 @@ void PeerAcceptor::accept() {
       if (acceptor_.is_open()) accept();
       return;
     }
-    config::log_warn("peer", "cannot accept connections for a moment", {{"why", error.message()}});
+    system::log_warn("peer", "cannot accept connections for a moment", {{"why", error.message()}});
     timer_.expires_after(kAcceptPause);
     timer_.async_wait([this](const asio::error_code& timer_error) {
       if (!timer_error && acceptor_.is_open()) accept();

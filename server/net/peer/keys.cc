@@ -6,9 +6,9 @@
 
 #include <asio/post.hpp>
 
-#include "server/config/logging.h"
 #include "server/config/peer_trust.h"
 #include "server/join/knock.h"
+#include "server/system/logging.h"
 #include "server/tls/context.h"
 #include "server/tls/self_signed.h"
 
@@ -143,20 +143,20 @@ void PeerKeys::take(const News& news) {
   if (thread_ == nullptr) return;
   is_reading_ = false;
   for (const std::string& why : news.errors) {
-    config::log_error("peer", "a file cannot be used: what it held before stays in force",
+    system::log_error("peer", "a file cannot be used: what it held before stays in force",
                       {{"why", why}});
   }
   was_rekeyed_ |= news.is_rekeyed && context() != nullptr;
   if (news.secrets != secrets_) {
     secrets_ = news.secrets;
-    config::log(config::Event::kKeysRenewed, config::LogLevel::kInfo, "peer",
+    system::log(system::Event::kKeysRenewed, system::LogLevel::kInfo, "peer",
                 "new secrets are in force for new links",
                 {{"file", secret_file_}, {"acceptsNext", !secrets_.next.empty()}});
     if (was_rekeyed_) trust_changed_();
   }
   expiry_ = news.expiry;
   if (news.has_new_keys) {
-    config::log(config::Event::kKeysRenewed, config::LogLevel::kInfo, "peer",
+    system::log(system::Event::kKeysRenewed, system::LogLevel::kInfo, "peer",
                 "new keys of TLS are in force",
                 {{"expiresS", news.expiry.value_or(tls::Expiry{}).certificate_s}});
     trust_changed_();

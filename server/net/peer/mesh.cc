@@ -170,7 +170,7 @@ void PeerMesh::dial_failed(Member& member, const std::string& why) {
   if (member.copies.is_probing()) return end_probe(member);
   member.figures.last_error = why;
   // Once in a while is enough: everybody dials everybody until it works.
-  config::log(member.told_unreachable ? config::LogLevel::kDebug : config::LogLevel::kInfo, "peer",
+  system::log(member.told_unreachable ? system::LogLevel::kDebug : system::LogLevel::kInfo, "peer",
               "no link yet", {{"peer", name_of(member.config.id)}, {"why", why}});
   member.told_unreachable = true;
   retry(member);
@@ -250,7 +250,7 @@ void PeerMesh::link_open(PeerLink& link) {
   member.figures.since_ms = opened->began_ms();
   ++member.figures.links;
   const bool dialed = link.side() == PeerHandshake::Side::kDialer;
-  config::log(config::Event::kLinkMade, config::LogLevel::kInfo, "peer", "linked",
+  system::log(system::Event::kLinkMade, system::LogLevel::kInfo, "peer", "linked",
               {{"peer", name_of(member.config.id)},
                {"address", link.address()},
                {"tls", link.session() != nullptr},
@@ -300,7 +300,7 @@ void PeerMesh::lose(Member& member, std::string_view reason) {
   member.figures.since_ms = now;
   CHECK(member.lost == LinkId{});
   member.lost = link->id();
-  config::log(config::Event::kLinkLost, config::LogLevel::kInfo, "peer", "link lost",
+  system::log(system::Event::kLinkLost, system::LogLevel::kInfo, "peer", "link lost",
               {{"peer", name_of(member.config.id)}, {"address", link->address()}, {"why", reason}},
               {{"member", member.config.id.value()}});
   if (now - link->began_ms() < kPeerWorkedMs) {

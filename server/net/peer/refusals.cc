@@ -19,13 +19,13 @@ void PeerRefusals::note(std::string_view what, const std::string& explanation,
   const auto [told, is_new] = told_.try_emplace(explanation, now_ms);
   const bool again = !is_new && now_ms - told->second < kRepeatMs;
   if (again) {
-    return log_.log(now_ms, config::LogLevel::kDebug, what,
+    return log_.log(now_ms, system::LogLevel::kDebug, what,
                     {{"address", address}, {"why", explanation}});
   }
   told->second = now_ms;
-  log_.log(now_ms, config::Event::kMemberRefused, config::LogLevel::kWarn, what,
+  log_.log(now_ms, system::Event::kMemberRefused, system::LogLevel::kWarn, what,
            {{"address", address}, {"why", explanation}},
-           {member ? config::LogField("member", member->value()) : config::LogField("member", "")});
+           {member ? system::LogField("member", member->value()) : system::LogField("member", "")});
 }
 
 }  // namespace topod::net

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/config/logging.h"
 #include "server/loop/peer_figures.h"
+#include "server/system/logging.h"
 
 namespace topod::net {
 
@@ -27,7 +27,7 @@ class PeerRefusals {
  private:
   loop::RefusalFigures figures_;
   std::map<std::string, int64_t> told_;  // when each was logged
-  config::RateLimitedLog log_;
+  system::RateLimitedLog log_;
 };
 
 }  // namespace topod::net

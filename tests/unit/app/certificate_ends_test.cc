@@ -6,7 +6,7 @@
 #include <sstream>
 #include <string>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 namespace {
@@ -19,8 +19,8 @@ constexpr int64_t kDay = 24 * 3'600;
 
 class CertificateEndsTest : public testing::Test {
  protected:
-  CertificateEndsTest() { config::start_logging(config::LogLevel::kInfo, &log_); }
-  ~CertificateEndsTest() override { config::start_logging(config::LogLevel::kError); }
+  CertificateEndsTest() { system::start_logging(system::LogLevel::kInfo, &log_); }
+  ~CertificateEndsTest() override { system::start_logging(system::LogLevel::kError); }
 
   // What is logged when so much time is left.
   std::string logged(int64_t left_s) {

@@ -8,7 +8,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 #include "tests/unit/storage/temporary_folder.h"
 
 namespace topod::audit {
@@ -69,14 +69,14 @@ TEST(AuditLog, AFileThatWasMovedAwayIsFollowedByANewOne) {
 TEST(AuditLog, WhatIsLeftOutIsTold) {
   const storage::TemporaryFolder folder;
   std::stringstream told;
-  config::start_logging(config::LogLevel::kWarn, &told);
+  system::start_logging(system::LogLevel::kWarn, &told);
   {
     const auto log = AuditLog::open(folder / "audit.log", AuditFormat::kJson, ServerId(1));
     ASSERT_TRUE(log) << log.error().text();
     std::vector<replica::Audited> too_many(100'007);
     (*log)->audited(too_many, 0);
   }
-  config::start_logging(config::LogLevel::kError);
+  system::start_logging(system::LogLevel::kError);
   EXPECT_THAT(told.str(), HasSubstr("some changes are not written down missing=7"));
 }
 

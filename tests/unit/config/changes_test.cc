@@ -17,7 +17,7 @@ TEST(Changes, LimitsAndLogLevelAreTakenAndTheRestWaitsForARestart) {
   EXPECT_THAT(changes.taken, ElementsAre("logLevel", "maxClientCnxns"));
   EXPECT_THAT(changes.need_restart, ElementsAre("tickTime"));
   EXPECT_EQ(running.max_connections_per_address, 8U);
-  EXPECT_EQ(running.log_level, LogLevel::kDebug);
+  EXPECT_EQ(running.log_level, system::LogLevel::kDebug);
   EXPECT_EQ(running.tick_time_ms, 1000);
 }
 

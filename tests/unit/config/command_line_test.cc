@@ -40,7 +40,7 @@ TEST(CommandLine, DirectoryAndPortAreEnough) {
   EXPECT_EQ(line->overrides.data_dir, "/d");
   EXPECT_EQ(line->overrides.client_port, 0);
   EXPECT_EQ(line->overrides.client_address, "127.0.0.1");
-  EXPECT_EQ(line->overrides.log_level, LogLevel::kDebug);
+  EXPECT_EQ(line->overrides.log_level, system::LogLevel::kDebug);
   EXPECT_EQ(line->port_file, "p");
   EXPECT_TRUE(line->discard_damaged);
 }

@@ -17,7 +17,7 @@ using ::testing::IsEmpty;
 using ::testing::Not;
 using ::testing::SizeIs;
 
-LogLevel level_of(const ConfigRemark& remark) { return remark.level; }
+system::LogLevel level_of(const ConfigRemark& remark) { return remark.level; }
 
 TEST(Config, DirectoryAndPortSufficeAndTheRestHasDefaults) {
   const LoadResult result = read(kBase);
@@ -181,14 +181,14 @@ TEST(Config, TheCommandLineWins) {
   overrides.data_dir = "/other";
   overrides.client_port = 0;
   overrides.client_address = "[::1]";
-  overrides.log_level = LogLevel::kDebug;
+  overrides.log_level = system::LogLevel::kDebug;
   const LoadResult result =
       read(std::string(kBase) + "logLevel=error\nclientPortAddress=10.0.0.1", {}, overrides);
   ASSERT_TRUE(result);
   EXPECT_EQ(result->config.data_dir, "/other");
   EXPECT_EQ(result->config.client_port, 0);
   EXPECT_EQ(result->config.client_address, "::1");
-  EXPECT_EQ(result->config.log_level, LogLevel::kDebug);
+  EXPECT_EQ(result->config.log_level, system::LogLevel::kDebug);
 }
 
 TEST(Config, TheCommandLineIsNamedWhenItIsWrong) {
@@ -250,7 +250,7 @@ TEST(Config, JavasKeysAreNamedAndIgnored) {
   const LoadResult result = read(std::string(kBase) + "commitProcessor.numWorkerThreads=4");
   ASSERT_TRUE(result);
   ASSERT_THAT(result->remarks, SizeIs(1));
-  EXPECT_EQ(level_of(result->remarks[0]), LogLevel::kInfo);
+  EXPECT_EQ(level_of(result->remarks[0]), system::LogLevel::kInfo);
   EXPECT_EQ(to_string(result->remarks[0]),
             "topod.cfg:3: commitProcessor.numWorkerThreads: ignored: means something to a JVM "
             "only");
@@ -260,7 +260,7 @@ TEST(Config, AskingForNoFlushIsNotObeyedAndSaid) {
   const LoadResult result = read(std::string(kBase) + "forceSync=no");
   ASSERT_TRUE(result);
   ASSERT_THAT(result->remarks, SizeIs(1));
-  EXPECT_EQ(level_of(result->remarks[0]), LogLevel::kWarn);
+  EXPECT_EQ(level_of(result->remarks[0]), system::LogLevel::kWarn);
   EXPECT_THAT(remarks_of("forceSync=yes"), ElementsAre(HasSubstr("ignored: every change")));
 }
 

@@ -5,7 +5,7 @@
 #include <sstream>
 #include <string>
 
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 #include "tests/unit/state/state_driver.h"
 
 namespace topod::monitor {
@@ -18,12 +18,12 @@ using ::testing::IsEmpty;
 class QuotaWarningTest : public testing::Test, protected state::StateDriver {
  protected:
   QuotaWarningTest() {
-    config::start_logging(config::LogLevel::kWarn, &out_);
+    system::start_logging(system::LogLevel::kWarn, &out_);
     create("/q");
     create("/zookeeper/quota/q");
     create("/zookeeper/quota/q/zookeeper_limits", "count=2,bytes=-1");
   }
-  ~QuotaWarningTest() override { config::start_logging(config::LogLevel::kInfo); }
+  ~QuotaWarningTest() override { system::start_logging(system::LogLevel::kInfo); }
 
   void create(const std::string& path, std::string_view data = "") {
     ASSERT_EQ(write(state::create(path, data)), ErrorCode::kOk);

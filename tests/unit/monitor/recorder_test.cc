@@ -101,7 +101,7 @@ TEST_F(RecorderTest, EachRequestCountsOnceWhateverHappensToItsConnection) {
   const Json one = client_in(minute, "10.0.0.1");
   EXPECT_EQ(one["requests"], 41);
   EXPECT_EQ(one["mostly"], "exists");
-  EXPECT_EQ(one["session"], config::hex(driver_.session(stays).value()));
+  EXPECT_EQ(one["session"], system::hex(driver_.session(stays).value()));
   const Json other = client_in(minute, "10.0.0.2");
   EXPECT_EQ(other["requests"], 80);
   EXPECT_EQ(other["new"], 40);

@@ -8,8 +8,8 @@
 namespace topod::record {
 namespace {
 
-using config::Event;
-using config::LogLevel;
+using system::Event;
+using system::LogLevel;
 
 class LogCopyTest : public testing::Test, system::Clock {
  protected:
@@ -29,7 +29,7 @@ class LogCopyTest : public testing::Test, system::Clock {
 };
 
 TEST_F(LogCopyTest, AnEventHasItsIdAndNumbersAsSuchThoughNothingIsLogged) {
-  config::log(Event::kLinkLost, LogLevel::kInfo, "peer", "link lost",
+  system::log(Event::kLinkLost, LogLevel::kInfo, "peer", "link lost",
               {{"why", "17"}, {"tls", true}, {"t", 5}, {"name", "caf\xe9"}}, {{"member", 3}});
   ASSERT_EQ(lines().size(), 1U);
   EXPECT_EQ(lines()[0].dump(), R"({"t":1000,"severity":"info","part":"peer","event":"link.lost",)"
@@ -39,16 +39,16 @@ TEST_F(LogCopyTest, AnEventHasItsIdAndNumbersAsSuchThoughNothingIsLogged) {
 }
 
 TEST_F(LogCopyTest, NothingOfSingleClientsIsCopied) {
-  config::log_debug("peer", "no link yet");
-  config::log_of_client(LogLevel::kInfo, "audit", "operation=create");
-  config::RateLimitedLog("client").log(0, LogLevel::kWarn, "closed connection");
+  system::log_debug("peer", "no link yet");
+  system::log_of_client(LogLevel::kInfo, "audit", "operation=create");
+  system::RateLimitedLog("client").log(0, LogLevel::kWarn, "closed connection");
   EXPECT_THAT(lines(), testing::IsEmpty());
 }
 
 TEST_F(LogCopyTest, OfASentenceThreeAreKeptAndThenTheLastWithTheirNumber) {
-  for (int line = 1; line <= 10; ++line) config::log_warn("join", "refused", {{"n", line}});
+  for (int line = 1; line <= 10; ++line) system::log_warn("join", "refused", {{"n", line}});
   copy_.end_minute();
-  config::log_warn("join", "refused", {{"n", 11}});
+  system::log_warn("join", "refused", {{"n", 11}});
   const auto all = lines();
   ASSERT_EQ(all.size(), 5U);
   EXPECT_EQ(all[3]["n"], 10);
@@ -58,7 +58,7 @@ TEST_F(LogCopyTest, OfASentenceThreeAreKeptAndThenTheLastWithTheirNumber) {
 
 TEST_F(LogCopyTest, ALinkThatComesAndGoesHidesNoOther) {
   for (int line = 0; line <= 100; ++line) {
-    config::log(Event::kLinkLost, LogLevel::kInfo, "peer", "link lost", {},
+    system::log(Event::kLinkLost, LogLevel::kInfo, "peer", "link lost", {},
                 {{"member", line < 100 ? 1 : 2}});
   }
   EXPECT_EQ(lines().size(), LogCopy::kEventsPerSentence + 1);
@@ -66,10 +66,10 @@ TEST_F(LogCopyTest, ALinkThatComesAndGoesHidesNoOther) {
 }
 
 TEST_F(LogCopyTest, AMillionLinesInAnHourLeaveYesterday) {
-  config::log_info("start", "yesterday");
+  system::log_info("start", "yesterday");
   for (int minute = 0; minute < 60; ++minute, wall_ms_ += 60'000) {
     for (int line = 0; line < 1'000'000 / 60; ++line) {
-      config::log_warn("config", "always another: " + std::to_string(line));
+      system::log_warn("config", "always another: " + std::to_string(line));
     }
     copy_.end_minute();
   }

@@ -1,4 +1,4 @@
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 #include <fmt/format.h>
 #include <poll.h>
@@ -17,7 +17,7 @@
 
 #include "proto/base/escape.h"
 
-namespace topod::config {
+namespace topod::system {
 namespace {
 
 constexpr int64_t kSecondMs = 1'000;
@@ -203,7 +203,7 @@ void RateLimitedLog::log(int64_t now_ms, LogLevel level, std::string_view senten
 
 void RateLimitedLog::log(int64_t now_ms, Event event, LogLevel level, std::string_view sentence,
                          LogFields fields, LogFields codes) {
-  if (has_room(now_ms)) config::log(event, level, part_, sentence, fields, codes);
+  if (has_room(now_ms)) system::log(event, level, part_, sentence, fields, codes);
 }
 
 bool RateLimitedLog::has_room(int64_t now_ms) {
@@ -230,4 +230,4 @@ void RateLimitedLog::write_summary() {
   left_out_ = 0;
 }
 
-}  // namespace topod::config
+}  // namespace topod::system

@@ -20,7 +20,7 @@
 
 #include "proto/limits.h"
 
-namespace topod::config {
+namespace topod::system {
 
 enum class LogLevel { kTrace, kDebug, kInfo, kWarn, kError };
 
@@ -149,4 +149,4 @@ class RateLimitedLog {
   uint64_t left_out_ = 0;
 };
 
-}  // namespace topod::config
+}  // namespace topod::system

@@ -1,4 +1,4 @@
-#include "server/config/logging.h"
+#include "server/system/logging.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -11,7 +11,7 @@
 
 #include "server/config/secret.h"
 
-namespace topod::config {
+namespace topod::system {
 namespace {
 
 using ::testing::HasSubstr;
@@ -173,4 +173,4 @@ TEST(Secret, PrintsAsStars) {
 }
 
 }  // namespace
-}  // namespace topod::config
+}  // namespace topod::system
