@@ -3,13 +3,13 @@
 #include <utility>
 
 #include "server/state/acl.h"
-#include "tools/ctl/command.h"
-#include "tools/ctl/consent.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/consent.h"
+#include "tools/ctl/cli/password.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/exported.h"
 #include "tools/ctl/lockout.h"
-#include "tools/ctl/password.h"
 #include "tools/ctl/source.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl {

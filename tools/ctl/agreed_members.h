@@ -3,8 +3,8 @@
 #pragma once
 
 #include "server/state/configuration.h"
-#include "tools/ctl/result.h"
-#include "tools/ctl/znodes.h"
+#include "tools/ctl/cli/result.h"
+#include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
 

@@ -18,8 +18,8 @@
 #include "storage/data_dir.h"
 #include "storage/loader.h"
 #include "storage/store.h"
-#include "tools/ctl/context.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

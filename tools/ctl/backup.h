@@ -12,9 +12,9 @@
 #include <string>
 
 #include "server/recovery/stored_tree.h"
+#include "tools/ctl/cli/json.h"
+#include "tools/ctl/cli/result.h"
 #include "tools/ctl/exported.h"
-#include "tools/ctl/record.h"
-#include "tools/ctl/result.h"
 
 namespace topod::ctl {
 

@@ -3,10 +3,10 @@
 
 #include "server/config/server_lines.h"
 #include "tools/ctl/backup.h"
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/from_zookeeper.h"
 #include "tools/ctl/restore.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

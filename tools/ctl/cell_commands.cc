@@ -1,9 +1,10 @@
 // Commands on the cells of a topology: cells, cell add, cell update, cell delete.
 #include <chrono>
 
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/inheritance.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/record.h"
 #include "tools/ctl/topology.h"
 
 namespace topod::ctl {

@@ -16,7 +16,7 @@
 #include <iterator>
 #include <sstream>
 
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/result.h"
+#include "tools/ctl/cli/result.h"
 
 namespace topod::ctl {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl {

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

@@ -3,10 +3,11 @@
 #include <cstdlib>
 #include <map>
 
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/editor.h"
+#include "tools/ctl/record.h"
 #include "tools/ctl/removal.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl {

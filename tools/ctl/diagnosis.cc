@@ -7,10 +7,10 @@
 #include <set>
 
 #include "server/tls/expiry.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/losses.h"
 #include "tools/ctl/members_compared.h"
 #include "tools/ctl/past/causes.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

@@ -5,14 +5,14 @@
 #include <future>
 
 #include "tools/client/four_letter.h"
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/servers.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/diagnosis.h"
 #include "tools/ctl/past/causes.h"
 #include "tools/ctl/past/judgement.h"
 #include "tools/ctl/past/sources.h"
-#include "tools/ctl/servers.h"
 #include "tools/ctl/setup/commands.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

@@ -8,10 +8,10 @@
 #include <optional>
 #include <utility>
 
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/cli/written_text.h"
 #include "tools/ctl/record.h"
-#include "tools/ctl/text.h"
-#include "tools/ctl/written_text.h"
 
 namespace topod::ctl {
 

@@ -9,10 +9,10 @@
 
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/servers.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/member.h"
-#include "tools/ctl/servers.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

@@ -11,11 +11,11 @@
 #include <utility>
 
 #include "tools/ctl/backup.h"
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/cli/written_text.h"
 #include "tools/ctl/etcd_export.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/value.h"
-#include "tools/ctl/written_text.h"
 
 namespace topod::ctl {
 

@@ -14,8 +14,8 @@
 #include <string>
 #include <string_view>
 
-#include "tools/ctl/record.h"
-#include "tools/ctl/result.h"
+#include "tools/ctl/cli/json.h"
+#include "tools/ctl/cli/result.h"
 #include "tools/ctl/snapshot.h"
 
 namespace topod::ctl {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/moments.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

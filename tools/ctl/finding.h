@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/output.h"
+#include "tools/ctl/cli/output.h"
 
 namespace topod::ctl {
 

@@ -6,9 +6,9 @@
 #include <string>
 
 #include "proto/ids.h"
+#include "tools/ctl/cli/json.h"
+#include "tools/ctl/cli/result.h"
 #include "tools/ctl/new_data_dir.h"
-#include "tools/ctl/record.h"
-#include "tools/ctl/result.h"
 #include "tools/zookeeper/rebuild.h"
 
 namespace topod::ctl {

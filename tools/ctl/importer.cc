@@ -4,9 +4,9 @@
 #include <map>
 #include <set>
 
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/compare.h"
 #include "tools/ctl/sequence.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/cli/result.h"
+#include "tools/ctl/cli/znodes.h"
 #include "tools/ctl/exported.h"
-#include "tools/ctl/result.h"
-#include "tools/ctl/znodes.h"
 
 namespace topod::ctl {
 

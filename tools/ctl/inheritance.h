@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "tools/ctl/context.h"
-#include "tools/ctl/result.h"
-#include "tools/ctl/znodes.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/result.h"
+#include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
 

@@ -9,11 +9,11 @@
 #include "tools/client/four_letter.h"
 #include "tools/client/lock.h"
 #include "tools/ctl/child_process.h"
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/inheritance.h"
 #include "tools/ctl/member.h"
 #include "tools/ctl/queues.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/topology.h"
 
 namespace topod::ctl {

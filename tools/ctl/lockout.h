@@ -7,7 +7,7 @@
 
 #include "server/state/acl.h"
 #include "tools/client/client.h"
-#include "tools/ctl/znodes.h"
+#include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
 

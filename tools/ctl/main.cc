@@ -10,7 +10,7 @@
 #include "server/join/token.h"
 #include "storage/lmdb.h"
 #include "tools/ctl/child_process.h"
-#include "tools/ctl/command_line.h"
+#include "tools/ctl/cli/command_line.h"
 
 namespace {
 

@@ -8,7 +8,7 @@
 
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "server/join/invitations.h"
+#include "tools/ctl/cli/super_znode.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/member.h"
-#include "tools/ctl/super_znode.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

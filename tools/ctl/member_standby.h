@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
 #include "tools/ctl/member_change.h"
 #include "tools/ctl/member_roles.h"
 

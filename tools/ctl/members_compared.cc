@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/causes.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

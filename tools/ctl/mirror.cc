@@ -4,7 +4,7 @@
 #include <thread>
 #include <utility>
 
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

@@ -15,12 +15,12 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/result.h"
 #include "tools/ctl/mirror_counts.h"
 #include "tools/ctl/mirror_ledger.h"
 #include "tools/ctl/mirror_side.h"
 #include "tools/ctl/mirror_writer.h"
-#include "tools/ctl/result.h"
 
 namespace topod::ctl {
 

@@ -10,11 +10,11 @@
 #include <fmt/format.h>
 
 #include "tools/ctl/child_process.h"
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/inheritance.h"
 #include "tools/ctl/mirror.h"
 #include "tools/ctl/mirror_side.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

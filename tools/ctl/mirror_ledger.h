@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
 
 namespace topod::ctl {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/exported.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

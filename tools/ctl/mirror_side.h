@@ -11,11 +11,11 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/context.h"
-#include "tools/ctl/interruption.h"
-#include "tools/ctl/result.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/interruption.h"
+#include "tools/ctl/cli/result.h"
+#include "tools/ctl/cli/znodes.h"
 #include "tools/ctl/source.h"
-#include "tools/ctl/znodes.h"
 
 namespace topod::ctl {
 

@@ -4,9 +4,9 @@
 #include <functional>
 #include <utility>
 
+#include "tools/ctl/cli/request_length.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/exported.h"
-#include "tools/ctl/request_length.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl {

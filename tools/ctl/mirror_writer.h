@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/cli/result.h"
 #include "tools/ctl/mirror_ledger.h"
 #include "tools/ctl/mirror_side.h"
-#include "tools/ctl/result.h"
 
 namespace topod::ctl {
 

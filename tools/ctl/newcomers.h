@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "server/state/configuration.h"
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
 #include "tools/ctl/member.h"
 
 namespace topod::ctl {

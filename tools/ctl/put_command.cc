@@ -3,13 +3,14 @@
 #include <optional>
 
 #include "proto/base/encoding.h"
-#include "tools/ctl/command.h"
-#include "tools/ctl/consent.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/consent.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/cli/written_text.h"
 #include "tools/ctl/inheritance.h"
 #include "tools/ctl/lockout.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/record.h"
 #include "tools/ctl/value.h"
-#include "tools/ctl/written_text.h"
 
 namespace topod::ctl {
 

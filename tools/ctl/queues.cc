@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "tools/client/core/queue.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/connections.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl {

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/output.h"
-#include "tools/ctl/znodes.h"
+#include "tools/ctl/cli/output.h"
+#include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
 

@@ -5,8 +5,8 @@
 #include <memory>
 
 #include "proto/topodata.pb.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/record_json.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

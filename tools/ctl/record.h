@@ -13,12 +13,11 @@
 #include <string>
 #include <string_view>
 
-#include <nlohmann/json.hpp>
 #include <tl/expected.hpp>
 
-namespace topod::ctl {
+#include "tools/ctl/cli/json.h"
 
-using Json = nlohmann::ordered_json;
+namespace topod::ctl {
 
 // Names of messages of proto/topodata.proto: "Tablet". Views of constants.
 using RecordType = std::string_view;

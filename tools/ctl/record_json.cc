@@ -10,7 +10,7 @@
 #include <map>
 
 #include "proto/topodata.pb.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

@@ -14,9 +14,9 @@
 #include "server/recovery/survivor.h"
 #include "server/system/entropy.h"
 #include "server/zab/quorum.h"
-#include "tools/ctl/command.h"
-#include "tools/ctl/consent.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/consent.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "tools/ctl/backup.h"
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/json.h"
+#include "tools/ctl/cli/result.h"
 #include "tools/ctl/new_data_dir.h"
-#include "tools/ctl/record.h"
-#include "tools/ctl/result.h"
 
 namespace topod::ctl {
 

@@ -3,8 +3,9 @@
 #include <map>
 #include <optional>
 
-#include "tools/ctl/command.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/record.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl {

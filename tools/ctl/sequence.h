@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "tools/ctl/result.h"
-#include "tools/ctl/znodes.h"
+#include "tools/ctl/cli/result.h"
+#include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
 

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "proto/jute.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

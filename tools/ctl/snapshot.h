@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/result.h"
-#include "tools/ctl/znodes.h"
+#include "tools/ctl/cli/result.h"
+#include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
 

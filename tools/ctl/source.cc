@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

@@ -12,9 +12,9 @@
 #include <string>
 #include <string_view>
 
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/result.h"
 #include "tools/ctl/exported.h"
-#include "tools/ctl/result.h"
 
 namespace topod::ctl {
 

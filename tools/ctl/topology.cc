@@ -6,7 +6,8 @@
 #include <array>
 #include <span>
 
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/record.h"
 
 namespace topod::ctl {
 

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/znodes.h"
 #include "tools/ctl/finding.h"
 #include "tools/ctl/record.h"
-#include "tools/ctl/znodes.h"
 
 namespace topod::ctl {
 

@@ -1,8 +1,9 @@
 // Commands on what a topology holds: keyspaces, shards, tablets, show, validate.
 #include <cctype>
 
-#include "tools/ctl/command.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/record.h"
 #include "tools/ctl/topology.h"
 #include "tools/ctl/topology_check.h"
 

@@ -2,13 +2,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/compare.h"
 #include "tools/ctl/importer.h"
 #include "tools/ctl/inheritance.h"
 #include "tools/ctl/sequence.h"
 #include "tools/ctl/source.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl {

@@ -6,7 +6,8 @@
 
 #include "proto/base/subjects.h"
 #include "server/state/acl.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/record.h"
 
 namespace topod::ctl {
 

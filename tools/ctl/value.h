@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "tools/client/core/request.h"
-#include "tools/ctl/record.h"
-#include "tools/ctl/result.h"
+#include "tools/ctl/cli/json.h"
+#include "tools/ctl/cli/result.h"
 
 namespace topod::ctl {
 

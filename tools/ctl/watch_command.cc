@@ -4,9 +4,9 @@
 #include <optional>
 
 #include "tools/ctl/child_process.h"
-#include "tools/ctl/command.h"
-#include "tools/ctl/interruption.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/interruption.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl {

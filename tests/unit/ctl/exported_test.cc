@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "tools/ctl/record.h"
 #include "tools/ctl/value.h"
 
 namespace topod::ctl {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 namespace {

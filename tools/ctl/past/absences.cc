@@ -4,9 +4,9 @@
 #include <map>
 #include <set>
 
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/finders.h"
 #include "tools/ctl/past/moments.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl::past {
 

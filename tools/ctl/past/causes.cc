@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "proto/base/check.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/member.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl::past {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/result.h"
+#include "tools/ctl/cli/result.h"
 
 namespace topod::ctl::past {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/record.h"
+#include "tools/ctl/cli/json.h"
 
 namespace topod::ctl::past {
 

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "tools/client/four_letter.h"
-#include "tools/ctl/context.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl::past {
 

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/cli/result.h"
 #include "tools/ctl/member.h"
 #include "tools/ctl/past/records.h"
-#include "tools/ctl/result.h"
 
 namespace topod::ctl::past {
 

@@ -14,10 +14,10 @@
 #include "server/tls/secrets.h"
 #include "storage/file.h"
 #include "tools/ctl/agreed_members.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/causes.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

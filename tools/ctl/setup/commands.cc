@@ -1,7 +1,7 @@
 #include "tools/ctl/setup/commands.h"
 
 #include "server/tls/secrets.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
 #include "tools/ctl/finding.h"
 #include "tools/ctl/setup/new_server.h"
 #include "tools/ctl/setup/running_server.h"

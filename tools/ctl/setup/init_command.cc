@@ -6,12 +6,12 @@
 #include "server/recovery/founding_zxid.h"
 #include "server/tls/authority.h"
 #include "storage/file.h"
-#include "tools/ctl/consent.h"
+#include "tools/ctl/cli/consent.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/new_data_dir.h"
 #include "tools/ctl/restore.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/settings.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

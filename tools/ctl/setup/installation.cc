@@ -13,7 +13,7 @@
 #include "server/config/text_file.h"
 #include "storage/data_dir.h"
 #include "storage/foreign_data.h"
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
 
 namespace topod::ctl {
 

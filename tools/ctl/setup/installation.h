@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "tools/ctl/result.h"
+#include "tools/ctl/cli/result.h"
 
 namespace topod::ctl {
 

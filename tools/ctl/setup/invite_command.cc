@@ -15,12 +15,12 @@
 #include "server/tls/secrets.h"
 #include "storage/data_dir.h"
 #include "tools/ctl/agreed_members.h"
-#include "tools/ctl/consent.h"
+#include "tools/ctl/cli/consent.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/member_standby.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/joining.h"
 #include "tools/ctl/setup/settings.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

@@ -9,13 +9,13 @@
 
 #include "server/config/config_node.h"
 #include "tools/ctl/agreed_members.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/member_standby.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/joining.h"
 #include "tools/ctl/setup/knocking.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/settings.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

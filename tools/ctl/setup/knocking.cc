@@ -15,8 +15,8 @@
 #include "server/tls/context.h"
 #include "server/tls/session.h"
 #include "tools/client/address.h"
-#include "tools/ctl/context.h"
-#include "tools/ctl/password.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/password.h"
 
 namespace topod::ctl {
 

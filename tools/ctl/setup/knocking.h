@@ -7,7 +7,7 @@
 
 #include "server/join/knock.h"
 #include "server/join/token.h"
-#include "tools/ctl/result.h"
+#include "tools/ctl/cli/result.h"
 
 namespace topod::ctl {
 

@@ -6,7 +6,7 @@
 
 #include "server/join/knock.h"
 #include "tools/ctl/agreed_members.h"
-#include "tools/ctl/consent.h"
+#include "tools/ctl/cli/consent.h"
 #include "tools/ctl/member_standby.h"
 #include "tools/ctl/setup/commands.h"
 

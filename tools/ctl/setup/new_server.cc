@@ -13,8 +13,8 @@
 
 #include "proto/base/address.h"
 #include "server/config/machine.h"
-#include "tools/ctl/context.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

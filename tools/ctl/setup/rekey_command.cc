@@ -9,12 +9,12 @@
 
 #include "server/join/client_list.h"
 #include "tools/ctl/agreed_members.h"
-#include "tools/ctl/consent.h"
+#include "tools/ctl/cli/consent.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/member.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/knocking.h"
 #include "tools/ctl/setup/rekeying.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl {
 

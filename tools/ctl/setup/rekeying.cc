@@ -15,7 +15,7 @@
 #include "server/join/knock.h"
 #include "server/tls/secrets.h"
 #include "tools/ctl/agreed_members.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

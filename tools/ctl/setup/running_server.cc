@@ -6,9 +6,9 @@
 #include <thread>
 
 #include "storage/file.h"
-#include "tools/ctl/local_server.h"
-#include "tools/ctl/no_session.h"
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/local_server.h"
+#include "tools/ctl/cli/no_session.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

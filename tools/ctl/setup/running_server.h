@@ -8,10 +8,10 @@
 #include <string_view>
 
 #include "server/config/config.h"
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/super_znode.h"
 #include "tools/ctl/setup/installation.h"
 #include "tools/ctl/setup/service.h"
-#include "tools/ctl/super_znode.h"
 
 namespace topod::ctl {
 

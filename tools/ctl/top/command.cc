@@ -6,10 +6,10 @@
 #include <thread>
 
 #include "tools/client/four_letter.h"
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/moments.h"
 #include "tools/ctl/past/sources.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/top/estimate.h"
 #include "tools/ctl/top/terminal.h"
 #include "tools/ctl/top/view.h"

@@ -7,8 +7,8 @@
 #include <map>
 #include <tuple>
 
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/moments.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl::top {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/output.h"
+#include "tools/ctl/cli/output.h"
 #include "tools/ctl/past/records.h"
 
 namespace topod::ctl::top {

@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-#include "tools/ctl/record.h"
+#include "tools/ctl/cli/json.h"
 
 namespace topod::ctl::ui {
 

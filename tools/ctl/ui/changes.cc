@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl::ui {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl::ui {
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "tools/client/four_letter.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/judgement.h"
 #include "tools/ctl/past/sources.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl::ui {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/judgement.h"
 #include "tools/ctl/past/sources.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/top/view.h"
 #include "tools/ctl/ui/questions.h"
 

@@ -4,7 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "tools/ctl/text.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/record.h"
 #include "tools/ctl/ui/past_questions.h"
 #include "tools/ctl/value.h"
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "server/config/version.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/judgement.h"
-#include "tools/ctl/text.h"
 #include "tools/ctl/topology_check.h"
 
 namespace topod::ctl::ui {

@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
 #include "tools/ctl/ui/board.h"
 #include "tools/ctl/ui/changes.h"
 #include "tools/ctl/ui/figures.h"

@@ -5,8 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/record.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl::ui {
 

@@ -14,7 +14,7 @@
 #include <thread>
 #include <vector>
 
-#include "tools/ctl/znodes.h"
+#include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl::ui {
 

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "tools/ctl/child_process.h"
-#include "tools/ctl/command.h"
+#include "tools/ctl/cli/command.h"
 #include "tools/ctl/ui/board.h"
 #include "tools/ctl/ui/questions.h"
 #include "tools/ctl/ui/site.h"

@@ -7,8 +7,8 @@
 #include <set>
 #include <string>
 
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/judgement.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl::past {
 namespace {

@@ -6,9 +6,9 @@
 #include <filesystem>
 #include <string>
 
-#include "tools/ctl/context.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/text.h"
 #include "tools/ctl/past/judgement.h"
-#include "tools/ctl/text.h"
 
 namespace topod::ctl::past {
 namespace {

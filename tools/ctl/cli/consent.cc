@@ -1,0 +1,31 @@
+#include "tools/ctl/cli/consent.h"
+
+#include <unistd.h>
+
+#include <iostream>
+
+#include "tools/ctl/cli/text.h"
+
+namespace topod::ctl {
+
+Result<void> accept_cost(const std::string& cost, bool yes) {
+  if (cost.empty() || yes) return {};
+  if (isatty(STDIN_FILENO) != 1) {
+    return failure(ExitCode::kUsage,
+                   "nothing was changed: " + cost + "; --yes does it all the same");
+  }
+  std::cerr << "Attention: " << escaped(cost) << ". Go on? [y/N] " << std::flush;
+  std::string answer;
+  std::getline(std::cin, answer);
+  if (answer == "y" || answer == "yes") return {};
+  return failure(ExitCode::kFailed, "nothing was changed");
+}
+
+Result<void> accept_or_tell(const Context& context, const std::string& cost, bool yes) {
+  if (cost.empty()) return {};
+  if (!yes && isatty(STDIN_FILENO) == 1) return accept_cost(cost, yes);
+  context.warn(cost);
+  return {};
+}
+
+}  // namespace topod::ctl

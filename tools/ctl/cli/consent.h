@@ -1,0 +1,18 @@
+// Asks a person before something that has a price. One thread.
+#pragma once
+
+#include <string>
+
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/result.h"
+
+namespace topod::ctl {
+
+// `cost`: a sentence without a full stop; empty: there is none. `yes`: it was accepted on the
+// command line, which is the only way for scripts.
+[[nodiscard]] Result<void> accept_cost(const std::string& cost, bool yes);
+// The same of what scripts have always done: to them the cost is told, and they go on.
+[[nodiscard]] Result<void> accept_or_tell(const Context& context, const std::string& cost,
+                                          bool yes);
+
+}  // namespace topod::ctl

@@ -1,0 +1,402 @@
+#include "tools/ctl/cli/context.h"
+
+#include <pwd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <iterator>
+#include <utility>
+
+#include "storage/file.h"
+#include "tools/ctl/cli/logins.h"
+#include "tools/ctl/cli/no_session.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/record.h"
+
+namespace topod::ctl {
+
+namespace {
+
+std::string environment(const char* name) {
+  const char* value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+// Where a shell has ~, also for what systemd starts, without HOME.
+std::string home() {
+  const std::string named = environment("HOME");
+  const passwd* user = named.empty() ? getpwuid(geteuid()) : nullptr;
+  return user == nullptr ? named : user->pw_dir;
+}
+
+std::string with_home(const std::string& path) {
+  return path.starts_with("~/") ? home() + path.substr(1) : path;
+}
+
+// Some file systems cannot do this for a folder, and some folders may only be written to: there the
+// name is as durable as it can be.
+topod::Result<> sync_names(const std::string& folder) {
+  auto done = storage::posix_file_system().sync_dir(folder);
+  if (!done && (done.error().code == EINVAL || done.error().code == EACCES)) return {};
+  return done;
+}
+
+topod::Result<> sync_bytes(const std::string& path) {
+  const auto file = TRY(storage::posix_file_system().open(path, {.write = true}));
+  return file->sync();
+}
+
+// A server may ask for no certificates, and then it does not know whose ours is. One that cannot
+// tell is older than that.
+bool is_known_by_certificate(client::Client& client, const client::Tls* tls) {
+  if (tls == nullptr || !tls->has_certificate()) return false;
+  const auto identities = client.who_am_i();
+  return !identities || std::ranges::any_of(*identities, [](const client::Identity& identity) {
+    return identity.scheme == "x509";
+  });
+}
+
+std::function<std::unique_ptr<client::Login>(const std::string&)> login_of(const Credentials& one) {
+  if (one.scheme == kKerberos) return ticket_login;
+  const size_t colon = one.secret.find(':');
+  return [user = one.secret.substr(0, colon), password = one.secret.substr(colon + 1)](
+             const std::string&) { return password_login(user, password); };
+}
+
+}  // namespace
+
+std::string usual_config_file() {
+  const std::string base = environment("XDG_CONFIG_HOME");
+  return (base.empty() ? home() + "/.config" : base) + "/topoctl/config";
+}
+
+Result<std::string> read_file(const std::string& path) {
+  if (path == "-") {
+    return std::string(std::istreambuf_iterator<char>(std::cin), std::istreambuf_iterator<char>());
+  }
+  std::ifstream file(path, std::ios::binary);
+  if (!file || std::filesystem::is_directory(path)) {
+    return failure(ExitCode::kNotFound, path + " cannot be read: " +
+                                            (file ? "it is a directory" : std::strerror(errno)));
+  }
+  return std::string(std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>());
+}
+
+Result<std::string> read_option_file(const std::string& path) {
+  auto text = read_file(path);
+  if (!text) text.error().code = ExitCode::kUsage;
+  return text;
+}
+
+bool is_standard_output(const std::string& path) { return path == "-" || path == "/dev/stdout"; }
+
+Result<void> write_file(const std::string& path, std::string_view bytes) {
+  if (is_standard_output(path)) {
+    std::fwrite(bytes.data(), 1, bytes.size(), stdout);
+    return {};
+  }
+  std::error_code error;
+  const auto kind = std::filesystem::symlink_status(path, error).type();
+  error.clear();
+  const bool is_plain =
+      kind == std::filesystem::file_type::not_found || kind == std::filesystem::file_type::regular;
+  const std::string target = is_plain ? path + ".new" : path;
+  std::ofstream file(target, std::ios::binary | std::ios::trunc);
+  file.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+  file.close();
+  int code = file ? 0 : errno;
+  if (file && is_plain) {
+    const auto done =
+        sync_bytes(target)
+            .and_then([&] { return storage::posix_file_system().rename(target, path); })
+            .and_then([&] { return sync_names(storage::parent_of(path)); });
+    if (!done) code = done.error().code;
+  }
+  if (code == 0) return {};
+  if (is_plain) std::filesystem::remove(target, error);
+  return failure(ExitCode::kFailed, path + " cannot be written: " + std::strerror(code));
+}
+
+Result<void> make_durable(const std::string& path) {
+  const auto done = sync_bytes(path).and_then([&] { return sync_names(storage::parent_of(path)); });
+  if (!done) return failure(ExitCode::kFailed, done.error().what);
+  return {};
+}
+
+// ---- which servers -----------------------------------------------------------------------------
+
+Result<const ConfigFile*> Context::config() {
+  if (config_) return &*config_;
+  std::string path = options_.config_file;
+  if (path.empty()) path = environment("TOPOCTL_CONFIG");
+  const bool was_named = !path.empty();
+  if (!was_named) path = usual_config_file();
+  // HOME may be somebody else's, as under sudo and in containers: there is none of ours there.
+  std::error_code hidden;
+  if (!was_named && !std::filesystem::exists(path, hidden)) {
+    config_.emplace();
+    return &*config_;
+  }
+  const auto text = TRY(read_option_file(path));
+  config_ = TRY(parse_config_file(text, path));
+  return &*config_;
+}
+
+Result<Sphere> Context::sphere() {
+  const auto file = TRY(config());
+  const std::string servers =
+      options_.servers.empty() ? environment("TOPOCTL_SERVERS") : options_.servers;
+  std::string name = options_.sphere.empty() ? environment("TOPOCTL_SPHERE") : options_.sphere;
+  // Servers that are named outright belong to no toposphere of the file, unless one is named too.
+  if (name.empty() && servers.empty()) name = file->default_sphere;
+  Sphere sphere;
+  if (!name.empty()) {
+    const auto found = file->spheres.find(name);
+    if (found == file->spheres.end()) {
+      return failure(ExitCode::kUsage, "the configuration file has no toposphere " + name);
+    }
+    sphere = found->second;
+  }
+  if (!options_.servers.empty() || sphere.servers.empty()) sphere.servers = servers;
+  if (sphere.servers.empty()) sphere.servers = usual_servers();
+  if (!options_.root.empty()) sphere.root = options_.root;
+  if (sphere.root.empty()) sphere.root = kDefaultRoot;
+  return sphere;
+}
+
+std::string Context::usual_servers() {
+  // Who says who he is wants to be taken for that one, and not for super.
+  const bool has_credentials = !options_.tls.ca.empty() || !options_.auth_file.empty() ||
+                               !environment("TOPOCTL_AUTH_FILE").empty();
+  if (!local_) local_ = has_credentials ? LocalAccess{} : local_access(options_.topod_config);
+  return local_->socket.empty() ? kDefaultServers : local_->socket;
+}
+
+Result<Sphere> Context::sphere_of_cell(const std::string& name) {
+  auto chosen = sphere();
+  if (!chosen) return chosen;
+  const auto own = config_->spheres.find(chosen->name + "/" + name);
+  if (own == config_->spheres.end()) return chosen;
+  chosen->auth_file = own->second.auth_file;
+  chosen->tls = own->second.tls;
+  return chosen;
+}
+
+Result<std::vector<Credentials>> Context::credentials(const std::string& usual_auth_file) {
+  std::string file = options_.auth_file;
+  if (file.empty()) file = environment("TOPOCTL_AUTH_FILE");
+  if (file.empty()) file = usual_auth_file;
+  if (file.empty()) return std::vector<Credentials>();
+  file = with_home(file);
+  const auto read = credentials_.find(file);
+  if (read != credentials_.end()) return read->second;
+  const auto text = TRY(read_option_file(file));
+  auto parsed = parse_auth_file(text, file);
+  if (parsed) credentials_[file] = *parsed;
+  return parsed;
+}
+
+Result<std::shared_ptr<client::Tls>> Context::tls(const client::TlsFiles& usual_files) {
+  const client::TlsFiles& named = options_.tls;
+  const bool has_own = !named.certificate.empty() || !named.key.empty();
+  const client::TlsFiles& own = has_own ? named : usual_files;
+  const client::TlsFiles files = {.ca = with_home(named.ca.empty() ? usual_files.ca : named.ca),
+                                  .certificate = with_home(own.certificate),
+                                  .key = with_home(own.key)};
+  if (files.ca.empty() && files.certificate.empty() && files.key.empty()) {
+    return local_ ? local_->tls : nullptr;
+  }
+  if (files.ca.empty()) {
+    return failure(ExitCode::kUsage,
+                   "a certificate is for TLS: name the CA of the servers, too (--tls-ca)");
+  }
+  std::shared_ptr<client::Tls>& known =
+      tls_[files.ca + "\n" + files.certificate + "\n" + files.key];
+  if (known) return known;
+  auto loaded = client::Tls::load(files);
+  if (!loaded) return failure(ExitCode::kUsage, loaded.error());
+  return known = std::move(*loaded);
+}
+
+Result<std::shared_ptr<client::Tls>> Context::tls() {
+  const auto chosen = TRY(options_.cell.empty() ? sphere() : sphere_of_cell(options_.cell));
+  return tls(chosen.tls);
+}
+
+Result<std::unique_ptr<client::Client>> Context::open_session(client::Options options) const {
+  options.allows_read_only = allows_read_only_;
+  auto client = client::Client::connect(options);
+  if (!client) return tl::unexpected(no_session(client.error(), options));
+  if (!(*client)->is_read_only()) return std::move(*client);
+  // Another server may have a quorum, and it would answer at once.
+  constexpr int32_t kLookMs = 1'000;
+  options.allows_read_only = false;
+  client::Options look = options;
+  look.call_timeout_ms = std::min(options.call_timeout_ms, kLookMs);
+  if (client::Client::connect(std::move(look))) {
+    client = client::Client::connect(std::move(options));
+    if (!client) return tl::unexpected(client.error());
+  } else {
+    warn((*client)->server().text() +
+         " has no quorum and serves reads only: what it shows may be old");
+  }
+  return std::move(*client);
+}
+
+Result<client::Options> Context::options_for(const std::string& addresses,
+                                             const Result<Sphere>& sphere) {
+  TRY(sphere);
+  const auto known = TRY(credentials(sphere->auth_file));
+  client::Options options;
+  options.tls = TRY(tls(sphere->tls));
+  options.servers = addresses;
+  options.call_timeout_ms = static_cast<int32_t>(timeout_ms());
+  for (const Credentials& one : known) {
+    if (one.scheme == kSasl || one.scheme == kKerberos) {
+      options.log_in = login_of(one);
+    } else {
+      options.identities.push_back({one.scheme, one.secret});
+    }
+  }
+  return options;
+}
+
+Result<Znodes*> Context::connect(const std::string& addresses, const Result<Sphere>& sphere) {
+  TRY(sphere);
+  std::unique_ptr<Znodes>& connection = connections_[addresses];
+  if (connection) return connection.get();
+  const auto options = TRY(options_for(addresses, sphere));
+  auto client = TRY(open_session(options));
+  const bool has_identity =
+      options.has_identity() || is_known_by_certificate(*client, options.tls.get());
+  connection = std::make_unique<Znodes>(addresses, options.tls, has_identity, std::move(client));
+  if (leaves_out_) connection->leave_out_unreadable();
+  return connection.get();
+}
+
+Result<client::Options> Context::session_options() {
+  const auto chosen = TRY(global_addresses());
+  return options_for(chosen, sphere());
+}
+
+Result<client::Options> Context::session_options(const std::string& cell,
+                                                 const std::string& addresses) {
+  return options_for(addresses, sphere_of_cell(cell));
+}
+
+Result<std::string> Context::sphere_name() { return TRY(sphere()).name; }
+
+Result<std::string> Context::root() { return TRY(sphere()).root; }
+
+Result<std::string> Context::chosen_root() {
+  if (options_.cell.empty()) return root();
+  return without_slash(TRY(cell_address(options_.cell)).root);
+}
+
+Result<std::string> Context::global_addresses() { return TRY(sphere()).servers; }
+
+Result<std::string> Context::addresses() {
+  if (options_.cell.empty()) return global_addresses();
+  return TRY(cell_address(options_.cell)).servers;
+}
+
+Result<Znodes*> Context::global() {
+  const auto chosen = TRY(global_addresses());
+  return connect(chosen, sphere());
+}
+
+Result<Context::CellAddress> Context::cell_address(const std::string& name) {
+  const auto at = TRY(root());
+  const auto znodes = TRY(global());
+  const std::string path = join_path(join_path(join_path(at, "cells"), name), "CellInfo");
+  const auto node = TRY(znodes->get_if_there(path));
+  if (!node) {
+    return failure(ExitCode::kNotFound, "there is no cell " + name + ": " + path +
+                                            " does not exist (`topoctl cells` lists them)");
+  }
+  const auto record = decode_record("CellInfo", node->bytes());
+  if (!record) return failure(ExitCode::kFailed, path + ": " + record.error());
+  const std::string servers = record->value("server_address", "");
+  if (servers.empty()) {
+    return failure(
+        ExitCode::kFailed,
+        "cell " + name + " has no address: " + path +
+            " names no servers; to set them: topoctl cell update --cell-servers HOST:PORT,... " +
+            shell_operand(name));
+  }
+  return CellAddress{servers, record->value("root", "/")};
+}
+
+Result<Znodes*> Context::cell(const std::string& name) {
+  const auto address = TRY(cell_address(name));
+  return cell(name, address.servers);
+}
+
+Result<Znodes*> Context::cell(const std::string& name, const std::string& addresses) {
+  return connect(addresses, sphere_of_cell(name));
+}
+
+Result<Znodes*> Context::znodes() { return options_.cell.empty() ? global() : cell(options_.cell); }
+
+Result<Znodes*> Context::servers(const std::string& addresses) {
+  return connect(addresses, sphere());
+}
+
+Result<Context::Place> Context::named(const std::string& name) {
+  const auto file = TRY(config());
+  const auto found = file->spheres.find(name);
+  if (found != file->spheres.end()) {
+    const Sphere& sphere = found->second;
+    const auto znodes = TRY(connect(sphere.servers, sphere));
+    return Place{znodes, sphere.root.empty() ? kDefaultRoot : sphere.root};
+  }
+  const auto address = cell_address(name);
+  if (!address) {
+    return failure(address.error().code, "the configuration file has no toposphere " + name +
+                                             ", and for a cell: " + address.error().what);
+  }
+  const auto znodes = TRY(cell(name, address->servers));
+  return Place{znodes, address->root.empty() ? "/" : without_slash(address->root)};
+}
+
+void Context::drop(const Znodes& znodes) {
+  std::erase_if(connections_, [&](const auto& one) { return one.second.get() == &znodes; });
+}
+
+Result<void> Context::check_named_files() const {
+  const client::TlsFiles& tls = options_.tls;
+  for (const std::string& file :
+       {options_.config_file, options_.topod_config, with_home(options_.auth_file),
+        with_home(tls.ca), with_home(tls.certificate), with_home(tls.key)}) {
+    std::error_code error;
+    if (file.empty() || file == "-" || std::filesystem::exists(file, error)) continue;
+    return failure(ExitCode::kUsage, "there is no file " + file);
+  }
+  return {};
+}
+
+int Context::code_with_left_out(int code) const {
+  constexpr size_t kNamed = 10;
+  size_t count = 0;
+  for (const auto& [addresses, znodes] : connections_) {
+    if (!znodes) continue;  // it could not be made
+    for (const std::string& path : znodes->left_out()) {
+      if (++count > kNamed) continue;
+      warn(path + " is missing here: the access control list does not permit to read it");
+    }
+  }
+  if (count > kNamed) warn("and " + std::to_string(count - kNamed) + " more");
+  return code == 0 && count > 0 ? static_cast<int>(ExitCode::kForbidden) : code;
+}
+
+void Context::warn(const std::string& what) const {
+  std::fprintf(stderr, "topoctl: %s\n", escaped(what).c_str());
+}
+
+}  // namespace topod::ctl

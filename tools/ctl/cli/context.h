@@ -1,0 +1,148 @@
+// What every command is given: where to print, which servers to speak with, and the connections to
+// them, opened when they are first needed. One thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/ctl/cli/config_file.h"
+#include "tools/ctl/cli/local_server.h"
+#include "tools/ctl/cli/output.h"
+#include "tools/ctl/cli/result.h"
+#include "tools/ctl/cli/znodes.h"
+
+namespace topod::ctl {
+
+// As the command line has them; empty: not given.
+struct GlobalOptions {
+  std::string servers;
+  std::string sphere;
+  std::string cell;
+  std::string root;
+  std::string config_file;
+  std::string topod_config;
+  std::string auth_file;
+  client::TlsFiles tls;
+  double timeout_s = 10;
+  std::string output = "table";
+  std::string colour = "auto";
+};
+
+inline constexpr const char* kDefaultServers = "127.0.0.1:2181";
+inline constexpr const char* kDefaultRoot = "/vitess/global";
+
+class Context {
+ public:
+  Context(GlobalOptions options, Output output) : options_(std::move(options)), output_(output) {}
+
+  [[nodiscard]] Output& out() { return output_; }
+  [[nodiscard]] const GlobalOptions& options() const { return options_; }
+  [[nodiscard]] int64_t timeout_ms() const {
+    return static_cast<int64_t>(options_.timeout_s * 1000);
+  }
+
+  // The servers that were asked for: of the toposphere's global topology, or of the cell.
+  [[nodiscard]] Result<Znodes*> znodes();
+  [[nodiscard]] Result<Znodes*> global();
+  // A cell's servers, as its CellInfo names them; that may be the servers of global.
+  [[nodiscard]] Result<Znodes*> cell(const std::string& name);
+  // The same for who knows its addresses already.
+  [[nodiscard]] Result<Znodes*> cell(const std::string& name, const std::string& addresses);
+  // Any others: "host:port,...".
+  [[nodiscard]] Result<Znodes*> servers(const std::string& addresses);
+  struct Place {
+    Znodes* znodes = nullptr;
+    std::string root;  // where the topology lies there
+  };
+  // Of a toposphere of the configuration file, or else of a cell.
+  [[nodiscard]] Result<Place> named(const std::string& name);
+  // Ends this connection: the next question for its servers opens another one.
+  void drop(const Znodes& znodes);
+
+  // How a session with the servers of global is opened, or with those of a cell, for who does it
+  // himself: on another thread, say.
+  [[nodiscard]] Result<client::Options> session_options();
+  [[nodiscard]] Result<client::Options> session_options(const std::string& cell,
+                                                        const std::string& addresses);
+  // As the configuration file calls the toposphere; empty: it does not.
+  [[nodiscard]] Result<std::string> sphere_name();
+
+  // Where the global topology lies on its servers.
+  [[nodiscard]] Result<std::string> root();
+  // Where the topology lies on the servers of `znodes`.
+  [[nodiscard]] Result<std::string> chosen_root();
+  // The addresses behind `global`, for four-letter words.
+  [[nodiscard]] Result<std::string> global_addresses();
+  [[nodiscard]] Result<std::string> addresses();
+  // How the servers of `addresses` are spoken with; null: in plain text.
+  [[nodiscard]] Result<std::shared_ptr<client::Tls>> tls();
+  struct CellAddress {
+    std::string servers;
+    std::string root;
+  };
+  [[nodiscard]] Result<CellAddress> cell_address(const std::string& name);
+
+  // Of the server on this machine that is meant. To be said before anything is read.
+  void set_topod_config(std::string file) { options_.topod_config = std::move(file); }
+
+  // That the files which the command line names are there, whether a command needs them or not.
+  [[nodiscard]] Result<void> check_named_files() const;
+
+  // For commands that write nothing: a server without a quorum will do, if there is no other. To be
+  // said before anything is read.
+  void allow_read_only() { allows_read_only_ = true; }
+  // For commands that show what they may: see Znodes. To be said before anything is read.
+  void leave_out_unreadable() { leaves_out_ = true; }
+  // Warns of what was left out. The exit code of a command that would end with this one.
+  [[nodiscard]] int code_with_left_out(int code) const;
+
+  // On standard error.
+  void warn(const std::string& what) const;
+
+ private:
+  [[nodiscard]] Result<const ConfigFile*> config();
+  [[nodiscard]] Result<Sphere> sphere();
+  // Where nobody has named any.
+  [[nodiscard]] std::string usual_servers();
+  // The same, with what the configuration file says of this cell of it.
+  [[nodiscard]] Result<Sphere> sphere_of_cell(const std::string& name);
+  // What proves who we are, if nothing on the command line or in the environment does.
+  [[nodiscard]] Result<std::vector<Credentials>> credentials(const std::string& usual_auth_file);
+  [[nodiscard]] Result<std::shared_ptr<client::Tls>> tls(const client::TlsFiles& usual_files);
+  // With the credentials and the TLS of this toposphere.
+  [[nodiscard]] Result<client::Options> options_for(const std::string& addresses,
+                                                    const Result<Sphere>& sphere);
+  [[nodiscard]] Result<Znodes*> connect(const std::string& addresses, const Result<Sphere>& sphere);
+  [[nodiscard]] Result<std::unique_ptr<client::Client>> open_session(client::Options options) const;
+
+  GlobalOptions options_;
+  Output output_;
+  bool allows_read_only_ = false;
+  bool leaves_out_ = false;
+  std::optional<ConfigFile> config_;
+  std::optional<LocalAccess> local_;
+  // By file. Read once: a pipe gives them only once, and there may be several connections.
+  std::map<std::string, std::vector<Credentials>> credentials_;
+  std::map<std::string, std::shared_ptr<client::Tls>> tls_;     // by files
+  std::map<std::string, std::unique_ptr<Znodes>> connections_;  // by addresses
+};
+
+// Of topoctl itself.
+[[nodiscard]] std::string usual_config_file();
+
+// Files that the user names: "-" is standard input or output.
+[[nodiscard]] Result<std::string> read_file(const std::string& path);
+// One that an option names: if it cannot be read, the option is wrong.
+[[nodiscard]] Result<std::string> read_option_file(const std::string& path);
+[[nodiscard]] bool is_standard_output(const std::string& path);
+// Atomically: the file is there whole or as it was, and on the disk when this returns. What is no
+// plain file, such as a pipe, a device or a link, is written to as it stands.
+[[nodiscard]] Result<void> write_file(const std::string& path, std::string_view bytes);
+// What was written to this file, and its name, outlast a crash of the machine.
+[[nodiscard]] Result<void> make_durable(const std::string& path);
+
+}  // namespace topod::ctl

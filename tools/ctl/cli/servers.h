@@ -1,0 +1,33 @@
+// The servers that a command is to ask by four-letter words, and how.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/member.h"
+
+namespace topod::ctl {
+
+struct Servers {
+  std::vector<client::Address> addresses;
+  std::shared_ptr<client::Tls> tls;
+  Asking asking;
+};
+
+[[nodiscard]] inline Result<Servers> find_servers(Context& context) {
+  const auto list = TRY(context.addresses());
+  auto addresses = client::parse_addresses(list);
+  if (!addresses) return failure(ExitCode::kUsage, addresses.error());
+  const auto tls = TRY(context.tls());
+  return Servers{std::move(*addresses), tls, {context.timeout_ms(), tls.get()}};
+}
+
+[[nodiscard]] inline bool nobody_runs(const std::vector<MemberReport>& reports) {
+  return std::none_of(reports.begin(), reports.end(),
+                      [](const auto& report) { return report.runs; });
+}
+
+}  // namespace topod::ctl
