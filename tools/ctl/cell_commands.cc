@@ -3,7 +3,7 @@
 
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/inheritance.h"
+#include "tools/ctl/data/inheritance.h"
 #include "tools/ctl/record.h"
 #include "tools/ctl/topology.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/value.h"
+#include "tools/ctl/data/value.h"
 
 namespace topod::ctl {
 

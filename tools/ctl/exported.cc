@@ -14,8 +14,8 @@
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/written_text.h"
+#include "tools/ctl/data/value.h"
 #include "tools/ctl/etcd_export.h"
-#include "tools/ctl/value.h"
 
 namespace topod::ctl {
 

@@ -16,7 +16,7 @@
 
 #include "tools/ctl/cli/json.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/snapshot.h"
+#include "tools/ctl/data/snapshot.h"
 
 namespace topod::ctl {
 

@@ -6,8 +6,8 @@
 
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/compare.h"
-#include "tools/ctl/sequence.h"
-#include "tools/ctl/value.h"
+#include "tools/ctl/data/sequence.h"
+#include "tools/ctl/data/value.h"
 
 namespace topod::ctl {
 

@@ -12,7 +12,7 @@
 #include "tools/ctl/child_process.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/inheritance.h"
+#include "tools/ctl/data/inheritance.h"
 #include "tools/ctl/mirror.h"
 #include "tools/ctl/mirror_side.h"
 

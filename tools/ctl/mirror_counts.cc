@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "tools/ctl/sequence.h"
+#include "tools/ctl/data/sequence.h"
 
 namespace topod::ctl {
 

@@ -6,7 +6,7 @@
 #include "tools/client/core/queue.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/connections.h"
-#include "tools/ctl/value.h"
+#include "tools/ctl/data/value.h"
 
 namespace topod::ctl {
 

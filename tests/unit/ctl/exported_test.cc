@@ -5,8 +5,8 @@
 
 #include <string>
 
+#include "tools/ctl/data/value.h"
 #include "tools/ctl/record.h"
-#include "tools/ctl/value.h"
 
 namespace topod::ctl {
 namespace {

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/data/value.h"
 #include "tools/ctl/record.h"
 #include "tools/ctl/ui/past_questions.h"
-#include "tools/ctl/value.h"
 
 namespace topod::ctl::ui {
 

@@ -1,10 +1,10 @@
-#include "tools/ctl/lockout.h"
+#include "tools/ctl/data/lockout.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "tools/ctl/value.h"
+#include "tools/ctl/data/value.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/sequence.h"
+#include "tools/ctl/data/sequence.h"
 
 #include <algorithm>
 

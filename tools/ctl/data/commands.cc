@@ -5,10 +5,10 @@
 
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/editor.h"
+#include "tools/ctl/data/editor.h"
+#include "tools/ctl/data/removal.h"
+#include "tools/ctl/data/value.h"
 #include "tools/ctl/record.h"
-#include "tools/ctl/removal.h"
-#include "tools/ctl/value.h"
 
 namespace topod::ctl {
 

@@ -7,10 +7,10 @@
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/password.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/data/lockout.h"
+#include "tools/ctl/data/value.h"
 #include "tools/ctl/exported.h"
-#include "tools/ctl/lockout.h"
 #include "tools/ctl/source.h"
-#include "tools/ctl/value.h"
 
 namespace topod::ctl {
 

@@ -7,10 +7,10 @@
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/written_text.h"
-#include "tools/ctl/inheritance.h"
-#include "tools/ctl/lockout.h"
+#include "tools/ctl/data/inheritance.h"
+#include "tools/ctl/data/lockout.h"
+#include "tools/ctl/data/value.h"
 #include "tools/ctl/record.h"
-#include "tools/ctl/value.h"
 
 namespace topod::ctl {
 

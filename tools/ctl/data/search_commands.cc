@@ -5,8 +5,8 @@
 
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/data/value.h"
 #include "tools/ctl/record.h"
-#include "tools/ctl/value.h"
 
 namespace topod::ctl {
 

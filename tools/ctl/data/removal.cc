@@ -1,4 +1,4 @@
-#include "tools/ctl/removal.h"
+#include "tools/ctl/data/removal.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/value.h"
+#include "tools/ctl/data/value.h"
 
 #include <algorithm>
 #include <array>

@@ -7,7 +7,7 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/interruption.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/value.h"
+#include "tools/ctl/data/value.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/editor.h"
+#include "tools/ctl/data/editor.h"
 
 #include <unistd.h>
 

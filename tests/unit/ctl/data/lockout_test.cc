@@ -1,8 +1,8 @@
-#include "tools/ctl/lockout.h"
+#include "tools/ctl/data/lockout.h"
 
 #include <gmock/gmock.h>
 
-#include "tools/ctl/value.h"
+#include "tools/ctl/data/value.h"
 
 namespace topod::ctl {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/ctl/snapshot.h"
+#include "tools/ctl/data/snapshot.h"
 
 #include <algorithm>
 #include <optional>
