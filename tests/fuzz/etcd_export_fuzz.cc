@@ -5,7 +5,7 @@
 
 #include "proto/base/check.h"
 #include "server/state/path.h"
-#include "tools/ctl/etcd_export.h"
+#include "tools/ctl/transfer/etcd_export.h"
 
 namespace topod::ctl {
 namespace {

@@ -11,7 +11,7 @@ fuzzed = {
     dependencies : recovery_dep),
   'etcd_deletions_fuzz.cc' : state_dep,
   'etcd_export_fuzz.cc' : declare_dependency(
-    sources : files('../../tools/ctl/etcd_export.cc', '../../tools/ctl/cli/text.cc'),
+    sources : files('../../tools/ctl/transfer/etcd_export.cc', '../../tools/ctl/cli/text.cc'),
     dependencies : [client_dep, state_dep, fmt_dep, json_dep]),
   'four_letter_fuzz.cc' : admin_dep,
   'grpc_session_fuzz.cc' : grpc_dep,

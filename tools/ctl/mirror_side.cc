@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/exported.h"
+#include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
 

@@ -15,7 +15,7 @@
 #include "tools/ctl/cli/interruption.h"
 #include "tools/ctl/cli/result.h"
 #include "tools/ctl/cli/znodes.h"
-#include "tools/ctl/source.h"
+#include "tools/ctl/transfer/source.h"
 
 namespace topod::ctl {
 

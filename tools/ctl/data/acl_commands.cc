@@ -9,8 +9,8 @@
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/lockout.h"
 #include "tools/ctl/data/value.h"
-#include "tools/ctl/exported.h"
-#include "tools/ctl/source.h"
+#include "tools/ctl/transfer/exported.h"
+#include "tools/ctl/transfer/source.h"
 
 namespace topod::ctl {
 

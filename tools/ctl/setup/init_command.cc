@@ -8,10 +8,10 @@
 #include "storage/file.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/new_data_dir.h"
-#include "tools/ctl/restore.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/settings.h"
+#include "tools/ctl/transfer/new_data_dir.h"
+#include "tools/ctl/transfer/restore.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/from_zookeeper.h"
+#include "tools/ctl/transfer/from_zookeeper.h"
 
 #include <utility>
 

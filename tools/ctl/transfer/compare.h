@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/exported.h"
+#include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/backup.h"
+#include "tools/ctl/transfer/backup.h"
 
 #include <fmt/format.h>
 #include <openssl/evp.h>

@@ -1,11 +1,11 @@
 // What differs between subtrees, and what an import would do about it.
-#include "tools/ctl/compare.h"
+#include "tools/ctl/transfer/compare.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/ctl/importer.h"
-#include "tools/ctl/source.h"
+#include "tools/ctl/transfer/importer.h"
+#include "tools/ctl/transfer/source.h"
 
 namespace topod::ctl {
 namespace {

@@ -8,7 +8,7 @@
 #include "proto/ids.h"
 #include "tools/ctl/cli/json.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/new_data_dir.h"
+#include "tools/ctl/transfer/new_data_dir.h"
 #include "tools/zookeeper/rebuild.h"
 
 namespace topod::ctl {

@@ -1,4 +1,4 @@
-#include "tools/ctl/source.h"
+#include "tools/ctl/transfer/source.h"
 
 #include <algorithm>
 #include <filesystem>

@@ -1,4 +1,4 @@
-#include "tools/ctl/restore.h"
+#include "tools/ctl/transfer/restore.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

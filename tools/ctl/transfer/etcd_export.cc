@@ -1,4 +1,4 @@
-#include "tools/ctl/etcd_export.h"
+#include "tools/ctl/transfer/etcd_export.h"
 
 #include <algorithm>
 #include <map>

@@ -9,7 +9,7 @@
 
 #include "tools/ctl/cli/result.h"
 #include "tools/ctl/cli/znodes.h"
-#include "tools/ctl/exported.h"
+#include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
 

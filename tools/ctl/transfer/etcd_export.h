@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "tools/ctl/exported.h"
+#include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
 

@@ -4,12 +4,12 @@
 
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/compare.h"
 #include "tools/ctl/data/inheritance.h"
 #include "tools/ctl/data/sequence.h"
 #include "tools/ctl/data/value.h"
-#include "tools/ctl/importer.h"
-#include "tools/ctl/source.h"
+#include "tools/ctl/transfer/compare.h"
+#include "tools/ctl/transfer/importer.h"
+#include "tools/ctl/transfer/source.h"
 
 namespace topod::ctl {
 

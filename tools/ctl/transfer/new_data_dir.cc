@@ -1,4 +1,4 @@
-#include "tools/ctl/new_data_dir.h"
+#include "tools/ctl/transfer/new_data_dir.h"
 
 #include <fmt/format.h>
 

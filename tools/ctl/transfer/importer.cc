@@ -1,13 +1,13 @@
-#include "tools/ctl/importer.h"
+#include "tools/ctl/transfer/importer.h"
 
 #include <algorithm>
 #include <map>
 #include <set>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/compare.h"
 #include "tools/ctl/data/sequence.h"
 #include "tools/ctl/data/value.h"
+#include "tools/ctl/transfer/compare.h"
 
 namespace topod::ctl {
 

@@ -14,7 +14,7 @@
 
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/exported.h"
+#include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
 

@@ -2,11 +2,11 @@
 #include <fmt/format.h>
 
 #include "server/config/server_lines.h"
-#include "tools/ctl/backup.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/from_zookeeper.h"
-#include "tools/ctl/restore.h"
+#include "tools/ctl/transfer/backup.h"
+#include "tools/ctl/transfer/from_zookeeper.h"
+#include "tools/ctl/transfer/restore.h"
 
 namespace topod::ctl {
 

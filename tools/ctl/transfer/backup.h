@@ -14,7 +14,7 @@
 #include "server/recovery/stored_tree.h"
 #include "tools/ctl/cli/json.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/exported.h"
+#include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/exported.h"
+#include "tools/ctl/transfer/exported.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -10,12 +10,12 @@
 #include <fstream>
 #include <utility>
 
-#include "tools/ctl/backup.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/written_text.h"
 #include "tools/ctl/data/value.h"
-#include "tools/ctl/etcd_export.h"
+#include "tools/ctl/transfer/backup.h"
+#include "tools/ctl/transfer/etcd_export.h"
 
 namespace topod::ctl {
 

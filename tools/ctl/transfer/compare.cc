@@ -1,4 +1,4 @@
-#include "tools/ctl/compare.h"
+#include "tools/ctl/transfer/compare.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/exported.h"
+#include "tools/ctl/transfer/exported.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
