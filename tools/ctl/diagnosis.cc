@@ -8,7 +8,7 @@
 
 #include "server/tls/expiry.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/losses.h"
+#include "tools/ctl/members/losses.h"
 #include "tools/ctl/members_compared.h"
 #include "tools/ctl/past/causes.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tools/ctl/finding.h"
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 
 namespace topod::ctl {
 

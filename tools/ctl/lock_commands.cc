@@ -12,7 +12,7 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/inheritance.h"
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 #include "tools/ctl/queues.h"
 #include "tools/ctl/topology.h"
 

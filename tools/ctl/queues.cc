@@ -5,8 +5,8 @@
 
 #include "tools/client/core/queue.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/connections.h"
 #include "tools/ctl/data/value.h"
+#include "tools/ctl/members/connections.h"
 
 namespace topod::ctl {
 

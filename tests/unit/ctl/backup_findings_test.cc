@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "tests/unit/ctl/member_reports.h"
+#include "tests/unit/ctl/members/reports.h"
 
 namespace topod::ctl {
 namespace {

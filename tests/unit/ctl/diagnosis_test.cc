@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "tests/unit/ctl/member_reports.h"
+#include "tests/unit/ctl/members/reports.h"
 #include "tools/ctl/past/judgement.h"
 
 namespace topod::ctl {

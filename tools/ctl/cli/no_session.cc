@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 
 namespace topod::ctl {
 

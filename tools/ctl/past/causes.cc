@@ -7,7 +7,7 @@
 
 #include "proto/base/check.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 
 namespace topod::ctl::past {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "tools/ctl/finding.h"
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 #include "tools/ctl/past/moments.h"
 #include "tools/ctl/past/records.h"
 

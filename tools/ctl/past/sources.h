@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 #include "tools/ctl/past/records.h"
 
 namespace topod::ctl::past {

@@ -8,9 +8,9 @@
 #include <thread>
 
 #include "server/config/config_node.h"
-#include "tools/ctl/agreed_members.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/member_standby.h"
+#include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/members/standby.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/joining.h"
 #include "tools/ctl/setup/knocking.h"

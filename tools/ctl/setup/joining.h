@@ -5,7 +5,7 @@
 #include <string>
 
 #include "server/state/configuration.h"
-#include "tools/ctl/member_roles.h"
+#include "tools/ctl/members/roles.h"
 
 namespace topod::ctl {
 

@@ -5,9 +5,9 @@
 #include <thread>
 
 #include "server/join/knock.h"
-#include "tools/ctl/agreed_members.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/member_standby.h"
+#include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/members/standby.h"
 #include "tools/ctl/setup/commands.h"
 
 namespace topod::ctl {

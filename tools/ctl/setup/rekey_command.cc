@@ -8,10 +8,10 @@
 #include <cstring>
 
 #include "server/join/client_list.h"
-#include "tools/ctl/agreed_members.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/members/member.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/knocking.h"
 #include "tools/ctl/setup/rekeying.h"

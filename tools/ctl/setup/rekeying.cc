@@ -14,8 +14,8 @@
 #include "server/config/text_file.h"
 #include "server/join/knock.h"
 #include "server/tls/secrets.h"
-#include "tools/ctl/agreed_members.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/members/agreed_members.h"
 
 namespace topod::ctl {
 

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "tools/ctl/connections.h"
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/connections.h"
+#include "tools/ctl/members/member.h"
 #include "tools/ctl/past/records.h"
 
 namespace topod::ctl::top {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 #include "tools/ctl/past/records.h"
 
 namespace topod::ctl::ui {

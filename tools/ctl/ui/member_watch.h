@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 #include "tools/ctl/queues.h"
 #include "tools/ctl/ui/figures.h"
 

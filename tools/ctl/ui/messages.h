@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 #include "tools/ctl/queues.h"
 #include "tools/ctl/topology.h"
 

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/member_change.h"
-#include "tools/ctl/member_roles.h"
+#include "tools/ctl/members/change.h"
+#include "tools/ctl/members/roles.h"
 
 namespace topod::ctl {
 

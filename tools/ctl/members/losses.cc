@@ -1,4 +1,4 @@
-#include "tools/ctl/losses.h"
+#include "tools/ctl/members/losses.h"
 
 #include <algorithm>
 #include <array>

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 #include "tools/ctl/past/judgement.h"
 
 namespace topod::ctl {

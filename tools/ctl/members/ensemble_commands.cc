@@ -12,7 +12,7 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 
 namespace topod::ctl {
 

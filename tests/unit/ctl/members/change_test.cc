@@ -1,4 +1,4 @@
-#include "tools/ctl/member_change.h"
+#include "tools/ctl/members/change.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

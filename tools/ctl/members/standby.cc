@@ -1,4 +1,4 @@
-#include "tools/ctl/member_standby.h"
+#include "tools/ctl/members/standby.h"
 
 #include <fmt/format.h>
 
@@ -9,7 +9,7 @@
 #include "server/join/invitations.h"
 #include "tools/ctl/cli/super_znode.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/member_roles.h"
+#include "tools/ctl/members/roles.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "tools/ctl/member_change.h"
+#include "tools/ctl/members/change.h"
 
 #include <algorithm>
 #include <map>
@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "server/zab/quorum.h"
-#include "tools/ctl/losses.h"
+#include "tools/ctl/members/losses.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/founder_file.h"
+#include "tools/ctl/members/founder_file.h"
 
 #include <algorithm>
 #include <fstream>

@@ -1,4 +1,4 @@
-#include "tools/ctl/newcomers.h"
+#include "tools/ctl/members/newcomers.h"
 
 #include <gtest/gtest.h>
 

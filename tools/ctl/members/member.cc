@@ -1,4 +1,4 @@
-#include "tools/ctl/member.h"
+#include "tools/ctl/members/member.h"
 
 #include <algorithm>
 #include <charconv>

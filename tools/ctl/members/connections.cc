@@ -1,4 +1,4 @@
-#include "tools/ctl/connections.h"
+#include "tools/ctl/members/connections.h"
 
 #include <algorithm>
 #include <map>

@@ -1,4 +1,4 @@
-#include "tools/ctl/agreed_members.h"
+#include "tools/ctl/members/agreed_members.h"
 
 #include "server/state/path.h"
 

@@ -6,14 +6,14 @@
 
 #include "server/state/configuration.h"
 #include "server/state/path.h"
-#include "tools/ctl/agreed_members.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/operator_login.h"
-#include "tools/ctl/founder_file.h"
-#include "tools/ctl/member_change.h"
-#include "tools/ctl/member_standby.h"
-#include "tools/ctl/newcomers.h"
+#include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/members/change.h"
+#include "tools/ctl/members/founder_file.h"
+#include "tools/ctl/members/newcomers.h"
+#include "tools/ctl/members/standby.h"
 
 namespace topod::ctl {
 

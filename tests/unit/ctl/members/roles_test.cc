@@ -1,4 +1,4 @@
-#include "tools/ctl/member_roles.h"
+#include "tools/ctl/members/roles.h"
 
 #include <gtest/gtest.h>
 
