@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "proto/base/check.h"
-#include "tools/ctl/past/judgement.h"
+#include "tools/ctl/doctor/judgement.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace topod::ctl::past;

@@ -11,7 +11,7 @@
 
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/znodes.h"
-#include "tools/ctl/finding.h"
+#include "tools/ctl/doctor/finding.h"
 #include "tools/ctl/record.h"
 
 namespace topod::ctl {

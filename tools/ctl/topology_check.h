@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "tools/ctl/finding.h"
+#include "tools/ctl/doctor/finding.h"
 #include "tools/ctl/topology.h"
 
 namespace topod::ctl {

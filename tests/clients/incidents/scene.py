@@ -23,7 +23,7 @@ from harness.slow_disk import SlowDiskMember
 from harness.wire import Closed, WireClient
 from topoctl.tool import OF_THE_MACHINE, run_tool
 
-SAMPLES = REPOSITORY / 'tests/unit/ctl/past/samples'
+SAMPLES = REPOSITORY / 'tests/unit/ctl/doctor/samples'
 CELLS = {'cell.1': 'a', 'cell.2': 'b', 'cell.3': 'c'}
 # Silence is noticed in 6 s: longer than a busy machine is silent.
 WATCHFUL = {'syncLimit': 12, 'failoverHoldMs': 2_000}

@@ -14,8 +14,8 @@
 #include "server/tls/secrets.h"
 #include "storage/file.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/members/agreed_members.h"
-#include "tools/ctl/past/causes.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/finding.h"
+#include "tools/ctl/doctor/finding.h"
 #include "tools/ctl/setup/new_server.h"
 #include "tools/ctl/setup/running_server.h"
 

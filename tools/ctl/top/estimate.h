@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <vector>
 
+#include "tools/ctl/doctor/records.h"
 #include "tools/ctl/members/connections.h"
 #include "tools/ctl/members/member.h"
-#include "tools/ctl/past/records.h"
 
 namespace topod::ctl::top {
 

@@ -8,7 +8,7 @@
 #include <tuple>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/past/moments.h"
+#include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl::top {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/output.h"
-#include "tools/ctl/past/records.h"
+#include "tools/ctl/doctor/records.h"
 
 namespace topod::ctl::top {
 

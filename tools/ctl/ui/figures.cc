@@ -4,7 +4,7 @@
 #include <cmath>
 #include <utility>
 
-#include "tools/ctl/past/moments.h"
+#include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl::ui {
 

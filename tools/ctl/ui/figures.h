@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/doctor/records.h"
 #include "tools/ctl/members/member.h"
-#include "tools/ctl/past/records.h"
 
 namespace topod::ctl::ui {
 

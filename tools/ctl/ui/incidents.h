@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/finding.h"
+#include "tools/ctl/doctor/finding.h"
 #include "tools/ctl/topology.h"
 #include "tools/ctl/ui/messages.h"
 

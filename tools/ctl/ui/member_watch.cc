@@ -7,8 +7,8 @@
 
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/past/judgement.h"
-#include "tools/ctl/past/sources.h"
+#include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/sources.h"
 
 namespace topod::ctl::ui {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/past/judgement.h"
-#include "tools/ctl/past/sources.h"
+#include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/top/view.h"
 #include "tools/ctl/ui/questions.h"
 

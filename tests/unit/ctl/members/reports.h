@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/doctor/judgement.h"
 #include "tools/ctl/members/member.h"
-#include "tools/ctl/past/judgement.h"
 
 namespace topod::ctl {
 

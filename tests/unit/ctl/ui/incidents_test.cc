@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "tools/ctl/past/judgement.h"
+#include "tools/ctl/doctor/judgement.h"
 
 namespace topod::ctl::ui {
 namespace {

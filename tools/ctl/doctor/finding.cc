@@ -1,9 +1,9 @@
-#include "tools/ctl/finding.h"
+#include "tools/ctl/doctor/finding.h"
 
 #include <algorithm>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/past/moments.h"
+#include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl {
 

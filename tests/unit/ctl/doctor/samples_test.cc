@@ -8,7 +8,7 @@
 
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/past/judgement.h"
+#include "tools/ctl/doctor/judgement.h"
 
 namespace topod::ctl::past {
 namespace {

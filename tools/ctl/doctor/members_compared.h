@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "tools/ctl/finding.h"
+#include "tools/ctl/doctor/finding.h"
 #include "tools/ctl/members/member.h"
 
 namespace topod::ctl {

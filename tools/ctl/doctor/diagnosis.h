@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/finding.h"
+#include "tools/ctl/doctor/finding.h"
 #include "tools/ctl/members/member.h"
 
 namespace topod::ctl {

@@ -1,4 +1,4 @@
-#include "tools/ctl/past/causes.h"
+#include "tools/ctl/doctor/causes.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/diagnosis.h"
+#include "tools/ctl/doctor/diagnosis.h"
 
 #include <algorithm>
 #include <cmath>
@@ -8,9 +8,9 @@
 
 #include "server/tls/expiry.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/doctor/causes.h"
+#include "tools/ctl/doctor/members_compared.h"
 #include "tools/ctl/members/losses.h"
-#include "tools/ctl/members_compared.h"
-#include "tools/ctl/past/causes.h"
 
 namespace topod::ctl {
 

@@ -1,5 +1,5 @@
 // What members say, read; and what doctor concludes from it.
-#include "tools/ctl/diagnosis.h"
+#include "tools/ctl/doctor/diagnosis.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include <string>
 
 #include "tests/unit/ctl/members/reports.h"
-#include "tools/ctl/past/judgement.h"
+#include "tools/ctl/doctor/judgement.h"
 
 namespace topod::ctl {
 namespace {

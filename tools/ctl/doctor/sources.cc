@@ -1,4 +1,4 @@
-#include "tools/ctl/past/sources.h"
+#include "tools/ctl/doctor/sources.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "tools/ctl/past/judgement.h"
+#include "tools/ctl/doctor/judgement.h"
 
 #include <algorithm>
 #include <array>
@@ -6,8 +6,8 @@
 #include <tuple>
 #include <utility>
 
-#include "tools/ctl/diagnosis.h"
-#include "tools/ctl/past/finders.h"
+#include "tools/ctl/doctor/diagnosis.h"
+#include "tools/ctl/doctor/finders.h"
 
 namespace topod::ctl::past {
 

@@ -8,10 +8,10 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/diagnosis.h"
-#include "tools/ctl/past/causes.h"
-#include "tools/ctl/past/judgement.h"
-#include "tools/ctl/past/sources.h"
+#include "tools/ctl/doctor/causes.h"
+#include "tools/ctl/doctor/diagnosis.h"
+#include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/setup/commands.h"
 
 namespace topod::ctl {

@@ -5,8 +5,8 @@
 #include <set>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/past/finders.h"
-#include "tools/ctl/past/moments.h"
+#include "tools/ctl/doctor/finders.h"
+#include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl::past {
 

@@ -4,10 +4,10 @@
 
 #include <vector>
 
-#include "tools/ctl/finding.h"
+#include "tools/ctl/doctor/finding.h"
+#include "tools/ctl/doctor/moments.h"
+#include "tools/ctl/doctor/records.h"
 #include "tools/ctl/members/member.h"
-#include "tools/ctl/past/moments.h"
-#include "tools/ctl/past/records.h"
 
 namespace topod::ctl::past {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/finding.h"
+#include "tools/ctl/doctor/finding.h"
 
 namespace topod::ctl {
 struct MemberReport;

@@ -1,5 +1,5 @@
 // The table of causes, and what doctor makes of records.
-#include "tools/ctl/past/causes.h"
+#include "tools/ctl/doctor/causes.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <string>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/past/judgement.h"
+#include "tools/ctl/doctor/judgement.h"
 
 namespace topod::ctl::past {
 namespace {

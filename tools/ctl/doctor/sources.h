@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "tools/ctl/cli/result.h"
+#include "tools/ctl/doctor/records.h"
 #include "tools/ctl/members/member.h"
-#include "tools/ctl/past/records.h"
 
 namespace topod::ctl::past {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/past/moments.h"
+#include "tools/ctl/doctor/moments.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/members_compared.h"
+#include "tools/ctl/doctor/members_compared.h"
 
 #include <fmt/format.h>
 
@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/past/causes.h"
+#include "tools/ctl/doctor/causes.h"
 
 namespace topod::ctl {
 

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "tools/ctl/past/causes.h"
-#include "tools/ctl/past/records.h"
+#include "tools/ctl/doctor/causes.h"
+#include "tools/ctl/doctor/records.h"
 
 namespace topod::ctl::past {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/past/records.h"
+#include "tools/ctl/doctor/records.h"
 
 #include <algorithm>
 #include <cmath>

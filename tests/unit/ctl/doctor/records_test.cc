@@ -1,12 +1,12 @@
 // Records as they are read, and times as they are typed.
-#include "tools/ctl/past/records.h"
+#include "tools/ctl/doctor/records.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdlib>
 #include <string>
 
-#include "tools/ctl/past/moments.h"
+#include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl::past {
 namespace {
