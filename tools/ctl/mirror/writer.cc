@@ -1,4 +1,4 @@
-#include "tools/ctl/mirror_writer.h"
+#include "tools/ctl/mirror/writer.h"
 
 #include <algorithm>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "tools/ctl/mirror_ledger.h"
+#include "tools/ctl/mirror/ledger.h"
 
 #include <utility>
 

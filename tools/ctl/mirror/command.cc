@@ -13,8 +13,8 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/inheritance.h"
-#include "tools/ctl/mirror.h"
-#include "tools/ctl/mirror_side.h"
+#include "tools/ctl/mirror/mirror.h"
+#include "tools/ctl/mirror/side.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/mirror_side.h"
+#include "tools/ctl/mirror/side.h"
 
 #include <utility>
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/mirror_ledger.h"
-#include "tools/ctl/mirror_side.h"
+#include "tools/ctl/mirror/ledger.h"
+#include "tools/ctl/mirror/side.h"
 
 namespace topod::ctl {
 

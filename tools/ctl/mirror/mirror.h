@@ -17,10 +17,10 @@
 
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/mirror_counts.h"
-#include "tools/ctl/mirror_ledger.h"
-#include "tools/ctl/mirror_side.h"
-#include "tools/ctl/mirror_writer.h"
+#include "tools/ctl/mirror/counts.h"
+#include "tools/ctl/mirror/ledger.h"
+#include "tools/ctl/mirror/side.h"
+#include "tools/ctl/mirror/writer.h"
 
 namespace topod::ctl {
 

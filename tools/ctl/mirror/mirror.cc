@@ -1,4 +1,4 @@
-#include "tools/ctl/mirror.h"
+#include "tools/ctl/mirror/mirror.h"
 
 #include <algorithm>
 #include <thread>

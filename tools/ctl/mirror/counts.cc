@@ -1,4 +1,4 @@
-#include "tools/ctl/mirror_counts.h"
+#include "tools/ctl/mirror/counts.h"
 
 #include <utility>
 
