@@ -9,10 +9,10 @@
 
 #include <fmt/format.h>
 
-#include "tools/ctl/child_process.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/inheritance.h"
+#include "tools/ctl/locks/child_process.h"
 #include "tools/ctl/mirror/mirror.h"
 #include "tools/ctl/mirror/side.h"
 

@@ -12,8 +12,8 @@
 #include <thread>
 #include <vector>
 
+#include "tools/ctl/locks/queues.h"
 #include "tools/ctl/members/member.h"
-#include "tools/ctl/queues.h"
 #include "tools/ctl/ui/figures.h"
 
 namespace topod::ctl::ui {

@@ -1,4 +1,4 @@
-#include "tools/ctl/queues.h"
+#include "tools/ctl/locks/queues.h"
 
 #include <gtest/gtest.h>
 
