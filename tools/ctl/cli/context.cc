@@ -17,7 +17,7 @@
 #include "tools/ctl/cli/logins.h"
 #include "tools/ctl/cli/no_session.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

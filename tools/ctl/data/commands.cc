@@ -8,7 +8,7 @@
 #include "tools/ctl/data/editor.h"
 #include "tools/ctl/data/removal.h"
 #include "tools/ctl/data/value.h"
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

@@ -11,7 +11,7 @@
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/written_text.h"
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

@@ -10,7 +10,7 @@
 #include "tools/ctl/data/inheritance.h"
 #include "tools/ctl/data/lockout.h"
 #include "tools/ctl/data/value.h"
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

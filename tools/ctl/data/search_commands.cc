@@ -6,7 +6,7 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/value.h"
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

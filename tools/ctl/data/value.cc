@@ -7,7 +7,7 @@
 #include "proto/base/subjects.h"
 #include "server/state/acl.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

@@ -14,7 +14,7 @@
 #include "tools/ctl/locks/child_process.h"
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/members/member.h"
-#include "tools/ctl/topology.h"
+#include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {
 

@@ -13,7 +13,7 @@
 #include "tools/ctl/top/estimate.h"
 #include "tools/ctl/top/terminal.h"
 #include "tools/ctl/top/view.h"
-#include "tools/ctl/topology.h"
+#include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl::top {
 

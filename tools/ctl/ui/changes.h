@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/topology.h"
 #include "tools/ctl/ui/messages.h"
+#include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl::ui {
 

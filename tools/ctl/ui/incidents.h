@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "tools/ctl/doctor/finding.h"
-#include "tools/ctl/topology.h"
 #include "tools/ctl/ui/messages.h"
+#include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl::ui {
 

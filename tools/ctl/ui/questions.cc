@@ -6,8 +6,8 @@
 
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/value.h"
-#include "tools/ctl/record.h"
 #include "tools/ctl/ui/past_questions.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl::ui {
 

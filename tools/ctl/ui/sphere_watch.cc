@@ -7,7 +7,7 @@
 #include "server/config/version.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/judgement.h"
-#include "tools/ctl/topology_check.h"
+#include "tools/ctl/vitess/topology_check.h"
 
 namespace topod::ctl::ui {
 

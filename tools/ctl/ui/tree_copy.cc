@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl::ui {
 

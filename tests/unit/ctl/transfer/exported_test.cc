@@ -6,7 +6,7 @@
 #include <string>
 
 #include "tools/ctl/data/value.h"
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 namespace {

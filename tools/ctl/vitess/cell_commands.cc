@@ -4,8 +4,8 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/inheritance.h"
-#include "tools/ctl/record.h"
-#include "tools/ctl/topology.h"
+#include "tools/ctl/vitess/message.h"
+#include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {
 

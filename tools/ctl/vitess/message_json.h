@@ -1,5 +1,5 @@
-// Any protobuf message as JSON and back, by reflection, as tools/ctl/record.h describes it. Apart
-// from protobuf's own mapping because that one drops unknown fields. Pure functions.
+// Any protobuf message as JSON and back, by reflection, as tools/ctl/vitess/message.h describes it.
+// Apart from protobuf's own mapping because that one drops unknown fields. Pure functions.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 #include <google/protobuf/message.h>
 #include <tl/expected.hpp>
 
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

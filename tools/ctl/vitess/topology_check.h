@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "tools/ctl/doctor/finding.h"
-#include "tools/ctl/topology.h"
+#include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {
 

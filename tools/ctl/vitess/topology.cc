@@ -1,4 +1,4 @@
-#include "tools/ctl/topology.h"
+#include "tools/ctl/vitess/topology.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 #include <span>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

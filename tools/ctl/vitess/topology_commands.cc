@@ -3,9 +3,9 @@
 
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/record.h"
-#include "tools/ctl/topology.h"
-#include "tools/ctl/topology_check.h"
+#include "tools/ctl/vitess/message.h"
+#include "tools/ctl/vitess/topology.h"
+#include "tools/ctl/vitess/topology_check.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 #include <algorithm>
 #include <array>
@@ -6,7 +6,7 @@
 
 #include "proto/topodata.pb.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/record_json.h"
+#include "tools/ctl/vitess/message_json.h"
 
 namespace topod::ctl {
 

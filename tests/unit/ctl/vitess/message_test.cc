@@ -1,5 +1,5 @@
 // What Vitess wrote, decoded and encoded again; what it may write one day.
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 #include <gtest/gtest.h>
 

@@ -12,7 +12,7 @@
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/znodes.h"
 #include "tools/ctl/doctor/finding.h"
-#include "tools/ctl/record.h"
+#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

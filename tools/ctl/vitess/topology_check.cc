@@ -1,4 +1,4 @@
-#include "tools/ctl/topology_check.h"
+#include "tools/ctl/vitess/topology_check.h"
 
 #include <algorithm>
 
