@@ -24,7 +24,7 @@ import time
 import weakref
 
 REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
-sys.path.append(str(REPOSITORY / 'tools'))
+sys.path.append(str(REPOSITORY / 'tools/lib'))
 
 from local_ports import LOOPBACK, free_ports  # noqa: E402 (the path must be set first)
 

@@ -20,7 +20,7 @@ import time
 from local_certificates import EnsembleKeys
 from local_ports import LOOPBACK, free_ports
 
-BUILD = pathlib.Path(__file__).resolve().parent.parent / 'build'
+BUILD = pathlib.Path(__file__).resolve().parents[2] / 'build'
 TOPOD = BUILD / 'release' / 'server' / 'topod'
 MEMBERS_MAX = 9
 SERVE_DEADLINE_S = 60

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What pages of the manual promise: links that lead somewhere, and messages that somebody prints.
 
-  tools/manual_rules.py FOLDER    links of all pages below it; exits 1 if one leads nowhere
+  tools/lib/manual_rules.py FOLDER    links of all pages below it; exits 1 if one leads nowhere
 """
 import pathlib
 import re
