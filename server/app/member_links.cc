@@ -72,8 +72,8 @@ Result<std::vector<config::HostPort>> places_of(std::vector<config::HostPort> ad
 Result<> MemberLinks::open(std::vector<config::HostPort> addresses) {
   net::PeerOptions options = peer_options(config_, identity_);
   options.listen = std::move(addresses);
-  options.door = [this](net::PeerLink& link, std::string_view knock) {
-    door_.knocked(link.shared_from_this(), knock, mesh_->secrets().own);
+  options.door = [this](net::PeerLink& link, std::string_view request) {
+    join_service_.join_requested(link.shared_from_this(), request, mesh_->secrets().own);
   };
   options.called_a_copy = [this](const std::string& why) { end_as_copy(why); };
   auto mesh = std::make_unique<net::PeerMesh>(io_, std::move(options), entropy_);
@@ -287,7 +287,7 @@ void MemberLinks::stop() {
   mesh_->flush();
   snapshots_->stop();  // before the links end: it lets go of the trees that it reads for them
   mesh_->stop();
-  door_.stop();
+  join_service_.stop();
 }
 
 // ---- keys --------------------------------------------------------------------------------------

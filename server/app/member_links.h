@@ -22,7 +22,7 @@
 #include <asio/io_context.hpp>
 
 #include "proto/base/error.h"
-#include "server/app/door.h"
+#include "server/app/join_service.h"
 #include "server/config/config.h"
 #include "server/loop/event_loop.h"
 #include "server/loop/log_adapter.h"
@@ -88,7 +88,7 @@ class MemberLinks {
   storage::DirectoryIdentity identity_;
   std::optional<Parts> parts_;
   std::unique_ptr<net::PeerMesh> mesh_;  // null: nobody can reach this server
-  Door door_{io_, config_};
+  JoinService join_service_{io_, config_};
   std::unique_ptr<loop::SnapshotAdapter> snapshots_;
   bool has_started_ = false;
   uint64_t followed_ = 0;                                      // Membership::revision

@@ -39,11 +39,11 @@ std::string Invitations::text() const {
   return lines;
 }
 
-Welcome Invitations::use(const Knock& knock, const std::string& address,
-                         const std::vector<uint32_t>& members) {
-  using enum Welcome::Verdict;
+JoinResponse Invitations::use(const JoinRequest& request, const std::string& address,
+                              const std::vector<uint32_t>& members) {
+  using enum JoinResponse::Verdict;
   constexpr std::string_view kAnother = ". A new one: topoctl invite, on a member";
-  const auto found = std::ranges::find(open, tls::hex_of(knock.token_id), &Invitation::id);
+  const auto found = std::ranges::find(open, tls::hex_of(request.token_id), &Invitation::id);
   if (found == open.end()) return {kNotInvited, fmt::format("this token is too old{}", kAnother)};
   if (found->used_by.size() >= found->machines) {
     return {kNotInvited,
@@ -51,10 +51,10 @@ Welcome Invitations::use(const Knock& knock, const std::string& address,
   }
   uint32_t last = last_server;
   for (const uint32_t member : members) last = std::max(last, member);
-  if (!knock.server && last == std::numeric_limits<uint32_t>::max()) {
+  if (!request.server && last == std::numeric_limits<uint32_t>::max()) {
     return {kAskOtherwise, "there is no next number for a server: name one with --number"};
   }
-  const uint32_t server = knock.server.value_or(last + 1);
+  const uint32_t server = request.server.value_or(last + 1);
   if (std::ranges::find(members, server) != members.end()) {
     return {kAskOtherwise, fmt::format("server {} is a member: name another --number", server)};
   }

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/join/knock.h"
+#include "server/join/messages.h"
 
 namespace topod::join {
 
@@ -38,8 +38,8 @@ struct Invitations {
 
   // One use by the machine at this address. The answer has its number, which no other server has
   // had since the first invitation; or why it is not let in, and then nothing has changed.
-  [[nodiscard]] Welcome use(const Knock& knock, const std::string& address,
-                            const std::vector<uint32_t>& members);
+  [[nodiscard]] JoinResponse use(const JoinRequest& request, const std::string& address,
+                                 const std::vector<uint32_t>& members);
 };
 
 }  // namespace topod::join

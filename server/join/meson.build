@@ -2,7 +2,7 @@
 join_lib = static_library('join',
   'client_list.cc',
   'invitations.cc',
-  'knock.cc',
+  'messages.cc',
   'token.cc',
   '../net/peer/frame.cc',
   include_directories : root_include,

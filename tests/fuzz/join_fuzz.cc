@@ -6,19 +6,19 @@
 #include "proto/base/check.h"
 #include "server/join/client_list.h"
 #include "server/join/invitations.h"
-#include "server/join/knock.h"
+#include "server/join/messages.h"
 #include "server/join/token.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
   using namespace topod::join;
   const std::string_view input(reinterpret_cast<const char*>(bytes), size);
   const topod::config::Secret key("key");
-  const Knock knock = decode_knock(input).value_or(Knock{"12"});
-  CHECK(!is_proved(input, key, "session") && !decode_welcome(input, key, "session"));
+  const JoinRequest request = decode_join_request(input).value_or(JoinRequest{"12"});
+  CHECK(!is_proved(input, key, "session") && !decode_join_response(input, key, "session"));
   if (const auto token = parse_token(input)) CHECK(text_of(*token) == input);
 
   Invitations invitations = Invitations::parse(input, 0);
-  static_cast<void>(invitations.use(knock, "192.0.2.1", {1}));
+  static_cast<void>(invitations.use(request, "192.0.2.1", {1}));
   CHECK(Invitations::parse(invitations.text(), 0).text() == invitations.text());
   const ClientList clients = ClientList::parse(input);
   CHECK(ClientList::parse(clients.text()).text() == clients.text());

@@ -13,7 +13,7 @@ namespace topod::net {
 
 namespace {
 
-// The next number begins what newcomers say (server/join/knock.h).
+// The next number begins what newcomers say (server/join/messages.h).
 enum MessageType : uint8_t { kHello = 1, kProof = 2, kAccept = 3, kRefuse = 4 };
 
 // Whether an editor has put a byte-order mark before the secret makes no difference of meaning.

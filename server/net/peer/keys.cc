@@ -7,7 +7,7 @@
 #include <asio/post.hpp>
 
 #include "server/config/peer_trust.h"
-#include "server/join/knock.h"
+#include "server/join/messages.h"
 #include "server/system/logging.h"
 #include "server/tls/context.h"
 #include "server/tls/self_signed.h"

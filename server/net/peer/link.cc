@@ -7,7 +7,7 @@
 
 #include "proto/base/check.h"
 #include "proto/limits.h"
-#include "server/join/knock.h"
+#include "server/join/messages.h"
 #include "server/tls/subject.h"
 
 namespace topod::net {
@@ -31,7 +31,9 @@ std::string failure_of(const tls::Session& session) {
 }
 }  // namespace
 
-void PeerLinkOwner::link_knocked(PeerLink& link, std::string_view) { link.answer_knock({}); }
+void PeerLinkOwner::link_requested_join(PeerLink& link, std::string_view) {
+  link.answer_join_request({});
+}
 
 PeerLink::PeerLink(PeerLinkOwner& owner, asio::ip::tcp::socket socket, std::string address,
                    PeerHandshake::Side side, PeerHandshake handshake)
@@ -117,12 +119,12 @@ void PeerLink::process_frames() {
     const PeerFrameReader::Next next = wire_.next();
     switch (next.verdict) {
       case PeerFrameReader::Verdict::kFrame:
-        if (knocked_) {
+        if (join_requested_) {
           fail("it has knocked already");
         } else if (!open_ && bound_ && side_ == PeerHandshake::Side::kAcceptor &&
-                   next.payload.starts_with(join::kKnockType)) {
-          knocked_ = true;
-          owner_.link_knocked(*this, next.payload);
+                   next.payload.starts_with(join::kJoinRequestType)) {
+          join_requested_ = true;
+          owner_.link_requested_join(*this, next.payload);
         } else if (!open_) {
           follow(handshake_.receive(next.payload));
         } else if (!next.payload.empty() && !owner_.link_frame(*this, next.payload)) {
@@ -170,7 +172,7 @@ void PeerLink::refuse(Refusal refusal) {
   follow(PeerHandshake::Progress::kRefused);
 }
 
-void PeerLink::answer_knock(std::string_view payload) {
+void PeerLink::answer_join_request(std::string_view payload) {
   if (payload.empty()) {
     refused_by_tls_ = true;
     return fail("it wants to join, and has no token of this ensemble");

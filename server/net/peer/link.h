@@ -35,8 +35,9 @@ class PeerLinkOwner {
   virtual tl::expected<tls::ContextPtr, std::string> link_asks_for_tls(PeerLink& link) = 0;
   // There is one: the members that the other end's certificate is good for.
   [[nodiscard]] virtual std::vector<ServerId> link_certifies(const PeerLink& link) const = 0;
-  // Inside TLS, who has connected is no member but knocks: call `answer_knock`, now or later.
-  virtual void link_knocked(PeerLink& link, std::string_view knock);
+  // Inside TLS, who has connected is no member but knocks: call `answer_join_request`, now or
+  // later.
+  virtual void link_requested_join(PeerLink& link, std::string_view request);
   // The other end is authenticated: call `proceed` or `refuse` now.
   virtual void link_verified(PeerLink& link) = 0;
   virtual void link_open(PeerLink& link) = 0;
@@ -58,8 +59,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // In `link_verified` only.
   void proceed();
   void refuse(Refusal refusal);
-  // After `link_knocked`; the other end closes when it has read it. Empty: it is sent away.
-  void answer_knock(std::string_view payload);
+  // After `link_requested_join`; the other end closes when it has read it. Empty: it is sent away.
+  void answer_join_request(std::string_view payload);
 
   // Queues a frame; the bytes go out by `flush`. An empty payload is a sign of life.
   void send(std::string_view payload);
@@ -81,7 +82,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   [[nodiscard]] bool is_refused_by_tls() const { return refused_by_tls_; }
   // The other end has shown that it is a member.
   [[nodiscard]] bool is_verified() const { return verified_; }
-  [[nodiscard]] bool has_knocked() const { return knocked_; }
+  [[nodiscard]] bool has_requested_join() const { return join_requested_; }
   [[nodiscard]] bool is_open() const { return open_; }
   [[nodiscard]] bool is_closed() const { return closed_; }
   [[nodiscard]] int64_t began_ms() const { return began_ms_; }  // connected, then opened
@@ -123,7 +124,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool bound_ = false;  // the handshake to the session of TLS
   bool refused_by_tls_ = false;
   bool verified_ = false;
-  bool knocked_ = false;
+  bool join_requested_ = false;
   bool open_ = false;
   bool closed_ = false;
   bool writing_ = false;  // waiting for the socket to take more

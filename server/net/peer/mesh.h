@@ -129,8 +129,8 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
                                        const Member* dialed);
   tl::expected<tls::ContextPtr, std::string> link_asks_for_tls(PeerLink& link) override;
   [[nodiscard]] std::vector<ServerId> link_certifies(const PeerLink& link) const override;
-  void link_knocked(PeerLink& link, std::string_view knock) override {
-    options_.door ? options_.door(link, knock) : link.answer_knock({});
+  void link_requested_join(PeerLink& link, std::string_view request) override {
+    options_.door ? options_.door(link, request) : link.answer_join_request({});
   }
   void link_verified(PeerLink& link) override;
   void link_open(PeerLink& link) override;

@@ -56,7 +56,7 @@ struct PeerOptions {
   std::string next_secret_file;
   PeerTls tls;
   // Answers who knocks with a token; none: all are sent away.
-  std::function<void(PeerLink& link, std::string_view knock)> door;
+  std::function<void(PeerLink& link, std::string_view request)> door;
   // Another member has shown that this process runs on a copy of a data directory.
   std::function<void(const std::string& why)> called_a_copy;
   InstanceId instance{};
@@ -80,7 +80,7 @@ inline constexpr int64_t kPeerConnectMs = 1'000;
 // A link that lasted this long is dialed again at once when it breaks.
 inline constexpr int64_t kPeerWorkedMs = 1'000;
 // Who knocks waits for a write of the ensemble, too.
-inline constexpr int64_t kPeerKnockMs = 60'000;
+inline constexpr int64_t kPeerJoinMs = 60'000;
 // Accepted connections in their handshake; beyond this the oldest is closed, since members need
 // only milliseconds.
 inline constexpr size_t kPeerStrangersMax = 64;

@@ -49,7 +49,7 @@ void PeerStrangers::remove(const PeerLink& link, int64_t now_ms) {
 
 void PeerStrangers::drop_slow(int64_t handshake_max_ms, int64_t now_ms) {
   std::erase_if(links_, [&](const std::shared_ptr<PeerLink>& stranger) {
-    const int64_t patience_ms = stranger->has_knocked() ? kPeerKnockMs : handshake_max_ms;
+    const int64_t patience_ms = stranger->has_requested_join() ? kPeerJoinMs : handshake_max_ms;
     if (now_ms - stranger->began_ms() <= patience_ms) return false;
     stranger->close();
     note_end(*stranger, now_ms);

@@ -2,14 +2,14 @@
 
 #include "server/join/client_list.h"
 #include "server/join/invitations.h"
-#include "server/join/knock.h"
+#include "server/join/messages.h"
 #include "server/join/token.h"
 
 namespace topod::join {
 namespace {
 
 using config::Secret;
-using enum Welcome::Verdict;
+using enum JoinResponse::Verdict;
 
 TEST(Token, EachMemberFindsItsKeyAndNoOtherEnsembleDoes) {
   const Token made = new_token(Secret("ours"));
@@ -32,38 +32,39 @@ TEST(Token, EveryWrongCharacterIsNoticed) {
   }
 }
 
-TEST(Knock, AProofIsGoodForOneSessionOneSideAndOneMessage) {
+TEST(JoinRequest, AProofIsGoodForOneSessionOneSideAndOneMessage) {
   const Secret key("key");
-  const std::string knock = encode(Knock{"12345", false, 7, true}, key, "session");
-  EXPECT_EQ(decode_knock(knock)->server, 7U);
-  EXPECT_TRUE(is_proved(knock, key, "session"));
-  EXPECT_FALSE(is_proved(knock, key, "another"));
-  EXPECT_FALSE(is_proved(knock, Secret("guess"), "session"));
-  EXPECT_FALSE(decode_welcome(knock, key, "session")) << "sent back";
+  const std::string request = encode(JoinRequest{"12345", false, 7, true}, key, "session");
+  EXPECT_EQ(decode_join_request(request)->server, 7U);
+  EXPECT_TRUE(is_proved(request, key, "session"));
+  EXPECT_FALSE(is_proved(request, key, "another"));
+  EXPECT_FALSE(is_proved(request, Secret("guess"), "session"));
+  EXPECT_FALSE(decode_join_response(request, key, "session")) << "sent back";
 
-  const std::string welcome = encode(Welcome{.secret = Secret("s"), .server = 7}, key, "session");
-  EXPECT_EQ(decode_welcome(welcome, key, "session")->secret, Secret("s"));
-  EXPECT_FALSE(decode_welcome(welcome, key, "another"));
-  EXPECT_FALSE(is_proved(welcome, key, "session"));
-  for (size_t place = 0; place < welcome.size(); ++place) {
-    std::string changed = welcome;
+  const std::string response =
+      encode(JoinResponse{.secret = Secret("s"), .server = 7}, key, "session");
+  EXPECT_EQ(decode_join_response(response, key, "session")->secret, Secret("s"));
+  EXPECT_FALSE(decode_join_response(response, key, "another"));
+  EXPECT_FALSE(is_proved(response, key, "session"));
+  for (size_t place = 0; place < response.size(); ++place) {
+    std::string changed = response;
     changed[place] ^= 1;
-    EXPECT_FALSE(decode_welcome(changed, key, "session")) << place;
-    EXPECT_FALSE(decode_welcome(welcome.substr(0, place), key, "session")) << place;
+    EXPECT_FALSE(decode_join_response(changed, key, "session")) << place;
+    EXPECT_FALSE(decode_join_response(response.substr(0, place), key, "session")) << place;
   }
 }
 
 TEST(Invitations, EndWithTheirLastUseOrTheirTime) {
   const Invitations made{0, {{"3132", 1'000, 2, 1}}};
   Invitations all = Invitations::parse(made.text(), 999);
-  const Knock knock{"12"};
-  EXPECT_EQ(all.use(knock, "192.0.2.2", {1}).replaces, 1U);
-  EXPECT_EQ(all.use(knock, "[2001:db8::3]", {1}).verdict, kLetIn);
+  const JoinRequest request{"12"};
+  EXPECT_EQ(all.use(request, "192.0.2.2", {1}).replaces, 1U);
+  EXPECT_EQ(all.use(request, "[2001:db8::3]", {1}).verdict, kAccepted);
   all = Invitations::parse(all.text(), 999);
   EXPECT_EQ(
-      all.use(knock, "192.0.2.4", {1}).why,
+      all.use(request, "192.0.2.4", {1}).why,
       "this token was used by 192.0.2.2, [2001:db8::3]. A new one: topoctl invite, on a member");
-  EXPECT_EQ(Invitations::parse(made.text(), 1'000).use(knock, "192.0.2.2", {1}).verdict,
+  EXPECT_EQ(Invitations::parse(made.text(), 1'000).use(request, "192.0.2.2", {1}).verdict,
             kNotInvited);
 }
 

@@ -114,7 +114,7 @@ Result<void> complete_file(const Installation& place, const InviteOptions& optio
 }
 
 // A server that was alone agrees on its members and opens their port a moment after its start.
-Result<state::Configuration> await_door(Context& context, const RunningServer& server) {
+Result<state::Configuration> await_peer_port(Context& context, const RunningServer& server) {
   const std::string address = peer_address_of(server.settings());
   const auto deadline =
       std::chrono::steady_clock::now() + std::chrono::milliseconds(context.timeout_ms());
@@ -187,7 +187,7 @@ Result<int> run_invite(Context& context, const InviteOptions& options) {
 }  // namespace
 
 Result<Json> invite(Context& context, const RunningServer& server, const Invited& who) {
-  const auto members = TRY(await_door(context, server));
+  const auto members = TRY(await_peer_port(context, server));
   if (who.replaces && member_of(members, ServerId(*who.replaces)) == nullptr) {
     return failure(ExitCode::kNotFound, fmt::format("server {} is no member", *who.replaces));
   }

@@ -12,8 +12,8 @@
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/standby.h"
 #include "tools/ctl/setup/commands.h"
+#include "tools/ctl/setup/join_client.h"
 #include "tools/ctl/setup/joining.h"
-#include "tools/ctl/setup/knocking.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/settings.h"
 
@@ -62,19 +62,20 @@ Result<void> get_files(const Installation& place, const JoinOptions& options) {
   NewServer wanted = options.server;
   TRY(check_new_server(wanted));
   TRY(place.hand_over_data());
-  const join::Knock knock{
+  const join::JoinRequest request{
       .token_id = "", .server = options.number, .has_key_store = !wanted.key_store.empty()};
-  const auto [welcome, seen_as] = TRY(knock_at(options.member, token, knock, wanted.key_store,
-                                               std::chrono::seconds(options.wait_s)));
+  const auto [response, seen_as] = TRY(request_join(
+      options.member, token, request, wanted.key_store, std::chrono::seconds(options.wait_s)));
   if (wanted.address.empty()) wanted.address = address_beside(options.member, seen_as);
 
-  TRY(place.write(place.joining_file(), welcome.replaces ? std::to_string(*welcome.replaces) : ""));
-  TRY(place.write(place.secret_file(), welcome.secret.reveal() + "\n"));
+  TRY(place.write(place.joining_file(),
+                  response.replaces ? std::to_string(*response.replaces) : ""));
+  TRY(place.write(place.secret_file(), response.secret.reveal() + "\n"));
   TRY(place.write(place.next_secret_file(), ""));
-  if (!welcome.authority.empty())
-    TRY(place.write(place.authority_file(), welcome.authority.reveal()));
-  if (!welcome.trust_store.empty()) TRY(place.write(place.trust_file(), welcome.trust_store));
-  return place.write(place.config_file, newcomer_settings(place, wanted, welcome));
+  if (!response.authority.empty())
+    TRY(place.write(place.authority_file(), response.authority.reveal()));
+  if (!response.trust_store.empty()) TRY(place.write(place.trust_file(), response.trust_store));
+  return place.write(place.config_file, newcomer_settings(place, wanted, response));
 }
 
 // Others may join, and leaders be lost, at the same time: it looks again until it is a member.

@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <thread>
 
-#include "server/join/knock.h"
+#include "server/join/messages.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/standby.h"

@@ -13,7 +13,7 @@
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/member.h"
 #include "tools/ctl/setup/commands.h"
-#include "tools/ctl/setup/knocking.h"
+#include "tools/ctl/setup/join_client.h"
 #include "tools/ctl/setup/rekeying.h"
 
 namespace topod::ctl {
@@ -192,9 +192,9 @@ Result<Rekeying> own_rekey(const Context& context, const RunningServer& server, 
 
 Result<Rekeying> rekey_from(const config::Config& settings, const RekeyOptions& options) {
   const auto token = TRY(token_from(options.token));
-  const auto given = TRY(knock_at(options.member, token, {.token_id = "", .is_rekey = true}));
+  const auto given = TRY(request_join(options.member, token, {.token_id = "", .is_rekey = true}));
   return Rekeying(settings,
-                  given.welcome.secret.reveal() + "\n" + given.welcome.authority.reveal());
+                  given.response.secret.reveal() + "\n" + given.response.authority.reveal());
 }
 
 // This process has threads, so it cannot fork one that goes on; a new topoctl does.

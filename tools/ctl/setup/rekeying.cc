@@ -12,7 +12,7 @@
 #include "server/config/operator_key.h"
 #include "server/config/peer_trust.h"
 #include "server/config/text_file.h"
-#include "server/join/knock.h"
+#include "server/join/messages.h"
 #include "server/tls/secrets.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"

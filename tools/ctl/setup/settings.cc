@@ -42,8 +42,8 @@ bool holds_everywhere(std::string_view key, const std::string& value) {
          (is_loopback(value) || is_any_address(value));
 }
 
-std::string copied_settings(const join::Welcome& welcome, const std::string& key_store) {
-  const std::string text = config::decoded_text(welcome.settings.reveal()).value_or("");
+std::string copied_settings(const join::JoinResponse& response, const std::string& key_store) {
+  const std::string text = config::decoded_text(response.settings.reveal()).value_or("");
   std::string lines;
   for (const auto& property :
        config::parse_properties(text).value_or(std::vector<config::Property>())) {
@@ -117,19 +117,19 @@ std::string first_settings(const Installation& place, const NewServer& server, b
 }
 
 std::string newcomer_settings(const Installation& place, const NewServer& server,
-                              const join::Welcome& welcome) {
-  const bool has_only_tls = welcome.client_port < 0;
+                              const join::JoinResponse& response) {
+  const bool has_only_tls = response.client_port < 0;
   std::string text = fmt::format(kHead, "join") +
-                     own_settings(place, server, welcome.server, !welcome.authority.empty());
+                     own_settings(place, server, response.server, !response.authority.empty());
   text +=
       setting(has_only_tls ? "secureClientPort" : "clientPort", std::to_string(server.client_port));
-  if (!has_only_tls && welcome.secure_client_port >= 0) {
-    text += setting("secureClientPort", std::to_string(welcome.secure_client_port));
+  if (!has_only_tls && response.secure_client_port >= 0) {
+    text += setting("secureClientPort", std::to_string(response.secure_client_port));
   }
-  if (!welcome.trust_store.empty()) text += setting("ssl.trustStore.location", place.trust_file());
+  if (!response.trust_store.empty()) text += setting("ssl.trustStore.location", place.trust_file());
   // Its own file must not let it vote.
-  return text + copied_settings(welcome, server.key_store) + welcome.members +
-         own_lines(server, welcome.server, ":observer", has_only_tls);
+  return text + copied_settings(response, server.key_store) + response.members +
+         own_lines(server, response.server, ":observer", has_only_tls);
 }
 
 }  // namespace topod::ctl

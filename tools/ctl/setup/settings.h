@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/join/knock.h"
+#include "server/join/messages.h"
 #include "tools/ctl/setup/installation.h"
 #include "tools/ctl/setup/new_server.h"
 
@@ -22,6 +22,6 @@ namespace topod::ctl {
 
 // Those of the member that has let it in, but for what tells places and addresses.
 [[nodiscard]] std::string newcomer_settings(const Installation& place, const NewServer& server,
-                                            const join::Welcome& welcome);
+                                            const join::JoinResponse& response);
 
 }  // namespace topod::ctl

@@ -1,6 +1,6 @@
-// A session of this server with itself, by the operator's socket. So what a thread of the server
-// reads and writes takes the way of every client's request, through a quorum. Each call waits, for
-// a limited time; one thread, which is not the loop's.
+// A client session of this server with itself, over the operator socket. Its reads and writes take
+// the same path as those of any client, through a quorum. Each call blocks, with a timeout. For one
+// thread, which must not be the event loop's.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace topod::server {
 
-class OwnSession {
+class LoopbackSession {
  public:
   // kConnectionLoss: there was no answer.
   template <class T>
@@ -24,12 +24,12 @@ class OwnSession {
     int32_t version = 0;
   };
 
-  explicit OwnSession(const std::string& socket_path);
-  ~OwnSession();
-  OwnSession(const OwnSession&) = delete;
-  OwnSession& operator=(const OwnSession&) = delete;
+  explicit LoopbackSession(const std::string& socket_path);
+  ~LoopbackSession();
+  LoopbackSession(const LoopbackSession&) = delete;
+  LoopbackSession& operator=(const LoopbackSession&) = delete;
 
-  // As it is after all that the ensemble has acknowledged.
+  // A linearizable read.
   [[nodiscard]] Answer<Node> get(std::string_view path);
   [[nodiscard]] Answer<void> set(std::string_view path, std::string_view data, int32_t version);
 

@@ -1,4 +1,4 @@
-#include "server/app/own_session.h"
+#include "server/app/loopback_session.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>
@@ -15,7 +15,7 @@ namespace {
 constexpr int32_t kPatienceS = 15;
 }  // namespace
 
-OwnSession::OwnSession(const std::string& socket_path)
+LoopbackSession::LoopbackSession(const std::string& socket_path)
     : socket_(connect_locally(socket_path).value_or(-1)) {
   const timeval patience{kPatienceS, 0};
   fcntl(socket_, F_SETFL, 0);
@@ -27,12 +27,12 @@ OwnSession::OwnSession(const std::string& socket_path)
   static_cast<void>(exchange(request));  // the first call finds out
 }
 
-OwnSession::~OwnSession() {
+LoopbackSession::~LoopbackSession() {
   static_cast<void>(call(OpCode::kCloseSession, PathRequest{}));
   if (socket_ >= 0) close(socket_);
 }
 
-OwnSession::Answer<OwnSession::Node> OwnSession::get(std::string_view path) {
+LoopbackSession::Answer<LoopbackSession::Node> LoopbackSession::get(std::string_view path) {
   if (const auto synced = call(OpCode::kSync, PathRequest{path}); !synced) {
     return tl::unexpected(synced.error());
   }
@@ -45,13 +45,13 @@ OwnSession::Answer<OwnSession::Node> OwnSession::get(std::string_view path) {
   });
 }
 
-OwnSession::Answer<void> OwnSession::set(std::string_view path, std::string_view data,
-                                         int32_t version) {
+LoopbackSession::Answer<void> LoopbackSession::set(std::string_view path, std::string_view data,
+                                                   int32_t version) {
   return call(OpCode::kSetData, SetDataRequest{path, data, version}).map([](std::string_view) {});
 }
 
 template <class Request>
-OwnSession::Answer<std::string_view> OwnSession::call(OpCode op, const Request& request) {
+LoopbackSession::Answer<std::string_view> LoopbackSession::call(OpCode op, const Request& request) {
   std::string payload;
   JuteWriter out(payload);
   RequestHeader{++xid_, static_cast<int32_t>(op)}.write(out);
@@ -65,7 +65,7 @@ OwnSession::Answer<std::string_view> OwnSession::call(OpCode op, const Request& 
   return in.rest();
 }
 
-OwnSession::Answer<std::string_view> OwnSession::exchange(std::string_view payload) {
+LoopbackSession::Answer<std::string_view> LoopbackSession::exchange(std::string_view payload) {
   std::string frame;
   JuteWriter(frame).write_buffer(payload);
   bool goes_on = send(socket_, frame.data(), frame.size(), MSG_NOSIGNAL) == std::ssize(frame);

@@ -1,4 +1,4 @@
-#include "tools/ctl/setup/knocking.h"
+#include "tools/ctl/setup/join_client.h"
 
 #include <algorithm>
 #include <array>
@@ -24,14 +24,14 @@ namespace {
 
 constexpr auto kConnectPatience = std::chrono::seconds(10);
 constexpr auto kAnswerPatience = std::chrono::seconds(60);
-constexpr auto kBetweenKnocks = std::chrono::seconds(1);
+constexpr auto kJoinRetryDelay = std::chrono::seconds(1);
 // Three small files, and the lines of the members.
-constexpr size_t kWelcomeBytesMax = size_t{4} * 1024 * 1024;
+constexpr size_t kJoinResponseBytesMax = size_t{4} * 1024 * 1024;
 
 // One connection to a port of members. Errors are sentences.
-class Doorstep {
+class JoinConnection {
  public:
-  explicit Doorstep(SSL_CTX& context) : session_(context, std::string()) {}
+  explicit JoinConnection(SSL_CTX& context) : session_(context, std::string()) {}
 
   tl::expected<void, std::string> open(const client::Address& member) {
     asio::error_code error;
@@ -100,7 +100,7 @@ class Doorstep {
   }
 
   tls::Session session_;
-  net::PeerFrameReader frames_{kWelcomeBytesMax};
+  net::PeerFrameReader frames_{kJoinResponseBytesMax};
   std::array<char, 16'384> piece_{};
   size_t received_ = 0;
   asio::error_code done_;
@@ -108,20 +108,20 @@ class Doorstep {
   asio::ip::tcp::socket socket_{io_};
 };
 
-Failure refusal_of(const std::string& address, const join::Welcome& welcome) {
-  switch (welcome.verdict) {
-    case join::Welcome::Verdict::kNotInvited:
-      return {ExitCode::kForbidden, address + ": " + welcome.why};
-    case join::Welcome::Verdict::kNoQuorum:
+Failure refusal_of(const std::string& address, const join::JoinResponse& response) {
+  switch (response.verdict) {
+    case join::JoinResponse::Verdict::kNotInvited:
+      return {ExitCode::kForbidden, address + ": " + response.why};
+    case join::JoinResponse::Verdict::kNoQuorum:
       return {ExitCode::kUnreachable, address + " has no quorum, and lets nobody in"};
-    case join::Welcome::Verdict::kAskOtherwise: return {ExitCode::kUsage, welcome.why};
-    default: return {ExitCode::kFailed, address + ": " + welcome.why};
+    case join::JoinResponse::Verdict::kAskOtherwise: return {ExitCode::kUsage, response.why};
+    default: return {ExitCode::kFailed, address + ": " + response.why};
   }
 }
 
 // Whatever the verdict is.
-Result<Admission> knock_once(const std::string& address, const join::Token& token,
-                             join::Knock knock, const std::string& key_store) {
+Result<Admission> request_join_once(const std::string& address, const join::Token& token,
+                                    join::JoinRequest request, const std::string& key_store) {
   auto members = client::parse_addresses(address);
   if (!members || members->size() != 1 || members->front().is_local()) {
     return failure(ExitCode::kUsage, "the address of a member is HOST:PORT. Copy the line again");
@@ -140,20 +140,20 @@ Result<Admission> knock_once(const std::string& address, const join::Token& toke
     return failure(ExitCode::kUsage,
                    "your own CA signs here: name this machine's certificate with --key-store");
   };
-  Doorstep doorstep(**context);
-  if (const auto opened = doorstep.open(members->front()); !opened)
+  JoinConnection connection(**context);
+  if (const auto opened = connection.open(members->front()); !opened)
     return unreachable(opened.error());
-  knock.token_id = token.id;
-  const auto answer = doorstep.ask(encode(knock, token.key, doorstep.binding()));
+  request.token_id = token.id;
+  const auto answer = connection.ask(encode(request, token.key, connection.binding()));
   if (!answer) return unreachable(answer.error());
-  auto welcome = join::decode_welcome(answer->value_or(""), token.key, doorstep.binding());
-  if (!welcome) {
+  auto response = join::decode_join_response(answer->value_or(""), token.key, connection.binding());
+  if (!response) {
     return failure(ExitCode::kForbidden,
                    address + " does not know this token: " +
-                       (knock.is_rekey ? "topoctl rekey, there, prints one that it knows"
-                                       : "it is no member of the ensemble"));
+                       (request.is_rekey ? "topoctl rekey, there, prints one that it knows"
+                                         : "it is no member of the ensemble"));
   }
-  return Admission{std::move(*welcome), doorstep.own_address()};
+  return Admission{std::move(*response), connection.own_address()};
 }
 
 }  // namespace
@@ -165,19 +165,19 @@ Result<join::Token> token_from(const std::string& word) {
   return std::move(*token);
 }
 
-Result<Admission> knock_at(const std::string& address, const join::Token& token,
-                           const join::Knock& knock, const std::string& key_store,
-                           std::chrono::seconds patience) {
+Result<Admission> request_join(const std::string& address, const join::Token& token,
+                               const join::JoinRequest& request, const std::string& key_store,
+                               std::chrono::seconds patience) {
   const auto deadline = std::chrono::steady_clock::now() + patience;
   while (true) {
-    auto admission = TRY(knock_once(address, token, knock, key_store));
-    const join::Welcome::Verdict verdict = admission.welcome.verdict;
-    if (verdict == join::Welcome::Verdict::kLetIn) return admission;
-    if (verdict != join::Welcome::Verdict::kNoQuorum ||
+    auto admission = TRY(request_join_once(address, token, request, key_store));
+    const join::JoinResponse::Verdict verdict = admission.response.verdict;
+    if (verdict == join::JoinResponse::Verdict::kAccepted) return admission;
+    if (verdict != join::JoinResponse::Verdict::kNoQuorum ||
         std::chrono::steady_clock::now() >= deadline) {
-      return tl::unexpected(refusal_of(address, admission.welcome));
+      return tl::unexpected(refusal_of(address, admission.response));
     }
-    std::this_thread::sleep_for(kBetweenKnocks);
+    std::this_thread::sleep_for(kJoinRetryDelay);
   }
 }
 
