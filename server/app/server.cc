@@ -224,12 +224,12 @@ void Server::join(recovery::OpenedData data) {
   // Frees segments at once: on a full disk the log reuses them, and a start needs some space.
   if (data.replay_from) log_->trim(*data.replay_from);
   const std::string identity = config_.data_dir + "/" + std::string(storage::kIdentityName);
-  disk_watch_.emplace(
+  disk_monitor_.emplace(
       *log_, *tree_,
-      loop::DiskWatch::Facts{.share_a_disk = config::mark_of(config_.data_dir).device ==
-                                             config::mark_of(data.log_dir).device,
-                             .replayed_from = data.replay_from.value_or(storage::LogPosition{}),
-                             .lasting_file = std::filesystem::exists(identity) ? identity : ""});
+      loop::DiskMonitor::Facts{.share_a_disk = config::mark_of(config_.data_dir).device ==
+                                               config::mark_of(data.log_dir).device,
+                               .replayed_from = data.replay_from.value_or(storage::LogPosition{}),
+                               .lasting_file = std::filesystem::exists(identity) ? identity : ""});
   loop_.emplace(loop_limits(config_), *replica_, *listener_, *log_, *tree_, clock_, entropy_);
   administration_.emplace(
       config_,
@@ -327,7 +327,7 @@ void Server::turn() {
   recorder_->turn_took(now.monotonic_us - began_us);
   const int64_t now_ms = now.monotonic_ms();
   tree_->checkpoint_if_due(*replica_, now_ms);
-  replica_->set_disk_space(disk_watch_->look(now_ms));
+  replica_->set_disk_space(disk_monitor_->look(now_ms));
 }
 
 int Server::run() {

@@ -16,12 +16,12 @@
 #include "server/app/client_access.h"
 #include "server/app/config_reader.h"
 #include "server/app/ensemble_log.h"
-#include "server/app/key_watch.h"
+#include "server/app/key_reloader.h"
 #include "server/app/member_links.h"
 #include "server/app/monitoring.h"
 #include "server/audit/audit_log.h"
 #include "server/config/config.h"
-#include "server/loop/disk_watch.h"
+#include "server/loop/disk_monitor.h"
 #include "server/loop/event_loop.h"
 #include "server/loop/heap_trimmer.h"
 #include "server/loop/log_adapter.h"
@@ -91,7 +91,7 @@ class Server {
 
   ConfigReader config_reader_;
   CertificateEnds certificate_ends_;
-  KeyWatch keys_{io_, certificate_ends_};
+  KeyReloader keys_{io_, certificate_ends_};
   std::shared_ptr<tls::PortKeys> client_keys_;  // null: no client speaks TLS
   ClientAccess access_{config_};
   std::unique_ptr<net::ClientListener> listener_;
@@ -99,7 +99,7 @@ class Server {
   std::optional<replica::Replica> replica_;
   std::unique_ptr<loop::LogAdapter> log_;
   std::unique_ptr<loop::TreeAdapter> tree_;
-  std::optional<loop::DiskWatch> disk_watch_;
+  std::optional<loop::DiskMonitor> disk_monitor_;
   std::unique_ptr<loop::LoginAdapter> logins_;  // null: everybody is believed
   std::optional<loop::EventLoop> loop_;
   std::optional<monitor::Administration> administration_;

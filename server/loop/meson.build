@@ -1,6 +1,6 @@
 # The loop and what stands between it and the disk; and who has changed what, in a file.
 loop_lib = static_library('loop',
-  'disk_watch.cc',
+  'disk_monitor.cc',
   'event_loop.cc',
   'heap_trimmer.cc',
   'log_adapter.cc',

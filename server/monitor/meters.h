@@ -13,7 +13,7 @@
 #include "server/loop/interfaces.h"
 #include "server/monitor/census.h"
 #include "server/monitor/load_meter.h"
-#include "server/monitor/lock_watch.h"
+#include "server/monitor/lock_tracker.h"
 #include "server/replica/replica.h"
 
 namespace topod::monitor {
@@ -52,7 +52,7 @@ class Meters final : public loop::Observer {
   [[nodiscard]] Census end_look();
 
   [[nodiscard]] const LoadMeter& load() const { return load_; }
-  [[nodiscard]] const LockWatch& locks() const { return locks_; }
+  [[nodiscard]] const LockTracker& locks() const { return locks_; }
 
  private:
   // False: all have been visited.
@@ -62,7 +62,7 @@ class Meters final : public loop::Observer {
 
   const replica::Replica& replica_;
   LoadMeter load_;
-  LockWatch locks_;
+  LockTracker locks_;
   Census census_;
   ConnectionId visited_;  // the last one; those of both protocols are numbered together
   size_t visits_ = 0;

@@ -13,14 +13,14 @@ std::vector<admin::LoadMetrics> load_of(const BoundedLabels<LoadMeter::Load>& la
 }
 
 // Only the leader reports current values, so that the sum over all members is right.
-std::vector<admin::LockMetrics> locks_of(const LockWatch& watch, bool is_leader, int64_t now_us) {
+std::vector<admin::LockMetrics> locks_of(const LockTracker& watch, bool is_leader, int64_t now_us) {
   std::vector<admin::LockMetrics> locks;
-  const std::vector<LockWatch::Present> present = watch.present(now_us);
+  const std::vector<LockTracker::Present> present = watch.present(now_us);
   const auto& slots = watch.labels().slots();
   locks.reserve(slots.size());
   for (size_t i = 0; i < slots.size(); ++i) {
-    const LockWatch::Figures& figures = slots[i].figures;
-    const LockWatch::Present now = is_leader ? present[i] : LockWatch::Present{};
+    const LockTracker::Figures& figures = slots[i].figures;
+    const LockTracker::Present now = is_leader ? present[i] : LockTracker::Present{};
     locks.push_back({.path = slots[i].name,
                      .wait_us = figures.wait_us,
                      .hold_us = figures.hold_us,

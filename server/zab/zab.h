@@ -22,7 +22,7 @@
 #include "server/zab/config.h"
 #include "server/zab/disk_space.h"
 #include "server/zab/election.h"
-#include "server/zab/flush_watch.h"
+#include "server/zab/flush_stall_detector.h"
 #include "server/zab/follower.h"
 #include "server/zab/history.h"
 #include "server/zab/journal.h"
@@ -190,7 +190,7 @@ class Zab {
   Zxid applicable_;             // committed and on this server's disk, as of this turn
   Zxid logged_committed_;       // watermark in the log
   bool log_watermark_ = false;  // log it in this turn even if nothing else is logged
-  FlushWatch flushes_;
+  FlushStallDetector flushes_;
   DiskSpace disk_space_ = DiskSpace::kEnough;
   bool quorum_lacks_space_ = false;  // as the leader, perhaps this server, has found
 

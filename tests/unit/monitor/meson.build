@@ -1,6 +1,6 @@
 test('monitor', executable('monitor_test',
     'load_meter_test.cc',
-    'lock_watch_test.cc',
+    'lock_tracker_test.cc',
     'namespace_quotas_test.cc',
     'quota_warning_test.cc',
     'recorder_test.cc',

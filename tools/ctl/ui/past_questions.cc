@@ -45,7 +45,7 @@ bool is_about_past(std::string_view question) {
 }
 
 Result<std::string> answer_of_past(std::string_view question, std::string_view query,
-                                   const SphereWatch& watch) {
+                                   const ToposphereMonitor& watch) {
   const auto value = [&](const char* name) { return value_in_query(query, name).value_or(""); };
   const std::string ensemble = value("ensemble");
   const auto round = watch.members(ensemble);

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "tools/ctl/ui/sphere_watch.h"
+#include "tools/ctl/ui/toposphere_monitor.h"
 
 namespace topod::ctl::ui {
 
@@ -13,6 +13,6 @@ namespace topod::ctl::ui {
 // figures. "top": the clients of the minute of `at`. "record": the download.
 [[nodiscard]] bool is_about_past(std::string_view question);
 [[nodiscard]] Result<std::string> answer_of_past(std::string_view question, std::string_view query,
-                                                 const SphereWatch& watch);
+                                                 const ToposphereMonitor& watch);
 
 }  // namespace topod::ctl::ui

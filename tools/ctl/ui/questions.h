@@ -11,7 +11,7 @@
 
 #include "server/http/answer.h"
 #include "server/http/request.h"
-#include "tools/ctl/ui/sphere_watch.h"
+#include "tools/ctl/ui/toposphere_monitor.h"
 
 namespace topod::ctl::ui {
 
@@ -35,7 +35,8 @@ class DecodedValues {
 
 class TreeQuestions {
  public:
-  TreeQuestions(const SphereWatch& watch, bool can_write) : watch_(watch), can_write_(can_write) {}
+  TreeQuestions(const ToposphereMonitor& watch, bool can_write)
+      : watch_(watch), can_write_(can_write) {}
 
   // Nothing: there is no such question.
   [[nodiscard]] std::optional<http::Answer> answer(const http::Request& request) const;
@@ -45,7 +46,7 @@ class TreeQuestions {
   [[nodiscard]] Result<Json> change(const http::Request& request) const;
   [[nodiscard]] Json search(const std::string& words) const;
 
-  const SphereWatch& watch_;
+  const ToposphereMonitor& watch_;
   const bool can_write_;
   mutable DecodedValues values_;
 };

@@ -17,7 +17,7 @@
 #include "tools/ctl/ui/board.h"
 #include "tools/ctl/ui/questions.h"
 #include "tools/ctl/ui/site.h"
-#include "tools/ctl/ui/sphere_watch.h"
+#include "tools/ctl/ui/toposphere_monitor.h"
 
 namespace topod::ctl::ui {
 
@@ -117,7 +117,7 @@ BrowserFile::~BrowserFile() {
 Result<int> run_ui(Context& context, const UiOptions& options) {
   const HeldSignals signals;  // before any thread
   Board board;
-  const auto watch = TRY(SphereWatch::start(context, board, options.can_write));
+  const auto watch = TRY(ToposphereMonitor::start(context, board, options.can_write));
   const TreeQuestions questions(*watch, options.can_write);
   const auto site =
       TRY(Site::open({options.port, options.assets, options.can_write}, board,

@@ -1,5 +1,5 @@
-// Follows a whole toposphere and writes on the board what the page shows of it: one copy of the
-// znodes and one watch on the servers for each ensemble, and a thread that judges what they bring.
+// Monitors a whole toposphere and publishes on the board what the page shows. Each ensemble has a
+// copy of its znodes and a poller of its servers, and one thread evaluates their results.
 #pragma once
 
 #include <condition_variable>
@@ -17,23 +17,24 @@
 #include "tools/ctl/ui/changes.h"
 #include "tools/ctl/ui/figures.h"
 #include "tools/ctl/ui/incidents.h"
-#include "tools/ctl/ui/member_watch.h"
+#include "tools/ctl/ui/member_poller.h"
 #include "tools/ctl/ui/tree_copy.h"
 
 namespace topod::ctl::ui {
 
-class SphereWatch {
+class ToposphereMonitor {
  public:
-  // From now on the context belongs to the watch.
-  [[nodiscard]] static Result<std::unique_ptr<SphereWatch>> start(Context& context, Board& board,
-                                                                  bool can_write);
-  ~SphereWatch();
-  SphereWatch(const SphereWatch&) = delete;
-  SphereWatch& operator=(const SphereWatch&) = delete;
+  // The monitor takes over the context.
+  [[nodiscard]] static Result<std::unique_ptr<ToposphereMonitor>> start(Context& context,
+                                                                        Board& board,
+                                                                        bool can_write);
+  ~ToposphereMonitor();
+  ToposphereMonitor(const ToposphereMonitor&) = delete;
+  ToposphereMonitor& operator=(const ToposphereMonitor&) = delete;
 
   // Any thread. Null: there is no such ensemble, or none yet.
   [[nodiscard]] std::shared_ptr<TreeCopy> tree(const std::string& ensemble) const;
-  [[nodiscard]] std::optional<MemberWatch::Round> members(const std::string& ensemble) const;
+  [[nodiscard]] std::optional<MemberPoller::Round> members(const std::string& ensemble) const;
   [[nodiscard]] std::vector<std::string> ensembles() const;
 
  private:
@@ -42,7 +43,7 @@ class SphereWatch {
     std::string addresses;
     std::string root;  // of its topology
     std::shared_ptr<TreeCopy> tree;
-    std::unique_ptr<MemberWatch> watch;
+    std::unique_ptr<MemberPoller> poller;
 
     uint64_t tree_seen = 0;  // versions that were judged
     uint64_t round_seen = 0;
@@ -54,7 +55,7 @@ class SphereWatch {
     uint64_t records_seen = 0;
   };
 
-  SphereWatch(Context& context, Board& board, std::string root);
+  ToposphereMonitor(Context& context, Board& board, std::string root);
   [[nodiscard]] Result<std::unique_ptr<Ensemble>> open(const std::string& name,
                                                        const std::string& root,
                                                        Result<client::Options> options);

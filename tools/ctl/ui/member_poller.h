@@ -1,5 +1,5 @@
-// The servers of one ensemble, asked again and again how they are. It has a thread of its own; any
-// thread may ask for what they said last.
+// Polls the status of the servers of one ensemble on its own thread. Any thread may read the latest
+// round.
 #pragma once
 
 #include <atomic>
@@ -18,16 +18,16 @@
 
 namespace topod::ctl::ui {
 
-class MemberWatch {
+class MemberPoller {
  public:
-  // `on_change` is called on the thread of the watch, after each round, and must not wait.
-  MemberWatch(std::vector<client::Address> servers, std::shared_ptr<client::Tls> tls,
-              std::function<void()> on_change);
-  ~MemberWatch();
-  MemberWatch(const MemberWatch&) = delete;
-  MemberWatch& operator=(const MemberWatch&) = delete;
+  // `on_change` is called on the poller's thread after each round, and must not block.
+  MemberPoller(std::vector<client::Address> servers, std::shared_ptr<client::Tls> tls,
+               std::function<void()> on_change);
+  ~MemberPoller();
+  MemberPoller(const MemberPoller&) = delete;
+  MemberPoller& operator=(const MemberPoller&) = delete;
 
-  // Its end begins, and the destructor waits for it: several can end together.
+  // Asks the thread to stop without waiting, so that several pollers can stop together.
   void end() { is_ended_ = true; }
 
   using Records = std::vector<past::Record>;

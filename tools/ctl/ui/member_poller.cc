@@ -1,4 +1,4 @@
-#include "tools/ctl/ui/member_watch.h"
+#include "tools/ctl/ui/member_poller.h"
 
 #include <algorithm>
 #include <chrono>
@@ -37,24 +37,24 @@ SessionPlaces places_of(const std::vector<MemberReport>& reports, const client::
 
 }  // namespace
 
-MemberWatch::MemberWatch(std::vector<client::Address> servers, std::shared_ptr<client::Tls> tls,
-                         std::function<void()> on_change)
+MemberPoller::MemberPoller(std::vector<client::Address> servers, std::shared_ptr<client::Tls> tls,
+                           std::function<void()> on_change)
     : servers_(std::move(servers)),
       tls_(std::move(tls)),
       on_change_(std::move(on_change)),
       thread_([this] { run(); }) {}
 
-MemberWatch::~MemberWatch() {
+MemberPoller::~MemberPoller() {
   is_ended_ = true;
   thread_.join();
 }
 
-MemberWatch::Round MemberWatch::last() const {
+MemberPoller::Round MemberPoller::last() const {
   const std::scoped_lock guard(mutex_);
   return last_;
 }
 
-MemberWatch::Records MemberWatch::ask_records(const std::vector<MemberReport>& reports) {
+MemberPoller::Records MemberPoller::ask_records(const std::vector<MemberReport>& reports) {
   const auto ask = [&](int64_t since_ms) {
     return past::read_records(past::ask_past(reports, since_ms, {kAnswerMs, tls_.get()}));
   };
@@ -84,7 +84,7 @@ MemberWatch::Records MemberWatch::ask_records(const std::vector<MemberReport>& r
   return records;
 }
 
-void MemberWatch::follow_records(Round& round) {
+void MemberPoller::follow_records(Round& round) {
   if (asking_.valid() && asking_.wait_for(milliseconds(0)) == std::future_status::ready) {
     round.records = std::make_shared<Records>(asking_.get());
     ++round.records_number;
@@ -95,7 +95,7 @@ void MemberWatch::follow_records(Round& round) {
                        [this, reports = round.reports] { return ask_records(reports); });
 }
 
-void MemberWatch::run() {
+void MemberPoller::run() {
   Round round;
   round.tls = tls_;
   while (!is_ended_) {

@@ -1,4 +1,4 @@
-#include "server/monitor/lock_watch.h"
+#include "server/monitor/lock_tracker.h"
 
 #include <gmock/gmock.h>
 
@@ -16,9 +16,9 @@ namespace {
 constexpr int32_t kEphemeralSequential = static_cast<int32_t>(CreateMode::kEphemeralSequential);
 constexpr int64_t kSecond = 1'000'000;
 
-class LockWatchTest : public testing::Test {
+class LockTrackerTest : public testing::Test {
  protected:
-  LockWatchTest() {
+  LockTrackerTest() {
     for (const char* path : {"/l", "/l/q"}) {
       EXPECT_EQ(driver_.write(state::create(path)), ErrorCode::kOk);
     }
@@ -40,16 +40,16 @@ class LockWatchTest : public testing::Test {
     EXPECT_EQ(driver_.write(state::remove(path)), ErrorCode::kOk);
     look();
   }
-  LockWatch::Figures figures() const {
+  LockTracker::Figures figures() const {
     for (const auto& slot : watch_.labels().slots()) {
       if (slot.name == "/l") return slot.figures;
     }
     return {};
   }
-  LockWatch::Present present() const {
-    const std::vector<LockWatch::Present> all = watch_.present(now_us_);
-    LockWatch::Present sum;
-    for (const LockWatch::Present& each : all) {
+  LockTracker::Present present() const {
+    const std::vector<LockTracker::Present> all = watch_.present(now_us_);
+    LockTracker::Present sum;
+    for (const LockTracker::Present& each : all) {
       sum.holders += each.holders;
       sum.waiters += each.waiters;
       sum.longest_wait_us = std::max(sum.longest_wait_us, each.longest_wait_us);
@@ -59,12 +59,12 @@ class LockWatchTest : public testing::Test {
   }
 
   state::EtcdDriver driver_;
-  LockWatch watch_{1};
+  LockTracker watch_{1};
   bool counts_ = true;
   int64_t now_us_ = 100 * kSecond;
 };
 
-TEST_F(LockWatchTest, WaitAndHoldAreMeasuredFromCreationToGrantToDeletion) {
+TEST_F(LockTrackerTest, WaitAndHoldAreMeasuredFromCreationToGrantToDeletion) {
   const std::string first = contend("lock-");
   EXPECT_EQ(figures().wait_us.count(), 1U);  // at once
   const std::string second = contend("lock-");
@@ -82,7 +82,7 @@ TEST_F(LockWatchTest, WaitAndHoldAreMeasuredFromCreationToGrantToDeletion) {
   EXPECT_EQ(present().holders, 0U);
 }
 
-TEST_F(LockWatchTest, WhoGivesUpWaitingIsNeitherReleasedNorMeasured) {
+TEST_F(LockTrackerTest, WhoGivesUpWaitingIsNeitherReleasedNorMeasured) {
   contend("lock-");
   const std::string second = contend("lock-");
   leave(second);
@@ -91,7 +91,7 @@ TEST_F(LockWatchTest, WhoGivesUpWaitingIsNeitherReleasedNorMeasured) {
   EXPECT_EQ(figures().wait_us.count(), 1U);
 }
 
-TEST_F(LockWatchTest, ALockThatGoesWithItsSessionIsLost) {
+TEST_F(LockTrackerTest, ALockThatGoesWithItsSessionIsLost) {
   contend("lock-");
   driver_.close_session(driver_.session, driver_.connection);
   look();
@@ -99,7 +99,7 @@ TEST_F(LockWatchTest, ALockThatGoesWithItsSessionIsLost) {
   EXPECT_EQ(figures().released, 0U);
 }
 
-TEST_F(LockWatchTest, ALockWhoseLeaseIsGivenBackIsReleasedAndOneWhoseLeaseRunsOutIsLost) {
+TEST_F(LockTrackerTest, ALockWhoseLeaseIsGivenBackIsReleasedAndOneWhoseLeaseRunsOutIsLost) {
   const auto lock = [&] {
     const int64_t lease = driver_.grant();
     EXPECT_EQ(driver_.put("/l/q/locks/" + std::to_string(lease), "", lease), "");
@@ -119,7 +119,7 @@ TEST_F(LockWatchTest, ALockWhoseLeaseIsGivenBackIsReleasedAndOneWhoseLeaseRunsOu
   EXPECT_EQ(figures().lost, 1U);
 }
 
-TEST_F(LockWatchTest, PlacesThatAreNamedAfterTheirLeasesAreContenders) {
+TEST_F(LockTrackerTest, PlacesThatAreNamedAfterTheirLeasesAreContenders) {
   for (int i = 0; i < 2; ++i) {
     const int64_t lease = driver_.grant();
     std::ostringstream key;
@@ -131,7 +131,7 @@ TEST_F(LockWatchTest, PlacesThatAreNamedAfterTheirLeasesAreContenders) {
   EXPECT_EQ(present().waiters, 1U);
 }
 
-TEST_F(LockWatchTest, ReadersShareUntilTheFirstWriter) {
+TEST_F(LockTrackerTest, ReadersShareUntilTheFirstWriter) {
   const std::string reader = contend("read-");
   contend("read-");
   const std::string writer = contend("write-");
@@ -145,7 +145,7 @@ TEST_F(LockWatchTest, ReadersShareUntilTheFirstWriter) {
   EXPECT_EQ(present().waiters, 0U);
 }
 
-TEST_F(LockWatchTest, ReadersAreKnownByTheNamesOfTheRecipes) {
+TEST_F(LockTrackerTest, ReadersAreKnownByTheNamesOfTheRecipes) {
   const std::vector<std::pair<std::string, bool>> shared_by_prefix = {
       {"read-", true},         {"_c_0a1b-read-", true}, {"_c_0a1b-__READ__", true},
       {"0a1b__rlock__", true}, {"thread-", false},      {"spread-", false},
@@ -159,7 +159,7 @@ TEST_F(LockWatchTest, ReadersAreKnownByTheNamesOfTheRecipes) {
   }
 }
 
-TEST_F(LockWatchTest, OtherZnodesAreNoContenders) {
+TEST_F(LockTrackerTest, OtherZnodesAreNoContenders) {
   EXPECT_EQ(driver_.write(state::create("/l/q/plain", "",
                                         {.flags = static_cast<int32_t>(CreateMode::kEphemeral)})),
             ErrorCode::kOk);
@@ -170,7 +170,7 @@ TEST_F(LockWatchTest, OtherZnodesAreNoContenders) {
   EXPECT_EQ(present().holders, 0U);
 }
 
-TEST_F(LockWatchTest, AFollowerSeesButDoesNotCount) {
+TEST_F(LockTrackerTest, AFollowerSeesButDoesNotCount) {
   counts_ = false;
   const std::string first = contend("lock-");
   now_us_ += kSecond;
@@ -180,10 +180,10 @@ TEST_F(LockWatchTest, AFollowerSeesButDoesNotCount) {
   EXPECT_EQ(figures().hold_us.sum(), kSecond);
 }
 
-TEST_F(LockWatchTest, WhatIsFoundAtTheStartIsFollowedButNotMeasured) {
+TEST_F(LockTrackerTest, WhatIsFoundAtTheStartIsFollowedButNotMeasured) {
   const std::string first = contend("lock-");
   contend("lock-");
-  LockWatch late(1);
+  LockTracker late(1);
   late.restart(driver_.state, now_us_);
   watch_ = std::move(late);
   EXPECT_EQ(present().holders, 1U);
@@ -198,9 +198,9 @@ TEST_F(LockWatchTest, WhatIsFoundAtTheStartIsFollowedButNotMeasured) {
   EXPECT_EQ(present().holders, 1U);
 }
 
-TEST_F(LockWatchTest, MoreContendersThanCanBeFollowedAreCounted) {
+TEST_F(LockTrackerTest, MoreContendersThanCanBeFollowedAreCounted) {
   constexpr size_t kMax = 5;
-  watch_ = LockWatch(1, kMax);
+  watch_ = LockTracker(1, kMax);
   for (size_t i = 0; i < kMax + 3; ++i) contend("lock-");
   EXPECT_EQ(present().holders + present().waiters, kMax);
   EXPECT_EQ(watch_.not_followed(), 3U);

@@ -1,5 +1,5 @@
-// Keeps the TLS keys of ports up to date with their files. These are read on a thread of its own,
-// for a disk may hang; everything else happens on the loop's thread.
+// Reloads the TLS keys of the ports when their files change. The files are read on a separate
+// thread, because a disk may hang. Everything else runs on the event loop.
 #pragma once
 
 #include <condition_variable>
@@ -17,19 +17,19 @@
 
 namespace topod::server {
 
-class KeyWatch {
+class KeyReloader {
  public:
-  // `ends` hears when a port's files end, and whether its files can be used.
-  KeyWatch(asio::io_context& loop, CertificateEnds& ends) : loop_(loop), ends_(ends) {}
-  ~KeyWatch() { stop(); }
-  KeyWatch(const KeyWatch&) = delete;
-  KeyWatch& operator=(const KeyWatch&) = delete;
+  // `ends` is told when a port's certificates expire, and whether its files are usable.
+  KeyReloader(asio::io_context& loop, CertificateEnds& ends) : loop_(loop), ends_(ends) {}
+  ~KeyReloader() { stop(); }
+  KeyReloader(const KeyReloader&) = delete;
+  KeyReloader& operator=(const KeyReloader&) = delete;
 
-  // Before `start`. `renewed` is called when sessions that begin now have other keys, or trust
-  // others.
+  // Call before `start`. `renewed` is called when new TLS sessions use other keys or another trust
+  // store.
   void add(std::string port, std::shared_ptr<tls::PortKeys> keys, std::function<void()> renewed);
   void start();
-  // Looks at the files now, and not only every ten seconds.
+  // Checks the files now, in addition to the check every ten seconds.
   void look();
   void stop();
 

@@ -1,10 +1,10 @@
-// Watches who waits for and holds locks. The locks and elections of ZooKeeper's recipes are queues:
-// directories of sequential ephemeral znodes, where the oldest holds the lock (or, of shared locks,
-// all that are older than the first exclusive one). So every sequential ephemeral znode counts as a
-// contender, and so does every one that is named after its lease, as in etcd's recipes; members of
-// a group that use such names appear to wait for ever.
+// Tracks the holders and waiters of locks. The locks and elections of ZooKeeper's recipes are
+// directories of sequential ephemeral znodes, in which the oldest znode holds the lock (for a
+// shared lock, all that are older than the first exclusive one). So every sequential ephemeral
+// znode counts as a contender, as does every znode that is named after its lease, as in etcd's
+// recipes. Members of a group that use such names appear to wait forever.
 //
-// Reads the state's changes only. Loop thread only. Times are monotonic, in microseconds.
+// Reads only the state's changes. Loop thread only. Times are monotonic, in microseconds.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@
 
 namespace topod::monitor {
 
-class LockWatch {
+class LockTracker {
  public:
   struct Figures {
     Histogram wait_us;
@@ -42,7 +42,7 @@ class LockWatch {
   static constexpr size_t kContendersMax = 16'384;
 
   // `path_depth`: leading components of a queue's path that form its label; at least 1.
-  explicit LockWatch(int path_depth, size_t contenders_max = kContendersMax)
+  explicit LockTracker(int path_depth, size_t contenders_max = kContendersMax)
       : path_depth_(path_depth), contenders_max_(contenders_max), labels_(kPrefixesMax) {}
 
   // The state was replaced: reads all of it. Since when its contenders wait is unknown and not

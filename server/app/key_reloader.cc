@@ -1,4 +1,4 @@
-#include "server/app/key_watch.h"
+#include "server/app/key_reloader.h"
 
 #include <chrono>
 #include <ctime>
@@ -14,23 +14,23 @@ namespace {
 constexpr auto kLookPeriod = std::chrono::seconds(10);
 }  // namespace
 
-void KeyWatch::add(std::string port, std::shared_ptr<tls::PortKeys> keys,
-                   std::function<void()> renewed) {
+void KeyReloader::add(std::string port, std::shared_ptr<tls::PortKeys> keys,
+                      std::function<void()> renewed) {
   ends_.note(port, keys->expiry(), std::time(nullptr));
   ports_.push_back({std::move(port), std::move(keys), std::move(renewed)});
 }
 
-void KeyWatch::start() {
+void KeyReloader::start() {
   if (!ports_.empty()) thread_ = std::thread([this] { run(); });
 }
 
-void KeyWatch::look() {
+void KeyReloader::look() {
   const std::lock_guard lock(mutex_);
   is_asked_ = true;
   wake_.notify_one();
 }
 
-void KeyWatch::stop() {
+void KeyReloader::stop() {
   {
     const std::lock_guard lock(mutex_);
     is_stopping_ = true;
@@ -39,7 +39,7 @@ void KeyWatch::stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-void KeyWatch::run() {
+void KeyReloader::run() {
   std::unique_lock lock(mutex_);
   while (true) {
     wake_.wait_for(lock, kLookPeriod, [this] { return is_stopping_ || is_asked_; });
@@ -58,7 +58,7 @@ void KeyWatch::run() {
 }
 
 // A look that finds the files unchanged changes nothing, not even that they cannot be used.
-void KeyWatch::looked(Port& port, const Look& look) {
+void KeyReloader::looked(Port& port, const Look& look) {
   if (!look.error.empty()) {
     system::log_error("tls", "new keys cannot be used, the old ones stay in use",
                       {{"port", port.name}, {"why", look.error}});

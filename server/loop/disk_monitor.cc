@@ -1,4 +1,4 @@
-#include "server/loop/disk_watch.h"
+#include "server/loop/disk_monitor.h"
 
 #include <algorithm>
 
@@ -37,7 +37,7 @@ void tell(zab::DiskSpace space) {
 
 }  // namespace
 
-zab::DiskSpace DiskWatch::look(int64_t now_ms) {
+zab::DiskSpace DiskMonitor::look(int64_t now_ms) {
   if (!tree_.is_full()) tree_had_space_ms_ = now_ms;
   free_log(now_ms);
   look_for_data(now_ms);
@@ -54,7 +54,7 @@ zab::DiskSpace DiskWatch::look(int64_t now_ms) {
 }
 
 // What is kept for peers beyond what a restart needs.
-void DiskWatch::free_log(int64_t now_ms) {
+void DiskMonitor::free_log(int64_t now_ms) {
   const bool tree_needs_it = tree_.is_full() && facts_.share_a_disk;
   if (!tree_needs_it && !log_.is_full()) return;
   const storage::LogPosition keep = std::max(facts_.replayed_from, tree_.durable_position());
@@ -68,7 +68,7 @@ void DiskWatch::free_log(int64_t now_ms) {
   }
 }
 
-void DiskWatch::look_for_data(int64_t now_ms) {
+void DiskMonitor::look_for_data(int64_t now_ms) {
   if (are_data_gone_ || facts_.lasting_file.empty() || now_ms - looked_ms_ < kLookAgainMs) return;
   looked_ms_ = now_ms;
   const auto exists = storage::posix_file_system().exists(facts_.lasting_file);
@@ -81,7 +81,7 @@ void DiskWatch::look_for_data(int64_t now_ms) {
               {{"missing", facts_.lasting_file}});
 }
 
-zab::DiskSpace DiskWatch::found(int64_t now_ms) const {
+zab::DiskSpace DiskMonitor::found(int64_t now_ms) const {
   const bool may_find_space =
       tree_.is_full() && !tree_.is_overrun() && now_ms - tree_had_space_ms_ < kFreedMs;
   return may_find_space ? log_.disk_space() : std::max(log_.disk_space(), tree_.disk_space());

@@ -1,11 +1,11 @@
-// Watches how full the disks are, and decides what is refused for it. Loop thread only.
+// Monitors free disk space and decides which requests are refused for lack of it. Loop thread only.
 //
-// The stored tree comes first: log segments are freed only after a checkpoint, so a full disk of
-// the tree stops writes just as a full disk of the log does. Therefore, where both share a disk,
-// the log gives way, and keeps no more than a restart needs.
+// Log segments are freed only after a checkpoint, so a full disk under the stored tree stops writes
+// just as a full disk under the log does. If both share a disk, the log therefore shrinks to what a
+// restart needs.
 //
-// Files that somebody has removed can still be written, and are gone at the next start: then writes
-// are refused as on a full disk.
+// Deleted files can still be written, but are gone after a restart. If the data files have been
+// deleted, writes are refused as on a full disk.
 #pragma once
 
 #include <cstdint>
@@ -18,14 +18,14 @@
 
 namespace topod::loop {
 
-class DiskWatch {
+class DiskMonitor {
  public:
   struct Facts {
     bool share_a_disk = false;           // log and tree
     storage::LogPosition replayed_from;  // at the start
     std::string lasting_file;  // is there as long as the data are; empty: nobody looks for it
   };
-  DiskWatch(LogAdapter& log, TreeAdapter& tree, const Facts& facts)
+  DiskMonitor(LogAdapter& log, TreeAdapter& tree, const Facts& facts)
       : log_(log), tree_(tree), facts_(facts) {}
 
   // To be called in every turn.

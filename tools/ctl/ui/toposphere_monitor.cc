@@ -1,4 +1,4 @@
-#include "tools/ctl/ui/sphere_watch.h"
+#include "tools/ctl/ui/toposphere_monitor.h"
 
 #include <algorithm>
 #include <chrono>
@@ -39,25 +39,25 @@ Json options_of(const GlobalOptions& options) {
 
 }  // namespace
 
-Result<std::unique_ptr<SphereWatch>> SphereWatch::start(Context& context, Board& board,
-                                                        bool can_write) {
+Result<std::unique_ptr<ToposphereMonitor>> ToposphereMonitor::start(Context& context, Board& board,
+                                                                    bool can_write) {
   const auto root = TRY(context.root());
   const auto name = TRY(context.sphere_name());
-  std::unique_ptr<SphereWatch> watch(new SphereWatch(context, board, root));
-  watch->global_ = TRY(watch->open(kGlobal, root, context.session_options()));
+  std::unique_ptr<ToposphereMonitor> poller(new ToposphereMonitor(context, board, root));
+  poller->global_ = TRY(poller->open(kGlobal, root, context.session_options()));
   board.put("hello", {{"type", "hello"},
                       {"sphere", name.empty() ? "toposphere" : name},
                       {"options", options_of(context.options())},
                       {"root", root},
                       {"version", config::topod_version()},
                       {"write", can_write},
-                      {"now", watch->began_ms_},
-                      {"watching_since", watch->began_ms_}});
-  watch->thread_ = std::thread([self = watch.get()] { self->run(); });
-  return watch;
+                      {"now", poller->began_ms_},
+                      {"watching_since", poller->began_ms_}});
+  poller->thread_ = std::thread([self = poller.get()] { self->run(); });
+  return poller;
 }
 
-SphereWatch::SphereWatch(Context& context, Board& board, std::string root)
+ToposphereMonitor::ToposphereMonitor(Context& context, Board& board, std::string root)
     : context_(context),
       board_(board),
       root_(std::move(root)),
@@ -65,7 +65,7 @@ SphereWatch::SphereWatch(Context& context, Board& board, std::string root)
       changes_(began_ms_),
       memory_(began_ms_) {}
 
-SphereWatch::~SphereWatch() {
+ToposphereMonitor::~ToposphereMonitor() {
   {
     const std::scoped_lock guard(mutex_);
     is_ended_ = true;
@@ -74,15 +74,14 @@ SphereWatch::~SphereWatch() {
   if (thread_.joinable()) thread_.join();
   const auto end = [](const Ensemble& one) {
     one.tree->end();
-    one.watch->end();
+    one.poller->end();
   };
   for (const auto& [name, cell] : cells_) end(*cell);
   if (global_) end(*global_);
 }
 
-Result<std::unique_ptr<SphereWatch::Ensemble>> SphereWatch::open(const std::string& name,
-                                                                 const std::string& root,
-                                                                 Result<client::Options> options) {
+Result<std::unique_ptr<ToposphereMonitor::Ensemble>> ToposphereMonitor::open(
+    const std::string& name, const std::string& root, Result<client::Options> options) {
   if (!options) return tl::unexpected(options.error());
   auto addresses = client::parse_addresses(options->servers);
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
@@ -90,13 +89,13 @@ Result<std::unique_ptr<SphereWatch::Ensemble>> SphereWatch::open(const std::stri
   made->name = made->queues.ensemble = made->judged.name = name;
   made->addresses = options->servers;
   made->root = root;
-  made->watch =
-      std::make_unique<MemberWatch>(std::move(*addresses), options->tls, [this] { wake(); });
+  made->poller =
+      std::make_unique<MemberPoller>(std::move(*addresses), options->tls, [this] { wake(); });
   made->tree = std::make_shared<TreeCopy>(std::move(*options), [this] { wake(); });
   return made;
 }
 
-void SphereWatch::wake() {
+void ToposphereMonitor::wake() {
   {
     const std::scoped_lock guard(mutex_);
     is_due_ = true;
@@ -104,22 +103,22 @@ void SphereWatch::wake() {
   woken_.notify_all();
 }
 
-std::shared_ptr<TreeCopy> SphereWatch::tree(const std::string& ensemble) const {
+std::shared_ptr<TreeCopy> ToposphereMonitor::tree(const std::string& ensemble) const {
   const std::scoped_lock guard(mutex_);
   if (ensemble == kGlobal) return global_->tree;
   const auto found = cells_.find(ensemble);
   return found == cells_.end() ? nullptr : found->second->tree;
 }
 
-std::optional<MemberWatch::Round> SphereWatch::members(const std::string& ensemble) const {
+std::optional<MemberPoller::Round> ToposphereMonitor::members(const std::string& ensemble) const {
   const std::scoped_lock guard(mutex_);
-  if (ensemble == kGlobal) return global_->watch->last();
+  if (ensemble == kGlobal) return global_->poller->last();
   const auto found = cells_.find(ensemble);
   if (found == cells_.end()) return std::nullopt;
-  return found->second->watch->last();
+  return found->second->poller->last();
 }
 
-std::vector<std::string> SphereWatch::ensembles() const {
+std::vector<std::string> ToposphereMonitor::ensembles() const {
   const std::scoped_lock guard(mutex_);
   std::vector<std::string> names = {kGlobal};
   for (const auto& [name, cell] : cells_) names.push_back(name);
@@ -128,7 +127,7 @@ std::vector<std::string> SphereWatch::ensembles() const {
 
 // ---- the thread --------------------------------------------------------------------------------
 
-void SphereWatch::run() {
+void ToposphereMonitor::run() {
   while (true) {
     {
       std::unique_lock guard(mutex_);
@@ -150,14 +149,14 @@ void SphereWatch::run() {
 }
 
 // Who looks at a part of the tree asks for it again.
-void SphereWatch::put_tree(const Ensemble& one) {
+void ToposphereMonitor::put_tree(const Ensemble& one) {
   board_.put("tree " + one.name, {{"type", "tree"},
                                   {"ensemble", one.name},
                                   {"version", one.tree_seen},
                                   {"znodes", one.tree->size()}});
 }
 
-bool SphereWatch::look_at_global() {
+bool ToposphereMonitor::look_at_global() {
   const uint64_t version = global_->tree->version();
   if (version == global_->tree_seen) return false;
   global_->tree_seen = version;
@@ -173,7 +172,7 @@ bool SphereWatch::look_at_global() {
 }
 
 // Cells come and go, and may move to other servers.
-void SphereWatch::follow_cells() {
+void ToposphereMonitor::follow_cells() {
   for (const auto& [name, view] : topology_.cells) {
     const auto known = cells_.find(name);
     const bool is_same = known != cells_.end() && known->second->addresses == view.servers &&
@@ -204,7 +203,7 @@ void SphereWatch::follow_cells() {
   board_.put("cells", {{"type", "cells"}, {"list", std::move(names)}});
 }
 
-bool SphereWatch::look_at_cell(Ensemble& cell) {
+bool ToposphereMonitor::look_at_cell(Ensemble& cell) {
   const uint64_t version = cell.tree->version();
   if (version == cell.tree_seen) return false;
   cell.tree_seen = version;
@@ -221,16 +220,17 @@ bool SphereWatch::look_at_cell(Ensemble& cell) {
   return true;
 }
 
-void SphereWatch::look_at_queues(Ensemble& one, const std::vector<Znode>& znodes) {
+void ToposphereMonitor::look_at_queues(Ensemble& one, const std::vector<Znode>& znodes) {
   std::vector<Queue> queues = find_queues(znodes);
   note_past_holds(one.name, one.queues.queues, queues);
   one.queues.queues = std::move(queues);
-  one.watch->want_places(!one.queues.queues.empty());
+  one.poller->want_places(!one.queues.queues.empty());
   changes_.take("queues " + one.name, facts_of(root_, one.queues), wall_ms());
 }
 
-void SphereWatch::note_past_holds(const std::string& ensemble, const std::vector<Queue>& before,
-                                  const std::vector<Queue>& now) {
+void ToposphereMonitor::note_past_holds(const std::string& ensemble,
+                                        const std::vector<Queue>& before,
+                                        const std::vector<Queue>& now) {
   const int64_t now_ms = wall_ms();
   const auto holds = [&](const std::string& znode) {
     return std::any_of(now.begin(), now.end(), [&](const Queue& queue) {
@@ -251,8 +251,8 @@ void SphereWatch::note_past_holds(const std::string& ensemble, const std::vector
   std::erase_if(past_holds_, [](const auto& entry) { return entry.second.empty(); });
 }
 
-bool SphereWatch::look_at_members(Ensemble& one) {
-  MemberWatch::Round round = one.watch->last();
+bool ToposphereMonitor::look_at_members(Ensemble& one) {
+  MemberPoller::Round round = one.poller->last();
   if (round.number == one.round_seen) return false;
   one.round_seen = round.number;
   const bool was_silent = one.judged.members.silent_since_ms() != 0;
@@ -274,7 +274,7 @@ bool SphereWatch::look_at_members(Ensemble& one) {
   return true;
 }
 
-Topology SphereWatch::whole_topology() const {
+Topology ToposphereMonitor::whole_topology() const {
   Topology whole = topology_;
   for (const auto& [name, cell] : cells_) {
     const auto place = whole.cells.find(name);
@@ -294,7 +294,7 @@ Topology SphereWatch::whole_topology() const {
   return whole;
 }
 
-void SphereWatch::judge() {
+void ToposphereMonitor::judge() {
   std::vector<EnsembleQueues> queues = {global_->queues};
   std::vector<JudgedEnsemble> judged = {global_->judged};
   const auto is_heard = [](const Ensemble& one) {

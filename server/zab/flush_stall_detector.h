@@ -1,4 +1,4 @@
-// Notices that the log does not become durable. Pure; times are monotonic, in milliseconds.
+// Detects that log records do not become durable. Pure. Times are monotonic, in milliseconds.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace topod::zab {
 
-class FlushWatch {
+class FlushStallDetector {
  public:
   void appended(int64_t now_ms) {
     if (pending_since_ms_ < 0) pending_since_ms_ = now_ms;

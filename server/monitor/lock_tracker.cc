@@ -1,4 +1,4 @@
-#include "server/monitor/lock_watch.h"
+#include "server/monitor/lock_tracker.h"
 
 #include <algorithm>
 #include <charconv>
@@ -41,7 +41,7 @@ bool is_contender(const state::Tree& tree, state::NodeSlot slot) {
 
 }  // namespace
 
-void LockWatch::restart(const state::State& state, int64_t now_us) {
+void LockTracker::restart(const state::State& state, int64_t now_us) {
   for (const auto& [directory, queue] : queues_) labels_.release(queue.label);
   queues_.clear();
   parents_.clear();
@@ -58,8 +58,8 @@ void LockWatch::restart(const state::State& state, int64_t now_us) {
   }
 }
 
-void LockWatch::changed(const state::State& state, const state::Changes& changes, bool counts,
-                        int64_t now_us) {
+void LockTracker::changed(const state::State& state, const state::Changes& changes, bool counts,
+                          int64_t now_us) {
   const state::Tree& tree = state.tree;
   for (const NodeId id : changes.nodes) {
     const state::NodeSlot slot = tree.by_id(id);
@@ -73,8 +73,8 @@ void LockWatch::changed(const state::State& state, const state::Changes& changes
   }
 }
 
-void LockWatch::appeared(const state::State& state, state::NodeSlot slot, int64_t now_us,
-                         Since since, bool counts) {
+void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int64_t now_us,
+                           Since since, bool counts) {
   if (parents_.size() >= contenders_max_) {
     ++not_followed_;
     return;
@@ -98,8 +98,8 @@ void LockWatch::appeared(const state::State& state, state::NodeSlot slot, int64_
   grant(queue, it, contender.since_us, counts);
 }
 
-void LockWatch::gone(const state::State& state, const state::Changes& changes, NodeId id,
-                     bool counts, int64_t now_us) {
+void LockTracker::gone(const state::State& state, const state::Changes& changes, NodeId id,
+                       bool counts, int64_t now_us) {
   const auto place = queues_.find(parents_.at(id));
   Queue& queue = place->second;
   const auto it = queue.contenders.find(id);
@@ -130,8 +130,8 @@ void LockWatch::gone(const state::State& state, const state::Changes& changes, N
 
 // Starting at `from`, marks contenders as holders: the first in the queue, and readers directly
 // behind holding readers.
-void LockWatch::grant(Queue& queue, std::map<NodeId, Contender>::iterator from,
-                      std::optional<int64_t> now_us, bool counts) {
+void LockTracker::grant(Queue& queue, std::map<NodeId, Contender>::iterator from,
+                        std::optional<int64_t> now_us, bool counts) {
   for (auto it = from; it != queue.contenders.end(); ++it) {
     Contender& contender = it->second;
     if (contender.holds) return;  // those behind it were marked before
@@ -149,12 +149,12 @@ void LockWatch::grant(Queue& queue, std::map<NodeId, Contender>::iterator from,
   }
 }
 
-uint64_t LockWatch::held_by(SessionId session) const {
+uint64_t LockTracker::held_by(SessionId session) const {
   const auto found = held_.find(session);
   return found == held_.end() ? 0 : found->second;
 }
 
-std::vector<LockWatch::Present> LockWatch::present(int64_t now_us) const {
+std::vector<LockTracker::Present> LockTracker::present(int64_t now_us) const {
   std::vector<Present> all(labels_.slots().size());
   for (const auto& [directory, queue] : queues_) {
     Present& here = all[queue.label];
