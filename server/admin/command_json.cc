@@ -25,24 +25,24 @@ namespace {
 Json connections_of(const AdminSource& source, bool brief) {
   Json list = Json::array();
   for (const ConnectionInfo& connection : source.connections()) {
-    const replica::ConnectionFigures& figures = connection.figures;
+    const replica::ConnectionStats& stats = connection.stats;
     Json one;
     one["remote_socket_address"] = connection.peer;
     one["interest_ops"] = connection.interest_bits;
     one["outstanding_requests"] = connection.queued;
-    one["packets_received"] = figures.received;
-    one["packets_sent"] = figures.sent;
+    one["packets_received"] = stats.received;
+    one["packets_sent"] = stats.sent;
     if (connection.session != SessionId{} && !brief) {
-      const LatencyMs latency = in_ms(figures.latency);
+      const LatencyMs latency = in_ms(stats.latency);
       one["session_id"] = connection.session.value();
       if (connection.owner != SessionId{}) one["ephemeral_owner"] = connection.owner.value();
-      one["last_operation"] = short_name_of(figures.last_op);
-      one["established"] = figures.established_wall_ms;
+      one["last_operation"] = short_name_of(stats.last_op);
+      one["established"] = stats.established_wall_ms;
       one["session_timeout"] = connection.timeout_ms;
-      one["last_cxid"] = figures.last_xid;
-      one["last_zxid"] = figures.last_zxid;
-      one["last_response_time"] = figures.last_response_ms;
-      one["last_latency"] = figures.last_latency_us / 1000;
+      one["last_cxid"] = stats.last_xid;
+      one["last_zxid"] = stats.last_zxid;
+      one["last_response_time"] = stats.last_response_ms;
+      one["last_latency"] = stats.last_latency_us / 1000;
       one["min_latency"] = latency.min;
       one["avg_latency"] = static_cast<int64_t>(latency.average);
       one["max_latency"] = latency.max;
@@ -130,38 +130,38 @@ void add_hash(const AdminSource& source, Json& json) {
 }
 
 void add_read_only(const AdminSource& source, Json& json) {
-  json["read_only"] = source.figures().is_read_only;
+  json["read_only"] = source.stats().is_read_only;
 }
 
 void add_last_snapshot(const AdminSource& source, Json& json) {
-  const auto last = source.figures().last_checkpoint.value_or(loop::StoredCheckpoint{});
+  const auto last = source.stats().last_checkpoint.value_or(loop::StoredCheckpoint{});
   json["zxid"] = hex(last.zxid.value()).substr(2);  // bare, here alone
   json["timestamp"] = last.wall_ms / 1000;
 }
 
 void add_leader(const AdminSource& source, Json& json) {
-  const Figures figures = source.figures();
-  json["is_leader"] = leads(figures);
-  json["leader_id"] = figures.leader;
+  const Stats stats = source.stats();
+  json["is_leader"] = leads(stats);
+  json["leader_id"] = stats.leader;
   json["leader_ip"] = "";
   const Settings settings = source.settings();
   for (const config::Member& member : settings.members()) {
-    if (member.id.value() == figures.leader) json["leader_ip"] = member.addresses.front().host;
+    if (member.id.value() == stats.leader) json["leader_ip"] = member.addresses.front().host;
   }
 }
 
 void add_monitor(const AdminSource& source, Json& json) {
-  for (const MntrFigure& figure : mntr_figures(config::protocol_version(), source.figures(),
-                                               source.machine_figures(), source.quotas())) {
-    std::visit([&](const auto& value) { json[figure.name] = value; }, figure.value);
+  for (const MntrMetric& metric : mntr_stats(config::protocol_version(), source.stats(),
+                                             source.machine_stats(), source.quotas())) {
+    std::visit([&](const auto& value) { json[metric.name] = value; }, metric.value);
   }
 }
 
 void add_observers(const AdminSource& source, Json& json) {
   Json observers = Json::array();
-  const Figures figures = source.figures();
-  if (figures.leading) {
-    for (const LearnerFigures& learner : figures.leading->learners) {
+  const Stats stats = source.stats();
+  if (stats.leading) {
+    for (const LearnerStats& learner : stats.leading->learners) {
       if (learner.observes && learner.is_synchronised) observers.push_back(learner.server.value());
     }
   }
@@ -172,41 +172,41 @@ void add_observers(const AdminSource& source, Json& json) {
 void add_nothing(const AdminSource&, Json&) {}
 
 void add_server_stats(const AdminSource& source, Json& json) {
-  const Figures figures = source.figures();
-  const replica::ClientFigures& clients = figures.clients;
+  const Stats stats = source.stats();
+  const replica::ClientStats& clients = stats.clients;
   const LatencyMs latency = in_ms(clients.latency);
   const DirectorySizes sizes = source.directory_sizes();
   const Json responses = {{"last_buffer_size", clients.last_reply_bytes},
                           {"min_buffer_size", clients.min_reply_bytes},
                           {"max_buffer_size", clients.max_reply_bytes}};
   json["version"] = config::protocol_version();
-  json["read_only"] = figures.is_read_only;
-  const size_t plain_connections = figures.connections - figures.port.secure_connections;
+  json["read_only"] = stats.is_read_only;
+  const size_t plain_connections = stats.connections - stats.port.secure_connections;
   json["server_stats"] = {{"packets_sent", clients.sent},
                           {"packets_received", clients.received},
                           {"client_response_stats", responses},
                           {"provider_null", false},
-                          {"uptime", figures.uptime_ms},
-                          {"server_state", mode_of(figures)},
-                          {"outstanding_requests", figures.outstanding_requests},
+                          {"uptime", stats.uptime_ms},
+                          {"server_state", mode_of(stats)},
+                          {"outstanding_requests", stats.outstanding_requests},
                           {"min_latency", latency.min},
                           {"avg_latency", latency.average},
                           {"max_latency", latency.max},
                           {"data_dir_size", sizes.data_bytes},
                           {"log_dir_size", sizes.log_bytes},
-                          {"last_processed_zxid", figures.newest.value()},
-                          {"num_alive_client_connections", figures.connections},
+                          {"last_processed_zxid", stats.newest.value()},
+                          {"num_alive_client_connections", stats.connections},
                           {"auth_failed_count", clients.auth_failures},
                           {"non_mtlsremote_conn_count", plain_connections},
                           {"non_mtlslocal_conn_count", 0}};
   json["client_response"] = responses;
-  if (figures.leading) {
-    const zab::Leader::ProposalBytes& bytes = figures.leading->proposal_bytes;
+  if (stats.leading) {
+    const zab::Leader::ProposalBytes& bytes = stats.leading->proposal_bytes;
     json["proposal_stats"] = {{"last_buffer_size", bytes.last},
                               {"min_buffer_size", bytes.min},
                               {"max_buffer_size", bytes.max}};
   }
-  json["node_count"] = figures.znodes;
+  json["node_count"] = stats.znodes;
 }
 
 void add_stats(const AdminSource& source, Json& json) {
@@ -267,23 +267,23 @@ void add_watch_summary(const AdminSource& source, Json& json) {
 }
 
 void add_zab_state(const AdminSource& source, Json& json) {
-  const Figures figures = source.figures();
+  const Stats stats = source.stats();
   const Settings settings = source.settings();
-  json["myid"] = figures.server.value();
-  json["is_leader"] = leads(figures);
+  json["myid"] = stats.server.value();
+  json["is_leader"] = leads(stats);
   if (const config::Member* self = settings.self()) {
     json["quorum_address"] = addresses_of(*self, &config::PeerAddress::quorum_port).front();
     json["election_address"] = addresses_of(*self, &config::PeerAddress::election_port).front();
     json["client_address"] = client_address_of(settings.config, *self);
   }
-  json["voting"] = figures.votes;
-  json["last_zxid"] = hex(figures.newest.value());
-  json["zab_epoch"] = epoch_of(figures.newest).value();
-  json["zab_counter"] = counter_of(figures.newest);
-  json["zabstate"] = figures.phase;
+  json["voting"] = stats.votes;
+  json["last_zxid"] = hex(stats.newest.value());
+  json["zab_epoch"] = epoch_of(stats.newest).value();
+  json["zab_counter"] = counter_of(stats.newest);
+  json["zabstate"] = stats.phase;
   Json& lost = json["lost_links_ms"] = Json::object();
-  for (const loop::PeerFigures& peer : figures.peers) {
-    if (const auto lost_ms = lost_for_ms(peer, figures.now)) {
+  for (const loop::PeerStats& peer : stats.peers) {
+    if (const auto lost_ms = lost_for_ms(peer, stats.now)) {
       lost[std::to_string(peer.server.value())] = *lost_ms;
     }
   }
@@ -338,7 +338,7 @@ bool is_allowed(const Command& command, const Whitelist& words) {
 
 std::string run(const Command& command, const AdminSource& source) {
   Json json = Json::object();
-  if (command.needs_serving && !serves_clients(source.figures())) {
+  if (command.needs_serving && !serves_clients(source.stats())) {
     return finished(json, command.name,
                     "This ZooKeeper instance is not currently serving requests");
   }

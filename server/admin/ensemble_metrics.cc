@@ -22,124 +22,122 @@ std::string name_of(zab::Learner::Sync sync) {
   return "none";
 }
 
-void add_role(const Figures& figures, MetricFamilies& families) {
+void add_role(const Stats& stats, MetricFamilies& families) {
   families.family("topod_role", MetricType::Gauge, "1 for the role that this server has.");
   for (const Role role : kRoles) {
-    families.add(role == figures.role ? 1 : 0, {{"role", std::string(name_of(role))}});
+    families.add(role == stats.role ? 1 : 0, {{"role", std::string(name_of(role))}});
   }
   families.gauge("topod_serving", "Whether this server is up to date with a leader and serves.",
-                 figures.is_serving ? 1 : 0);
-  families.gauge("topod_votes", "Whether this server counts for a quorum.", figures.votes ? 1 : 0);
+                 stats.is_serving ? 1 : 0);
+  families.gauge("topod_votes", "Whether this server counts for a quorum.", stats.votes ? 1 : 0);
   families.gauge("topod_diverged", "Whether its state differs from that of the majority.",
-                 figures.has_diverged ? 1 : 0);
+                 stats.has_diverged ? 1 : 0);
   families.gauge("topod_file_differs", "Whether its file names other members than its data.",
-                 figures.file_differs ? 1 : 0);
-  families.gauge("topod_server_id", "As myid says.", figures.server.value());
+                 stats.file_differs ? 1 : 0);
+  families.gauge("topod_server_id", "As myid says.", stats.server.value());
   families.gauge("topod_leader_id",
                  "Whom it follows, itself perhaps; 0, or -1 where a server has that id: nobody.",
-                 static_cast<double>(figures.leader));
+                 static_cast<double>(stats.leader));
   families.gauge("topod_epoch", "Number of the leader's reign.",
-                 static_cast<double>(figures.epoch.value()));
-  families.gauge("topod_quorum_voters", "Servers that vote.", number(figures.quorum_size));
+                 static_cast<double>(stats.epoch.value()));
+  families.gauge("topod_quorum_voters", "Servers that vote.", number(stats.quorum_size));
 }
 
-void add_broadcast(const Figures& figures, MetricFamilies& families) {
+void add_broadcast(const Stats& stats, MetricFamilies& families) {
   families.counter("topod_elections_total", "Times that it began to lead or to follow.",
-                   number(figures.elections.count));
+                   number(stats.elections.count));
   families.family("topod_election_duration_seconds", MetricType::Histogram,
                   "How long it was without a leader that takes requests.");
-  families.add(figures.elections.durations_us, kSeconds);
+  families.add(stats.elections.durations_us, kSeconds);
   families.counter("topod_digest_mismatches_total", "States found to differ between servers.",
-                   number(figures.digest_mismatches));
+                   number(stats.digest_mismatches));
   families.counter("topod_proposals_total", "Transactions proposed as leader.",
-                   number(figures.broadcast.proposals));
-  families.counter("topod_applied_total", "Transactions applied.",
-                   number(figures.applying.applied));
+                   number(stats.broadcast.proposals));
+  families.counter("topod_applied_total", "Transactions applied.", number(stats.applying.applied));
   families.family("topod_proposal_duration_seconds", MetricType::Histogram,
                   "From a proposal of this leader until a quorum has it on disk.");
-  families.add(figures.broadcast.proposal_us, kSeconds);
+  families.add(stats.broadcast.proposal_us, kSeconds);
   families.family("topod_commit_duration_seconds", MetricType::Histogram,
                   "From the leader's time in a transaction until it is applied here.");
-  families.add(figures.applying.propagation_us, kSeconds);
+  families.add(stats.applying.propagation_us, kSeconds);
   families.family("topod_syncs_total", MetricType::Counter,
                   "Followers that this leader has brought to its log, by kind.");
-  families.add(number(figures.broadcast.difference_syncs), {{"kind", "difference"}});
-  families.add(number(figures.broadcast.truncating_syncs), {{"kind", "truncation"}});
-  families.add(number(figures.broadcast.snapshot_syncs), {{"kind", "snapshot"}});
+  families.add(number(stats.broadcast.difference_syncs), {{"kind", "difference"}});
+  families.add(number(stats.broadcast.truncating_syncs), {{"kind", "truncation"}});
+  families.add(number(stats.broadcast.snapshot_syncs), {{"kind", "snapshot"}});
   families.gauge("topod_pending_reads",
                  "Linearizable reads that wait for a quorum to confirm this leader.",
-                 number(figures.pending_syncs));
+                 number(stats.pending_syncs));
 }
 
-void add_learners(const std::vector<LearnerFigures>& learners, MetricFamilies& families) {
-  const auto label = [](const LearnerFigures& learner) {
+void add_learners(const std::vector<LearnerStats>& learners, MetricFamilies& families) {
+  const auto label = [](const LearnerStats& learner) {
     return std::to_string(learner.server.value());
   };
   families.family("topod_follower_lag_transactions", MetricType::Gauge,
                   "Transactions of this leader that a follower has not on its disk.");
-  for (const LearnerFigures& learner : learners) {
+  for (const LearnerStats& learner : learners) {
     families.add(static_cast<double>(learner.lag_transactions), {{"server", label(learner)}});
   }
   families.family("topod_follower_unacknowledged_bytes", MetricType::Gauge,
                   "Sent to a follower and not acknowledged.");
-  for (const LearnerFigures& learner : learners) {
+  for (const LearnerStats& learner : learners) {
     families.add(number(learner.unacknowledged_bytes), {{"server", label(learner)}});
   }
   families.family(
       "topod_follower_synchronised", MetricType::Gauge,
       "Whether a follower is up to date with this leader, and how it was brought there.");
-  for (const LearnerFigures& learner : learners) {
+  for (const LearnerStats& learner : learners) {
     families.add(learner.is_synchronised ? 1 : 0,
                  {{"server", label(learner)}, {"kind", name_of(learner.sync)}});
   }
 }
 
-void add_peers(const Figures& figures, MetricFamilies& families) {
+void add_peers(const Stats& stats, MetricFamilies& families) {
   const auto each = [&](std::string name, MetricType type, std::string_view help, auto value) {
     families.family(std::move(name), type, help);
-    for (const loop::PeerFigures& peer : figures.peers) {
+    for (const loop::PeerStats& peer : stats.peers) {
       families.add(value(peer), {{"server", std::to_string(peer.server.value())}});
     }
   };
   each("topod_peer_linked", MetricType::Gauge, "Whether there is a link to that member.",
-       [](const loop::PeerFigures& peer) {
+       [](const loop::PeerStats& peer) {
          return peer.state == loop::PeerState::kLinked ? 1.0 : 0.0;
        });
   each("topod_peer_links_total", MetricType::Counter, "Links made to that member.",
-       [](const loop::PeerFigures& peer) { return number(peer.links); });
+       [](const loop::PeerStats& peer) { return number(peer.links); });
   each("topod_peer_received_bytes_total", MetricType::Counter, "Received from that member.",
-       [](const loop::PeerFigures& peer) { return number(peer.bytes_received); });
+       [](const loop::PeerStats& peer) { return number(peer.bytes_received); });
   each("topod_peer_sent_bytes_total", MetricType::Counter, "Sent to that member.",
-       [](const loop::PeerFigures& peer) { return number(peer.bytes_sent); });
+       [](const loop::PeerStats& peer) { return number(peer.bytes_sent); });
   each("topod_peer_queued_bytes", MetricType::Gauge, "Waiting to be sent to that member.",
-       [](const loop::PeerFigures& peer) { return number(peer.queued_bytes); });
+       [](const loop::PeerStats& peer) { return number(peer.queued_bytes); });
 }
 
 }  // namespace
 
-void add_ensemble_metrics(const Figures& figures, MetricFamilies& families) {
-  add_role(figures, families);
-  add_broadcast(figures, families);
-  if (figures.leading) add_learners(figures.leading->learners, families);
-  add_peers(figures, families);
+void add_ensemble_metrics(const Stats& stats, MetricFamilies& families) {
+  add_role(stats, families);
+  add_broadcast(stats, families);
+  if (stats.leading) add_learners(stats.leading->learners, families);
+  add_peers(stats, families);
 }
 
-void add_storage_metrics(const Figures& figures, const TreeMetrics& tree,
-                         MetricFamilies& families) {
+void add_storage_metrics(const Stats& stats, const TreeMetrics& tree, MetricFamilies& families) {
   families.family("topod_log_flush_duration_seconds", MetricType::Histogram,
                   "Writing a batch of records to the log, until it is on the disk.");
-  families.add(figures.flushes.duration_us, kSeconds);
+  families.add(stats.flushes.duration_us, kSeconds);
   families.family("topod_log_batch_records", MetricType::Histogram, "Records of one flush.");
-  families.add(figures.flushes.records, kRecords);
+  families.add(stats.flushes.records, kRecords);
   families.family("topod_log_batch_bytes", MetricType::Histogram, "Bytes of one flush.");
-  families.add(figures.flushes.bytes, kBytes);
+  families.add(stats.flushes.bytes, kBytes);
   families.gauge("topod_log_queued_bytes", "Records not on the disk yet.",
-                 number(figures.log_queued_bytes));
+                 number(stats.log_queued_bytes));
   families.gauge("topod_no_disk_space", "Whether writes are refused for want of disk space.",
-                 figures.disk_space != zab::DiskSpace::kEnough ? 1 : 0);
+                 stats.disk_space != zab::DiskSpace::kEnough ? 1 : 0);
   families.family("topod_checkpoint_duration_seconds", MetricType::Histogram,
                   "Bringing the tree at rest up to date.");
-  families.add(figures.checkpoint_us, kSeconds);
+  families.add(stats.checkpoint_us, kSeconds);
   families.gauge("topod_checkpoint_age_seconds",
                  "For how long the oldest change waits that the tree at rest does not have.",
                  static_cast<double>(tree.checkpoint_age_ms) * 1e-3);

@@ -5,8 +5,8 @@ namespace topod::admin {
 
 using prometheus::MetricType;
 
-void add_etcd_metrics(const Figures& figures, MetricFamilies& families) {
-  const loop::EtcdFigures& etcd = figures.port.etcd;
+void add_etcd_metrics(const Stats& stats, MetricFamilies& families) {
+  const loop::EtcdStats& etcd = stats.port.etcd;
   if (!etcd.is_served) return;
   families.gauge("topod_etcd_connections", "Connections of clients that speak etcd's API.",
                  number(etcd.connections));

@@ -28,19 +28,19 @@ bool needs_serving(Word word) {
   }
 }
 
-std::string isro_text(const Figures& figures) {
-  if (!serves_clients(figures)) return "null";
-  return figures.is_read_only ? "ro" : "rw";
+std::string isro_text(const Stats& stats) {
+  if (!serves_clients(stats)) return "null";
+  return stats.is_read_only ? "ro" : "rw";
 }
 
-std::string not_serving_text(Word word, const Figures& figures) {
+std::string not_serving_text(Word word, const Stats& stats) {
   std::string text(kNotServing);
   if (word != Word::kSrvr && word != Word::kStat) return text;
   // These two say why, and show which members are blank and whose data are the latest.
-  return text + "Zxid: " + hex(figures.newest.value()) + "\n" + status_text(figures);
+  return text + "Zxid: " + hex(stats.newest.value()) + "\n" + status_text(stats);
 }
 
-std::string text_of(Word word, const Figures& figures, const AdminSource& source) {
+std::string text_of(Word word, const Stats& stats, const AdminSource& source) {
   const std::string_view version = config::protocol_version();
   switch (word) {
     case Word::kConf: return conf_text(source.settings(), source.directory_sizes());
@@ -52,14 +52,13 @@ std::string text_of(Word word, const Figures& figures, const AdminSource& source
     case Word::kEnvi: return envi_text(version, source.environment());
     case Word::kGtmk: return std::to_string(source.trace_mask());
     case Word::kHash: return hash_text(source.digest_log());
-    case Word::kIsro: return isro_text(figures);
+    case Word::kIsro: return isro_text(stats);
     case Word::kMntr:
-      return mntr_text(mntr_figures(version, figures, source.machine_figures(), source.quotas()));
+      return mntr_text(mntr_stats(version, stats, source.machine_stats(), source.quotas()));
     case Word::kRuok: return "imok";
     case Word::kSrst: return "Server stats reset.\n";
-    case Word::kSrvr: return srvr_text(version, figures) + status_text(figures);
-    case Word::kStat:
-      return stat_text(version, figures, source.connections()) + status_text(figures);
+    case Word::kSrvr: return srvr_text(version, stats) + status_text(stats);
+    case Word::kStat: return stat_text(version, stats, source.connections()) + status_text(stats);
     case Word::kPast:
     case Word::kStmk: return {};  // they have an argument
     case Word::kWchc: return wchc_text(source.watches_by_path());
@@ -120,9 +119,9 @@ Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
   }
   if (word == Word::kStmk) return set_trace_mask(argument);
   if (word == Word::kPast) return {past_text(argument, source)};
-  const Figures figures = source.figures();
-  if (needs_serving(word) && !serves_clients(figures)) return {not_serving_text(word, figures)};
-  return {text_of(word, figures, source), request_of(word)};
+  const Stats stats = source.stats();
+  if (needs_serving(word) && !serves_clients(stats)) return {not_serving_text(word, stats)};
+  return {text_of(word, stats, source), request_of(word)};
 }
 
 }  // namespace topod::admin

@@ -24,13 +24,13 @@ http::Answer unavailable(LoopSilence silence) {
 }
 
 http::Answer readiness(const AdminSource& source) {
-  const Figures figures = source.figures();
-  if (figures.is_stopping) return {.status = 503, .body = "stopping\n"};
-  if (!serves_clients(figures)) {
+  const Stats stats = source.stats();
+  if (stats.is_stopping) return {.status = 503, .body = "stopping\n"};
+  if (!serves_clients(stats)) {
     return {.status = 503, .body = "not serving: no quorum, or not up to date with its leader\n"};
   }
-  if (figures.is_read_only) return {.status = 503, .body = "read-only: there is no quorum\n"};
-  switch (figures.disk_space) {
+  if (stats.is_read_only) return {.status = 503, .body = "read-only: there is no quorum\n"};
+  switch (stats.disk_space) {
     case zab::DiskSpace::kEnough: break;
     // Clients must be able to come, or nobody could delete anything.
     case zab::DiskSpace::kReserve:

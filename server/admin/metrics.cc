@@ -17,13 +17,13 @@ constexpr const char* kCompiler =
     "gcc " __VERSION__;
 #endif
 
-void add_operations(const replica::RequestFigures& requests, MetricFamilies& families) {
+void add_operations(const replica::RequestStats& requests, MetricFamilies& families) {
   // Of the operations that were asked at least once.
   const auto each = [&](std::string name, MetricType type, std::string_view help, auto add) {
     families.family(std::move(name), type, help);
-    for (size_t place = 0; place < replica::RequestFigures::kOperations; ++place) {
+    for (size_t place = 0; place < replica::RequestStats::kOperations; ++place) {
       if (requests.latency_us[place].count() == 0) continue;
-      add(place, std::string(name_of(replica::RequestFigures::operation_at(place))));
+      add(place, std::string(name_of(replica::RequestStats::operation_at(place))));
     }
   };
   each("topod_requests_total", MetricType::Counter,
@@ -68,13 +68,13 @@ const char* refusal_of(replica::CloseReason reason) {
 }
 
 void add_refusals(const MetricsView& view, MetricFamilies& families) {
-  const Figures& figures = view.figures;
+  const Stats& stats = view.stats;
   families.family("topod_refusals_total", MetricType::Counter,
                   "Connections, sessions, watches and peers that were turned away, by reason.");
   const auto add = [&](const std::string& reason, uint64_t count) {
     families.add(number(count), {{"reason", reason}});
   };
-  const auto& closed = figures.requests.closed;
+  const auto& closed = stats.requests.closed;
   for (size_t i = 0; i < closed.size(); ++i) {
     const char* reason = refusal_of(static_cast<replica::CloseReason>(i));
     if (reason != nullptr) add(reason, closed[i]);
@@ -83,43 +83,42 @@ void add_refusals(const MetricsView& view, MetricFamilies& families) {
     if (!view.rejections.contains(limit)) add(limit, 0);
   }
   for (const auto& [limit, count] : view.rejections) add(limit, count);
-  add("bad_frame", figures.port.bad_frames);
-  add("no_session_in_time", figures.port.sessionless_closed);
-  add("slow_reader", figures.port.slow_readers_closed);
-  add("too_many_watches", figures.watches_refused);
-  add("write_without_disk_space", figures.requests.writes_without_room);
-  add("peer", figures.refused_peers.count);
+  add("bad_frame", stats.port.bad_frames);
+  add("no_session_in_time", stats.port.sessionless_closed);
+  add("slow_reader", stats.port.slow_readers_closed);
+  add("too_many_watches", stats.watches_refused);
+  add("write_without_disk_space", stats.requests.writes_without_room);
+  add("peer", stats.refused_peers.count);
 }
 
-void add_clients(const Figures& figures, MetricFamilies& families) {
-  families.gauge("topod_connections", "Open connections of clients.", number(figures.connections));
+void add_clients(const Stats& stats, MetricFamilies& families) {
+  families.gauge("topod_connections", "Open connections of clients.", number(stats.connections));
   families.counter("topod_connections_accepted_total", "Connections of clients accepted.",
-                   number(figures.port.accepted));
+                   number(stats.port.accepted));
   families.counter("topod_delayed_requests_total",
                    "Requests that waited for maxRequestsPerSecondPerAddress.",
-                   number(figures.port.delayed_requests));
+                   number(stats.port.delayed_requests));
   families.counter("topod_received_bytes_total", "Received from clients.",
-                   number(figures.port.bytes_received));
-  families.counter("topod_sent_bytes_total", "Sent to clients.", number(figures.port.bytes_sent));
+                   number(stats.port.bytes_received));
+  families.counter("topod_sent_bytes_total", "Sent to clients.", number(stats.port.bytes_sent));
   families.gauge("topod_unsent_bytes", "Replies and events that clients have not read yet.",
-                 number(figures.port.unsent_bytes));
+                 number(stats.port.unsent_bytes));
   families.gauge("topod_outstanding_requests", "Requests that wait for the log or behind others.",
-                 number(figures.outstanding_requests));
-  families.gauge("topod_outstanding_bytes", "The same in bytes.",
-                 number(figures.outstanding_bytes));
+                 number(stats.outstanding_requests));
+  families.gauge("topod_outstanding_bytes", "The same in bytes.", number(stats.outstanding_bytes));
   families.gauge("topod_in_flight_requests",
                  "Transactions not applied yet, and requests not given to a leader.",
-                 number(figures.requests_in_flight));
-  families.gauge("topod_sessions", "Sessions, of the whole ensemble.", number(figures.sessions));
+                 number(stats.requests_in_flight));
+  families.gauge("topod_sessions", "Sessions, of the whole ensemble.", number(stats.sessions));
   families.counter("topod_sessions_established_total",
                    "Sessions that began or came back on a connection to this server.",
-                   number(figures.requests.sessions_begun));
+                   number(stats.requests.sessions_begun));
   families.counter("topod_sessions_lost_total",
                    "Sessions that ran out of time; counted by who led then.",
-                   number(figures.requests.sessions_expired));
-  families.gauge("topod_watches", "Watches of this server's clients.", number(figures.watches));
+                   number(stats.requests.sessions_expired));
+  families.gauge("topod_watches", "Watches of this server's clients.", number(stats.watches));
   families.counter("topod_watch_events_total", "Watch events sent.",
-                   number(figures.clients.notifications));
+                   number(stats.clients.notifications));
 }
 
 void add_loads(const std::vector<LoadMetrics>& loads, const std::string& by,
@@ -166,17 +165,17 @@ void add_locks_now(const std::vector<LockMetrics>& locks, MetricFamilies& famili
 }  // namespace
 
 void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
-  const Figures& figures = view.figures;
+  const Stats& stats = view.stats;
   families.gauge("topod_uptime_seconds", "Since this server started.",
-                 static_cast<double>(figures.uptime_ms) * 1e-3);
-  add_operations(figures.requests, families);
+                 static_cast<double>(stats.uptime_ms) * 1e-3);
+  add_operations(stats.requests, families);
   add_refusals(view, families);
-  add_clients(figures, families);
-  families.gauge("topod_znodes", "Znodes in the tree.", number(figures.znodes));
-  families.gauge("topod_ephemeral_znodes", "Of them, ephemerals.", number(figures.ephemerals));
-  families.gauge("topod_data_bytes", "Names and data in the tree.", number(figures.data_bytes));
+  add_clients(stats, families);
+  families.gauge("topod_znodes", "Znodes in the tree.", number(stats.znodes));
+  families.gauge("topod_ephemeral_znodes", "Of them, ephemerals.", number(stats.ephemerals));
+  families.gauge("topod_data_bytes", "Names and data in the tree.", number(stats.data_bytes));
   families.gauge("topod_zxid", "The last transaction applied.",
-                 static_cast<double>(figures.applied.value()));
+                 static_cast<double>(stats.applied.value()));
   add_loads(view.by_address, "client", "address", families);
   families.family("topod_client_connections", MetricType::Gauge, "Open connections by address.");
   for (const LoadMetrics& load : view.by_address) {
@@ -200,14 +199,14 @@ std::vector<prometheus::MetricFamily> Metrics::Collect() const {
   families.gauge("topod_loop_answered", "Whether the event loop answered this scrape in time.",
                  view ? 1 : 0);
   families.gauge("topod_loop_answer_seconds", "How long it took to.", waited.count());
-  const ProcessFigures process = read_process();
+  const ProcessStats process = read_process();
   add_process_metrics(process, families);
   if (!view) return families.take();
   add_server_metrics(*view, families);
-  add_tls_metrics(view->figures, families);
-  add_etcd_metrics(view->figures, families);
-  add_ensemble_metrics(view->figures, families);
-  add_storage_metrics(view->figures, view->tree, families);
+  add_tls_metrics(view->stats, families);
+  add_etcd_metrics(view->stats, families);
+  add_ensemble_metrics(view->stats, families);
+  add_storage_metrics(view->stats, view->tree, families);
   add_zookeeper_metrics(*view, process.open_files, families);
   return families.take();
 }

@@ -34,17 +34,17 @@ class Metrics final : public prometheus::Collectable {
 // metrics.cc
 void add_server_metrics(const MetricsView& view, MetricFamilies& families);
 // ensemble_metrics.cc
-void add_ensemble_metrics(const Figures& figures, MetricFamilies& families);
-void add_storage_metrics(const Figures& figures, const TreeMetrics& tree, MetricFamilies& families);
+void add_ensemble_metrics(const Stats& stats, MetricFamilies& families);
+void add_storage_metrics(const Stats& stats, const TreeMetrics& tree, MetricFamilies& families);
 // tls_metrics.cc
-void add_tls_metrics(const Figures& figures, MetricFamilies& families);
+void add_tls_metrics(const Stats& stats, MetricFamilies& families);
 // etcd_metrics.cc
-void add_etcd_metrics(const Figures& figures, MetricFamilies& families);
+void add_etcd_metrics(const Stats& stats, MetricFamilies& families);
 // zookeeper_metrics.cc
 void add_zookeeper_metrics(const MetricsView& view, uint64_t open_files, MetricFamilies& families);
 
 // process_metrics.cc. Read from the system, not for the loop.
-struct ProcessFigures {
+struct ProcessStats {
   double cpu_seconds = 0;
   double resident_bytes = 0;
   double virtual_bytes = 0;
@@ -53,7 +53,7 @@ struct ProcessFigures {
   uint64_t open_files = 0;
   uint64_t open_files_max = 0;
 };
-[[nodiscard]] ProcessFigures read_process();
-void add_process_metrics(const ProcessFigures& process, MetricFamilies& families);
+[[nodiscard]] ProcessStats read_process();
+void add_process_metrics(const ProcessStats& process, MetricFamilies& families);
 
 }  // namespace topod::admin

@@ -1,4 +1,4 @@
-// What the metrics show: the figures, and what is only gathered for Prometheus. The loop fills it
+// What the metrics show: the stats, and what is only gathered for Prometheus. The loop fills it
 // in, a thread of the HTTP server's formats it.
 #pragma once
 
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "proto/base/histogram.h"
-#include "server/admin/figures.h"
+#include "server/admin/stats.h"
 #include "server/admin/view.h"
 
 namespace topod::admin {
@@ -54,12 +54,12 @@ struct TreeMetrics {
 // Quantiles are of what has come since: one of everything since the start would hardly move when a
 // server becomes slow after a month.
 struct EarlierMetrics {
-  Figures figures;
+  Stats stats;
   std::map<std::string, NamespaceMetrics> by_namespace;
 };
 
 struct MetricsView {
-  Figures figures;
+  Stats stats;
   std::vector<NamespaceQuota> quotas;
   std::map<std::string, uint64_t, std::less<>> rejections;  // of connections, by the limit
   TreeMetrics tree;

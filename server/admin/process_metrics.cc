@@ -61,8 +61,8 @@ double seconds_of(const timeval& time) {
 
 }  // namespace
 
-ProcessFigures read_process() {
-  ProcessFigures process;
+ProcessStats read_process() {
+  ProcessStats process;
   rusage usage{};
   if (getrusage(RUSAGE_SELF, &usage) == 0) {
     process.cpu_seconds = seconds_of(usage.ru_utime) + seconds_of(usage.ru_stime);
@@ -89,7 +89,7 @@ ProcessFigures read_process() {
   return process;
 }
 
-void add_process_metrics(const ProcessFigures& process, MetricFamilies& families) {
+void add_process_metrics(const ProcessStats& process, MetricFamilies& families) {
   families.counter("process_cpu_seconds_total", "User and system time.", process.cpu_seconds);
   families.gauge("process_resident_memory_bytes", "Memory in use.", process.resident_bytes);
   families.gauge("process_virtual_memory_bytes", "Address space; the store's map is most of it.",

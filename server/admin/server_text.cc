@@ -15,14 +15,14 @@ namespace {
 
 constexpr std::string_view kReadOnly = "read-only";
 
-std::string version_line(std::string_view version, const Figures& figures) {
+std::string version_line(std::string_view version, const Stats& stats) {
   const std::string text = fmt::format("Zookeeper version: {}\n", version);
-  return mode_of(figures) == kReadOnly ? text + "READ-ONLY mode; serving only read-only clients\n"
-                                       : text;
+  return mode_of(stats) == kReadOnly ? text + "READ-ONLY mode; serving only read-only clients\n"
+                                     : text;
 }
 
-void append_stats(std::string& text, const Figures& figures) {
-  const LatencyMs latency = in_ms(figures.clients.latency);
+void append_stats(std::string& text, const Stats& stats) {
+  const LatencyMs latency = in_ms(stats.clients.latency);
   fmt::format_to(std::back_inserter(text),
                  "Latency min/avg/max: {}/{}/{}\n"
                  "Received: {}\n"
@@ -32,11 +32,11 @@ void append_stats(std::string& text, const Figures& figures) {
                  "Zxid: {}\n"
                  "Mode: {}\n"
                  "Node count: {}\n",
-                 latency.min, average_text(latency.average), latency.max, figures.clients.received,
-                 figures.clients.sent, figures.connections, figures.outstanding_requests,
-                 hex(figures.newest.value()), mode_of(figures), figures.znodes);
-  if (figures.leading) {
-    const zab::Leader::ProposalBytes& bytes = figures.leading->proposal_bytes;
+                 latency.min, average_text(latency.average), latency.max, stats.clients.received,
+                 stats.clients.sent, stats.connections, stats.outstanding_requests,
+                 hex(stats.newest.value()), mode_of(stats), stats.znodes);
+  if (stats.leading) {
+    const zab::Leader::ProposalBytes& bytes = stats.leading->proposal_bytes;
     fmt::format_to(std::back_inserter(text), "Proposal sizes last/min/max: {}/{}/{}\n", bytes.last,
                    bytes.min, bytes.max);
   }
@@ -45,21 +45,21 @@ void append_stats(std::string& text, const Figures& figures) {
 void append_brief(std::string& text, const ConnectionInfo& connection) {
   fmt::format_to(std::back_inserter(text), " /{}[{:x}](queued={},recved={},sent={}",
                  connection.peer, connection.interest_bits, connection.queued,
-                 connection.figures.received, connection.figures.sent);
+                 connection.stats.received, connection.stats.sent);
 }
 
 void append_session(std::string& text, const ConnectionInfo& connection) {
-  const replica::ConnectionFigures& figures = connection.figures;
-  const LatencyMs latency = in_ms(figures.latency);
+  const replica::ConnectionStats& stats = connection.stats;
+  const LatencyMs latency = in_ms(stats.latency);
   fmt::format_to(std::back_inserter(text), ",sid={},lop={},est={},to={}",
-                 hex(connection.session.value()), short_name_of(figures.last_op),
-                 figures.established_wall_ms, connection.timeout_ms);
-  if (figures.last_xid >= 0) {
-    fmt::format_to(std::back_inserter(text), ",lcxid={}", hex(figures.last_xid));
+                 hex(connection.session.value()), short_name_of(stats.last_op),
+                 stats.established_wall_ms, connection.timeout_ms);
+  if (stats.last_xid >= 0) {
+    fmt::format_to(std::back_inserter(text), ",lcxid={}", hex(stats.last_xid));
   }
   fmt::format_to(std::back_inserter(text),
-                 ",lzxid={},lresp={},llat={},minlat={},avglat={},maxlat={}", hex(figures.last_zxid),
-                 figures.last_response_ms, figures.last_latency_us / 1000, latency.min,
+                 ",lzxid={},lresp={},llat={},minlat={},avglat={},maxlat={}", hex(stats.last_zxid),
+                 stats.last_response_ms, stats.last_latency_us / 1000, latency.min,
                  static_cast<int64_t>(latency.average), latency.max);
 }
 
@@ -120,11 +120,11 @@ std::string_view name_of(Role role) {
   return "unknown";
 }
 
-std::string_view mode_of(const Figures& figures) {
-  return figures.is_read_only || figures.role == Role::kLooking ? kReadOnly : name_of(figures.role);
+std::string_view mode_of(const Stats& stats) {
+  return stats.is_read_only || stats.role == Role::kLooking ? kReadOnly : name_of(stats.role);
 }
 
-LatencyMs in_ms(const replica::LatencyFigures& latency) {
+LatencyMs in_ms(const replica::LatencyStats& latency) {
   const double sum_ms = static_cast<double>(latency.sum_us) / 1000;
   return {.min = std::max<int64_t>(latency.min_us, 0) / 1000,
           .average = latency.count == 0 ? 0 : sum_ms / static_cast<double>(latency.count),
@@ -178,56 +178,56 @@ std::string_view short_name_of(OpCode operation) {
   return "NA";
 }
 
-std::string srvr_text(std::string_view version, const Figures& figures) {
-  std::string text = version_line(version, figures);
-  append_stats(text, figures);
+std::string srvr_text(std::string_view version, const Stats& stats) {
+  std::string text = version_line(version, stats);
+  append_stats(text, stats);
   return text;
 }
 
-std::optional<int64_t> lost_for_ms(const loop::PeerFigures& peer, const Moment& now) {
+std::optional<int64_t> lost_for_ms(const loop::PeerStats& peer, const Moment& now) {
   if (peer.state == loop::PeerState::kLinked || peer.links == 0) return std::nullopt;
   return std::max<int64_t>(now.monotonic_ms() - peer.since_ms, 0);
 }
 
-std::string status_text(const Figures& figures) {
-  const std::string& last_refusal = figures.refused_peers.last;
+std::string status_text(const Stats& stats) {
+  const std::string& last_refusal = stats.refused_peers.last;
   const std::string refused = last_refusal.empty() ? "" : "Last refused: " + last_refusal + "\n";
-  if (figures.role == Role::kStandalone) return refused;
+  if (stats.role == Role::kStandalone) return refused;
   std::string text;
-  for (const loop::PeerFigures& peer : figures.peers) {
+  for (const loop::PeerStats& peer : stats.peers) {
     const std::string& details =
         peer.state == loop::PeerState::kLinked ? peer.address : peer.last_error;
     fmt::format_to(std::back_inserter(text), "Peer {}: {}", peer.server.value(),
                    loop::name_of(peer.state));
     text += details.empty() ? "\n" : " (" + details + ")\n";
   }
-  for (const loop::PeerFigures& peer : figures.peers) {
-    if (const auto lost_ms = lost_for_ms(peer, figures.now)) {
+  for (const loop::PeerStats& peer : stats.peers) {
+    if (const auto lost_ms = lost_for_ms(peer, stats.now)) {
       fmt::format_to(std::back_inserter(text), "Lost {}: {} ms ago\n", peer.server.value(),
                      *lost_ms);
     }
   }
-  if (figures.is_given_up) {
+  if (stats.is_given_up) {
     text += "Given up: another ensemble has gone on in the place of this server's\n";
-  } else if (figures.awaits_answers) {
+  } else if (stats.awaits_answers) {
     fmt::format_to(std::back_inserter(text),
                    "Own data: {} znodes; it serves when the other voters of its file have "
                    "answered, none with data of its own\n",
-                   figures.znodes);
+                   stats.znodes);
   }
-  if (!figures.last_change.empty()) text += "Last change: " + figures.last_change + "\n";
+  if (!stats.last_change.empty()) text += "Last change: " + stats.last_change + "\n";
   return text + refused;
 }
 
-std::string stat_text(std::string_view version, const Figures& figures,
+std::string stat_text(std::string_view version, const Stats& stats,
                       const std::vector<ConnectionInfo>& connections) {
-  std::string text = version_line(version, figures) + "Clients:\n";
+  std::string text = version_line(version, stats) + "Clients:\n";
   for (const ConnectionInfo& connection : connections) {
     append_brief(text, connection);
     text += ")\n";
   }
   text += "\n";
-  append_stats(text, figures);
+  append_stats(text, stats);
   return text;
 }
 

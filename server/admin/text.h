@@ -9,19 +9,19 @@
 #include <string_view>
 #include <vector>
 
-#include "server/admin/figures.h"
-#include "server/admin/mntr_figures.h"
+#include "server/admin/mntr_stats.h"
+#include "server/admin/stats.h"
 #include "server/admin/view.h"
 #include "server/system/logging.h"
 
 namespace topod::admin {
 
 // ---- server/admin/server_text.cc ------------------------------------------------------------
-[[nodiscard]] std::string srvr_text(std::string_view version, const Figures& figures);
+[[nodiscard]] std::string srvr_text(std::string_view version, const Stats& stats);
 // How a member stands with the others, one line for each fact; nothing without an ensemble. Follows
 // srvr's and stat's text.
-[[nodiscard]] std::string status_text(const Figures& figures);
-[[nodiscard]] std::string stat_text(std::string_view version, const Figures& figures,
+[[nodiscard]] std::string status_text(const Stats& stats);
+[[nodiscard]] std::string stat_text(std::string_view version, const Stats& stats,
                                     const std::vector<ConnectionInfo>& connections);
 [[nodiscard]] std::string cons_text(const std::vector<ConnectionInfo>& connections);
 [[nodiscard]] std::string conf_text(const Settings& settings, const DirectorySizes& sizes);
@@ -37,21 +37,21 @@ namespace topod::admin {
 [[nodiscard]] std::string wchp_text(const std::map<std::string, std::set<SessionId>>& by_path);
 [[nodiscard]] std::string hash_text(const std::vector<DigestEntry>& entries);
 
-// ---- server/admin/mntr_figures.cc -----------------------------------------------------------
-[[nodiscard]] std::string mntr_text(const std::vector<MntrFigure>& figures);
+// ---- server/admin/mntr_stats.cc -----------------------------------------------------------
+[[nodiscard]] std::string mntr_text(const std::vector<MntrMetric>& stats);
 
 // ---- shared ---------------------------------------------------------------------------------
 // For how long there has been no link to a member; nothing if there is one, or never was since this
 // server started. A duration, since the clocks of servers and of those who ask may differ.
-[[nodiscard]] std::optional<int64_t> lost_for_ms(const loop::PeerFigures& peer, const Moment& now);
+[[nodiscard]] std::optional<int64_t> lost_for_ms(const loop::PeerStats& peer, const Moment& now);
 // "leader" and the like: what the server is to its clients.
-[[nodiscard]] std::string_view mode_of(const Figures& figures);
+[[nodiscard]] std::string_view mode_of(const Stats& stats);
 struct LatencyMs {
   int64_t min = 0;
   double average = 0;
   int64_t max = 0;
 };
-[[nodiscard]] LatencyMs in_ms(const replica::LatencyFigures& latency);
+[[nodiscard]] LatencyMs in_ms(const replica::LatencyStats& latency);
 // Rounded to 4 decimals, without trailing zeros, but at least "0.0".
 [[nodiscard]] std::string average_text(double average);
 // "GETD" and the like, as `cons` names the last operation of a session.

@@ -7,15 +7,15 @@ using prometheus::MetricType;
 
 namespace {
 
-void add_revocation_lists(const Figures& figures, MetricFamilies& families) {
+void add_revocation_lists(const Stats& stats, MetricFamilies& families) {
   const auto add = [&](const char* name, const char* help, const auto& seconds) {
     families.family(name, MetricType::Gauge, help);
-    for (const CertificateFigures& one : figures.certificates) {
+    for (const CertificateStats& one : stats.certificates) {
       if (one.expiry.list_s == 0) continue;
       families.add(static_cast<double>(seconds(one.expiry)), {{"port", one.port}});
     }
   };
-  const int64_t now_s = figures.now.wall_ms / 1'000;
+  const int64_t now_s = stats.now.wall_ms / 1'000;
   add("topod_tls_revocation_list_expiry_seconds",
       "Until a revocation list ends and all certificates of its CA are refused.",
       [&](const tls::Expiry& expiry) { return expiry.list_s - now_s; });
@@ -25,31 +25,31 @@ void add_revocation_lists(const Figures& figures, MetricFamilies& families) {
 
 }  // namespace
 
-void add_tls_metrics(const Figures& figures, MetricFamilies& families) {
-  if (figures.certificates.empty()) return;
-  const int64_t now_s = figures.now.wall_ms / 1'000;
+void add_tls_metrics(const Stats& stats, MetricFamilies& families) {
+  if (stats.certificates.empty()) return;
+  const int64_t now_s = stats.now.wall_ms / 1'000;
   families.family("topod_tls_certificate_expiry_seconds", MetricType::Gauge,
                   "Until the first certificate ends that a port shows; below 0: it has ended.");
-  for (const CertificateFigures& one : figures.certificates) {
+  for (const CertificateStats& one : stats.certificates) {
     families.add(static_cast<double>(one.expiry.certificate_s - now_s), {{"port", one.port}});
   }
-  add_revocation_lists(figures, families);
+  add_revocation_lists(stats, families);
   families.family("topod_tls_files_unusable", MetricType::Gauge,
                   "1: a port's files have changed and cannot be used; its old keys stay in use.");
-  for (const CertificateFigures& one : figures.certificates) {
+  for (const CertificateStats& one : stats.certificates) {
     families.add(one.is_outdated ? 1 : 0, {{"port", one.port}});
   }
   families.counter("topod_tls_handshakes_total", "TLS handshakes of clients that succeeded.",
-                   number(figures.port.handshakes));
+                   number(stats.port.handshakes));
   families.family("topod_tls_handshake_failures_total", MetricType::Counter,
                   "Those that did not, by reason.");
   for (size_t i = 0; i < loop::kHandshakeFailures.size(); ++i) {
-    families.add(number(figures.port.failed_handshakes[i]),
+    families.add(number(stats.port.failed_handshakes[i]),
                  {{"reason", std::string(loop::kHandshakeFailures[i])}});
   }
   families.counter("topod_plain_connections_total",
                    "Connections of clients without TLS to a port that takes both.",
-                   number(figures.port.plain_on_shared_port));
+                   number(stats.port.plain_on_shared_port));
 }
 
 }  // namespace topod::admin

@@ -1,4 +1,4 @@
-// What four-letter words and /commands show besides the figures, and the interface through which a
+// What four-letter words and /commands show besides the stats, and the interface through which a
 // server provides all of it. A word asks only for what it shows, so that cheap words stay cheap.
 //
 // An AdminSource is called by the thread that answers words (the loop); the caller owns what it
@@ -16,7 +16,7 @@
 
 #include "proto/ids.h"
 #include "server/admin/environment.h"
-#include "server/admin/figures.h"
+#include "server/admin/stats.h"
 #include "server/config/config.h"
 #include "server/replica/connection.h"
 #include "server/state/configuration.h"
@@ -33,7 +33,7 @@ struct ConnectionInfo {
   // What others see as the owner of its ephemeral znodes, if that is not `session`; or 0.
   SessionId owner = {};
   int32_t timeout_ms = 0;
-  replica::ConnectionFigures figures;
+  replica::ConnectionStats stats;
 };
 
 struct SessionsDump {
@@ -100,7 +100,7 @@ struct Settings {
 };
 
 // What only the operating system knows.
-struct MachineFigures {
+struct MachineStats {
   system::DiskSize data_disk;
   system::DiskSize log_disk;
   uint64_t open_files = 0;
@@ -120,8 +120,8 @@ class AdminSource {
  public:
   virtual ~AdminSource() = default;
 
-  [[nodiscard]] virtual Figures figures() const = 0;
-  [[nodiscard]] virtual MachineFigures machine_figures() const = 0;
+  [[nodiscard]] virtual Stats stats() const = 0;
+  [[nodiscard]] virtual MachineStats machine_stats() const = 0;
   [[nodiscard]] virtual std::vector<NamespaceQuota> quotas() const = 0;
   [[nodiscard]] virtual int64_t trace_mask() const = 0;
   [[nodiscard]] virtual std::vector<ConnectionInfo> connections() const = 0;

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "server/admin/metrics.h"
-#include "server/admin/mntr_figures.h"
+#include "server/admin/mntr_stats.h"
 
 namespace topod::admin {
 
@@ -14,11 +14,11 @@ using prometheus::MetricType;
 constexpr const char* kHelp = "As in ZooKeeper.";
 
 void add_quotas(const std::vector<NamespaceQuota>& quotas, MetricFamilies& families) {
-  const auto names = figures_of({});
+  const auto names = stats_of({});
   for (size_t i = 0; i < names.size(); ++i) {
     families.family(names[i].first, MetricType::Gauge, kHelp);
     for (const NamespaceQuota& quota : quotas) {
-      families.add(static_cast<double>(figures_of(quota)[i].second), {{"key", quota.name}});
+      families.add(static_cast<double>(stats_of(quota)[i].second), {{"key", quota.name}});
     }
   }
 }
@@ -60,17 +60,17 @@ void add_traffic(const MetricsView& view, const char* name, Histogram NamespaceM
 }  // namespace
 
 void add_zookeeper_metrics(const MetricsView& view, uint64_t open_files, MetricFamilies& families) {
-  for (const MntrFigure& figure : server_figures(view.figures, nullptr)) {
-    const auto* whole = std::get_if<int64_t>(&figure.value);
+  for (const MntrMetric& metric : server_stats(view.stats, nullptr)) {
+    const auto* whole = std::get_if<int64_t>(&metric.value);
     const double value =
-        whole != nullptr ? static_cast<double>(*whole) : std::get<double>(figure.value);
-    if (figure.metric == MntrFigure::Metric::kGauge) families.gauge(figure.name, kHelp, value);
-    if (figure.metric == MntrFigure::Metric::kCounter) families.counter(figure.name, kHelp, value);
+        whole != nullptr ? static_cast<double>(*whole) : std::get<double>(metric.value);
+    if (metric.metric == MntrMetric::Metric::kGauge) families.gauge(metric.name, kHelp, value);
+    if (metric.metric == MntrMetric::Metric::kCounter) families.counter(metric.name, kHelp, value);
   }
   add_quotas(view.quotas, families);
   families.gauge("open_file_descriptor_count", kHelp, number(open_files));
-  const auto earlier = summaries_of(view.a_minute_ago.figures);
-  for (const Summary& summary : summaries_of(view.figures)) {
+  const auto earlier = summaries_of(view.a_minute_ago.stats);
+  for (const Summary& summary : summaries_of(view.stats)) {
     Histogram recent = summary.values;
     const auto before = std::ranges::find(earlier, summary.name, &Summary::name);
     if (!summary.lasts && before != earlier.end()) recent -= before->values;

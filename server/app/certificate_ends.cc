@@ -20,18 +20,18 @@ constexpr int64_t kNotWarned = 31;
 }  // namespace
 
 size_t CertificateEnds::place_of(std::string_view port) {
-  const auto found = std::find_if(figures_.begin(), figures_.end(),
+  const auto found = std::find_if(stats_.begin(), stats_.end(),
                                   [&](const auto& known) { return known.port == port; });
-  if (found != figures_.end()) return static_cast<size_t>(found - figures_.begin());
-  figures_.push_back({.port = std::string(port)});
+  if (found != stats_.end()) return static_cast<size_t>(found - stats_.begin());
+  stats_.push_back({.port = std::string(port)});
   warned_.push_back({.days = kNotWarned});
-  return figures_.size() - 1;
+  return stats_.size() - 1;
 }
 
 void CertificateEnds::note(std::string_view port, const tls::Expiry& expiry, int64_t now_s) {
   const size_t place = place_of(port);
   Warned& warned = warned_[place];
-  const tls::Expiry known = std::exchange(figures_[place].expiry, expiry);
+  const tls::Expiry known = std::exchange(stats_[place].expiry, expiry);
   if (known.certificate_s != expiry.certificate_s) warned.days = kNotWarned;  // it is another one
   warn_of_certificate(port, expiry.certificate_s, now_s, warned.days);
   warn_of_list(port, expiry, now_s, warned.list);
@@ -81,11 +81,11 @@ void CertificateEnds::warn_of_list(std::string_view port, const tls::Expiry& exp
 }
 
 void CertificateEnds::set_outdated(std::string_view port, bool is_outdated) {
-  figures_[place_of(port)].is_outdated = is_outdated;
+  stats_[place_of(port)].is_outdated = is_outdated;
 }
 
 void CertificateEnds::set_rotation(std::string_view port, std::optional<tls::Rotation> rotation) {
-  figures_[place_of(port)].rotation = rotation;
+  stats_[place_of(port)].rotation = rotation;
 }
 
 }  // namespace topod::server

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/admin/figures.h"
+#include "server/admin/stats.h"
 
 namespace topod::server {
 
@@ -21,7 +21,7 @@ class CertificateEnds {
   void set_outdated(std::string_view port, bool is_outdated);
   void set_rotation(std::string_view port, std::optional<tls::Rotation> rotation);
 
-  [[nodiscard]] const std::vector<admin::CertificateFigures>& figures() const { return figures_; }
+  [[nodiscard]] const std::vector<admin::CertificateStats>& stats() const { return stats_; }
 
  private:
   enum class ListAge : uint8_t { kFresh, kOld, kEnded };
@@ -37,7 +37,7 @@ class CertificateEnds {
   static void warn_of_list(std::string_view port, const tls::Expiry& expiry, int64_t now_s,
                            ListAge& warned);
 
-  std::vector<admin::CertificateFigures> figures_;
+  std::vector<admin::CertificateStats> stats_;
   std::vector<Warned> warned_;  // in the same order
 };
 

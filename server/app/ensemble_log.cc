@@ -39,7 +39,7 @@ void EnsembleLog::log_role() {
   const auto [event, role] = told_as(logged_role_);
   system::log(event, system::LogLevel::kInfo, "ensemble", role,
               {{"serving", serving},
-               {"leader", administration_.figures().leader},
+               {"leader", administration_.stats().leader},
                {"epoch", replica_.zab().promises().current_epoch.value()},
                {"zxid", system::hex(replica_.state().applied.value())},
                {"votes", replica_.zab().membership().votes()},

@@ -243,7 +243,7 @@ void Server::join(recovery::OpenedData data) {
                                      .start = loaded_},
       *replica_, *listener_, *log_, *tree_, clock_);
   ensemble_log_.emplace(*replica_, *administration_, service_manager_);
-  administration_->set_certificates(certificate_ends_.figures());
+  administration_->set_certificates(certificate_ends_.stats());
   loop_->set_administrator(*administration_);
   // Before etcd's clients can write, they are served only where they are asked for.
   if (config_.etcd_port >= 0 || config::feature_level(config_) >= state::kEtcdLevel) {
@@ -266,7 +266,7 @@ void Server::serve_monitoring() {
   loop_->set_observer(*meters_);
   recorder_.emplace(monitor::Recorder::Parts{config_, record_, log_copy_, *meters_, [this] {
                                                return monitor::Reading{
-                                                   administration_->figures(), loop_->rejections(),
+                                                   administration_->stats(), loop_->rejections(),
                                                    administration_->free_bytes()};
                                              }});
   administration_->set_recorder(*recorder_);
@@ -355,7 +355,7 @@ void Server::schedule_tick() {
     note_certificates();
     follow_secrets();
     quota_warning_.tick(replica_->state(), clock_.now().monotonic_ms());
-    const loop::ClientPortFigures& port = listener_->port_figures();
+    const loop::ClientPortStats& port = listener_->port_stats();
     heap_trimmer_.tick(replica_->state().tree, port.secure_connections + port.shaking_hands);
     schedule_tick();
   });

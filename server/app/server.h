@@ -113,7 +113,7 @@ class Server {
   asio::steady_timer stop_timer_{io_};
   asio::signal_set signals_{io_};
   bool more_to_do_ = false;  // without waiting for anything
-  admin::StartFigures loaded_;
+  admin::StartStats loaded_;
   bool awaits_listed_ = false;  // servers of the edited file have not joined yet
   monitor::QuotaWarning quota_warning_;
   loop::HeapTrimmer heap_trimmer_;

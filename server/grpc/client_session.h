@@ -34,7 +34,7 @@ class Service {
   virtual void ended(int32_t stream) = 0;
   // Nobody waits for this call's answer any more.
   virtual void cancelled(int32_t stream) = 0;
-  // For figures: a call has got its status. No method: it is none that is served. The only one that
+  // For stats: a call has got its status. No method: it is none that is served. The only one that
   // is also called from within `answer` and `go_away`.
   virtual void finished(std::optional<replica::EtcdMethod> /*method*/, int32_t /*code*/) {}
 };

@@ -51,11 +51,11 @@ bool EventLoop::client_frame(ConnectionId id, std::string_view frame) {
     --unobserved_frames_;
     replica_.frame(id, frame, now());
   } else {
-    const replica::ClientFigures& figures = replica_.clients().figures();
-    const uint64_t sent = figures.sent;
+    const replica::ClientStats& stats = replica_.clients().stats();
+    const uint64_t sent = stats.sent;
     replica_.frame(id, frame, now());
     unobserved_frames_ = observer_->client_frame(
-        frame, figures.sent == sent ? 0 : figures.last_reply_bytes, now().monotonic_ms());
+        frame, stats.sent == sent ? 0 : stats.last_reply_bytes, now().monotonic_ms());
   }
   if (may_read(id)) return true;
   paused_.push_back(id);
@@ -73,7 +73,7 @@ bool EventLoop::may_read(ConnectionId id) const {
   // What a write has changed takes memory until the checkpoint before it is through. A client that
   // has written waits for that, even with one write at a time; refused writes change nothing. The
   // same holds for what a nearly full disk has room for.
-  const bool writes = mine > 0 || is_write(connection->figures.last_op);
+  const bool writes = mine > 0 || is_write(connection->stats.last_op);
   if (writes && !may_write()) return false;
   // One request in flight is always allowed, so that no connection starves.
   if (mine == 0) return true;

@@ -83,7 +83,7 @@ inline constexpr std::array<std::string_view, 11> kHandshakeFailures = {
     "too_slow",    "server_busy",   "too_many"};
 
 // Of clients of etcd's API.
-struct EtcdFigures {
+struct EtcdStats {
   bool is_served = false;
   size_t connections = 0;  // now
   // Calls that have ended, by method and status.
@@ -91,7 +91,7 @@ struct EtcdFigures {
 };
 
 // Counters of the client port since start.
-struct ClientPortFigures {
+struct ClientPortStats {
   uint64_t accepted = 0;
   uint64_t rejected = 0;  // over a limit, closed right after accept
   uint64_t dropped = 0;   // by their clients, before the server closed them
@@ -107,7 +107,7 @@ struct ClientPortFigures {
   uint64_t handshakes = 0;        // that succeeded
   std::array<uint64_t, kHandshakeFailures.size()> failed_handshakes{};
   uint64_t plain_on_shared_port = 0;  // connections without TLS where both are served
-  EtcdFigures etcd;
+  EtcdStats etcd;
 };
 
 // The client port, as the loop drives it.
@@ -128,7 +128,7 @@ class ClientNet {
   [[nodiscard]] virtual size_t socket_count() const = 0;
   // In ascending order of id.
   [[nodiscard]] virtual std::vector<ClientSocket> sockets() const = 0;
-  [[nodiscard]] virtual const ClientPortFigures& port_figures() const = 0;
+  [[nodiscard]] virtual const ClientPortStats& port_stats() const = 0;
 };
 
 // Checks logins by SASL on another thread; the answers come back through
@@ -142,7 +142,7 @@ class Logins {
 };
 
 // Of every flush of the log since start.
-struct FlushFigures {
+struct FlushStats {
   Histogram duration_us;
   Histogram records;
   Histogram bytes;
@@ -162,7 +162,7 @@ class LogStore {
   virtual void forget_link(LinkId /*link*/) {}
   // Bytes handed over and not durable yet.
   [[nodiscard]] virtual size_t queued_bytes() const = 0;
-  [[nodiscard]] virtual FlushFigures flushes() const = 0;
+  [[nodiscard]] virtual FlushStats flushes() const = 0;
 };
 
 // Is told what monitoring counts.

@@ -41,7 +41,7 @@ class LogAdapter final : public LogStore {
     end_hold(link);  // no answer will do so
   }
   [[nodiscard]] size_t queued_bytes() const override { return thread_->queued_bytes(); }
-  [[nodiscard]] FlushFigures flushes() const override { return flushes_; }
+  [[nodiscard]] FlushStats flushes() const override { return flushes_; }
 
   // The next two as LogBook.
   void start_positions(storage::LogPosition from) { book_.start_positions(from); }
@@ -69,7 +69,7 @@ class LogAdapter final : public LogStore {
   asio::io_context& io_;
   Events events_;
   int64_t warning_ms_;
-  FlushFigures flushes_;
+  FlushStats flushes_;
   LoopInbox<storage::LogDurable> inbox_{io_,
                                         [this](const storage::LogDurable& done) { durable(done); }};
   storage::RecordBatchPtr batch_;

@@ -75,10 +75,8 @@ loop::WordAnswer Administration::answer(std::string_view word, std::string_view 
   admin::Answer answer = admin::answer(*known, argument, whitelist_, *this);
   switch (answer.request) {
     case admin::Request::kNothing: break;
-    case admin::Request::kResetConnectionStats:
-      replica_.clients().reset_connection_figures();
-      break;
-    case admin::Request::kResetServerStats: replica_.clients().reset_figures(); break;
+    case admin::Request::kResetConnectionStats: replica_.clients().reset_connection_stats(); break;
+    case admin::Request::kResetServerStats: replica_.clients().reset_stats(); break;
     case admin::Request::kSetTraceMask: trace_mask_ = answer.trace_mask; break;
   }
   return {loop::WordAnswer::Kind::kAnswer, std::move(answer.text)};
@@ -90,7 +88,7 @@ admin::Environment Administration::environment() const {
   return now;
 }
 
-admin::MachineFigures Administration::machine_figures() const {
+admin::MachineStats Administration::machine_stats() const {
   return {.data_disk = system::disk_size(config_.data_dir),
           .log_disk = system::disk_size(facts_.log_dir),
           .open_files = open_files()};
@@ -117,8 +115,8 @@ std::vector<admin::ConnectionInfo> Administration::connections() const {
       info.session = connection->shown_session();
       if (connection->session != info.session) info.owner = connection->session;
       info.timeout_ms = connection->timeout_ms;
-      info.figures = connection->figures;
-      info.figures.received += socket.asks_word ? 1 : 0;
+      info.stats = connection->stats;
+      info.stats.received += socket.asks_word ? 1 : 0;
     }
     infos.push_back(std::move(info));
   }

@@ -14,7 +14,7 @@
 #include "server/config/config.h"
 #include "server/loop/event_loop.h"
 #include "server/loop/interfaces.h"
-#include "server/loop/peer_figures.h"
+#include "server/loop/peer_stats.h"
 #include "server/monitor/recorder.h"
 #include "server/replica/replica.h"
 #include "server/system/clock.h"
@@ -32,7 +32,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
     std::string log_dir;
     uint64_t open_files_max = 0;
     Moment started;
-    admin::StartFigures start;
+    admin::StartStats start;
   };
 
   Administration(const config::Config& config, Facts facts, replica::Replica& replica,
@@ -46,7 +46,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   void set_recorder(const Recorder& recorder) { recorder_ = &recorder; }
 
   // Of the ports with TLS, as they are now and later.
-  void set_certificates(const std::vector<admin::CertificateFigures>& certificates) {
+  void set_certificates(const std::vector<admin::CertificateStats>& certificates) {
     certificates_ = &certificates;
   }
 
@@ -58,8 +58,8 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   // From now on the server reports that it is stopping.
   void set_stopping() { is_stopping_ = true; }
 
-  [[nodiscard]] admin::Figures figures() const override;  // figures.cc
-  [[nodiscard]] admin::MachineFigures machine_figures() const override;
+  [[nodiscard]] admin::Stats stats() const override;  // figures.cc
+  [[nodiscard]] admin::MachineStats machine_stats() const override;
   [[nodiscard]] std::vector<admin::NamespaceQuota> quotas() const override;
   [[nodiscard]] int64_t trace_mask() const override { return trace_mask_; }
   [[nodiscard]] std::vector<admin::ConnectionInfo> connections() const override;
@@ -90,7 +90,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   const system::Clock& clock_;
   const Recorder* recorder_ = nullptr;
   const loop::PeerView* peers_ = nullptr;
-  const std::vector<admin::CertificateFigures>* certificates_ = nullptr;
+  const std::vector<admin::CertificateStats>* certificates_ = nullptr;
   admin::Whitelist whitelist_;
   admin::Environment environment_;
   bool is_stopping_ = false;

@@ -1,9 +1,9 @@
-// Figures by names that clients choose, such as paths or addresses. The number of names is bounded,
+// Stats by names that clients choose, such as paths or addresses. The number of names is bounded,
 // because each becomes a time series in the monitoring system. Names that find no slot are counted
-// together as "other". An idle one that loses its slot to a newer name takes its figures with it:
+// together as "other". An idle one that loses its slot to a newer name takes its stats with it:
 // added to "other", all of its past would look like a burst of the moment there.
 //
-// One thread. `Figures` is a plain value.
+// One thread. `Stats` is a plain value.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@
 
 namespace topod::monitor {
 
-template <class Figures>
+template <class Stats>
 class BoundedLabels {
  public:
   static constexpr size_t kOther = 0;
@@ -24,7 +24,7 @@ class BoundedLabels {
 
   struct Slot {
     std::string name;
-    Figures figures{};
+    Stats stats{};
     int64_t used_ms = 0;
     uint32_t users = 0;  // holders of the slot's index; it is not reused before they release it
   };
@@ -52,7 +52,7 @@ class BoundedLabels {
   void hold(size_t place) { ++slots_[place].users; }
   void release(size_t place) { --slots_[place].users; }
 
-  Figures& operator[](size_t place) { return slots_[place].figures; }
+  Stats& operator[](size_t place) { return slots_[place].stats; }
   [[nodiscard]] const std::vector<Slot>& slots() const { return slots_; }
 
  private:
@@ -73,7 +73,7 @@ class BoundedLabels {
     for (size_t place = 1; place < slots_.size(); ++place) {
       Slot& slot = slots_[place];
       if (slot.users > 0 || now_ms - slot.used_ms < kIdleMs) continue;
-      slot.figures = {};
+      slot.stats = {};
       index_.erase(index_.find(slot.name));
       slot.name = name;
       index_.emplace(name, place);

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/replica/client_figures.h"
+#include "server/replica/client_stats.h"
 #include "server/replica/etcd/calls.h"
 #include "server/system/logging.h"
 

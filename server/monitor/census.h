@@ -43,7 +43,7 @@ struct Census {
   [[nodiscard]] uint64_t total(Measure measure) const { return sketches[measure].total(); }
   // It goes on with a later time.
   void add(const Census& later);
-  // The first so many of each measure, each with all its figures; and the paths and the peaks.
+  // The first so many of each measure, each with all its stats; and the paths and the peaks.
   void write(size_t count, record::Json& line) const;
 };
 

@@ -114,8 +114,8 @@ LoadMeter::Traffic LoadMeter::traffic() const {
   for (const auto& slot : prefixes_.slots()) {
     const std::string_view top = first_components(slot.name, 1);
     admin::NamespaceMetrics& one = all[std::string(top.substr(top.starts_with('/') ? 1 : 0))];
-    one.read_bytes += slot.figures.read_bytes;
-    one.written_bytes += slot.figures.written_bytes;
+    one.read_bytes += slot.stats.read_bytes;
+    one.written_bytes += slot.stats.written_bytes;
     one.weight = sample_every_;
   }
   all.erase("");  // the root's own

@@ -105,16 +105,16 @@ void LockTracker::gone(const state::State& state, const state::Changes& changes,
   const auto it = queue.contenders.find(id);
   const Contender contender = it->second;
   if (counts) {
-    Figures& figures = labels_[queue.label];
+    Stats& stats = labels_[queue.label];
     if (!contender.holds) {
-      ++figures.given_up;
+      ++stats.given_up;
     } else {
       const auto& revoked = changes.revoked;
       const bool is_lost =
           state.sessions.find(contender.session) == nullptr &&
           std::find(revoked.begin(), revoked.end(), contender.session) == revoked.end();
-      ++(is_lost ? figures.lost : figures.released);
-      if (contender.since_us) figures.hold_us.add(now_us - *contender.since_us);
+      ++(is_lost ? stats.lost : stats.released);
+      if (contender.since_us) stats.hold_us.add(now_us - *contender.since_us);
     }
   }
   if (contender.holds && --held_.at(contender.session) == 0) held_.erase(contender.session);

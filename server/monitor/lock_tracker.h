@@ -23,7 +23,7 @@ namespace topod::monitor {
 
 class LockTracker {
  public:
-  struct Figures {
+  struct Stats {
     Histogram wait_us;
     Histogram hold_us;
     uint64_t released = 0;  // by its holder, who may also give back the lease behind it
@@ -53,7 +53,7 @@ class LockTracker {
   void changed(const state::State& state, const state::Changes& changes, bool counts,
                int64_t now_us);
 
-  [[nodiscard]] const BoundedLabels<Figures>& labels() const { return labels_; }
+  [[nodiscard]] const BoundedLabels<Stats>& labels() const { return labels_; }
   // Indexed like the slots of `labels`.
   [[nodiscard]] std::vector<Present> present(int64_t now_us) const;
   [[nodiscard]] uint64_t held_by(SessionId session) const;
@@ -82,7 +82,7 @@ class LockTracker {
 
   int path_depth_;
   size_t contenders_max_;
-  BoundedLabels<Figures> labels_;
+  BoundedLabels<Stats> labels_;
   std::unordered_map<NodeId, NodeId> parents_;  // of the contenders
   std::unordered_map<NodeId, Queue> queues_;    // by directory
   std::unordered_map<SessionId, uint32_t> held_;

@@ -19,14 +19,14 @@ std::vector<admin::LockMetrics> locks_of(const LockTracker& watch, bool is_leade
   const auto& slots = watch.labels().slots();
   locks.reserve(slots.size());
   for (size_t i = 0; i < slots.size(); ++i) {
-    const LockTracker::Figures& figures = slots[i].figures;
+    const LockTracker::Stats& stats = slots[i].stats;
     const LockTracker::Present now = is_leader ? present[i] : LockTracker::Present{};
     locks.push_back({.path = slots[i].name,
-                     .wait_us = figures.wait_us,
-                     .hold_us = figures.hold_us,
-                     .released = figures.released,
-                     .lost = figures.lost,
-                     .given_up = figures.given_up,
+                     .wait_us = stats.wait_us,
+                     .hold_us = stats.hold_us,
+                     .released = stats.released,
+                     .lost = stats.lost,
+                     .given_up = stats.given_up,
                      .holders = now.holders,
                      .waiters = now.waiters,
                      .longest_wait_us = now.longest_wait_us,
@@ -39,17 +39,17 @@ std::vector<admin::LockMetrics> locks_of(const LockTracker& watch, bool is_leade
 
 admin::MetricsView MetricsSource::view() const {
   admin::MetricsView view;
-  view.figures = administration.figures();
+  view.stats = administration.stats();
   view.quotas = administration.quotas();
   view.rejections = loop.rejections();
-  const Moment now = view.figures.now;
+  const Moment now = view.stats.now;
   const std::shared_ptr<const storage::Store> store = tree.store();
   view.tree = {.checkpoint_age_ms = tree.checkpoint_age_ms(now.monotonic_ms()),
                .checkpoint_pending_changes = tree.gathered_entries(),
                .checkpoint_pending_bytes = tree.pending_bytes(),
                .used_bytes = store->used_bytes(),
                .map_bytes = store->map_bytes()};
-  const bool is_leader = view.figures.role == admin::Role::kStandalone || view.figures.leading;
+  const bool is_leader = view.stats.role == admin::Role::kStandalone || view.stats.leading;
   view.by_address = load_of(meters.load().addresses());
   view.by_path = load_of(meters.load().prefixes());
   view.by_namespace = meters.load().traffic();

@@ -12,9 +12,9 @@ namespace topod::monitor {
 
 namespace {
 
-using admin::Figures;
+using admin::Stats;
 using record::Json;
-using replica::RequestFigures;
+using replica::RequestStats;
 
 template <class Number>
 void put(Json& line, const std::string& key, Number number) {
@@ -28,61 +28,61 @@ void put(Json& line, const char* key, Histogram now_us, const Histogram& before_
   line[key] = {now_us.count(), whole_ms(now_us.quantile(0.99)), whole_ms(now_us.quantile(1))};
 }
 
-Histogram latencies_us(const Figures& figures, bool (*is_meant)(OpCode)) {
+Histogram latencies_us(const Stats& stats, bool (*is_meant)(OpCode)) {
   Histogram all;
-  for (size_t place = 1; place < RequestFigures::kOperations; ++place) {
-    if (is_meant(RequestFigures::operation_at(place))) all += figures.requests.latency_us[place];
+  for (size_t place = 1; place < RequestStats::kOperations; ++place) {
+    if (is_meant(RequestStats::operation_at(place))) all += stats.requests.latency_us[place];
   }
   return all;
 }
 
-Histogram writes_us(const Figures& figures) {
-  return latencies_us(figures, is_write) += figures.etcd_writes_us;
+Histogram writes_us(const Stats& stats) {
+  return latencies_us(stats, is_write) += stats.etcd_writes_us;
 }
 
-uint64_t errors_of(const Figures& figures) {
-  const auto& errors = figures.requests.errors;
+uint64_t errors_of(const Stats& stats) {
+  const auto& errors = stats.requests.errors;
   return std::accumulate(errors.begin(), errors.end(), uint64_t{0});
 }
 
 // `srst` would reset the plain count.
-int64_t watch_events_of(const Figures& figures) {
+int64_t watch_events_of(const Stats& stats) {
   int64_t events = 0;
-  for (const Histogram& watchers : figures.requests.watchers) events += watchers.sum();
+  for (const Histogram& watchers : stats.requests.watchers) events += watchers.sum();
   return events;
 }
 
 std::map<std::string, uint64_t, std::less<>> refusals_of(const Reading& reading) {
   auto all = reading.rejections;
-  const Figures& figures = reading.figures;
+  const Stats& stats = reading.stats;
   for (size_t why = 0; why < loop::kHandshakeFailures.size(); ++why) {
     // Load balancers and probes connect and say nothing.
     if (why == static_cast<size_t>(loop::HandshakeFailure::kSilent)) continue;
-    all["tls." + std::string(loop::kHandshakeFailures[why])] = figures.port.failed_handshakes[why];
+    all["tls." + std::string(loop::kHandshakeFailures[why])] = stats.port.failed_handshakes[why];
   }
   all["login"] =
-      figures.requests.closed[static_cast<size_t>(replica::CloseReason::kAuthenticationFailed)];
+      stats.requests.closed[static_cast<size_t>(replica::CloseReason::kAuthenticationFailed)];
   return all;
 }
 
-void put_ensemble(Json& line, const Figures& figures) {
-  line["server"] = figures.server.value();
-  line["role"] = name_of(figures.role);
-  put(line, "leader", std::max<int64_t>(figures.leader, 0));
-  put(line, "epoch", figures.epoch.value());
-  line["zxid"] = system::hex(figures.applied.value());
-  for (const loop::PeerFigures& peer : figures.peers) {
+void put_ensemble(Json& line, const Stats& stats) {
+  line["server"] = stats.server.value();
+  line["role"] = name_of(stats.role);
+  put(line, "leader", std::max<int64_t>(stats.leader, 0));
+  put(line, "epoch", stats.epoch.value());
+  line["zxid"] = system::hex(stats.applied.value());
+  for (const loop::PeerStats& peer : stats.peers) {
     if (peer.state == loop::PeerState::kLinked) line["linked"].push_back(peer.server.value());
   }
-  if (!figures.leading) return;
+  if (!stats.leading) return;
   int64_t lag = 0;
-  for (const admin::LearnerFigures& learner : figures.leading->learners) {
+  for (const admin::LearnerStats& learner : stats.leading->learners) {
     if (learner.is_synchronised && !learner.observes) lag = std::max(lag, learner.lag_transactions);
   }
   put(line, "lag", lag);
 }
 
-void put_requests(Json& line, const Figures& before, const Census& census, const Figures& now) {
+void put_requests(Json& line, const Stats& before, const Census& census, const Stats& now) {
   put(line, "requests", census.total(Census::kRequests));
   put(line, "errors", errors_of(now) - errors_of(before));
   put(line, "read", latencies_us(now, state::is_read), latencies_us(before, state::is_read));
@@ -92,18 +92,18 @@ void put_requests(Json& line, const Figures& before, const Census& census, const
   put(line, "bytesOut", now.port.bytes_sent - before.port.bytes_sent);
 }
 
-void put_disk(Json& line, const Figures& before, const Reading& now) {
-  put(line, "flush", now.figures.flushes.duration_us, before.flushes.duration_us);
+void put_disk(Json& line, const Stats& before, const Reading& now) {
+  put(line, "flush", now.stats.flushes.duration_us, before.flushes.duration_us);
   put(line, "flushMs",
-      whole_ms(now.figures.flushes.duration_us.sum() - before.flushes.duration_us.sum()));
-  Histogram checkpoints_us = now.figures.checkpoint_us;
+      whole_ms(now.stats.flushes.duration_us.sum() - before.flushes.duration_us.sum()));
+  Histogram checkpoints_us = now.stats.checkpoint_us;
   checkpoints_us -= before.checkpoint_us;
   put(line, "checkpointMs", whole_ms(checkpoints_us.quantile(1)));
   put(line, "free", now.free_bytes);
-  if (now.figures.disk_space != zab::DiskSpace::kEnough) line["full"] = true;
+  if (now.stats.disk_space != zab::DiskSpace::kEnough) line["full"] = true;
 }
 
-void put_numbers(Json& line, const Figures& before, const Census& census, const Figures& now) {
+void put_numbers(Json& line, const Stats& before, const Census& census, const Stats& now) {
   put(line, "connections", now.connections);
   put(line, "sessions", now.sessions + now.local_sessions);
   put(line, "watches", census.total(Census::kWatches));
@@ -125,14 +125,14 @@ void Period::add(const Period& later) {
 }
 
 Json json_of(const Reading& before, const Period& period, const Reading& now, size_t clients) {
-  const Moment began = before.figures.now;
-  const int64_t lasts_us = std::max<int64_t>(now.figures.now.monotonic_us - began.monotonic_us, 1);
+  const Moment began = before.stats.now;
+  const int64_t lasts_us = std::max<int64_t>(now.stats.now.monotonic_us - began.monotonic_us, 1);
   Json line = {{"t", began.wall_ms}, {"s", static_cast<double>(whole_ms(lasts_us)) / 1'000}};
-  put_ensemble(line, now.figures);
+  put_ensemble(line, now.stats);
   put(line, "noLeaderMs", whole_ms(period.leaderless_us));
-  put_requests(line, before.figures, period.census, now.figures);
-  put_disk(line, before.figures, now);
-  put_numbers(line, before.figures, period.census, now.figures);
+  put_requests(line, before.stats, period.census, now.stats);
+  put_disk(line, before.stats, now);
+  put_numbers(line, before.stats, period.census, now.stats);
   auto refused_before = refusals_of(before);
   for (const auto& [why, count] : refusals_of(now)) {
     if (count > refused_before[why]) line["refused"][why] = count - refused_before[why];

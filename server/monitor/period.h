@@ -1,5 +1,5 @@
 // How a server was over a look or a minute, as a line of its record. Most of it is the difference
-// of two `admin::Figures`. Plain values.
+// of two `admin::Stats`. Plain values.
 #pragma once
 
 #include <cstddef>
@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "server/admin/figures.h"
+#include "server/admin/stats.h"
 #include "server/monitor/census.h"
 #include "server/record/record.h"
 
@@ -15,7 +15,7 @@ namespace topod::monitor {
 
 // At one moment.
 struct Reading {
-  admin::Figures figures;
+  admin::Stats stats;
   std::map<std::string, uint64_t, std::less<>> rejections;  // of connections, by the limit
   int64_t free_bytes = 0;                                   // of the fuller disk
 };

@@ -31,13 +31,13 @@ Recorder::Recorder(Parts parts)
     : parts_(std::move(parts)),
       look_began_(parts_.read()),
       minute_began_(look_began_),
-      minute_before_{look_began_.figures, {}},
-      ticked_(look_began_.figures.now) {
+      minute_before_{look_began_.stats, {}},
+      ticked_(look_began_.stats.now) {
   plan_look();
 }
 
 void Recorder::plan_look() {
-  const Moment now = look_began_.figures.now;
+  const Moment now = look_began_.stats.now;
   const int64_t past_ms = (now.wall_ms + kLookMinMs) % Meters::kLookMs;
   // One more, as the two clocks round differently.
   look_ends_ms_ = now.monotonic_ms() + kLookMinMs + Meters::kLookMs - past_ms + 1;
@@ -61,7 +61,7 @@ void Recorder::tick(Moment now, bool has_leader) {
   }
   const int64_t left_ms = look_ends_ms_ - now.monotonic_ms();
   if (left_ms > 0) return parts_.meters.go_on_looking(left_ms);
-  end_look(now.wall_ms / kMinuteMs != minute_began_.figures.now.wall_ms / kMinuteMs);
+  end_look(now.wall_ms / kMinuteMs != minute_began_.stats.now.wall_ms / kMinuteMs);
 }
 
 void Recorder::end_look(bool ends_minute) {
@@ -74,7 +74,7 @@ void Recorder::end_look(bool ends_minute) {
   record::Json minute = json_of(minute_began_, minute_, now, kClientsOfMinute);
   if (ends_minute) {
     parts_.log_copy.end_minute();
-    minute_before_ = {std::exchange(minute_began_, now).figures,
+    minute_before_ = {std::exchange(minute_began_, now).stats,
                       std::exchange(minute_traffic_, parts_.meters.load().traffic())};
     minute_ = {};
   } else {
@@ -97,7 +97,7 @@ std::string Recorder::past(int64_t since_ms, Moment now) const {
   if (const config::Member* self = config::find_self(config); self && !self->cell.empty()) {
     head["cell"] = self->cell;
   }
-  head["since"] = parts_.record.begin_ms().value_or(minute_began_.figures.now.wall_ms);
+  head["since"] = parts_.record.begin_ms().value_or(minute_began_.stats.now.wall_ms);
   head["file"] = record::files_in(config.data_dir).back();
   std::string text = record::line_of(head);
   parts_.record.append_since(since_ms < 0 ? now.wall_ms + since_ms : since_ms, text);

@@ -12,7 +12,7 @@
 #include "proto/base/moment.h"
 #include "proto/codes.h"
 #include "proto/ids.h"
-#include "server/replica/client_figures.h"
+#include "server/replica/client_stats.h"
 #include "server/replica/output.h"
 #include "server/state/acl.h"
 #include "server/state/evaluate.h"
@@ -128,7 +128,7 @@ struct Connection {
   bool in_output = false;                         // listed in this turn's Output
   CloseReason close_reason = CloseReason::kNone;  // in phase kClosing
   std::optional<OpCode> undecodable;              // of this turn; see `ClientOutput`
-  ConnectionFigures figures;
+  ConnectionStats stats;
   Usage usage;
 
   // The session as its client knows it.

@@ -170,7 +170,7 @@ bool Replica::forwarded(ServerId server, const peer::Forward& message) {
     if (!entry.ParseFromString(bytes) || entry.origin().server() != server.value()) return false;
     // Its client takes the answer as proof that its session lives.
     note_activity(SessionId(entry.write().session()));
-    if (entry.has_attach()) ++figures_.sessions_claimed;
+    if (entry.has_attach()) ++stats_.sessions_claimed;
     forwarding_.propose(entry, now_);
   }
   return true;
@@ -380,8 +380,8 @@ void Replica::apply(const zab::Proposal& proposal) {
     zab_.set_standing(standing());
   }
   zab_.applied(state_.digest.low());
-  ++figures_.applied;
-  figures_.propagation_us.add(std::max<int64_t>(now_.wall_ms - parsed_.time_ms(), 0) * 1000);
+  ++stats_.applied;
+  stats_.propagation_us.add(std::max<int64_t>(now_.wall_ms - parsed_.time_ms(), 0) * 1000);
   const bool was_serving = serving();
   if (config_.audits) audit(zxid);
   forwarding_.evaluated(parsed_);

@@ -41,7 +41,7 @@ struct ReceivedSnapshot : zab::Snapshot {
   std::unique_ptr<state::State> state;
 };
 
-struct ApplyFigures {
+struct ApplyStats {
   uint64_t applied = 0;
   // From the leader's time in an entry until it is applied here; as exact as the clocks agree.
   Histogram propagation_us;
@@ -133,7 +133,7 @@ class Replica {
   [[nodiscard]] const MemberChanges& member_changes() const { return member_changes_; }
   [[nodiscard]] const SessionTracker& tracker() const { return tracker_; }
   [[nodiscard]] const StateComparison& comparison() const { return comparison_; }
-  [[nodiscard]] const ApplyFigures& figures() const { return figures_; }
+  [[nodiscard]] const ApplyStats& stats() const { return stats_; }
   // Leading: syncs that wait for a quorum to confirm it.
   [[nodiscard]] size_t pending_syncs() const { return syncs_.pending(); }
   // Entries proposed and not applied yet, and requests not given to a leader.
@@ -179,7 +179,7 @@ class Replica {
   uint64_t searches_ = 0;                   // as of the last `follow_leader`
   int64_t leaderless_ms_ = 0;               // since when not serving
   Moment now_;
-  ApplyFigures figures_;
+  ApplyStats stats_;
 
   entry::Entry parsed_;
   state::Effects effects_;

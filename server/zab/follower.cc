@@ -97,7 +97,7 @@ void Follower::hear_committed(Zxid zxid) {
   // What was committed before this server followed is not counted.
   if (phase_ == Phase::kUpToDate) {
     const bool same_epoch = epoch_of(zxid) == epoch_of(committed_);
-    parts_.figures.commits_heard +=
+    parts_.stats.commits_heard +=
         same_epoch ? static_cast<uint64_t>(counter_of(zxid) - counter_of(committed_)) : 1;
   }
   committed_ = zxid;

@@ -166,7 +166,7 @@ void Leader::plan(Learner& learner) {
     return;
   }
   learner.sync = plan.truncate ? Learner::Sync::kTruncation : Learner::Sync::kDifference;
-  ++(plan.truncate ? parts_.figures.truncating_syncs : parts_.figures.difference_syncs);
+  ++(plan.truncate ? parts_.stats.truncating_syncs : parts_.stats.difference_syncs);
   learner.cursor = plan.point;
   if (plan.truncate) send_to(learner.link).mutable_truncate()->set_zxid(plan.point.value());
 }
@@ -174,7 +174,7 @@ void Leader::plan(Learner& learner) {
 void Leader::send_snapshot(Learner& learner) {
   learner.snapshotting = true;
   learner.sync = Learner::Sync::kSnapshot;
-  ++parts_.figures.snapshot_syncs;
+  ++parts_.stats.snapshot_syncs;
   parts_.output.snapshots.push_back({learner.link});
 }
 
@@ -238,7 +238,7 @@ void Leader::bring_up_to_date(Learner& learner) {
 void Leader::propose(const entry::Entry& entry) {
   CHECK(may_propose());
   ++counter_;
-  ++parts_.figures.proposals;
+  ++parts_.stats.proposals;
   const Zxid zxid = make_zxid(epoch_, counter_);
   Proposal& proposal = parts_.history.append(zxid, parts_.journal.next_number());
   CHECK(entry.SerializeToString(&proposal.bytes));

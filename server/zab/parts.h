@@ -1,7 +1,7 @@
 // What the leader's and the follower's side of one server share.
 #pragma once
 
-#include "server/zab/broadcast_figures.h"
+#include "server/zab/broadcast_stats.h"
 #include "server/zab/config.h"
 #include "server/zab/history.h"
 #include "server/zab/journal.h"
@@ -16,7 +16,7 @@ struct Parts {
   Journal& journal;
   History& history;
   Output& output;
-  BroadcastFigures& figures;
+  BroadcastStats& stats;
 };
 
 }  // namespace topod::zab

@@ -76,7 +76,7 @@ void Zab::note_committed() {
   limit = std::max(limit, membership_.known_committed());
   committed_ = std::max(committed_, std::min(limit, history_.last_zxid()));
   applicable_ = std::min(committed_, history_.durable_zxid());
-  proposal_times_.committed(committed_, now_.monotonic_us, figures_.proposal_us);
+  proposal_times_.committed(committed_, now_.monotonic_us, stats_.proposal_us);
 }
 
 const Proposal* Zab::next_committed() const {

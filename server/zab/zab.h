@@ -18,7 +18,7 @@
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
 #include "proto/peer.pb.h"
-#include "server/zab/broadcast_figures.h"
+#include "server/zab/broadcast_stats.h"
 #include "server/zab/config.h"
 #include "server/zab/disk_space.h"
 #include "server/zab/election.h"
@@ -98,7 +98,7 @@ class Zab {
   [[nodiscard]] std::optional<ServerId> leader() const;
   // Requests may be given to that leader once this is applied; nothing: there is none yet.
   [[nodiscard]] std::optional<Zxid> barrier() const;
-  // They are: the election is over, for its figures.
+  // They are: the election is over, for its stats.
   void note_ready();
   // How often this server has begun to look for a leader: what it knew of the last one is over.
   [[nodiscard]] uint64_t searches() const { return searches_; }
@@ -136,8 +136,8 @@ class Zab {
         follower_ && follower_->up_to_date() && disk_space_ == DiskSpace::kReserve;
     return hands_on ? DiskSpace::kEnough : disk_space_;
   }
-  [[nodiscard]] const ElectionFigures& elections() const { return elections_; }
-  [[nodiscard]] const BroadcastFigures& broadcast() const { return figures_; }
+  [[nodiscard]] const ElectionStats& elections() const { return elections_; }
+  [[nodiscard]] const BroadcastStats& broadcast() const { return stats_; }
 
  private:
   // zab.cc: entries and disks
@@ -199,8 +199,8 @@ class Zab {
   int64_t looking_since_us_ = 0;
   int64_t contact_us_ = 0;
   std::string last_change_;
-  ElectionFigures elections_;
-  BroadcastFigures figures_;
+  ElectionStats elections_;
+  BroadcastStats stats_;
   ProposalTimes proposal_times_;
 };
 

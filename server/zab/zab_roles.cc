@@ -12,7 +12,7 @@ namespace {
 constexpr int kRoleChangesMax = 8;
 }  // namespace
 
-Parts Zab::parts() { return {config_, membership_, journal_, history_, output_, figures_}; }
+Parts Zab::parts() { return {config_, membership_, journal_, history_, output_, stats_}; }
 
 std::optional<ServerId> Zab::leader() const {
   if (leader_ && leader_->established()) return config_.self;

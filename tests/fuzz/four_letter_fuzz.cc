@@ -19,32 +19,32 @@ class AnySource : public AdminSource {
  public:
   explicit AnySource(FuzzedDataProvider& data) : data_(data) {}
 
-  [[nodiscard]] Figures figures() const override {
-    Figures figures;
-    figures.is_serving = data_.ConsumeBool();
-    figures.is_read_only = data_.ConsumeBool();
-    figures.role = data_.PickValueInArray(kRoles);
-    figures.clients.latency = {count(), number(), number(), number()};
-    figures.clients.received = count();
-    figures.newest = Zxid(number());
-    figures.znodes = count();
-    figures.last_change = text();
-    figures.refused_peers.last = text();
-    figures.awaits_answers = data_.ConsumeBool();
+  [[nodiscard]] Stats stats() const override {
+    Stats stats;
+    stats.is_serving = data_.ConsumeBool();
+    stats.is_read_only = data_.ConsumeBool();
+    stats.role = data_.PickValueInArray(kRoles);
+    stats.clients.latency = {count(), number(), number(), number()};
+    stats.clients.received = count();
+    stats.newest = Zxid(number());
+    stats.znodes = count();
+    stats.last_change = text();
+    stats.refused_peers.last = text();
+    stats.awaits_answers = data_.ConsumeBool();
     for (size_t i = list_size(); i > 0; --i) {
-      loop::PeerFigures& peer = figures.peers.emplace_back();
+      loop::PeerStats& peer = stats.peers.emplace_back();
       peer.server = ServerId(data_.ConsumeIntegral<uint32_t>());
       peer.last_error = text();
     }
     if (data_.ConsumeBool()) {
-      LeaderFigures& leading = figures.leading.emplace();
+      LeaderStats& leading = stats.leading.emplace();
       leading.proposal_bytes = {number(), number(), number()};
       leading.learners.resize(list_size());
     }
-    figures.flushes.duration_us.add(number());
-    return figures;
+    stats.flushes.duration_us.add(number());
+    return stats;
   }
-  [[nodiscard]] MachineFigures machine_figures() const override { return {}; }
+  [[nodiscard]] MachineStats machine_stats() const override { return {}; }
   [[nodiscard]] std::vector<NamespaceQuota> quotas() const override {
     std::vector<NamespaceQuota> quotas(list_size());
     for (NamespaceQuota& quota : quotas) quota = {text(), number(), number(), number(), number()};
@@ -57,9 +57,9 @@ class AnySource : public AdminSource {
       connection.peer = text();
       connection.interest_bits = data_.ConsumeIntegral<int32_t>();
       connection.session = SessionId(number());
-      connection.figures.last_op = static_cast<OpCode>(data_.ConsumeIntegral<int32_t>());
-      connection.figures.last_xid = data_.ConsumeIntegral<int32_t>();
-      connection.figures.last_zxid = number();
+      connection.stats.last_op = static_cast<OpCode>(data_.ConsumeIntegral<int32_t>());
+      connection.stats.last_xid = data_.ConsumeIntegral<int32_t>();
+      connection.stats.last_zxid = number();
     }
     return list;
   }

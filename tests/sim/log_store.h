@@ -44,7 +44,7 @@ class LogStore final : public loop::LogStore {
   void submit() override;
   void read_history(const zab::HistoryRead& read) override;
   [[nodiscard]] size_t queued_bytes() const override { return queued_bytes_; }
-  [[nodiscard]] loop::FlushFigures flushes() const override { return {}; }
+  [[nodiscard]] loop::FlushStats flushes() const override { return {}; }
 
   [[nodiscard]] loop::LogBook& book() { return book_; }
   void trim(storage::LogPosition keep);

@@ -38,7 +38,7 @@ class Member::Sockets final : public loop::ClientNet {
   void resume_reading(ConnectionId id) override;
   [[nodiscard]] size_t socket_count() const override { return sockets_.size(); }
   [[nodiscard]] std::vector<loop::ClientSocket> sockets() const override { return {}; }
-  [[nodiscard]] const loop::ClientPortFigures& port_figures() const override { return figures_; }
+  [[nodiscard]] const loop::ClientPortStats& port_stats() const override { return stats_; }
 
  private:
   struct Socket {
@@ -52,7 +52,7 @@ class Member::Sockets final : public loop::ClientNet {
   std::map<ConnectionId, Socket> sockets_;
   std::map<StreamId, ConnectionId> ids_;
   uint64_t last_id_ = 0;
-  loop::ClientPortFigures figures_;
+  loop::ClientPortStats stats_;
 };
 
 // Its connections to etcd's clients, which are not slow.

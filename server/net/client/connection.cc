@@ -52,7 +52,7 @@ void ClientConnection::start(std::string_view plaintext) {
 void ClientConnection::read() {
   if (reading_ || is_dropped_) return;
   if (wire_.has_ended() && !closing()) {
-    ++listener_.figures().dropped;
+    ++listener_.stats().dropped;
     close_after_sending();
     return;
   }
@@ -69,11 +69,11 @@ void ClientConnection::on_read(const asio::error_code& error, std::string_view b
   reading_ = false;
   if (is_dropped_) return;
   if (error) {
-    if (!is_shut_ && !closing()) ++listener_.figures().dropped;
+    if (!is_shut_ && !closing()) ++listener_.stats().dropped;
     fail({});
     return;
   }
-  listener_.figures().bytes_received += bytes.size();
+  listener_.stats().bytes_received += bytes.size();
   if (bytes.size() >= read_bytes_) {
     read_bytes_ = std::min(read_bytes_ * 2, limits::kReadChunkBytes);
   }
@@ -114,7 +114,7 @@ void ClientConnection::process_frames() {
         any_frame_ = true;
         if (is_limited) listener_.asked(*this);
         if (std::exchange(is_late_, false)) {
-          ++listener_.figures().delayed_requests;
+          ++listener_.stats().delayed_requests;
           paused_since_ms_ = -1;
         }
         if (!listener_.handler().client_frame(id_, next.frame)) paused_ = true;
@@ -150,7 +150,7 @@ bool ClientConnection::process_word() {
   }
   if (listener_.options().takes_tls_on_plain_port && !wire_.is_secure() && !is_noted_plain_) {
     is_noted_plain_ = true;
-    ++listener_.figures().plain_on_shared_port;
+    ++listener_.stats().plain_on_shared_port;
   }
   const std::string_view word = pending.substr(0, kWordBytes);
   if (word == kTelnetInterrupt) {
@@ -171,7 +171,7 @@ bool ClientConnection::process_word() {
     } else if (listener_.etcd().is_served()) {
       listener_.begin_etcd(*this, std::move(wire_), pending);
     } else {
-      ++listener_.figures().bad_frames;
+      ++listener_.stats().bad_frames;
       fail("first bytes are HTTP/2, as clients of etcd speak it: they need featureLevelMax=3");
     }
     return true;
@@ -196,12 +196,12 @@ void ClientConnection::begin_tls() {
     listener_.begin_tls(*this, std::move(wire_.socket()), reader_.pending());
     return;
   }
-  ++listener_.figures().bad_frames;
+  ++listener_.stats().bad_frames;
   fail("first bytes are a TLS handshake, and this port is a plain one");
 }
 
 void ClientConnection::bad_frame(int32_t length) {
-  ++listener_.figures().bad_frames;
+  ++listener_.stats().bad_frames;
   fail(any_frame_ ? "frame length " + std::to_string(length) + " is not between 1 and " +
                         std::to_string(listener_.options().max_frame_bytes)
                   : std::string("first bytes are neither a connect request nor a known word"));
@@ -225,7 +225,7 @@ bool ClientConnection::settle_unsent() {
   // The answer to a word is the last thing to be sent, however long it is. The other long answers
   // are only made while there is room for them.
   if (!closing() && own_unsent_bytes() > listener_.options().max_unsent_bytes) {
-    ++listener_.figures().slow_readers_closed;
+    ++listener_.stats().slow_readers_closed;
     fail("client does not read: " + std::to_string(unsent_bytes()) + " bytes unsent");
     return false;
   }
@@ -294,7 +294,7 @@ std::optional<std::string> ClientConnection::overdue(int64_t now_ms) {
   }
   const int64_t timeout_ms = listener_.options().sessionless_timeout_ms;
   if (now_ms - opened_ms_ >= timeout_ms && !listener_.handler().has_session(id_)) {
-    ++listener_.figures().sessionless_closed;
+    ++listener_.stats().sessionless_closed;
     return "no session within " + std::to_string(timeout_ms) + " ms";
   }
   if (lives_unread(now_ms)) {

@@ -66,11 +66,11 @@ void EtcdConnection::read() {
   asio::error_code error;
   const size_t size = wire_.socket().read_some(asio::buffer(room), error);
   if (error && error != asio::error::would_block && error != asio::error::try_again) {
-    if (!closing()) ++listener_.figures().dropped;
+    if (!closing()) ++listener_.stats().dropped;
     fail({});
     return;
   }
-  listener_.figures().bytes_received += size;
+  listener_.stats().bytes_received += size;
   if (size > 0 && !closing()) take({room.data(), size});
   if (!is_dropped_) wait_readable();
 }
@@ -100,7 +100,7 @@ bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::st
   if (listener_.options().max_requests_per_second > 0) {
     listener_.asked(*this);
     if (!listener_.may_ask(*this)) {
-      ++listener_.figures().delayed_requests;
+      ++listener_.stats().delayed_requests;
       listener_.slow_down(shared_from_this());
       return false;
     }
@@ -117,7 +117,7 @@ void EtcdConnection::cancelled(int32_t stream) { handler().etcd_cancelled({id_, 
 
 void EtcdConnection::finished(std::optional<replica::EtcdMethod> method, int32_t code) {
   const std::string_view name = method ? grpc::name_of(*method) : "refused";
-  ++listener_.figures().etcd.calls[{name, grpc::code_name(code)}];
+  ++listener_.stats().etcd.calls[{name, grpc::code_name(code)}];
 }
 
 void EtcdConnection::answer(replica::EtcdAnswer answer) {
@@ -210,7 +210,7 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
   }
   if (!session_->is_greeted()) {
     if (now_ms - opened_ms_ < listener_.options().sessionless_timeout_ms) return std::nullopt;
-    ++listener_.figures().sessionless_closed;
+    ++listener_.stats().sessionless_closed;
     return "it has not begun to speak";
   }
   if (now_ms - heard_ms_ < kSilentMs) return std::nullopt;

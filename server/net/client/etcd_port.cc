@@ -12,7 +12,7 @@ namespace topod::net {
 
 void EtcdPort::start(loop::EtcdHandler& handler) {
   handler_ = &handler;
-  listener_.figures().etcd.is_served = true;
+  listener_.stats().etcd.is_served = true;
 }
 
 void EtcdPort::answer_etcd(replica::EtcdAnswer answer) {
@@ -27,12 +27,12 @@ void EtcdPort::resume_etcd(ConnectionId id) {
 
 void EtcdPort::note_end(const EtcdConnection& connection, std::string_view error) {
   if (error.empty()) return;
-  ++listener_.figures().bad_frames;
+  ++listener_.stats().bad_frames;
   log(connection, "HTTP/2: " + std::string(error));
 }
 
 void EtcdPort::closed(const EtcdConnection& connection, std::string_view reason) {
-  --listener_.figures().etcd.connections;
+  --listener_.stats().etcd.connections;
   if (!reason.empty()) log(connection, reason);
   handler_->etcd_closed(connection.id());
 }

@@ -19,8 +19,8 @@ constexpr int kNice = 5;
 }  // namespace
 
 ClientHandshakes::ClientHandshakes(asio::io_context& loop, const ClientTls& tls,
-                                   loop::ClientPortFigures& figures, Ended ended)
-    : loop_(loop), tls_(tls), figures_(figures), ended_(std::move(ended)) {
+                                   loop::ClientPortStats& stats, Ended ended)
+    : loop_(loop), tls_(tls), stats_(stats), ended_(std::move(ended)) {
   const unsigned count = std::clamp(std::thread::hardware_concurrency() / 2, 1U, kThreadsMax);
   for (unsigned i = 0; i < count; ++i) {
     threads_.push_back(std::make_unique<Thread>(tls_));
@@ -39,7 +39,7 @@ void ClientHandshakes::stop() {
 
 void ClientHandshakes::begin(asio::ip::tcp::socket socket, NewClient client) {
   if (threads_.empty()) return;
-  ++figures_.shaking_hands;
+  ++stats_.shaking_hands;
   Thread& thread = *threads_[next_++ % threads_.size()];
   const int64_t delay_ms = failed_.delay_ms(client.address, system::coarse_ms());
   auto handshake = std::make_shared<ClientHandshake>(
@@ -51,9 +51,9 @@ void ClientHandshakes::begin(asio::ip::tcp::socket socket, NewClient client) {
 }
 
 void ClientHandshakes::ended(HandshakeResult result) {
-  --figures_.shaking_hands;
+  --stats_.shaking_hands;
   if (result.session != nullptr) {
-    ++figures_.handshakes;
+    ++stats_.handshakes;
   } else if (result.cpu_us) {
     failed_.failed(result.address, *result.cpu_us, system::coarse_ms());
   }
@@ -64,7 +64,7 @@ void ClientHandshakes::ended(HandshakeResult result) {
 void ClientHandshakes::note_failure(const HandshakeResult& result) {
   const loop::HandshakeFailure failure = *result.failure;
   const auto place = static_cast<size_t>(failure);
-  ++figures_.failed_handshakes[place];
+  ++stats_.failed_handshakes[place];
   const int64_t now_ms = system::coarse_ms();
   // Of several clients behind one address each is named.
   const auto times =

@@ -25,7 +25,7 @@ class ClientHandshakes {
   // Called once for each that was begun; without a session it has failed, which is logged already.
   using Ended = std::function<void(HandshakeResult result)>;
 
-  ClientHandshakes(asio::io_context& loop, const ClientTls& tls, loop::ClientPortFigures& figures,
+  ClientHandshakes(asio::io_context& loop, const ClientTls& tls, loop::ClientPortStats& stats,
                    Ended ended);
   ~ClientHandshakes() { stop(); }
   ClientHandshakes(const ClientHandshakes&) = delete;
@@ -51,7 +51,7 @@ class ClientHandshakes {
 
   asio::io_context& loop_;
   const ClientTls& tls_;
-  loop::ClientPortFigures& figures_;
+  loop::ClientPortStats& stats_;
   Ended ended_;
   FailedHandshakes failed_;
   RefusalLog refusals_;

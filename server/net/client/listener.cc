@@ -56,7 +56,7 @@ Result<> ClientListener::listen() {
 void ClientListener::start(loop::ClientHandler& handler) {
   handler_ = &handler;
   if (options_.tls.keys != nullptr) {
-    handshakes_.emplace(io_, options_.tls, figures_,
+    handshakes_.emplace(io_, options_.tls, stats_,
                         [this](HandshakeResult result) { handshake_ended(std::move(result)); });
   }
   const auto start_port = [this](ClientAcceptor& acceptor, bool by_tls) {
@@ -74,7 +74,7 @@ void ClientListener::start(loop::ClientHandler& handler) {
 Result<> ClientListener::serve_operator(const std::string& path) {
   return operator_.start(path, [this](tcp::socket socket) {
     const std::string address(config::kLoopbackIpv4Address);
-    ++figures_.accepted;
+    ++stats_.accepted;
     ++per_address_[address];
     asio::error_code ignored;
     socket.non_blocking(true, ignored);
@@ -83,11 +83,11 @@ Result<> ClientListener::serve_operator(const std::string& path) {
 }
 
 void ClientListener::accepted(tcp::socket socket, const tcp::endpoint& peer, bool by_tls) {
-  ++figures_.accepted;
+  ++stats_.accepted;
   const std::string address = text_of(peer.address());
   const std::string_view limit = limit_reached(address);
   if (!limit.empty()) {
-    ++figures_.rejected;
+    ++stats_.rejected;
     handler_->connection_rejected(address, peer.port(), limit);
     return;
   }
@@ -113,7 +113,7 @@ void ClientListener::open(ClientWire wire, const std::string& address, uint16_t 
 }
 
 void ClientListener::add(std::shared_ptr<ClientSocket> socket) {
-  if (socket->wire().is_secure()) ++figures_.secure_connections;
+  if (socket->wire().is_secure()) ++stats_.secure_connections;
   const ConnectionId id = socket->id();
   sockets_.emplace(id, std::move(socket));
 }
@@ -145,7 +145,7 @@ void ClientListener::begin_etcd(ClientConnection& connection, ClientWire wire,
   const auto etcd = std::make_shared<EtcdConnection>(*this, id, std::move(wire), address, port,
                                                      system::coarse_ms());
   add(etcd);
-  ++figures_.etcd.connections;
+  ++stats_.etcd.connections;
   etcd_.handler().etcd_opened(id, address, port, std::move(url));
   if (!ids.empty()) etcd_.handler().etcd_proved(id, std::move(ids));
   etcd->start(bytes);
@@ -166,7 +166,7 @@ void ClientListener::forget(const std::string& address) {
 }
 
 std::string_view ClientListener::limit_reached(const std::string& address) const {
-  const size_t open = socket_count() + figures_.shaking_hands;
+  const size_t open = socket_count() + stats_.shaking_hands;
   if (options_.max_connections > 0 && open >= options_.max_connections) return "maxCnxns";
   if (open >= options_.max_connections_by_files) return "open files (ulimit -n)";
   if (options_.max_connections_per_address > 0) {
@@ -310,7 +310,7 @@ void ClientListener::failed(ClientSocket& socket, std::string_view reason) {
   const std::shared_ptr<ClientSocket> alive = socket.shared_from_this();
   alive->drop();
   if (sockets_.erase(alive->id()) == 0) return;
-  if (alive->wire().is_secure()) --figures_.secure_connections;
+  if (alive->wire().is_secure()) --stats_.secure_connections;
   forget(alive->address());
   alive->tell_closed(reason);
 }
@@ -329,7 +329,7 @@ bool ClientListener::go_on_sending() {
 }
 
 size_t ClientListener::held_bytes() const {
-  const bool are_shared = figures_.etcd.connections > 0;
+  const bool are_shared = stats_.etcd.connections > 0;
   return own_unsent_bytes_ + (are_shared ? etcd_.handler().etcd_shared_bytes() : 0);
 }
 
@@ -344,9 +344,9 @@ void ClientListener::close_slowest_readers() {
 }
 
 std::string ClientListener::slow_reader(const ClientSocket& socket) {
-  ++figures_.slow_readers_closed;
+  ++stats_.slow_readers_closed;
   return "client does not read: " + std::to_string(socket.unsent_bytes()) + " of all " +
-         std::to_string(figures_.unsent_bytes) + " bytes unsent";
+         std::to_string(stats_.unsent_bytes) + " bytes unsent";
 }
 
 uint64_t raise_open_file_limit() {

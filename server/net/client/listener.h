@@ -56,7 +56,7 @@ class ClientListener final : public loop::ClientNet {
   void resume_reading(ConnectionId id) override;
   [[nodiscard]] size_t socket_count() const override { return sockets_.size(); }
   [[nodiscard]] std::vector<loop::ClientSocket> sockets() const override;
-  [[nodiscard]] const loop::ClientPortFigures& port_figures() const override { return figures_; }
+  [[nodiscard]] const loop::ClientPortStats& port_stats() const override { return stats_; }
 
   // For etcd's clients, who come to all ports.
   [[nodiscard]] EtcdPort& etcd() { return etcd_; }
@@ -68,7 +68,7 @@ class ClientListener final : public loop::ClientNet {
 
   // For its connections.
   [[nodiscard]] const ClientOptions& options() const { return options_; }
-  [[nodiscard]] loop::ClientPortFigures& figures() { return figures_; }
+  [[nodiscard]] loop::ClientPortStats& stats() { return stats_; }
   [[nodiscard]] loop::ClientHandler& handler() { return *handler_; }
   // `reason`: for the log; empty: nothing was wrong.
   void failed(ClientSocket& socket, std::string_view reason);
@@ -87,11 +87,11 @@ class ClientListener final : public loop::ClientNet {
   // by whoever makes it.
   [[nodiscard]] size_t own_unsent_bytes() const { return own_unsent_bytes_; }
   [[nodiscard]] bool is_much_unsent() const {
-    return figures_.unsent_bytes > options_.max_unsent_bytes_total / 2;
+    return stats_.unsent_bytes > options_.max_unsent_bytes_total / 2;
   }
   // By so much, modulo 2^64.
   void unsent_changed(size_t more, size_t more_own) {
-    figures_.unsent_bytes += more;
+    stats_.unsent_bytes += more;
     own_unsent_bytes_ += more_own;
   }
   // Counts it, and says why it is closed.
@@ -139,7 +139,7 @@ class ClientListener final : public loop::ClientNet {
   Sockets slowed_down_;
   std::vector<ConnectionId> unchecked_;  // certificates
   size_t own_unsent_bytes_ = 0;
-  loop::ClientPortFigures figures_;
+  loop::ClientPortStats stats_;
   EtcdPort etcd_;
   std::optional<ClientHandshakes> handshakes_;  // last: its threads end first
 };

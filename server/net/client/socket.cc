@@ -48,7 +48,7 @@ size_t ClientSocket::write_some(size_t bytes_max) {
     return 0;
   }
   written_ += bytes;
-  listener_.figures().bytes_sent += bytes;
+  listener_.stats().bytes_sent += bytes;
   return bytes;
 }
 

@@ -35,7 +35,7 @@ PeerMesh::Member::Member(asio::io_context& io, PeerMember configured, const std:
     : config(std::move(configured)),
       dialer(io, config.addresses, dial_from, std::move(events)),
       retry_timer(io) {
-  figures.server = config.id;
+  stats.server = config.id;
 }
 
 PeerMesh::PeerMesh(asio::io_context& io, PeerOptions options, system::Entropy& entropy)
@@ -70,7 +70,7 @@ PeerMesh::Member& PeerMesh::entry_of(ServerId id) {
                 dialed(*find(id), std::move(socket), address);
               },
           .failed = [this, id](const std::string& why) { dial_failed(*find(id), why); }}));
-  added.figures.since_ms = link_clock_ms();
+  added.stats.since_ms = link_clock_ms();
   return added;
 }
 
@@ -128,7 +128,7 @@ void PeerMesh::start(loop::PeerHandler& handler) {
     });
   }
   for (const auto& member : members_) {
-    member->figures.since_ms = now;
+    member->stats.since_ms = now;
     dial(*member);
   }
   sweep();
@@ -168,7 +168,7 @@ void PeerMesh::dialed(Member& member, tcp::socket socket, const std::string& add
 
 void PeerMesh::dial_failed(Member& member, const std::string& why) {
   if (member.copies.is_probing()) return end_probe(member);
-  member.figures.last_error = why;
+  member.stats.last_error = why;
   // Once in a while is enough: everybody dials everybody until it works.
   system::log(member.told_unreachable ? system::LogLevel::kDebug : system::LogLevel::kInfo, "peer",
               "no link yet", {{"peer", name_of(member.config.id)}, {"why", why}});
@@ -247,8 +247,8 @@ void PeerMesh::link_open(PeerLink& link) {
   member.link = opened;
   member.last_link = link.handshake().link_name();
   member.told_unreachable = false;
-  member.figures.since_ms = opened->began_ms();
-  ++member.figures.links;
+  member.stats.since_ms = opened->began_ms();
+  ++member.stats.links;
   const bool dialed = link.side() == PeerHandshake::Side::kDialer;
   system::log(system::Event::kLinkMade, system::LogLevel::kInfo, "peer", "linked",
               {{"peer", name_of(member.config.id)},
@@ -294,10 +294,10 @@ void PeerMesh::lose(Member& member, std::string_view reason) {
   link->close();
   if (member.copies.is_probing()) stop_dialing(member);
   const int64_t now = link_clock_ms();
-  member.figures.bytes_received += link->bytes_received();
-  member.figures.bytes_sent += link->bytes_sent();
-  member.figures.last_error = reason;
-  member.figures.since_ms = now;
+  member.stats.bytes_received += link->bytes_received();
+  member.stats.bytes_sent += link->bytes_sent();
+  member.stats.last_error = reason;
+  member.stats.since_ms = now;
   CHECK(member.lost == LinkId{});
   member.lost = link->id();
   system::log(system::Event::kLinkLost, system::LogLevel::kInfo, "peer", "link lost",
@@ -367,25 +367,25 @@ size_t PeerMesh::queued_bytes(LinkId id) const {
   return member == nullptr ? 0 : member->link->queued_bytes();
 }
 
-std::vector<loop::PeerFigures> PeerMesh::peers() const {
-  std::vector<loop::PeerFigures> all;
+std::vector<loop::PeerStats> PeerMesh::peers() const {
+  std::vector<loop::PeerStats> all;
   for (const auto& member : members_) {
     if (!member->link && (member->config.has_left || !is_member(member->config.id))) continue;
-    loop::PeerFigures figures = member->figures;
+    loop::PeerStats stats = member->stats;
     if (member->link) {
       const PeerLink& link = *member->link;
-      figures.state = loop::PeerState::kLinked;
-      figures.address = link.address();
-      figures.heard_ms = link.heard_ms();
-      figures.bytes_received += link.bytes_received();
-      figures.bytes_sent += link.bytes_sent();
-      figures.queued_bytes = link.queued_bytes();
+      stats.state = loop::PeerState::kLinked;
+      stats.address = link.address();
+      stats.heard_ms = link.heard_ms();
+      stats.bytes_received += link.bytes_received();
+      stats.bytes_sent += link.bytes_sent();
+      stats.queued_bytes = link.queued_bytes();
     } else if (member->greeting) {
-      figures.state = loop::PeerState::kGreeting;
+      stats.state = loop::PeerState::kGreeting;
     } else if (member->dialer.is_busy()) {
-      figures.state = loop::PeerState::kConnecting;
+      stats.state = loop::PeerState::kConnecting;
     }
-    all.push_back(std::move(figures));
+    all.push_back(std::move(stats));
   }
   return all;
 }

@@ -31,7 +31,7 @@
 
 #include "proto/base/error.h"
 #include "server/loop/interfaces.h"
-#include "server/loop/peer_figures.h"
+#include "server/loop/peer_stats.h"
 #include "server/net/peer/acceptor.h"
 #include "server/net/peer/copies.h"
 #include "server/net/peer/dialer.h"
@@ -88,10 +88,8 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   void close(LinkId link, std::string_view reason) override;
   [[nodiscard]] size_t queued_bytes(LinkId link) const override;
 
-  [[nodiscard]] std::vector<loop::PeerFigures> peers() const override;
-  [[nodiscard]] const loop::RefusalFigures& refusals() const override {
-    return refusals_.figures();
-  }
+  [[nodiscard]] std::vector<loop::PeerStats> peers() const override;
+  [[nodiscard]] const loop::RefusalStats& refusals() const override { return refusals_.stats(); }
 
  private:
   using LinkPointer = std::shared_ptr<PeerLink>;
@@ -111,7 +109,7 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
     uint64_t last_link = 0;
     int attempts = 0;  // that failed since the last link that worked
     bool told_unreachable = false;
-    loop::PeerFigures figures;  // of links that are gone
+    loop::PeerStats stats;  // of links that are gone
   };
 
   [[nodiscard]] bool is_member(ServerId id) const;

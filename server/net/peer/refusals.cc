@@ -13,8 +13,8 @@ PeerRefusals::PeerRefusals() : log_("peer") {}
 void PeerRefusals::note(std::string_view what, const std::string& explanation,
                         const std::string& address, int64_t now_ms,
                         std::optional<ServerId> member) {
-  ++figures_.count;
-  figures_.last = explanation + " (" + address + ")";
+  ++stats_.count;
+  stats_.last = explanation + " (" + address + ")";
   if (told_.size() >= kToldMax) told_.clear();
   const auto [told, is_new] = told_.try_emplace(explanation, now_ms);
   const bool again = !is_new && now_ms - told->second < kRepeatMs;

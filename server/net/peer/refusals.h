@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/loop/peer_figures.h"
+#include "server/loop/peer_stats.h"
 #include "server/system/logging.h"
 
 namespace topod::net {
@@ -22,10 +22,10 @@ class PeerRefusals {
             int64_t now_ms, std::optional<ServerId> member);
   // To be called now and then: tells how many lines were left out.
   void tick(int64_t now_ms) { log_.tick(now_ms); }
-  [[nodiscard]] const loop::RefusalFigures& figures() const { return figures_; }
+  [[nodiscard]] const loop::RefusalStats& stats() const { return stats_; }
 
  private:
-  loop::RefusalFigures figures_;
+  loop::RefusalStats stats_;
   std::map<std::string, int64_t> told_;  // when each was logged
   system::RateLimitedLog log_;
 };

@@ -35,7 +35,7 @@ void Clients::open(ConnectionId id, std::string_view address, uint16_t port,
       required.empty() ||
       std::find(required.begin(), required.end(), state::kSchemeIp) != required.end();
   connection.opened_ms = now.monotonic_ms();
-  connection.figures.established_wall_ms = now.wall_ms;
+  connection.stats.established_wall_ms = now.wall_ms;
 }
 
 void Clients::proved(ConnectionId id, std::vector<state::AuthId> ids) {
@@ -52,9 +52,9 @@ void Clients::frame(ConnectionId id, std::string_view bytes, Moment now) {
   Connection* connection = connections_.find(id);
   if (connection == nullptr) return;
   now_ = now;
-  ++connection->figures.received;
+  ++connection->stats.received;
   connection->usage.asked(bytes.size());
-  ++replies_.figures().received;
+  ++replies_.stats().received;
   switch (connection->phase) {
     case Connection::Phase::kAwaitingConnect: connect(*connection, bytes); break;
     case Connection::Phase::kHeld:
@@ -299,11 +299,11 @@ void Clients::leader_lost() {
   for (const auto& [id, connection] : connections_.by_id()) activity_.leader_lost(*connection);
 }
 
-void Clients::reset_connection_figures() {
+void Clients::reset_connection_stats() {
   for (const auto& [id, connection] : connections_.by_id()) {
-    const int64_t established_wall_ms = connection->figures.established_wall_ms;
-    connection->figures = {};
-    connection->figures.established_wall_ms = established_wall_ms;
+    const int64_t established_wall_ms = connection->stats.established_wall_ms;
+    connection->stats = {};
+    connection->stats.established_wall_ms = established_wall_ms;
   }
 }
 

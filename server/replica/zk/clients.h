@@ -116,10 +116,10 @@ class Clients {
   [[nodiscard]] const LocalSessions& local_sessions() const { return sessions_.local(); }
   [[nodiscard]] const state::Watches& watches() const { return watches_; }
   [[nodiscard]] const state::LongAnswers& long_answers() const { return handler_.long_answers(); }
-  [[nodiscard]] const ClientFigures& figures() const { return replies_.figures(); }
-  [[nodiscard]] const RequestFigures& request_figures() const { return replies_.requests(); }
-  void reset_figures() { replies_.figures() = {}; }
-  void reset_connection_figures();
+  [[nodiscard]] const ClientStats& stats() const { return replies_.stats(); }
+  [[nodiscard]] const RequestStats& request_stats() const { return replies_.requests(); }
+  void reset_stats() { replies_.stats() = {}; }
+  void reset_connection_stats();
 
  private:
   // clients.cc

@@ -48,7 +48,7 @@ void Logins::answer(Connection& connection, const PendingRequest& request, Login
   out.write_buffer(answer.token);
   replies_.finish(connection, place, request.xid, request.op, request.arrived_us);
   replies_.count_request(connection, request.op, request.arrived_us, error);
-  if (is_refused) ++replies_.figures().auth_failures;
+  if (is_refused) ++replies_.stats().auth_failures;
   if (ends) replies_.close(connection, CloseReason::kAuthenticationFailed);
 }
 

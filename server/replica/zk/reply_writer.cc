@@ -14,7 +14,7 @@ void ReplyWriter::reply(Connection& connection, int32_t xid, Zxid zxid, ErrorCod
   JuteWriter out(connection.out.own);
   ReplyHeader{xid, zxid.value(), error}.write(out);
   out.write_raw(body);
-  finish(connection, place, xid, connection.figures.last_op, now_.monotonic_us);
+  finish(connection, place, xid, connection.stats.last_op, now_.monotonic_us);
 }
 
 void ReplyWriter::answer(Connection& connection, const PendingRequest& request, ErrorCode error,
@@ -36,7 +36,7 @@ void ReplyWriter::finish(Connection& connection, size_t frame_place, int32_t xid
                          int64_t arrived_us) {
   const auto bytes = static_cast<int64_t>(connection.out.end_frame(frame_place));
   const int64_t latency_us = now_.monotonic_us - arrived_us;
-  ConnectionFigures& mine = connection.figures;
+  ConnectionStats& mine = connection.stats;
   ++mine.sent;
   mine.last_op = op;
   if (xid >= 0) mine.last_xid = xid;
@@ -44,7 +44,7 @@ void ReplyWriter::finish(Connection& connection, size_t frame_place, int32_t xid
   mine.last_response_ms = now_.monotonic_ms();
   mine.last_latency_us = latency_us;
   mine.latency.add(latency_us);
-  figures_.add_reply(latency_us, bytes);
+  stats_.add_reply(latency_us, bytes);
   connection.usage.vote(static_cast<int32_t>(op));
   connection.usage.answered(static_cast<int32_t>(op), latency_us, bytes);
 }
@@ -73,8 +73,8 @@ void ReplyWriter::connect_response(Connection& connection, int32_t timeout_ms, S
 void ReplyWriter::accept_session(Connection& connection, const state::Secret& secret) {
   connect_response(connection, connection.timeout_ms, connection.shown_session(),
                    {reinterpret_cast<const char*>(secret.data()), secret.size()});
-  ++connection.figures.sent;
-  ++figures_.sent;
+  ++connection.stats.sent;
+  ++stats_.sent;
   ++requests_.sessions_begun;
   connection.usage.has_begun = true;
 }
@@ -88,9 +88,9 @@ void ReplyWriter::send_event(Connection& connection, std::string_view event) {
   mark(connection);
   connection.out.own += event;
   connection.usage.bytes_out += event.size();
-  ++connection.figures.sent;
-  ++figures_.sent;
-  ++figures_.notifications;
+  ++connection.stats.sent;
+  ++stats_.sent;
+  ++stats_.notifications;
 }
 
 void ReplyWriter::close(Connection& connection, CloseReason reason) {

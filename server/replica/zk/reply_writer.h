@@ -10,10 +10,10 @@
 #include "proto/base/moment.h"
 #include "proto/codes.h"
 #include "proto/ids.h"
-#include "server/replica/client_figures.h"
+#include "server/replica/client_stats.h"
 #include "server/replica/connection_table.h"
 #include "server/replica/output.h"
-#include "server/replica/request_figures.h"
+#include "server/replica/request_stats.h"
 #include "server/state/state.h"
 #include "server/state/watches.h"
 
@@ -50,10 +50,10 @@ class ReplyWriter {
   // Lists the marked connections.
   void collect(ConnectionTable& connections, std::vector<ClientOutput>& outputs);
 
-  [[nodiscard]] ClientFigures& figures() { return figures_; }
-  [[nodiscard]] const ClientFigures& figures() const { return figures_; }
-  [[nodiscard]] RequestFigures& requests() { return requests_; }
-  [[nodiscard]] const RequestFigures& requests() const { return requests_; }
+  [[nodiscard]] ClientStats& stats() { return stats_; }
+  [[nodiscard]] const ClientStats& stats() const { return stats_; }
+  [[nodiscard]] RequestStats& requests() { return requests_; }
+  [[nodiscard]] const RequestStats& requests() const { return requests_; }
 
  private:
   void connect_response(Connection& connection, int32_t timeout_ms, SessionId session,
@@ -63,8 +63,8 @@ class ReplyWriter {
   state::Watches& watches_;
   const Moment& now_;
   std::vector<ConnectionId> marked_;
-  ClientFigures figures_;
-  RequestFigures requests_;
+  ClientStats stats_;
+  RequestStats requests_;
 };
 
 }  // namespace topod::replica

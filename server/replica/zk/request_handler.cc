@@ -170,7 +170,7 @@ void RequestHandler::authenticate(Connection& connection, const RequestHeader& h
       state::authenticate(request.scheme, request.auth, connection.ids, config_.authentication);
   replies_.requests().add(OpCode::kAuth, 0, ids ? ErrorCode::kOk : ErrorCode::kAuthFailed);
   if (!ids || !connection.add_ids(std::move(*ids), config_.required_schemes)) {
-    ++replies_.figures().auth_failures;
+    ++replies_.stats().auth_failures;
     replies_.reply(connection, header.xid, Zxid(0), ErrorCode::kAuthFailed, {});
     replies_.close(connection, CloseReason::kAuthenticationFailed);
     return;

@@ -127,7 +127,7 @@ TEST(FourLetter, OnlyOfALinkThatWasLostItIsSaidSinceWhen) {
   source.now.role = Role::kFollower;
   source.now.now.monotonic_us = 9'000'000;
   source.now.peers.resize(3);
-  for (loop::PeerFigures& peer : source.now.peers) peer.since_ms = 2'000;
+  for (loop::PeerStats& peer : source.now.peers) peer.since_ms = 2'000;
   source.now.peers[0].server = ServerId(2);
   source.now.peers[0].links = 1;
   source.now.peers[1].server = ServerId(3);

@@ -19,41 +19,41 @@ using testing::Not;
 // One of everything, so that no family is left out.
 MetricsView sample_view() {
   MetricsView view;
-  Figures& figures = view.figures;
-  figures.uptime_ms = 1'500;
-  figures.znodes = 7;
-  figures.watches = 3;
-  figures.port.rejected = 2;
-  figures.port.bad_frames = 4;
-  figures.requests.add(OpCode::kGetData, 100, ErrorCode::kOk);
-  figures.requests.add(OpCode::kGetData, 40'000'000, ErrorCode::kNoNode);
-  figures.requests.add(OpCode::kSetData, 5'000, ErrorCode::kOk);
-  figures.requests.add(OpCode::kSetData, 7'000, ErrorCode::kOk);
-  figures.flushes.duration_us.add(3'000);
-  figures.role = Role::kLeader;
-  figures.leading.emplace().learners = {{.server = ServerId(3),
-                                         .lag_transactions = 5,
-                                         .unacknowledged_bytes = 10,
-                                         .is_synchronised = true,
-                                         .sync = zab::Learner::Sync::kSnapshot}};
-  loop::PeerFigures& peer = figures.peers.emplace_back();
+  Stats& stats = view.stats;
+  stats.uptime_ms = 1'500;
+  stats.znodes = 7;
+  stats.watches = 3;
+  stats.port.rejected = 2;
+  stats.port.bad_frames = 4;
+  stats.requests.add(OpCode::kGetData, 100, ErrorCode::kOk);
+  stats.requests.add(OpCode::kGetData, 40'000'000, ErrorCode::kNoNode);
+  stats.requests.add(OpCode::kSetData, 5'000, ErrorCode::kOk);
+  stats.requests.add(OpCode::kSetData, 7'000, ErrorCode::kOk);
+  stats.flushes.duration_us.add(3'000);
+  stats.role = Role::kLeader;
+  stats.leading.emplace().learners = {{.server = ServerId(3),
+                                       .lag_transactions = 5,
+                                       .unacknowledged_bytes = 10,
+                                       .is_synchronised = true,
+                                       .sync = zab::Learner::Sync::kSnapshot}};
+  loop::PeerStats& peer = stats.peers.emplace_back();
   peer.server = ServerId(3);
   peer.state = loop::PeerState::kLinked;
-  figures.now.wall_ms = 1'000'000;
-  figures.certificates = {{.port = "client",
-                           .expiry = {.certificate_s = 4'600, .list_s = 900, .list_lifetime_s = 50},
-                           .is_outdated = true},
-                          {.port = "status", .expiry = {.certificate_s = 4'600}}};
-  figures.port.failed_handshakes[0] = 5;
+  stats.now.wall_ms = 1'000'000;
+  stats.certificates = {{.port = "client",
+                         .expiry = {.certificate_s = 4'600, .list_s = 900, .list_lifetime_s = 50},
+                         .is_outdated = true},
+                        {.port = "status", .expiry = {.certificate_s = 4'600}}};
+  stats.port.failed_handshakes[0] = 5;
   view.quotas = {{"vitess", 100, -1, 7, 93}};
   view.by_address = {{"other", 0, 0, 0}, {"10.0.0.1", 3, 300, 1}};
   view.by_path = {{"/vitess/zone1/\"odd\"\n", 3, 300, 0}};
   NamespaceMetrics& traffic = view.by_namespace["vitess"];
   traffic.weight = 16;
   traffic.read_bytes.add(100);
-  figures.requests.add_event(EventType::kNodeDataChanged, 3);
-  figures.start = {.tree_ms = 20, .replay_ms = 5, .replayed = 14};
-  figures.broadcast.commits_heard = 9;
+  stats.requests.add_event(EventType::kNodeDataChanged, 3);
+  stats.start = {.tree_ms = 20, .replay_ms = 5, .replayed = 14};
+  stats.broadcast.commits_heard = 9;
   LockMetrics lock;
   lock.path = "/l";
   lock.wait_us.add(1'000'000);
@@ -151,7 +151,7 @@ TEST_F(MetricsTest, QuantilesAreThoseOfTheLastMinutes) {
   MetricsView view;
   const auto ask = [&](int requests, int64_t latency_us) {
     for (int i = 0; i < requests; ++i) {
-      view.figures.requests.add(OpCode::kGetData, latency_us, ErrorCode::kOk);
+      view.stats.requests.add(OpCode::kGetData, latency_us, ErrorCode::kOk);
     }
   };
   const Metrics metrics([&] { return std::optional(view); });
@@ -162,7 +162,7 @@ TEST_F(MetricsTest, QuantilesAreThoseOfTheLastMinutes) {
   };
   ask(1'000, 1'000);
   EXPECT_EQ(median(), 1);
-  view.a_minute_ago.figures = view.figures;
+  view.a_minute_ago.stats = view.stats;
   EXPECT_EQ(median(), 0);
   ask(10, 1'000'000);
   EXPECT_EQ(median(), 1'000);
@@ -179,7 +179,7 @@ TEST_F(MetricsTest, ALoopThatDoesNotAnswerIsToldAndTheProcessStillShown) {
 }
 
 TEST_F(MetricsTest, TheProcessIsThisOne) {
-  const ProcessFigures process = read_process();
+  const ProcessStats process = read_process();
   EXPECT_GT(process.resident_bytes, 100'000);
   const auto now = static_cast<double>(std::time(nullptr));
   EXPECT_LE(process.start_seconds, now + 1);

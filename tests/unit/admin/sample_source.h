@@ -10,37 +10,37 @@
 
 namespace topod::admin {
 
-inline Figures sample_figures() {
-  Figures figures;
-  figures.is_serving = true;
-  figures.clients.received = 14;
-  figures.clients.sent = 13;
-  figures.clients.latency = {.count = 6, .sum_us = 79'000, .min_us = 1'000, .max_us = 53'000};
-  figures.connections = 3;
-  figures.applied = figures.newest = Zxid(4);
-  figures.znodes = 7;
-  figures.ephemerals = 1;
-  return figures;
+inline Stats sample_stats() {
+  Stats stats;
+  stats.is_serving = true;
+  stats.clients.received = 14;
+  stats.clients.sent = 13;
+  stats.clients.latency = {.count = 6, .sum_us = 79'000, .min_us = 1'000, .max_us = 53'000};
+  stats.connections = 3;
+  stats.applied = stats.newest = Zxid(4);
+  stats.znodes = 7;
+  stats.ephemerals = 1;
+  return stats;
 }
 
 inline std::vector<ConnectionInfo> sample_connections() {
   ConnectionInfo asking;
   asking.peer = "127.0.0.1:53164";
-  asking.figures.received = 1;
+  asking.stats.received = 1;
   ConnectionInfo client;
   client.peer = "127.0.0.1:53070";
   client.interest_bits = 1;
   client.session = SessionId(0x10000340c0b0001);
   client.timeout_ms = 10'000;
-  client.figures = {.received = 3,
-                    .sent = 3,
-                    .last_op = OpCode::kGetChildren2,
-                    .last_xid = 2,
-                    .last_zxid = 4,
-                    .last_response_ms = 3412486,
-                    .established_wall_ms = 1795415309029,
-                    .last_latency_us = 1'000,
-                    .latency = {.count = 3, .sum_us = 9'000, .min_us = 0, .max_us = 7'000}};
+  client.stats = {.received = 3,
+                  .sent = 3,
+                  .last_op = OpCode::kGetChildren2,
+                  .last_xid = 2,
+                  .last_zxid = 4,
+                  .last_response_ms = 3412486,
+                  .established_wall_ms = 1795415309029,
+                  .last_latency_us = 1'000,
+                  .latency = {.count = 3, .sum_us = 9'000, .min_us = 0, .max_us = 7'000}};
   return {asking, client};
 }
 
@@ -63,11 +63,11 @@ inline config::Config sample_config() {
 
 class SampleSource : public AdminSource {
  public:
-  Figures now = sample_figures();
+  Stats now = sample_stats();
   config::Config config = sample_config();
 
-  [[nodiscard]] Figures figures() const override { return now; }
-  [[nodiscard]] MachineFigures machine_figures() const override { return {{1, 2}, {3, 4}, 5}; }
+  [[nodiscard]] Stats stats() const override { return now; }
+  [[nodiscard]] MachineStats machine_stats() const override { return {{1, 2}, {3, 4}, 5}; }
   [[nodiscard]] std::vector<NamespaceQuota> quotas() const override {
     return {{"vitess", 100, -1, 7, 93}};
   }

@@ -18,7 +18,7 @@ using ::testing::HasSubstr;
 const std::string kVersion(config::protocol_version());
 
 TEST(AdminText, SrvrIsWhatZooKeeperPrints) {
-  EXPECT_EQ(srvr_text("3.9.4-x, built on 08/01/2026 00:00 GMT", sample_figures()),
+  EXPECT_EQ(srvr_text("3.9.4-x, built on 08/01/2026 00:00 GMT", sample_stats()),
             "Zookeeper version: 3.9.4-x, built on 08/01/2026 00:00 GMT\n"
             "Latency min/avg/max: 1/13.1667/53\n"
             "Received: 14\n"
@@ -31,18 +31,18 @@ TEST(AdminText, SrvrIsWhatZooKeeperPrints) {
 }
 
 TEST(AdminText, ALeaderShowsItsProposalSizes) {
-  Figures figures = sample_figures();
-  figures.role = Role::kLeader;
-  figures.leading.emplace();
-  EXPECT_THAT(srvr_text(kVersion, figures),
+  Stats stats = sample_stats();
+  stats.role = Role::kLeader;
+  stats.leading.emplace();
+  EXPECT_THAT(srvr_text(kVersion, stats),
               HasSubstr("Mode: leader\nNode count: 7\nProposal sizes last/min/max: -1/-1/-1\n"));
 }
 
 TEST(AdminText, AReadOnlyServerSaysSoAfterItsVersion) {
-  Figures figures = sample_figures();
-  figures.role = Role::kLooking;
-  figures.is_read_only = true;
-  EXPECT_THAT(srvr_text("V", figures),
+  Stats stats = sample_stats();
+  stats.role = Role::kLooking;
+  stats.is_read_only = true;
+  EXPECT_THAT(srvr_text("V", stats),
               HasSubstr("Zookeeper version: V\n"
                         "READ-ONLY mode; serving only read-only clients\nLatency"));
 }
@@ -58,7 +58,7 @@ TEST(AdminText, AveragesAreRoundedToFourDecimals) {
 }
 
 TEST(AdminText, StatListsConnectionsBeforeTheStatistics) {
-  EXPECT_EQ(stat_text("V", sample_figures(), sample_connections()),
+  EXPECT_EQ(stat_text("V", sample_stats(), sample_connections()),
             "Zookeeper version: V\n"
             "Clients:\n"
             " /127.0.0.1:53164[0](queued=0,recved=1,sent=0)\n"
@@ -85,8 +85,8 @@ TEST(AdminText, ConsShowsEverythingAboutASession) {
 
 TEST(AdminText, ConsLeavesOutWhatASessionHasNotHadYet) {
   ConnectionInfo connection = sample_connections()[1];
-  connection.figures = {};
-  connection.figures.established_wall_ms = 1795415309029;
+  connection.stats = {};
+  connection.stats.established_wall_ms = 1795415309029;
   EXPECT_THAT(cons_text({connection}),
               HasSubstr("lop=NA,est=1795415309029,to=10000,lzxid=0xffffffffffffffff,lresp="));
 }
@@ -258,7 +258,7 @@ TEST(AdminText, HashListsDigestsAndIsEmptyAtTheStart) {
 }
 
 std::string mntr_of(const SampleSource& source) {
-  return mntr_text(mntr_figures("V", source.figures(), source.machine_figures(), source.quotas()));
+  return mntr_text(mntr_stats("V", source.stats(), source.machine_stats(), source.quotas()));
 }
 
 TEST(AdminText, MntrIsWhatMonitoringReads) {
@@ -309,11 +309,11 @@ TEST(AdminText, MntrOfALeaderHasItsPeerStateSecondAndCountsWhoFollows) {
   SampleSource source;
   source.now.role = Role::kLeader;
   source.now.phase = "broadcast";
-  source.now.leading = LeaderFigures{
-      .proposal_bytes = {.last = 3, .min = 1, .max = 9},
-      .learners = {{.server = ServerId(2), .votes = true, .is_synchronised = true},
-                   {.server = ServerId(3), .lag_transactions = 5, .votes = true},
-                   {.server = ServerId(4), .observes = true, .is_synchronised = true}}};
+  source.now.leading =
+      LeaderStats{.proposal_bytes = {.last = 3, .min = 1, .max = 9},
+                  .learners = {{.server = ServerId(2), .votes = true, .is_synchronised = true},
+                               {.server = ServerId(3), .lag_transactions = 5, .votes = true},
+                               {.server = ServerId(4), .observes = true, .is_synchronised = true}}};
   const std::string text = mntr_of(source);
   EXPECT_TRUE(text.starts_with(
       "zk_version\tV\nzk_server_state\tleader\nzk_peer_state\tleading - broadcast\n"));
@@ -369,7 +369,7 @@ TEST(AdminText, GoZooKeeperUnderstandsSrvr) {
       "Received: ([0-9]+)[^\n]*\nSent: ([0-9]+)[^\n]*\nConnections: ([0-9]+)[^\n]*\n"
       "Outstanding: ([0-9]+)[^\n]*\n"
       "Zxid: (0x[A-Za-z0-9]+)[^\n]*\nMode: ([A-Za-z0-9_]+)[^\n]*\nNode count: ([0-9]+)\n");
-  const std::string text = srvr_text(kVersion, sample_figures());
+  const std::string text = srvr_text(kVersion, sample_stats());
   std::smatch found;
   ASSERT_TRUE(std::regex_search(text, found, pattern)) << text;
   EXPECT_EQ(found[4], "13.1667");

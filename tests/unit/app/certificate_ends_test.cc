@@ -58,8 +58,8 @@ TEST_F(CertificateEndsTest, OfANewOneAreWarnedOfAnew) {
   EXPECT_THAT(logged(kDay), HasSubstr("warn"));
   ends_.note("client", {.certificate_s = kEndS + 90 * kDay}, kEndS);
   EXPECT_THAT(logged(kDay), HasSubstr("warn"));
-  ASSERT_EQ(ends_.figures().size(), 1U);
-  EXPECT_EQ(ends_.figures()[0].expiry.certificate_s, kEndS);
+  ASSERT_EQ(ends_.stats().size(), 1U);
+  EXPECT_EQ(ends_.stats()[0].expiry.certificate_s, kEndS);
 }
 
 TEST_F(CertificateEndsTest, OfRevocationListsAreWarnedOfWhenLittleOfTheirTimeIsLeft) {

@@ -30,7 +30,7 @@ class RecordingNet final : public ClientNet {
   }
   [[nodiscard]] size_t socket_count() const override { return 0; }
   [[nodiscard]] std::vector<ClientSocket> sockets() const override { return {}; }
-  [[nodiscard]] const ClientPortFigures& port_figures() const override { return figures; }
+  [[nodiscard]] const ClientPortStats& port_stats() const override { return stats; }
 
   bool takes_all = true;
   int sends = 0;
@@ -38,7 +38,7 @@ class RecordingNet final : public ClientNet {
   std::set<ConnectionId> closed;
   std::vector<ConnectionId> resumed;
   std::function<void(ConnectionId)> on_resume;
-  ClientPortFigures figures;
+  ClientPortStats stats;
 };
 
 class RecordingLog final : public LogStore {
@@ -50,7 +50,7 @@ class RecordingLog final : public LogStore {
   void submit() override { ++submissions; }
   void read_history(const zab::HistoryRead&) override {}
   [[nodiscard]] size_t queued_bytes() const override { return 0; }
-  [[nodiscard]] FlushFigures flushes() const override { return {}; }
+  [[nodiscard]] FlushStats flushes() const override { return {}; }
 
   std::deque<LogRecord> records;
   uint64_t added = 0;

@@ -21,7 +21,7 @@ std::string frame_of(OpCode op, std::string_view path) {
 
 uint64_t requests_of(const BoundedLabels<LoadMeter::Load>& labels, std::string_view name) {
   for (const auto& slot : labels.slots()) {
-    if (slot.name == name) return slot.figures.requests;
+    if (slot.name == name) return slot.stats.requests;
   }
   return 0;
 }
@@ -68,9 +68,9 @@ TEST(LoadMeter, BytesReadAndWrittenCountForThePath) {
   meter.request(remove, 0);
   const auto& slots = meter.prefixes().slots();
   ASSERT_EQ(slots.size(), 3U);  // with that of all others
-  EXPECT_EQ(slots[1].figures.read_bytes.count(), 1U);
-  EXPECT_EQ(slots[1].figures.read_bytes.sum(), 1'000);
-  EXPECT_EQ(slots[2].figures.written_bytes.sum(), static_cast<int64_t>(remove.size()) - 8);
+  EXPECT_EQ(slots[1].stats.read_bytes.count(), 1U);
+  EXPECT_EQ(slots[1].stats.read_bytes.sum(), 1'000);
+  EXPECT_EQ(slots[2].stats.written_bytes.sum(), static_cast<int64_t>(remove.size()) - 8);
 }
 
 // It becomes a label of Prometheus, which must be UTF-8.
@@ -137,9 +137,9 @@ TEST(BoundedLabels, ManyNamesShareAPlaceAndTheSumStaysRight) {
   ASSERT_EQ(slots.size(), LoadMeter::kPrefixesMax + 1);
   EXPECT_EQ(slots[0].name, "other");
   uint64_t sum = 0;
-  for (const auto& slot : slots) sum += slot.figures.requests;
+  for (const auto& slot : slots) sum += slot.stats.requests;
   EXPECT_EQ(sum, uint64_t{kPaths});
-  EXPECT_EQ(slots[0].figures.requests, kPaths - LoadMeter::kPrefixesMax);
+  EXPECT_EQ(slots[0].stats.requests, kPaths - LoadMeter::kPrefixesMax);
 }
 
 TEST(BoundedLabels, AnIdleNameGivesItsPlaceToANewcomerUnlessItIsHeld) {

@@ -40,9 +40,9 @@ class LockTrackerTest : public testing::Test {
     EXPECT_EQ(driver_.write(state::remove(path)), ErrorCode::kOk);
     look();
   }
-  LockTracker::Figures figures() const {
+  LockTracker::Stats stats() const {
     for (const auto& slot : watch_.labels().slots()) {
-      if (slot.name == "/l") return slot.figures;
+      if (slot.name == "/l") return slot.stats;
     }
     return {};
   }
@@ -66,19 +66,19 @@ class LockTrackerTest : public testing::Test {
 
 TEST_F(LockTrackerTest, WaitAndHoldAreMeasuredFromCreationToGrantToDeletion) {
   const std::string first = contend("lock-");
-  EXPECT_EQ(figures().wait_us.count(), 1U);  // at once
+  EXPECT_EQ(stats().wait_us.count(), 1U);  // at once
   const std::string second = contend("lock-");
   now_us_ += 3 * kSecond;
   EXPECT_EQ(present().holders, 1U);
   EXPECT_EQ(present().waiters, 1U);
   EXPECT_EQ(present().longest_wait_us, 3 * kSecond);
   leave(first);
-  EXPECT_EQ(figures().hold_us.sum(), 3 * kSecond);
-  EXPECT_EQ(figures().wait_us.sum(), 3 * kSecond);
+  EXPECT_EQ(stats().hold_us.sum(), 3 * kSecond);
+  EXPECT_EQ(stats().wait_us.sum(), 3 * kSecond);
   now_us_ += 2 * kSecond;
   leave(second);
-  EXPECT_EQ(figures().hold_us.sum(), 5 * kSecond);
-  EXPECT_EQ(figures().released, 2U);
+  EXPECT_EQ(stats().hold_us.sum(), 5 * kSecond);
+  EXPECT_EQ(stats().released, 2U);
   EXPECT_EQ(present().holders, 0U);
 }
 
@@ -86,17 +86,17 @@ TEST_F(LockTrackerTest, WhoGivesUpWaitingIsNeitherReleasedNorMeasured) {
   contend("lock-");
   const std::string second = contend("lock-");
   leave(second);
-  EXPECT_EQ(figures().given_up, 1U);
-  EXPECT_EQ(figures().released, 0U);
-  EXPECT_EQ(figures().wait_us.count(), 1U);
+  EXPECT_EQ(stats().given_up, 1U);
+  EXPECT_EQ(stats().released, 0U);
+  EXPECT_EQ(stats().wait_us.count(), 1U);
 }
 
 TEST_F(LockTrackerTest, ALockThatGoesWithItsSessionIsLost) {
   contend("lock-");
   driver_.close_session(driver_.session, driver_.connection);
   look();
-  EXPECT_EQ(figures().lost, 1U);
-  EXPECT_EQ(figures().released, 0U);
+  EXPECT_EQ(stats().lost, 1U);
+  EXPECT_EQ(stats().released, 0U);
 }
 
 TEST_F(LockTrackerTest, ALockWhoseLeaseIsGivenBackIsReleasedAndOneWhoseLeaseRunsOutIsLost) {
@@ -108,15 +108,15 @@ TEST_F(LockTrackerTest, ALockWhoseLeaseIsGivenBackIsReleasedAndOneWhoseLeaseRuns
   };
   driver_.revoke(lock());
   look();
-  EXPECT_EQ(figures().released, 1U);
-  EXPECT_EQ(figures().lost, 0U);
+  EXPECT_EQ(stats().released, 1U);
+  EXPECT_EQ(stats().lost, 0U);
   entry::Entry expiry;
   expiry.mutable_expire_session()->set_session(lock());
   expiry.mutable_expire_session()->set_connection(state::kNoConnection.connection.value());
   driver_.evaluate_as_is(std::move(expiry));
   look();
-  EXPECT_EQ(figures().released, 1U);
-  EXPECT_EQ(figures().lost, 1U);
+  EXPECT_EQ(stats().released, 1U);
+  EXPECT_EQ(stats().lost, 1U);
 }
 
 TEST_F(LockTrackerTest, PlacesThatAreNamedAfterTheirLeasesAreContenders) {
@@ -176,8 +176,8 @@ TEST_F(LockTrackerTest, AFollowerSeesButDoesNotCount) {
   now_us_ += kSecond;
   counts_ = true;  // it leads now, and knows since when the lock is held
   leave(first);
-  EXPECT_EQ(figures().wait_us.count(), 0U);
-  EXPECT_EQ(figures().hold_us.sum(), kSecond);
+  EXPECT_EQ(stats().wait_us.count(), 0U);
+  EXPECT_EQ(stats().hold_us.sum(), kSecond);
 }
 
 TEST_F(LockTrackerTest, WhatIsFoundAtTheStartIsFollowedButNotMeasured) {
@@ -192,9 +192,9 @@ TEST_F(LockTrackerTest, WhatIsFoundAtTheStartIsFollowedButNotMeasured) {
   EXPECT_EQ(present().longest_wait_us, kSecond);
   EXPECT_EQ(present().longest_hold_us, kSecond);
   leave(first);
-  EXPECT_EQ(figures().hold_us.count(), 0U);
-  EXPECT_EQ(figures().wait_us.count(), 0U);
-  EXPECT_EQ(figures().released, 1U);
+  EXPECT_EQ(stats().hold_us.count(), 0U);
+  EXPECT_EQ(stats().wait_us.count(), 0U);
+  EXPECT_EQ(stats().released, 1U);
   EXPECT_EQ(present().holders, 1U);
 }
 

@@ -53,8 +53,8 @@ class RecorderTest : public testing::Test, system::Clock {
   }
   Reading read() {
     Reading reading = reading_;
-    reading.figures.now = now_;
-    reading.figures.requests = driver_.replica().clients().request_figures();
+    reading.stats.now = now_;
+    reading.stats.requests = driver_.replica().clients().request_stats();
     return reading;
   }
 
@@ -89,7 +89,7 @@ TEST_F(RecorderTest, EachRequestCountsOnceWhateverHappensToItsConnection) {
   for (int round = 0; round < 40; ++round) {
     const ConnectionId goes = connect("10.0.0.2");
     for (const ConnectionId id : {stays, goes}) driver_.exists(id, round, "/");
-    if (round % 7 == 0) driver_.replica().clients().reset_connection_figures();
+    if (round % 7 == 0) driver_.replica().clients().reset_connection_stats();
     if (round % 2 == 0) pass(1'300);
     drop(goes);
     requests += 3;
@@ -157,15 +157,15 @@ TEST_F(RecorderTest, ALookAtManyConnectionsIsSpreadOverItsTicks) {
   EXPECT_EQ(with("look").at(0)["requests"], kConnections);
 }
 
-TEST_F(RecorderTest, FiguresAreThoseOfTheirOwnMinute) {
-  reading_.figures.flushes.duration_us.add(1'900'000);
+TEST_F(RecorderTest, StatsAreThoseOfTheirOwnMinute) {
+  reading_.stats.flushes.duration_us.add(1'900'000);
   reading_.rejections["maxClientCnxns"] = 5;
   has_leader_ = false;
   pass(3'000);
   has_leader_ = true;
   recorder_.turn_took(30'000'000);
   pass(57'000);
-  reading_.figures.flushes.duration_us.add(900);
+  reading_.stats.flushes.duration_us.add(900);
   pass(60'000);
   const auto lines = with("s");
   EXPECT_EQ(lines[0]["flush"], Json({1, 1'900, 1'900}));
@@ -174,7 +174,7 @@ TEST_F(RecorderTest, FiguresAreThoseOfTheirOwnMinute) {
   EXPECT_EQ(lines[0]["busy"], 50);
   EXPECT_EQ(lines[1]["flush"], Json({1, 2, 2}));
   for (const char* key : {"refused", "noLeaderMs", "busy"}) EXPECT_FALSE(lines[1].contains(key));
-  EXPECT_EQ(recorder_.a_minute_ago().figures.flushes.duration_us.count(), 1U);
+  EXPECT_EQ(recorder_.a_minute_ago().stats.flushes.duration_us.count(), 1U);
 }
 
 TEST_F(RecorderTest, AJumpOfTheClockEndsTheMinuteAndAPauseIsTold) {

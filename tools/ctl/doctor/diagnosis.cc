@@ -386,7 +386,7 @@ class Diagnosis : past::Findings {
       const std::string id = key.substr(12);
       add("server.lags", "server " + id, {{"lag", lag}}).servers = {parse_number(id).value_or(0)};
     }
-    const double flush_ms = figure(report, "avg_fsynctime");
+    const double flush_ms = metric(report, "avg_fsynctime");
     if (report.flush_ms > kAgreementWarningMs / 2) {
       add("disk.slow/now", report, {{"flushMs", std::round(*report.flush_ms)}});
     } else if (flush_ms > kFlushWarningMs) {
@@ -414,7 +414,7 @@ class Diagnosis : past::Findings {
       if (!key.starts_with(kKey)) continue;
       const std::string port = key.substr(kKey.size());
       const int64_t left_s = parse_number(value).value_or(0);
-      const double lifetime_s = figure(report, "tls_revocation_list_lifetime_seconds_" + port);
+      const double lifetime_s = metric(report, "tls_revocation_list_lifetime_seconds_" + port);
       if (left_s > tls::list_reserve_s(static_cast<int64_t>(lifetime_s))) continue;
       add(left_s <= 0 ? "revocations.ended" : "revocations.end", report,
           {{"port", port}, {"leftMs", left_s * 1'000}});
@@ -441,7 +441,7 @@ class Diagnosis : past::Findings {
     }
   }
 
-  static double figure(const MemberReport& report, const std::string& key) {
+  static double metric(const MemberReport& report, const std::string& key) {
     const auto found = report.mntr.find(key);
     return found == report.mntr.end() ? 0 : std::strtod(found->second.c_str(), nullptr);
   }

@@ -45,7 +45,7 @@ std::string lag_of(const std::vector<MemberReport>& reports, const MemberReport&
   return "";
 }
 
-std::string figure(const MemberReport& report, const char* key) {
+std::string metric(const MemberReport& report, const char* key) {
   const auto found = report.mntr.find(key);
   return found == report.mntr.end() ? "" : found->second;
 }
@@ -89,14 +89,14 @@ Json report_json(const std::vector<MemberReport>& reports, const MemberReport& r
   json["answerMs"] = std::round(report.answer_ms * 1000) / 1000;
   const ConfiguredMember* member = configured(reports, report.id);
   json["cell"] = member == nullptr ? "" : member->cell;
-  const std::array<std::pair<const char*, const char*>, 6> figures = {
+  const std::array<std::pair<const char*, const char*>, 6> stats = {
       {{"sessions", "global_sessions"},
        {"connections", "num_alive_connections"},
        {"znodes", "znode_count"},
        {"dataBytes", "approximate_data_size"},
        {"diskFreeBytes", "data_disk_free_bytes"},
        {"uptimeMs", "uptime"}}};
-  for (const auto& [name, key] : figures) {
+  for (const auto& [name, key] : stats) {
     if (const auto value = report.number(key)) json[name] = *value;
   }
   if (report.number("writes_refused")) json["refusesWrites"] = report.refuses_writes();
@@ -119,8 +119,8 @@ Result<int> run_status(Context& context, const NoOptions& options) {
     lead += report.mode == "leader" || report.mode == "standalone" ? 1U : 0U;
     table.add({id_text(report), report.address, member == nullptr ? "" : member->cell,
                mode_cell(reports, report), zxid_text(report), lag_of(reports, report),
-               figure(report, "global_sessions"), figure(report, "num_alive_connections"),
-               figure(report, "znode_count"), free_text(report), report.version,
+               metric(report, "global_sessions"), metric(report, "num_alive_connections"),
+               metric(report, "znode_count"), free_text(report), report.version,
                report.answers() ? fmt::format("{:.1f} ms", report.answer_ms) : ""});
     json.push_back(report_json(reports, report));
   }

@@ -250,11 +250,11 @@ void MirrorRun::no_trouble() {
 
 void MirrorRun::report() {
   const int64_t now_ms = client::monotonic_ms();
-  const MirrorLedger::Figures& figures = mirror_.ledger().figures();
+  const MirrorLedger::Stats& stats = mirror_.ledger().stats();
   const double seconds = std::max(1.0, static_cast<double>(now_ms - reported_ms_)) / kSecond;
-  const double rate = static_cast<double>(figures.written - reported_written_) / seconds;
+  const double rate = static_cast<double>(stats.written - reported_written_) / seconds;
   reported_ms_ = now_ms;
-  reported_written_ = figures.written;
+  reported_written_ = stats.written;
   const auto behind_ms = mirror_.behind_ms();
   const std::string time = time_text(wall_ms() / 1'000);
   Output& out = context_.out();
@@ -267,7 +267,7 @@ void MirrorRun::report() {
     json["waiting"] = mirror_.waiting();
     json["znodes"] = mirror_.ledger().znodes().size();
     json["left"] = mirror_.ledger().left();
-    json["replaced"] = figures.replaced;
+    json["replaced"] = stats.replaced;
     out.print_json_line(json);
   } else {
     const std::string behind =
@@ -286,7 +286,7 @@ void MirrorRun::report() {
 
 void MirrorRun::report_comparison() {
   is_comparing_ = false;
-  const int64_t differing = mirror_.ledger().figures().differing;
+  const int64_t differing = mirror_.ledger().stats().differing;
   Json json;
   json["time"] = time_text(wall_ms() / 1'000);
   json["compared"] = mirror_.ledger().znodes().size();
@@ -316,7 +316,7 @@ Result<std::optional<int>> MirrorRun::cut_over() {
   if (cut_over_ == CutOver::kNotWanted) return std::optional<int>();
   if (mirror_.is_done() && trouble_since_ms_ == 0 && mirror_.behind_ms()) {
     if (cut_over_ == CutOver::kWanted) {
-      seen_before_ = mirror_.ledger().figures().seen;
+      seen_before_ = mirror_.ledger().stats().seen;
       mirror_.compare();
       quiet_since_ms_ = client::monotonic_ms();
       cut_over_ = CutOver::kComparing;
@@ -327,7 +327,7 @@ Result<std::optional<int>> MirrorRun::cut_over() {
         mirror_.look();
         cut_over_ = CutOver::kLooking;
       }
-    } else if (mirror_.ledger().figures().seen != seen_before_) {
+    } else if (mirror_.ledger().stats().seen != seen_before_) {
       cut_over_ = CutOver::kWanted;
     } else {
       if (mirror_.ledger().left() > 0) return tl::unexpected(not_equal());
@@ -336,7 +336,7 @@ Result<std::optional<int>> MirrorRun::cut_over() {
   }
   // A comparison of a large tree takes its time.
   const bool is_promising = cut_over_ != CutOver::kWanted && trouble_since_ms_ == 0 &&
-                            mirror_.ledger().figures().seen == seen_before_;
+                            mirror_.ledger().stats().seen == seen_before_;
   if (is_promising || client::monotonic_ms() < cut_over_until_ms_) return std::optional<int>();
   return tl::unexpected(not_equal());
 }
@@ -365,15 +365,15 @@ Failure MirrorRun::not_equal() {
   if (mirror_.ledger().left() > 0) {
     return {ExitCode::kFindings,
             begin + std::to_string(mirror_.ledger().left()) +
-                " znodes differ, one of them: " + mirror_.ledger().figures().first_left};
+                " znodes differ, one of them: " + mirror_.ledger().stats().first_left};
   }
   if (trouble_since_ms_ != 0) {
     return {ExitCode::kUnreachable,
             begin + from_.name() + " or " + to_.name() + " could not be reached in time"};
   }
-  if (mirror_.ledger().figures().seen != seen_before_) {
+  if (mirror_.ledger().stats().seen != seen_before_) {
     return {ExitCode::kFindings, begin + from_.name() + " is still written to, last " +
-                                     mirror_.ledger().figures().last_seen};
+                                     mirror_.ledger().stats().last_seen};
   }
   return {ExitCode::kFindings, begin + to_.name() + " was not complete in time"};
 }

@@ -37,7 +37,7 @@ void MirrorLedger::leave(const std::string& relative, const std::string& why) {
   Known& known = found(relative);
   looked(known);
   if (std::exchange(known.state, State::kLeft) == State::kLeft) return;
-  if (++left_ == 1) figures_.first_left = why;
+  if (++left_ == 1) stats_.first_left = why;
   warn(why);
 }
 

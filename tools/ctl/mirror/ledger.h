@@ -34,7 +34,7 @@ class MirrorLedger {
     bool is_low = false;  // its count could not be raised
     bool is_low_told = false;
   };
-  struct Figures {
+  struct Stats {
     int64_t written = 0;     // changes brought to TO
     int64_t seen = 0;        // changes found in FROM
     int64_t differing = 0;   // found since the last comparison began, though nothing had changed
@@ -75,7 +75,7 @@ class MirrorLedger {
   void count(const std::string& relative);
 
   // ---- what is told --------------------------------------------------------------------------
-  [[nodiscard]] Figures& figures() { return figures_; }
+  [[nodiscard]] Stats& stats() { return stats_; }
   // Some of each period.
   void warn(const std::string& what);
   void end_of_period();
@@ -92,7 +92,7 @@ class MirrorLedger {
   bool is_round_complete_ = true;
   std::set<std::string> uncounted_;
   int64_t uncounted_since_ms_ = 0;
-  Figures figures_;
+  Stats stats_;
   size_t warnings_ = 0;  // in this period
 };
 

@@ -64,7 +64,7 @@ void Mirror::look() {
 }
 
 void Mirror::compare() {
-  ledger_.figures().differing = 0;
+  ledger_.stats().differing = 0;
   for (auto& [relative, known] : ledger_.znodes()) {
     ledger_.need_look(known);
     ledger_.waiting().insert(relative);
@@ -209,8 +209,8 @@ void Mirror::hear(Znodes& znodes) {
 }
 
 void Mirror::change_seen(const std::string& relative) {
-  ++ledger_.figures().seen;
-  ledger_.figures().last_seen = from_.path_of(relative);
+  ++ledger_.stats().seen;
+  ledger_.stats().last_seen = from_.path_of(relative);
   ledger_.waiting().insert(relative);
 }
 

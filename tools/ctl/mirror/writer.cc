@@ -158,7 +158,7 @@ void MirrorWriter::plan_looked_up(const std::string& relative, Item& item, Known
   const bool same_acls = item.to && item.to->acls == wanted.acls;
   const bool is_unchanged =
       known.from_mzxid == wanted.stat.mzxid && known.from_aversion == wanted.stat.aversion;
-  if (is_unchanged && !(same_data && same_acls)) ++ledger_.figures().differing;
+  if (is_unchanged && !(same_data && same_acls)) ++ledger_.stats().differing;
   const bool is_ours = (same_data && same_acls) || is_as_left(known, item.to);
   if (!is_ours && !may_replace(relative, known, item.to ? "has other content" : "was removed")) {
     return;
@@ -190,7 +190,7 @@ void MirrorWriter::plan_removal(const std::string& relative, Item& item) {
       return;
     }
     if (!is_as_left(known, item.to)) {
-      ++ledger_.figures().differing;
+      ++ledger_.stats().differing;
       if (!may_replace(relative, known, "is there, but not in the source")) return;
     }
     // If the answer to this is lost too, the earlier doubt is forgotten.
@@ -215,7 +215,7 @@ bool MirrorWriter::may_replace(const std::string& relative, Known& known, const 
     ledger_.leave(relative, path + "; it is left so (see --overwrite)");
     return false;
   }
-  ++ledger_.figures().replaced;
+  ++ledger_.stats().replaced;
   ledger_.warn(path + "; it is made as in " + from_.name());
   return true;
 }
@@ -289,7 +289,7 @@ Result<void> MirrorWriter::write(const Items& items) {
 void MirrorWriter::take_answer(const Step& step, const Item& item,
                                const client::Result<client::Reply>& reply) {
   if (!reply) return take_refusal(step, reply.error());
-  ++ledger_.figures().written;
+  ++ledger_.stats().written;
   if (step.kind == Step::Kind::kRemove) return ledger_.forget(step.relative);
   const Stat& wanted = item.from->stat;
   Known& known = ledger_.found(step.relative);
@@ -301,7 +301,7 @@ void MirrorWriter::take_answer(const Step& step, const Item& item,
     stat = *changed;
   }
   if (known.to_czxid != stat.czxid && step.kind != Step::Kind::kCreate) {
-    ++ledger_.figures().replaced;
+    ++ledger_.stats().replaced;
     ledger_.warn(to_.name() + ": " + to_.path_of(step.relative) +
                  " was made anew by somebody else; it is made as in " + from_.name());
   }

@@ -95,7 +95,7 @@ class Ensemble {
     return connections_in(*text);
   }
 
-  // Who has no look to tell, as it keeps no record or has just started, has no figures before the
+  // Who has no look to tell, as it keeps no record or has just started, has no stats before the
   // second round.
   [[nodiscard]] std::vector<Server> now() {
     const std::vector<MemberReport> reports = members();

@@ -16,11 +16,11 @@ int64_t count_of(double value) { return value > 0 ? std::llround(std::min(value,
 
 // Nothing if the server has started anew, or its counters were reset.
 int64_t growth(const Sample& before, const Sample& now, const std::string& key) {
-  const auto figure = [&key](const Sample& sample) {
+  const auto metric = [&key](const Sample& sample) {
     const auto found = sample.report.mntr.find(key);
     return found == sample.report.mntr.end() ? 0 : std::strtod(found->second.c_str(), nullptr);
   };
-  return count_of(figure(now) - figure(before));
+  return count_of(metric(now) - metric(before));
 }
 
 past::Durations durations(const Sample& before, const Sample& now, const std::string& name) {

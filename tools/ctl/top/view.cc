@@ -19,7 +19,7 @@ constexpr size_t kPathsShown = 4;
 // Each member counts its own connections, so they are added.
 struct Client {
   std::string who;
-  std::array<double, kMeasures.size()> figures{};
+  std::array<double, kMeasures.size()> stats{};
   std::string mostly = {};
   double most_requests = 0;  // at one server
   std::string session = {};
@@ -33,7 +33,7 @@ std::vector<Client> clients_of(const View& view) {
       Client& client = by_name.try_emplace(use.who, Client{use.who}).first->second;
       for (size_t at = 0; at < kMeasures.size(); ++at) {
         const double seconds = kMeasures[at].is_rate ? server.time->seconds() : 1;
-        client.figures[at] += static_cast<double>(use.*kMeasures[at].figure) / seconds;
+        client.stats[at] += static_cast<double>(use.*kMeasures[at].metric) / seconds;
       }
       if (static_cast<double>(use.requests) > client.most_requests) {
         client.most_requests = static_cast<double>(use.requests);
@@ -45,12 +45,12 @@ std::vector<Client> clients_of(const View& view) {
   std::vector<Client> all;
   all.reserve(by_name.size());
   for (auto& [who, client] : by_name) {
-    if (client.figures[*measure_named("sessions")] > 1) client.session.clear();
+    if (client.stats[*measure_named("sessions")] > 1) client.session.clear();
     all.push_back(std::move(client));
   }
   std::ranges::stable_sort(all, [&](const Client& one, const Client& other) {
-    return std::tie(other.figures[view.sorted_by], other.figures[0]) <
-           std::tie(one.figures[view.sorted_by], one.figures[0]);
+    return std::tie(other.stats[view.sorted_by], other.stats[0]) <
+           std::tie(one.stats[view.sorted_by], one.stats[0]);
   });
   if (all.size() > view.clients_max) all.resize(view.clients_max);
   return all;
@@ -234,8 +234,8 @@ Table clients_table(const View& view, bool is_for_people) {
   for (size_t column = 1; column <= kMeasures.size(); ++column) table.right(column);
   for (const Client& client : clients_of(view)) {
     std::vector<Cell> cells = {client.who};
-    for (const double figure : client.figures) {
-      cells.emplace_back(is_for_people ? short_text(figure) : number_of(figure).dump());
+    for (const double metric : client.stats) {
+      cells.emplace_back(is_for_people ? short_text(metric) : number_of(metric).dump());
     }
     cells.emplace_back(client.mostly);
     table.add(std::move(cells));
@@ -299,7 +299,7 @@ Json to_json(const View& view) {
   for (const Client& client : clients_of(view)) {
     Json one = {{"who", client.who}};
     for (size_t at = 0; at < kMeasures.size(); ++at) {
-      one[std::string(kMeasures[at].json_key)] = number_of(client.figures[at]);
+      one[std::string(kMeasures[at].json_key)] = number_of(client.stats[at]);
     }
     one["mostly"] = client.mostly;
     if (!client.session.empty()) one["session"] = client.session;

@@ -59,14 +59,14 @@ MemberPoller::Records MemberPoller::ask_records(const std::vector<MemberReport>&
     return past::read_records(past::ask_past(reports, since_ms, {kAnswerMs, tls_.get()}));
   };
   const int64_t now_ms = wall_ms();
-  const int64_t hour_ms = now_ms - Figures::kHourMs;
+  const int64_t hour_ms = now_ms - Stats::kHourMs;
   if (now_ms - day_before_asked_ms_ >= kDayAgainMs) {
     day_before_asked_ms_ = now_ms;
     const int64_t since_ms = hour_ms - past::kComparedWithMs;
     day_before_ = ask(since_ms);
     for (past::Record& day : day_before_) {
       const int64_t until_ms =
-          std::min(std::max(since_ms, day.since_ms) + Figures::kHourMs + kDayAgainMs,
+          std::min(std::max(since_ms, day.since_ms) + Stats::kHourMs + kDayAgainMs,
                    hour_ms - past::kMinuteMs);
       std::erase_if(day.minutes, [&](const past::Minute& one) { return one.to_ms > until_ms; });
       std::erase_if(day.events, [&](const past::Event& one) { return one.at_ms > until_ms; });
@@ -89,7 +89,7 @@ void MemberPoller::follow_records(Round& round) {
     round.records = std::make_shared<Records>(asking_.get());
     ++round.records_number;
   }
-  if (asking_.valid() || round.at_ms - asked_ms_ < Figures::kStepMs) return;
+  if (asking_.valid() || round.at_ms - asked_ms_ < Stats::kStepMs) return;
   asked_ms_ = round.at_ms;
   asking_ = std::async(std::launch::async,
                        [this, reports = round.reports] { return ask_records(reports); });

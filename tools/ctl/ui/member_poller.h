@@ -14,7 +14,7 @@
 
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/members/member.h"
-#include "tools/ctl/ui/figures.h"
+#include "tools/ctl/ui/stats.h"
 
 namespace topod::ctl::ui {
 
@@ -36,7 +36,7 @@ class MemberPoller {
     int64_t at_ms = 0;    // since 1970
     std::vector<MemberReport> reports;
     SessionPlaces places;  // of sessions, while somebody wants to know them
-    // The last hour, and what clients are compared with. Asked for each `Figures::kStepMs`, and
+    // The last hour, and what clients are compared with. Asked for each `Stats::kStepMs`, and
     // counted.
     std::shared_ptr<const Records> records = std::make_shared<Records>();
     uint64_t records_number = 0;

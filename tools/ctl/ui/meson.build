@@ -25,7 +25,6 @@ page_files = custom_target(
 ui_sources = [page_files] + files(
   'board.cc',
   'changes.cc',
-  'figures.cc',
   'gate.cc',
   'incidents.cc',
   'member_poller.cc',
@@ -33,6 +32,7 @@ ui_sources = [page_files] + files(
   'past_questions.cc',
   'questions.cc',
   'site.cc',
+  'stats.cc',
   'toposphere_monitor.cc',
   'tree_copy.cc',
   'ui_command.cc',

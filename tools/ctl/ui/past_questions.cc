@@ -63,14 +63,14 @@ Result<std::string> answer_of_past(std::string_view question, std::string_view q
   }
   const bool is_global = ensemble == "global";
   if (value("day").empty()) {
-    const past::Span hour{round->at_ms - Figures::kHourMs, round->at_ms};
+    const past::Span hour{round->at_ms - Stats::kHourMs, round->at_ms};
     return json_text(causes_json(*round->records, hour, is_global));
   }
   const int64_t from_ms = TRY(moment_in(value("day")));
   const auto records = past::read_records(ask(from_ms - past::kComparedWithMs));
   Json day =
       causes_json(records, {from_ms, std::min(from_ms + past::kDayMs, wall_ms())}, is_global);
-  day["figures"] = Figures::of_day(records, from_ms);
+  day["figures"] = Stats::of_day(records, from_ms);
   return json_text(day);
 }
 

@@ -10,7 +10,7 @@
 namespace topod::ctl::ui {
 
 // "past": the causes of the last hour, or with `day` those of the day that begins then, and its
-// figures. "top": the clients of the minute of `at`. "record": the download.
+// stats. "top": the clients of the minute of `at`. "record": the download.
 [[nodiscard]] bool is_about_past(std::string_view question);
 [[nodiscard]] Result<std::string> answer_of_past(std::string_view question, std::string_view query,
                                                  const ToposphereMonitor& watch);

@@ -266,10 +266,10 @@ bool ToposphereMonitor::look_at_members(Ensemble& one) {
   board_.put("ensemble " + one.name, ensemble_message(one.name, one.root, one.judged.members));
   if (round.records_number != one.records_seen) {
     one.records_seen = round.records_number;
-    const bool is_other = one.figures.take(round.reports, *round.records, round.at_ms);
-    board_.put("figures " + one.name, one.figures.history(one.name),
+    const bool is_other = one.stats.take(round.reports, *round.records, round.at_ms);
+    board_.put("figures " + one.name, one.stats.history(one.name),
                is_other ? Board::For::kEverybody : Board::For::kNewcomers);
-    board_.put("figure " + one.name, one.figures.last(one.name));
+    board_.put("figure " + one.name, one.stats.last(one.name));
   }
   return true;
 }

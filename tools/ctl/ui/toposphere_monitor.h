@@ -15,9 +15,9 @@
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/ui/board.h"
 #include "tools/ctl/ui/changes.h"
-#include "tools/ctl/ui/figures.h"
 #include "tools/ctl/ui/incidents.h"
 #include "tools/ctl/ui/member_poller.h"
+#include "tools/ctl/ui/stats.h"
 #include "tools/ctl/ui/tree_copy.h"
 
 namespace topod::ctl::ui {
@@ -51,7 +51,7 @@ class ToposphereMonitor {
     std::vector<Finding> troubles;  // found when its records were read
     EnsembleQueues queues;
     JudgedEnsemble judged;
-    Figures figures;
+    Stats stats;
     uint64_t records_seen = 0;
   };
 

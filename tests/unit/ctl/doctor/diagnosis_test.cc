@@ -299,11 +299,11 @@ TEST(Doctor, FromAMemberThatIsCutOffAdvisesNothingThatCouldFoundASecondEnsemble)
 }
 
 TEST(Doctor, DoesNotCountOnAMemberWithAFullDiskOrWithoutAVote) {
-  for (const auto& [figures, cause] : {std::pair("zk_writes_refused\t1\n", "disk.full 3"),
-                                       {"zk_data_disk_free_bytes\t4096\n", "disk.low 3"},
-                                       {"zk_votes\t0\n", "server.no_vote 3"}}) {
+  for (const auto& [stats, cause] : {std::pair("zk_writes_refused\t1\n", "disk.full 3"),
+                                     {"zk_data_disk_free_bytes\t4096\n", "disk.low 3"},
+                                     {"zk_votes\t0\n", "server.no_vote 3"}}) {
     auto reports = healthy();
-    read_mntr(figures, reports[1]);
+    read_mntr(stats, reports[1]);
     EXPECT_THAT(troubles(reports), Contains(HasSubstr("would stop it (any of servers 1, 3)")));
     EXPECT_THAT(goods(reports), Not(Contains(testing::ContainsRegex("may fail|survives"))));
     EXPECT_THAT(told_once(reports), testing::ElementsAre(cause));

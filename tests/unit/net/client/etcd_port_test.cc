@@ -135,7 +135,7 @@ TEST_F(EtcdClients, WhoSaysNothingAfterTheFirstWordsIsClosed) {
   is_silent_ = true;
   asio::write(socket_, asio::buffer(std::string_view("PRI * HTTP/2.0\r\n")));
   EXPECT_TRUE(talk_until([&] { return !etcd_.closed.empty(); }));
-  EXPECT_EQ(listener_->port_figures().sessionless_closed, 1U);
+  EXPECT_EQ(listener_->port_stats().sessionless_closed, 1U);
   EXPECT_EQ(listener_->socket_count(), 0U);
 }
 
@@ -172,7 +172,7 @@ TEST_F(EtcdClients, WhoAsksTooFastWaitsAndNothingIsLost) {
   constexpr size_t kCalls = 60;
   for (size_t i = 0; i < kCalls; ++i) client_.call(grpc::kRange, grpc::framed("request"));
   EXPECT_TRUE(talk_until([&] { return etcd_.messages.size() == kCalls; }));
-  EXPECT_GT(listener_->port_figures().delayed_requests, 0U);
+  EXPECT_GT(listener_->port_stats().delayed_requests, 0U);
 }
 
 TEST_F(EtcdClients, TheLoopHearsWhoTakesNoAnswers) {
@@ -196,8 +196,8 @@ TEST_F(EtcdClients, OneThatDoesNotReadIsClosed) {
   ASSERT_TRUE(talk_until([&] { return !etcd_.messages.empty(); }));
   listener_->etcd().answer_etcd({etcd_.streams[0], long_answer(1'000'000), etcd::Status{}});
   EXPECT_TRUE(talk_until([&] { return !etcd_.closed.empty(); }));
-  EXPECT_EQ(listener_->port_figures().slow_readers_closed, 1U);
-  EXPECT_EQ(listener_->port_figures().unsent_bytes, 0U);
+  EXPECT_EQ(listener_->port_stats().slow_readers_closed, 1U);
+  EXPECT_EQ(listener_->port_stats().unsent_bytes, 0U);
   EXPECT_THAT(etcd_.cancelled, IsEmpty());
 }
 

@@ -73,7 +73,7 @@ TEST_F(ClientPort, AClientThatDoesNotReadIsClosedAndItsBytesAreNotTouchedAgain) 
   }
   ASSERT_THAT(handler_.closed, ElementsAre(testing::StartsWith("client does not read: ")));
   EXPECT_EQ(handler_.out.at(id).own, kGone);
-  EXPECT_EQ(listener_->port_figures().slow_readers_closed, 1U);
+  EXPECT_EQ(listener_->port_stats().slow_readers_closed, 1U);
 }
 
 TEST_F(ClientPort, RequestsThatComeTooFastWaitAndNoneIsLost) {
@@ -92,7 +92,7 @@ TEST_F(ClientPort, RequestsThatComeTooFastWaitAndNoneIsLost) {
     return handler_.frames == kRequests;
   };
   EXPECT_TRUE(run_until(take_all));
-  EXPECT_GT(listener_->port_figures().delayed_requests, 0U);
+  EXPECT_GT(listener_->port_stats().delayed_requests, 0U);
 }
 
 // A connection whose requests are not read, and which the test asks itself whether its client
@@ -233,14 +233,14 @@ TEST_F(LongAnswer, IsNotCopiedAndTakesManyTurnsWhileAShortOneGoesOutAtOnce) {
     bytes.add(body_);
     if (id != handler_.out.rbegin()->first) listener_->send(id, bytes);
   }
-  EXPECT_EQ(listener_->port_figures().bytes_sent, 0U);
+  EXPECT_EQ(listener_->port_stats().bytes_sent, 0U);
   EXPECT_EQ(answers_.held_bytes(), kBytes);
   const ConnectionId last = handler_.out.rbegin()->first;
   replica::ClientBytes bytes;
   bytes.own = "short";
   EXPECT_EQ(listener_->send(last, bytes), 0U);
-  for (uint64_t before = listener_->port_figures().bytes_sent; listener_->go_on_sending();) {
-    const uint64_t now = listener_->port_figures().bytes_sent;
+  for (uint64_t before = listener_->port_stats().bytes_sent; listener_->go_on_sending();) {
+    const uint64_t now = listener_->port_stats().bytes_sent;
     EXPECT_LE(now - before, limits::kTurnWorkBytes + limits::kReadChunkBytes);
     before = now;
   }

@@ -169,7 +169,7 @@ class ClientTlsPort : public testing::Test {
         << client_->error();
   }
   [[nodiscard]] uint64_t failures(HandshakeFailure failure) const {
-    return listener_->port_figures().failed_handshakes[static_cast<size_t>(failure)];
+    return listener_->port_stats().failed_handshakes[static_cast<size_t>(failure)];
   }
   void reply(std::string_view bytes) {
     replica::ClientBytes& out = handler_.out.rbegin()->second;
@@ -219,7 +219,7 @@ TEST_F(ClientTlsPort, SendsALongAnswerInOrder) {
   reply(answer);
   ASSERT_TRUE(run_until([&] { return client_->received().size() == answer.size(); }));
   EXPECT_EQ(client_->received(), answer);
-  EXPECT_EQ(listener_->port_figures().unsent_bytes, 0U);
+  EXPECT_EQ(listener_->port_stats().unsent_bytes, 0U);
 }
 
 TEST_F(ClientTlsPort, ForgetsWhatAClientThatGoesHasNotTaken) {
@@ -229,9 +229,9 @@ TEST_F(ClientTlsPort, ForgetsWhatAClientThatGoesHasNotTaken) {
     listener_->go_on_sending();
     io_.poll();
   }
-  ASSERT_GT(listener_->port_figures().unsent_bytes, 0U);
+  ASSERT_GT(listener_->port_stats().unsent_bytes, 0U);
   client_.reset();
-  EXPECT_TRUE(run_until([&] { return listener_->port_figures().unsent_bytes == 0; }));
+  EXPECT_TRUE(run_until([&] { return listener_->port_stats().unsent_bytes == 0; }));
 }
 
 // Go's connect request arrives with the last part of its handshake.
@@ -388,12 +388,12 @@ TEST_F(SharedClientPort, ServesWhoSpeaksTlsAndWhoDoesNot) {
   plain.connect({asio::ip::address_v4::loopback(), listener_->port()});
   asio::write(plain, asio::buffer(kFrame));
   ASSERT_TRUE(run_until([&] { return handler_.frames == 1; }));
-  EXPECT_EQ(listener_->port_figures().plain_on_shared_port, 1U);
+  EXPECT_EQ(listener_->port_stats().plain_on_shared_port, 1U);
   connect();
   ASSERT_TRUE(run_until([&] { return client_->is_established(); })) << client_->error();
   client_->send(kFrame);
   ASSERT_TRUE(run_until([&] { return handler_.frames == 2; }));
-  EXPECT_EQ(listener_->port_figures().plain_on_shared_port, 1U);
+  EXPECT_EQ(listener_->port_stats().plain_on_shared_port, 1U);
 }
 
 }  // namespace

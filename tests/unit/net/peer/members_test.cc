@@ -55,7 +55,7 @@ TEST(PeerMembers, AMemberThatMovesIsFoundAtItsNewAddress) {
   PeerNode& one = world.start(std::move(outdated));
   PeerNode& two = world.start(std::move(blind));
   ASSERT_TRUE(world.run_until(
-      [&] { return figures_of(one.mesh.peers(), 2).last_error.starts_with("cannot connect"); }));
+      [&] { return stats_of(one.mesh.peers(), 2).last_error.starts_with("cannot connect"); }));
   one.mesh.set_members(others(world, 1));
   EXPECT_TRUE(world.run_until([&] { return are_linked(one, two); }));
 }
@@ -66,7 +66,7 @@ TEST(PeerMembers, WhoDoesNotKnowTheLevelOfTheEnsembleIsToldToUpgrade) {
   one.mesh.require_level(13);
   PeerNode& two = world.start(world.options(2));
   const auto is_told = [](const PeerNode& node, uint32_t other) {
-    const std::string why = figures_of(node.mesh.peers(), other).last_error;
+    const std::string why = stats_of(node.mesh.peers(), other).last_error;
     return why.find("server 2 knows feature level 12") != std::string::npos;
   };
   EXPECT_TRUE(world.run_until([&] { return is_told(one, 2) && is_told(two, 1); }));
@@ -90,7 +90,7 @@ TEST(PeerMembers, AGuestIsLetInOnlyWhereGuestsAreAndOnlyWithTheSecret) {
     PeerNode& two = world.start(std::move(guest));
     if (each.accepts_guests && !each.secret.empty()) {
       ASSERT_TRUE(world.run_until([&] { return are_linked(one, two); }));
-      EXPECT_EQ(figures_of(one.mesh.peers(), 2).state, PeerState::kLinked);
+      EXPECT_EQ(stats_of(one.mesh.peers(), 2).state, PeerState::kLinked);
     } else {
       ASSERT_TRUE(world.run_until([&] { return one.mesh.refusals().count > 0; }));
       EXPECT_THAT(one.mesh.refusals().last, HasSubstr("is not in the member list"));

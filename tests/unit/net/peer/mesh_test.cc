@@ -79,7 +79,7 @@ TEST(PeerMesh, SeveralAddressesAreTriedInTurnAndNamesResolved) {
   PeerNode& one = world.start(std::move(blind));
   PeerNode& two = world.start(std::move(options));
   ASSERT_TRUE(world.run_until([&] { return linked(one, 1, two, 2); }));
-  EXPECT_THAT(figures_of(two.mesh.peers(), 1).address,
+  EXPECT_THAT(stats_of(two.mesh.peers(), 1).address,
               testing::AnyOf("127.0.0.1:" + std::to_string(port), HasSubstr("[::1]")));
   // The second address was its own.
   EXPECT_THAT(two.mesh.refusals().last, HasSubstr("server 2"));
@@ -105,8 +105,8 @@ TEST(PeerMesh, MessagesArriveWholeAndInOrder) {
   EXPECT_TRUE(one.told.frames[2] == sent);
   EXPECT_TRUE(two.told.frames[1] == sent);
   EXPECT_EQ(one.mesh.queued_bytes(one.told.links.at(2)), 0u);
-  EXPECT_GT(figures_of(one.mesh.peers(), 2).bytes_sent, size_t{5} * 1024 * 1024);
-  EXPECT_GT(figures_of(two.mesh.peers(), 1).bytes_received, size_t{5} * 1024 * 1024);
+  EXPECT_GT(stats_of(one.mesh.peers(), 2).bytes_sent, size_t{5} * 1024 * 1024);
+  EXPECT_GT(stats_of(two.mesh.peers(), 1).bytes_received, size_t{5} * 1024 * 1024);
 }
 
 TEST(PeerMesh, AMemberThatComesBackIsLinkedAgain) {
@@ -123,15 +123,15 @@ TEST(PeerMesh, AMemberThatComesBackIsLinkedAgain) {
     EXPECT_EQ(survivor.mesh.queued_bytes(first), 0u);
     survivor.mesh.send(first, "to nobody");
     ASSERT_TRUE(world.run_until([&] {
-      const loop::PeerFigures figures = figures_of(survivor.mesh.peers(), killed);
-      return figures.last_error.starts_with("cannot connect");
+      const loop::PeerStats stats = stats_of(survivor.mesh.peers(), killed);
+      return stats.last_error.starts_with("cannot connect");
     }));
-    EXPECT_NE(figures_of(survivor.mesh.peers(), killed).state, PeerState::kLinked);
+    EXPECT_NE(stats_of(survivor.mesh.peers(), killed).state, PeerState::kLinked);
 
     nodes[killed - 1] = &world.start(killed);
     ASSERT_TRUE(world.run_until(both));
     EXPECT_NE(survivor.told.links.at(killed), first);
-    EXPECT_EQ(figures_of(survivor.mesh.peers(), killed).links, 2u);
+    EXPECT_EQ(stats_of(survivor.mesh.peers(), killed).links, 2u);
     EXPECT_EQ(survivor.mesh.refusals().count, 0u);
   }
 }
@@ -147,7 +147,7 @@ TEST(PeerMesh, AClosedLinkIsMadeAgainAndTheHandlerIsNeverToldInsideItsOwnCall) {
     closing.told.inside_call = true;
     closing.mesh.close(closing.told.links.at(other), "because");
     closing.told.inside_call = false;
-    EXPECT_THAT(figures_of(closing.mesh.peers(), other).last_error, "because");
+    EXPECT_THAT(stats_of(closing.mesh.peers(), other).last_error, "because");
     ASSERT_TRUE(world.run_until([&] {
       return one.told.disconnected == round && two.told.disconnected == round &&
              linked(one, 1, two, 2);
@@ -169,7 +169,7 @@ TEST(PeerMesh, AFullQueueClosesTheLinkAndNothingElse) {
   for (int i = 0; i < 11; ++i) one.mesh.send(link, std::string(10'000, 'q'));
   one.told.inside_call = false;
   EXPECT_EQ(one.mesh.queued_bytes(link), 0u);
-  EXPECT_THAT(figures_of(one.mesh.peers(), 2).last_error, HasSubstr("does not read"));
+  EXPECT_THAT(stats_of(one.mesh.peers(), 2).last_error, HasSubstr("does not read"));
   ASSERT_TRUE(world.run_until([&] { return one.told.disconnected == 1; }));
   ASSERT_TRUE(world.run_until([&] { return linked(one, 1, two, 2); }));
   EXPECT_FALSE(one.told.told_inside_call);
@@ -187,7 +187,7 @@ TEST(PeerMesh, AMessageThatMakesNoSenseEndsItsLinkOnly) {
   two.told.accepts_frames = false;
   one.mesh.send(one.told.links.at(2), "nonsense");
   ASSERT_TRUE(world.run_until([&] { return two.told.disconnected == 1; }));
-  EXPECT_THAT(figures_of(two.mesh.peers(), 1).last_error, HasSubstr("no sense"));
+  EXPECT_THAT(stats_of(two.mesh.peers(), 1).last_error, HasSubstr("no sense"));
   two.told.accepts_frames = true;
   ASSERT_TRUE(world.run_until([&] { return linked(one, 1, two, 2); }));
   EXPECT_EQ(three.told.disconnected, 0);
@@ -261,9 +261,9 @@ TEST(PeerMesh, ALinkThatWorkedIsMadeAgainAtOnce) {
   PeerNode& one = world.start(std::move(accepts));
   PeerNode& two = world.start(std::move(dials));
   ASSERT_TRUE(world.run_until([&] { return linked(one, 1, two, 2); }));
-  const int64_t since_ms = figures_of(two.mesh.peers(), 1).since_ms;
+  const int64_t since_ms = stats_of(two.mesh.peers(), 1).since_ms;
   ASSERT_TRUE(world.run_until(
-      [&] { return figures_of(two.mesh.peers(), 1).heard_ms > since_ms + kPeerWorkedMs; }));
+      [&] { return stats_of(two.mesh.peers(), 1).heard_ms > since_ms + kPeerWorkedMs; }));
   one.mesh.close(one.told.links.at(2), "to see what happens");
   EXPECT_TRUE(world.run_until([&] { return two.told.connected == 2 && linked(one, 1, two, 2); }));
 }
@@ -457,7 +457,7 @@ TEST(PeerMesh, AMemberThatStandsStillKeepsItsLinkAgainstAnotherDirectoryWithItsI
   ASSERT_TRUE(world.run_until([&] {
     const auto now = std::chrono::steady_clock::now().time_since_epoch();
     const int64_t silent_ms =
-        now / std::chrono::milliseconds(1) - figures_of(one.mesh.peers(), 2).heard_ms;
+        now / std::chrono::milliseconds(1) - stats_of(one.mesh.peers(), 2).heard_ms;
     if (silent_ms <= kPeerAnswersMs) refused_early = one.mesh.refusals().count;
     return one.told.disconnected > 0 || one.mesh.refusals().count > refused_early + 1;
   }));
@@ -472,7 +472,7 @@ TEST(PeerMesh, NothingHeardForTooLongIsTheEndOfALink) {
   Frozen two(world);
   ASSERT_TRUE(two.link(world, one));
   ASSERT_TRUE(world.run_until([&] { return one.told.disconnected >= 1; }));
-  EXPECT_THAT(figures_of(one.mesh.peers(), 2).last_error, HasSubstr("nothing was heard"));
+  EXPECT_THAT(stats_of(one.mesh.peers(), 2).last_error, HasSubstr("nothing was heard"));
   EXPECT_TRUE(world.run_until([&] {
     two.own.io.poll();
     return two.node.told.disconnected >= 1 && linked(one, 1, two.node, 2);

@@ -275,7 +275,7 @@ TEST_F(PeerTlsTest, ALinkWhoseAuthorityIsNoLongerTrustedIsMadeAnewWithTheNewCert
   write("server1.trusted", tls::pem_of(*next.certificate));
   one.mesh.refresh_keys();
   ASSERT_TRUE(world_.run_until([&] { return one.told.disconnected == 1; }));
-  EXPECT_THAT(figures_of(one.mesh.peers(), 2).last_error, HasSubstr("no longer holds"));
+  EXPECT_THAT(stats_of(one.mesh.peers(), 2).last_error, HasSubstr("no longer holds"));
   ASSERT_TRUE(run_until_linked(one, two));
   EXPECT_EQ(one.mesh.refusals().count + two.mesh.refusals().count, 0u);
 }

@@ -92,7 +92,7 @@ bool PeerWorld::run_until(const std::function<bool()>& holds) {
 bool PeerWorld::settle(PeerNode& left, PeerNode& right) {
   const auto heard = [](PeerNode& node) {
     uint64_t bytes = 0;
-    for (const loop::PeerFigures& peer : node.mesh.peers()) bytes += peer.bytes_received;
+    for (const loop::PeerStats& peer : node.mesh.peers()) bytes += peer.bytes_received;
     return bytes;
   };
   const uint64_t left_before = heard(left);
@@ -100,9 +100,9 @@ bool PeerWorld::settle(PeerNode& left, PeerNode& right) {
   return run_until([&] { return heard(left) > left_before && heard(right) > right_before; });
 }
 
-loop::PeerFigures figures_of(const std::vector<loop::PeerFigures>& all, uint32_t server) {
-  const auto found = std::find_if(all.begin(), all.end(), [&](const loop::PeerFigures& figures) {
-    return figures.server == ServerId(server);
+loop::PeerStats stats_of(const std::vector<loop::PeerStats>& all, uint32_t server) {
+  const auto found = std::find_if(all.begin(), all.end(), [&](const loop::PeerStats& stats) {
+    return stats.server == ServerId(server);
   });
   CHECK(found != all.end());
   return *found;

@@ -84,7 +84,6 @@ class PeerWorld {
   std::vector<std::unique_ptr<PeerNode>> nodes_;
 };
 
-[[nodiscard]] loop::PeerFigures figures_of(const std::vector<loop::PeerFigures>& all,
-                                           uint32_t server);
+[[nodiscard]] loop::PeerStats stats_of(const std::vector<loop::PeerStats>& all, uint32_t server);
 
 }  // namespace topod::net

@@ -176,7 +176,7 @@ TEST_F(LocalSession, ExpiresAtItsServerWhenItsClientIsSilent) {
   EXPECT_FALSE(lively.closed);
   EXPECT_TRUE(reconnect(follower, lost).refused);
   EXPECT_TRUE(reconnect(follower, silent).refused);
-  EXPECT_EQ(ensemble.replica(follower).clients().request_figures().sessions_expired, 2u);
+  EXPECT_EQ(ensemble.replica(follower).clients().request_stats().sessions_expired, 2u);
   EXPECT_LE(entries(), before + 2) << "but for the clients that came again";
 }
 

@@ -15,7 +15,7 @@
 #include "proto/base/moment.h"
 #include "proto/ids.h"
 #include "server/loop/interfaces.h"
-#include "server/loop/peer_figures.h"
+#include "server/loop/peer_stats.h"
 #include "server/replica/replica.h"
 #include "server/tls/expiry.h"
 
@@ -28,7 +28,7 @@ inline constexpr Role kRoles[] = {Role::kLooking, Role::kStandalone, Role::kLead
 [[nodiscard]] std::string_view name_of(Role role);
 
 // A follower or observer, as its leader sees it.
-struct LearnerFigures {
+struct LearnerStats {
   ServerId server;
   int64_t lag_transactions = 0;  // of this leader's, not acknowledged
   uint64_t unacknowledged_bytes = 0;
@@ -38,33 +38,33 @@ struct LearnerFigures {
   zab::Learner::Sync sync = zab::Learner::Sync::kNone;
 };
 
-struct LeaderFigures {
+struct LeaderStats {
   int64_t uptime_ms = 0;
   zab::Leader::ProposalBytes proposal_bytes;
-  std::vector<LearnerFigures> learners;
+  std::vector<LearnerStats> learners;
 };
 
 // What this start has loaded.
-struct StartFigures {
+struct StartStats {
   int64_t tree_ms = 0;
   int64_t replay_ms = 0;
   uint64_t replayed = 0;  // transactions
 };
 
 // The files of a port that speaks TLS.
-struct CertificateFigures {
+struct CertificateStats {
   std::string port;  // "client", "quorum", "metrics" or "status"
   tls::Expiry expiry = {};
   bool is_outdated = false;  // its files have changed, and what they hold cannot be used
   std::optional<tls::Rotation> rotation = {};
 };
 
-struct Figures {
+struct Stats {
   Moment now;
   int64_t uptime_ms = 0;
   uint64_t open_files_max = 0;
   bool is_stopping = false;
-  StartFigures start;
+  StartStats start;
 
   // ---- the ensemble --------------------------------------------------------------------------
   ServerId server;
@@ -86,25 +86,25 @@ struct Figures {
   uint64_t digest_mismatches = 0;
   uint64_t dropped_commits = 0;  // times that this server had to drop committed entries
   uint64_t pending_syncs = 0;
-  zab::ElectionFigures elections;
-  zab::BroadcastFigures broadcast;
-  replica::ApplyFigures applying;
-  std::optional<LeaderFigures> leading;  // of a member that leads, or is about to
-  std::vector<loop::PeerFigures> peers;
-  loop::RefusalFigures refused_peers;
+  zab::ElectionStats elections;
+  zab::BroadcastStats broadcast;
+  replica::ApplyStats applying;
+  std::optional<LeaderStats> leading;  // of a member that leads, or is about to
+  std::vector<loop::PeerStats> peers;
+  loop::RefusalStats refused_peers;
 
   // ---- clients -------------------------------------------------------------------------------
   uint64_t connections = 0;  // with the one that asks
   uint64_t outstanding_requests = 0;
   uint64_t outstanding_bytes = 0;
   uint64_t requests_in_flight = 0;
-  loop::ClientPortFigures port;
-  replica::ClientFigures clients;
-  replica::RequestFigures requests;
+  loop::ClientPortStats port;
+  replica::ClientStats clients;
+  replica::RequestStats requests;
   Histogram etcd_writes_us;
   uint64_t watches = 0;
   uint64_t watches_refused = 0;
-  std::vector<CertificateFigures> certificates;
+  std::vector<CertificateStats> certificates;
 
   // ---- the state -----------------------------------------------------------------------------
   Zxid applied;
@@ -118,19 +118,17 @@ struct Figures {
 
   // ---- disks ---------------------------------------------------------------------------------
   zab::DiskSpace disk_space = zab::DiskSpace::kEnough;
-  loop::FlushFigures flushes;
+  loop::FlushStats flushes;
   uint64_t log_queued_bytes = 0;
   Histogram checkpoint_us;
   std::optional<loop::StoredCheckpoint> last_checkpoint;  // of this run
 };
 
 // This server leads an established quorum.
-[[nodiscard]] inline bool leads(const Figures& figures) {
-  return figures.leader == figures.server.value();
-}
+[[nodiscard]] inline bool leads(const Stats& stats) { return stats.leader == stats.server.value(); }
 // Clients can at least read here.
-[[nodiscard]] inline bool serves_clients(const Figures& figures) {
-  return figures.is_serving || figures.is_read_only;
+[[nodiscard]] inline bool serves_clients(const Stats& stats) {
+  return stats.is_serving || stats.is_read_only;
 }
 
 }  // namespace topod::admin

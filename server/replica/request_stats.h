@@ -12,7 +12,7 @@
 
 namespace topod::replica {
 
-struct RequestFigures {
+struct RequestStats {
   static constexpr size_t kOperations = 32;
   static constexpr size_t kCloseReasons = static_cast<size_t>(CloseReason::kSnapshotInstalled) + 1;
 

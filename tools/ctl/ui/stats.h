@@ -1,4 +1,4 @@
-// The last hour of one ensemble in figures, or any day, made of the records of its members. Of
+// The last hour of one ensemble in stats, or any day, made of the records of its members. Of
 // those that keep none, such as ZooKeeper, it is what mntr has told since we came, with means
 // instead of quantiles. Pure.
 #pragma once
@@ -16,7 +16,7 @@
 
 namespace topod::ctl::ui {
 
-class Figures {
+class Stats {
  public:
   static constexpr int64_t kHourMs = 3'600'000;
   static constexpr int64_t kStepMs = 5'000;

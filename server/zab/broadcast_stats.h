@@ -1,4 +1,4 @@
-// Figures of elections, proposals and synchronisations since start.
+// Stats of elections, proposals and synchronisations since start.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace topod::zab {
 
-struct BroadcastFigures {
+struct BroadcastStats {
   uint64_t proposals = 0;
   uint64_t commits_heard = 0;  // transactions that a leader has told to be committed
   uint64_t difference_syncs = 0;
@@ -18,7 +18,7 @@ struct BroadcastFigures {
   Histogram proposal_us;  // from the proposal until a quorum has it on disk
 };
 
-struct ElectionFigures {
+struct ElectionStats {
   uint64_t count = 0;  // times that this server began to lead or to follow
   // How long it was without a leader that takes requests, each time that it found one.
   Histogram durations_us;

@@ -28,7 +28,7 @@ enum class PeerState {
   return "unknown";
 }
 
-struct PeerFigures {
+struct PeerStats {
   ServerId server;
   PeerState state = PeerState::kWaiting;
   std::string address;          // of the other end of the link
@@ -42,7 +42,7 @@ struct PeerFigures {
 };
 
 // Refused connections since start, of members and strangers.
-struct RefusalFigures {
+struct RefusalStats {
   uint64_t count = 0;
   std::string last;  // names both ends and says what to do; empty: none so far
 };
@@ -51,8 +51,8 @@ class PeerView {
  public:
   virtual ~PeerView() = default;
   // In the order of the configuration.
-  [[nodiscard]] virtual std::vector<PeerFigures> peers() const = 0;
-  [[nodiscard]] virtual const RefusalFigures& refusals() const = 0;
+  [[nodiscard]] virtual std::vector<PeerStats> peers() const = 0;
+  [[nodiscard]] virtual const RefusalStats& refusals() const = 0;
 };
 
 }  // namespace topod::loop

@@ -1,4 +1,4 @@
-// Figures of connections and their requests. Plain data.
+// Stats of connections and their requests. Plain data.
 #pragma once
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 
 namespace topod::replica {
 
-struct LatencyFigures {
+struct LatencyStats {
   uint64_t count = 0;
   int64_t sum_us = 0;
   int64_t min_us = -1;  // -1: none yet
@@ -24,7 +24,7 @@ struct LatencyFigures {
 };
 
 // Of one connection, for the words `cons` and `stat`.
-struct ConnectionFigures {
+struct ConnectionStats {
   uint64_t received = 0;
   uint64_t sent = 0;
   OpCode last_op = OpCode::kNotification;
@@ -33,7 +33,7 @@ struct ConnectionFigures {
   int64_t last_response_ms = 0;
   int64_t established_wall_ms = 0;
   int64_t last_latency_us = 0;
-  LatencyFigures latency;
+  LatencyStats latency;
 };
 
 // What a connection has done since the recorder last took this.
@@ -75,10 +75,10 @@ struct Usage {
 };
 
 // Sums over all connections since start, or since `reset`.
-struct ClientFigures {
+struct ClientStats {
   uint64_t received = 0;
   uint64_t sent = 0;
-  LatencyFigures latency;
+  LatencyStats latency;
   uint64_t auth_failures = 0;
   int64_t last_reply_bytes = -1;
   int64_t min_reply_bytes = -1;

@@ -1,4 +1,4 @@
-// Figures under the names that ZooKeeper gives them, with a few of our own, in the order of the
+// Stats under the names that ZooKeeper gives them, with a few of our own, in the order of the
 // lines of mntr. /commands/monitor shows all of them too, /metrics those that are metrics in
 // ZooKeeper. Pure.
 #pragma once
@@ -12,28 +12,26 @@
 #include <vector>
 
 #include "proto/base/histogram.h"
-#include "server/admin/figures.h"
+#include "server/admin/stats.h"
 #include "server/admin/view.h"
 
 namespace topod::admin {
 
-struct MntrFigure {
+struct MntrMetric {
   enum class Metric { kNone, kGauge, kCounter };  // what it is in ZooKeeper's metrics
   std::string name;                               // without "zk_"
   std::variant<int64_t, double, std::string> value;
   Metric metric = Metric::kNone;
 };
 // Those that are one number for the server; without `machine`, only what is known without it.
-[[nodiscard]] std::vector<MntrFigure> server_figures(const Figures& figures,
-                                                     const MachineFigures* machine);
+[[nodiscard]] std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* machine);
 // All that mntr shows.
-[[nodiscard]] std::vector<MntrFigure> mntr_figures(std::string_view version, const Figures& figures,
-                                                   const MachineFigures& machine,
-                                                   const std::vector<NamespaceQuota>& quotas);
+[[nodiscard]] std::vector<MntrMetric> mntr_stats(std::string_view version, const Stats& stats,
+                                                 const MachineStats& machine,
+                                                 const std::vector<NamespaceQuota>& quotas);
 
 // Under their names, without that of the namespace.
-[[nodiscard]] std::array<std::pair<const char*, int64_t>, 4> figures_of(
-    const NamespaceQuota& quota);
+[[nodiscard]] std::array<std::pair<const char*, int64_t>, 4> stats_of(const NamespaceQuota& quota);
 
 // What was measured since the start.
 struct Summary {
@@ -45,6 +43,6 @@ struct Summary {
 };
 // Latencies and how long the disk, elections and the start took, in milliseconds; log records per
 // flush; clients per watch event; transactions that the start replayed.
-[[nodiscard]] std::vector<Summary> summaries_of(const Figures& figures);
+[[nodiscard]] std::vector<Summary> summaries_of(const Stats& stats);
 
 }  // namespace topod::admin

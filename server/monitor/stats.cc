@@ -1,4 +1,4 @@
-// The one place where the figures of a running server are read. Only copies, since the loop waits
+// The one place where the stats of a running server are read. Only copies, since the loop waits
 // meanwhile.
 #include <algorithm>
 
@@ -47,30 +47,30 @@ int64_t lag_of(const Learner& learner, Zxid last) {
   return counter_of(last) - (same_epoch ? counter_of(learner.acked) : 0);
 }
 
-std::optional<admin::LeaderFigures> leader_figures(const zab::Zab& zab, Moment now) {
+std::optional<admin::LeaderStats> leader_stats(const zab::Zab& zab, Moment now) {
   if (zab.membership().is_alone() || zab.leading() == nullptr) return std::nullopt;
   const Leader& leader = *zab.leading();
-  admin::LeaderFigures figures{.uptime_ms = now.monotonic_ms() - leader.began_ms(),
-                               .proposal_bytes = leader.proposal_bytes(),
-                               .learners = {}};
+  admin::LeaderStats stats{.uptime_ms = now.monotonic_ms() - leader.began_ms(),
+                           .proposal_bytes = leader.proposal_bytes(),
+                           .learners = {}};
   for (const auto& [server, learner] : leader.learners()) {
-    figures.learners.push_back({.server = server,
-                                .lag_transactions = lag_of(learner, zab.history().last_zxid()),
-                                .unacknowledged_bytes = learner.unacked_bytes,
-                                .observes = is_observer(zab, server),
-                                .votes = zab.membership().has_admitted(server, learner.instance),
-                                .is_synchronised = learner.phase == Learner::Phase::kUpToDate,
-                                .sync = learner.sync});
+    stats.learners.push_back({.server = server,
+                              .lag_transactions = lag_of(learner, zab.history().last_zxid()),
+                              .unacknowledged_bytes = learner.unacked_bytes,
+                              .observes = is_observer(zab, server),
+                              .votes = zab.membership().has_admitted(server, learner.instance),
+                              .is_synchronised = learner.phase == Learner::Phase::kUpToDate,
+                              .sync = learner.sync});
   }
-  return figures;
+  return stats;
 }
 
 // A file may still name members that have left: nobody is to miss the link to them.
-std::vector<loop::PeerFigures> peers_of(const loop::PeerView* view,
-                                        const zab::Membership& membership) {
+std::vector<loop::PeerStats> peers_of(const loop::PeerView* view,
+                                      const zab::Membership& membership) {
   if (view == nullptr) return {};
-  std::vector<loop::PeerFigures> peers = view->peers();
-  std::erase_if(peers, [&](const loop::PeerFigures& peer) {
+  std::vector<loop::PeerStats> peers = view->peers();
+  std::erase_if(peers, [&](const loop::PeerStats& peer) {
     return peer.state != loop::PeerState::kLinked && membership.is_guest(peer.server);
   });
   return peers;
@@ -85,7 +85,7 @@ bool file_differs(const config::Config& config, const replica::Replica& replica)
 
 }  // namespace
 
-admin::Figures Administration::figures() const {
+admin::Stats Administration::stats() const {
   const Moment now = clock_.now();
   const zab::Zab& zab = replica_.zab();
   const replica::Clients& clients = replica_.clients();
@@ -119,23 +119,23 @@ admin::Figures Administration::figures() const {
       .pending_syncs = replica_.pending_syncs(),
       .elections = zab.elections(),
       .broadcast = zab.broadcast(),
-      .applying = replica_.figures(),
-      .leading = leader_figures(zab, now),
+      .applying = replica_.stats(),
+      .leading = leader_stats(zab, now),
       .peers = peers_of(peers_, zab.membership()),
-      .refused_peers = peers_ == nullptr ? loop::RefusalFigures{} : peers_->refusals(),
+      .refused_peers = peers_ == nullptr ? loop::RefusalStats{} : peers_->refusals(),
 
       .connections = net_.socket_count(),
       .outstanding_requests = clients.outstanding_total() + replica_.etcd().outstanding(),
       .outstanding_bytes = clients.outstanding_bytes() + replica_.etcd().outstanding_bytes(),
       .requests_in_flight = replica_.in_flight(),
-      .port = net_.port_figures(),
-      .clients = clients.figures(),
-      .requests = clients.request_figures(),
+      .port = net_.port_stats(),
+      .clients = clients.stats(),
+      .requests = clients.request_stats(),
       .etcd_writes_us = replica_.etcd().writes_us(),
       .watches = clients.watches().watch_count(),
       .watches_refused = clients.watches().refusals(),
       .certificates =
-          certificates_ == nullptr ? std::vector<admin::CertificateFigures>{} : *certificates_,
+          certificates_ == nullptr ? std::vector<admin::CertificateStats>{} : *certificates_,
 
       .applied = state.applied,
       // Of a server that does not serve, operators ask whose data to keep.

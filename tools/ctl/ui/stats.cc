@@ -1,4 +1,4 @@
-#include "tools/ctl/ui/figures.h"
+#include "tools/ctl/ui/stats.h"
 
 #include <algorithm>
 #include <cmath>
@@ -42,8 +42,8 @@ Json number(const std::optional<double>& value) {
 
 }  // namespace
 
-Figures::Point Figures::point_of(const MemberReport& before, const MemberReport& now,
-                                 int64_t passed_ms) {
+Stats::Point Stats::point_of(const MemberReport& before, const MemberReport& now,
+                             int64_t passed_ms) {
   const auto watches = now.number("watch_count");
   return {per_second(growth(before, now, "packets_received"), passed_ms),
           mean(before, now, "readlatency"),
@@ -53,7 +53,7 @@ Figures::Point Figures::point_of(const MemberReport& before, const MemberReport&
           per_second(growth(before, now, "watch_events_sent"), passed_ms)};
 }
 
-Figures::Point Figures::point_of(const past::Minute& time) {
+Stats::Point Stats::point_of(const past::Minute& time) {
   const auto p99 = [](const past::Durations& durations) {
     return durations.count > 0 ? Value(static_cast<double>(durations.p99_ms)) : std::nullopt;
   };
@@ -68,8 +68,8 @@ Figures::Point Figures::point_of(const past::Minute& time) {
 }
 
 // Each point is the minute in which the middle of its step lies.
-Figures::Member Figures::member_of(const past::Record& record, int64_t from_ms, int64_t step_ms,
-                                   size_t points) {
+Stats::Member Stats::member_of(const past::Record& record, int64_t from_ms, int64_t step_ms,
+                               size_t points) {
   Member member{std::deque<Point>(points), true};
   for (const past::Minute& minute : record.minutes) {
     const int64_t first = std::max<int64_t>((minute.from_ms - from_ms + step_ms / 2) / step_ms, 0);
@@ -81,8 +81,8 @@ Figures::Member Figures::member_of(const past::Record& record, int64_t from_ms, 
   return member;
 }
 
-bool Figures::take(const std::vector<MemberReport>& reports,
-                   const std::vector<past::Record>& records, int64_t now_ms) {
+bool Stats::take(const std::vector<MemberReport>& reports, const std::vector<past::Record>& records,
+                 int64_t now_ms) {
   bool is_other = false;
   std::map<int64_t, MemberReport> now;
   std::map<int64_t, Point> points;
@@ -112,7 +112,7 @@ bool Figures::take(const std::vector<MemberReport>& reports,
   return is_other;
 }
 
-Json Figures::json_of(const Members& members, int64_t from_ms, int64_t step_ms) {
+Json Stats::json_of(const Members& members, int64_t from_ms, int64_t step_ms) {
   Json series = Json::object();
   for (size_t i = 0; i < kNames.size(); ++i) {
     Json lists = Json::array();
@@ -136,13 +136,13 @@ Json Figures::json_of(const Members& members, int64_t from_ms, int64_t step_ms) 
           {"series", std::move(series)}};
 }
 
-Json Figures::history(const std::string& ensemble) const {
+Json Stats::history(const std::string& ensemble) const {
   Json message = {{"type", "figures"}, {"ensemble", ensemble}};
   message.update(json_of(members_, at_ms_ - kHourMs, kStepMs));
   return message;
 }
 
-Json Figures::of_day(const std::vector<past::Record>& records, int64_t from_ms) {
+Json Stats::of_day(const std::vector<past::Record>& records, int64_t from_ms) {
   Members members;
   for (const past::Record& record : records) {
     if (!record.is_told) continue;
@@ -152,7 +152,7 @@ Json Figures::of_day(const std::vector<past::Record>& records, int64_t from_ms) 
   return json_of(members, from_ms, past::kMinuteMs);
 }
 
-Json Figures::last(const std::string& ensemble) const {
+Json Stats::last(const std::string& ensemble) const {
   Json values = Json::object();
   for (size_t i = 0; i < kNames.size(); ++i) {
     Json list = Json::array();

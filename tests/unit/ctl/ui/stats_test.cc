@@ -1,4 +1,4 @@
-#include "tools/ctl/ui/figures.h"
+#include "tools/ctl/ui/stats.h"
 
 #include <gmock/gmock.h>
 
@@ -14,29 +14,29 @@ MemberReport report(int64_t received, int64_t writes, int64_t waited_ms) {
   return one;
 }
 
-TEST(Figures, AreWhatCountersGrewByMeanwhile) {
-  Figures figures;
-  figures.take({report(1'000, 10, 30)}, {}, 0);
-  EXPECT_TRUE(figures.last("zone1")["values"]["requests"][0].is_null());
-  figures.take({report(1'500, 20, 55)}, {}, 5'000);
-  const Json last = figures.last("zone1");
+TEST(Stats, AreWhatCountersGrewByMeanwhile) {
+  Stats stats;
+  stats.take({report(1'000, 10, 30)}, {}, 0);
+  EXPECT_TRUE(stats.last("zone1")["values"]["requests"][0].is_null());
+  stats.take({report(1'500, 20, 55)}, {}, 5'000);
+  const Json last = stats.last("zone1");
   EXPECT_EQ(last["values"]["requests"][0], 100.0);
   EXPECT_EQ(last["values"]["writes"][0], 2.5);
   EXPECT_TRUE(last["values"]["reads"][0].is_null());
-  const Json requests = figures.history("zone1")["series"]["requests"][0];
-  EXPECT_EQ(requests.size(), Figures::kPoints);
+  const Json requests = stats.history("zone1")["series"]["requests"][0];
+  EXPECT_EQ(requests.size(), Stats::kPoints);
   EXPECT_EQ(requests.back(), 100.0);
 }
 
-TEST(Figures, AServerThatWasStartedAnewHasAGapAndNoNegativeRate) {
-  Figures figures;
-  figures.take({report(1'000, 10, 30)}, {}, 0);
-  figures.take({report(5, 0, 0)}, {}, 5'000);
-  EXPECT_TRUE(figures.last("zone1")["values"]["requests"][0].is_null());
+TEST(Stats, AServerThatWasStartedAnewHasAGapAndNoNegativeRate) {
+  Stats stats;
+  stats.take({report(1'000, 10, 30)}, {}, 0);
+  stats.take({report(5, 0, 0)}, {}, 5'000);
+  EXPECT_TRUE(stats.last("zone1")["values"]["requests"][0].is_null());
   MemberReport silent = report(0, 0, 0);
   silent.unreachable = "no answer";
-  figures.take({silent}, {}, 10'000);
-  EXPECT_TRUE(figures.last("zone1")["values"]["requests"][0].is_null());
+  stats.take({silent}, {}, 10'000);
+  EXPECT_TRUE(stats.last("zone1")["values"]["requests"][0].is_null());
 }
 
 // Two minutes with one between them in which it was down, and a look.
@@ -57,28 +57,28 @@ std::vector<past::Record> recorded(int64_t from_ms) {
   return {record};
 }
 
-TEST(Figures, OfAMemberWithARecordTheHourIsKnownAtOnceAndLatenciesAreQuantiles) {
-  constexpr int64_t kNowMs = 10 * Figures::kHourMs;
-  Figures figures;
-  figures.take({report(0, 0, 0)}, {}, kNowMs - 10'000);
-  figures.take({report(500, 1, 1)}, {}, kNowMs - 5'000);
-  EXPECT_EQ(figures.history("zone1")["quantiles"][0], false);
-  EXPECT_TRUE(figures.take({report(900, 20, 20)}, recorded(kNowMs - 185'000), kNowMs));
-  const Json history = figures.history("zone1");
+TEST(Stats, OfAMemberWithARecordTheHourIsKnownAtOnceAndLatenciesAreQuantiles) {
+  constexpr int64_t kNowMs = 10 * Stats::kHourMs;
+  Stats stats;
+  stats.take({report(0, 0, 0)}, {}, kNowMs - 10'000);
+  stats.take({report(500, 1, 1)}, {}, kNowMs - 5'000);
+  EXPECT_EQ(stats.history("zone1")["quantiles"][0], false);
+  EXPECT_TRUE(stats.take({report(900, 20, 20)}, recorded(kNowMs - 185'000), kNowMs));
+  const Json history = stats.history("zone1");
   EXPECT_EQ(history["quantiles"][0], true);
   const Json& requests = history["series"]["requests"][0];
   EXPECT_EQ(std::count(requests.begin(), requests.end(), 10.0), 12);
-  EXPECT_TRUE(requests[Figures::kPoints - 14].is_null());
-  EXPECT_EQ(requests[Figures::kPoints - 2], 30.0);
+  EXPECT_TRUE(requests[Stats::kPoints - 14].is_null());
+  EXPECT_EQ(requests[Stats::kPoints - 2], 30.0);
   EXPECT_EQ(requests.back(), 20.0);
-  EXPECT_EQ(figures.last("zone1")["values"]["writes"][0], 4.0);
+  EXPECT_EQ(stats.last("zone1")["values"]["writes"][0], 4.0);
   // A record that is missing once is a gap.
-  EXPECT_FALSE(figures.take({report(990, 40, 40)}, {}, kNowMs + 5'000));
-  EXPECT_TRUE(figures.last("zone1")["values"]["writes"][0].is_null());
+  EXPECT_FALSE(stats.take({report(990, 40, 40)}, {}, kNowMs + 5'000));
+  EXPECT_TRUE(stats.last("zone1")["values"]["writes"][0].is_null());
 }
 
-TEST(Figures, ADayHasAPointAMinute) {
-  const Json requests = Figures::of_day(recorded(60'000), 0)["series"]["requests"][0];
+TEST(Stats, ADayHasAPointAMinute) {
+  const Json requests = Stats::of_day(recorded(60'000), 0)["series"]["requests"][0];
   ASSERT_EQ(requests.size(), 1'440U);
   EXPECT_EQ(Json(requests.begin(), requests.begin() + 5),
             Json({nullptr, 10, nullptr, 30, nullptr}));

@@ -1,0 +1,253 @@
+#include "server/admin/mntr_stats.h"
+
+#include <algorithm>
+#include <type_traits>
+
+#include "server/admin/text.h"
+
+namespace topod::admin {
+namespace {
+
+using Metric = MntrMetric::Metric;
+
+class MntrList {
+ public:
+  void gauge(std::string name, auto value) { add(std::move(name), value, Metric::kGauge); }
+  void counter(std::string name, auto value) { add(std::move(name), value, Metric::kCounter); }
+  void ours(std::string name, auto value) { add(std::move(name), value, Metric::kNone); }
+
+  std::vector<MntrMetric> take() { return std::move(list_); }
+
+ private:
+  void add(std::string name, auto value, Metric metric) {
+    using Shown = std::conditional_t<std::is_floating_point_v<decltype(value)>, double, int64_t>;
+    list_.push_back({std::move(name), static_cast<Shown>(value), metric});
+  }
+
+  std::vector<MntrMetric> list_;
+};
+
+void add_leader(const LeaderStats& leader, uint64_t pending_syncs, MntrList& list) {
+  const auto count = [&](auto is_counted) {
+    return std::count_if(leader.learners.begin(), leader.learners.end(), is_counted);
+  };
+  using Learner = LearnerStats;
+  list.gauge("leader_uptime", leader.uptime_ms);
+  list.gauge("learners", leader.learners.size());
+  list.ours("followers", count([](const Learner& one) { return !one.observes; }));
+  list.gauge("synced_followers", count([](const Learner& one) {
+               return one.is_synchronised && !one.observes && one.votes;
+             }));
+  list.gauge("synced_non_voting_followers", count([](const Learner& one) {
+               return one.is_synchronised && !one.observes && !one.votes;
+             }));
+  list.gauge("synced_observers",
+             count([](const Learner& one) { return one.is_synchronised && one.observes; }));
+  list.gauge("pending_syncs", pending_syncs);
+  for (const Learner& one : leader.learners) {
+    const std::string id = std::to_string(one.server.value());
+    list.ours("learner_lag_" + id, one.lag_transactions);
+    list.ours("learner_unacked_bytes_" + id, one.unacknowledged_bytes);
+  }
+}
+
+void add_ensemble(const Stats& stats, MntrList& list) {
+  list.gauge("quorum_size", stats.quorum_size);
+  if (stats.role == Role::kStandalone) return;
+  list.ours("election_count", stats.elections.count);
+  list.ours("last_election_time", stats.elections.last_us / 1000);
+  list.counter("digest_mismatches_count", stats.digest_mismatches);
+  list.ours("dropped_commits_count", stats.dropped_commits);
+  list.ours("linked_peers",
+            std::count_if(stats.peers.begin(), stats.peers.end(), [](const loop::PeerStats& peer) {
+              return peer.state == loop::PeerState::kLinked;
+            }));
+  list.ours("refused_peers", stats.refused_peers.count);
+  list.ours("votes", stats.votes);
+  list.ours("members_changing", stats.members_change);
+  if (stats.leading) add_leader(*stats.leading, stats.pending_syncs, list);
+}
+
+// "leading - broadcast" and the like.
+std::string peer_state_of(const Stats& stats) {
+  if (stats.phase == "election") return "looking";
+  const char* part = stats.leading ? "leading" : stats.observes ? "observing" : "following";
+  return std::string(part) + " - " + std::string(stats.phase);
+}
+
+void add_summary(const Summary& summary, std::vector<MntrMetric>& list) {
+  const Histogram& values = summary.values;
+  const auto count = static_cast<int64_t>(values.count());
+  const double sum = static_cast<double>(values.sum()) / static_cast<double>(summary.unit);
+  const auto add = [&](const char* prefix, auto value) {
+    list.push_back({std::string(prefix).append(summary.name), value});
+  };
+  add("avg_", count == 0 ? 0 : sum / static_cast<double>(count));
+  add("min_", values.min() / summary.unit);
+  add("max_", values.max() / summary.unit);
+  add("cnt_", count);
+  add("sum_", values.sum() / summary.unit);
+  if (!summary.is_advanced) return;
+  add("p50_", values.quantile(0.5) / summary.unit);
+  add("p95_", values.quantile(0.95) / summary.unit);
+  add("p99_", values.quantile(0.99) / summary.unit);
+  add("p999_", values.quantile(0.999) / summary.unit);
+}
+
+std::string written(const std::variant<int64_t, double, std::string>& value) {
+  if (const auto* number = std::get_if<int64_t>(&value)) return std::to_string(*number);
+  if (const auto* average = std::get_if<double>(&value)) return average_text(*average);
+  return std::get<std::string>(value);
+}
+
+}  // namespace
+
+std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* machine) {
+  MntrList list;
+  const LatencyMs latency = in_ms(stats.clients.latency);
+  list.gauge("avg_latency", latency.average);
+  list.gauge("min_latency", latency.min);
+  list.gauge("max_latency", latency.max);
+  list.gauge("packets_received", stats.clients.received);
+  list.gauge("packets_sent", stats.clients.sent);
+  list.gauge("num_alive_connections", stats.connections);
+  list.gauge("outstanding_requests", stats.outstanding_requests);
+  list.gauge("znode_count", stats.znodes);
+  if (stats.leading) {
+    const zab::Leader::ProposalBytes& bytes = stats.leading->proposal_bytes;
+    list.gauge("last_proposal_size", bytes.last);
+    list.gauge("min_proposal_size", bytes.min);
+    list.gauge("max_proposal_size", bytes.max);
+  }
+  list.gauge("watch_count", stats.watches);
+  list.gauge("ephemerals_count", stats.ephemerals);
+  list.gauge("approximate_data_size", stats.data_bytes);
+  list.gauge("max_file_descriptor_count", stats.open_files_max);
+  list.gauge("global_sessions", stats.sessions);
+  list.gauge("local_sessions", stats.local_sessions);
+  list.gauge("non_mtls_local_conn_count", 0);
+  list.gauge("non_mtls_remote_conn_count", stats.connections - stats.port.secure_connections);
+  list.gauge("outstanding_tls_handshake", stats.port.shaking_hands);
+  list.gauge("connection_drop_probability", 0.0);
+  list.gauge("last_client_response_size", stats.clients.last_reply_bytes);
+  list.gauge("max_client_response_size", stats.clients.max_reply_bytes);
+  list.gauge("min_client_response_size", stats.clients.min_reply_bytes);
+  list.gauge("auth_failed_count", stats.clients.auth_failures);
+  for (const CertificateStats& one : stats.certificates) {
+    const int64_t now_s = stats.now.wall_ms / 1'000;
+    list.ours("tls_certificate_expiry_seconds_" + one.port, one.expiry.certificate_s - now_s);
+    if (one.rotation) {
+      list.ours("tls_retired_cas", one.rotation->retired_cas);
+      list.ours("tls_old_ca_connections", one.rotation->old_ca_connections);
+    }
+    if (one.expiry.list_s == 0) continue;
+    list.ours("tls_revocation_list_expiry_seconds_" + one.port, one.expiry.list_s - now_s);
+    list.ours("tls_revocation_list_lifetime_seconds_" + one.port, one.expiry.list_lifetime_s);
+  }
+  // For tools that compare the members' clocks and free disk space.
+  list.ours("wall_clock", stats.now.wall_ms);
+  if (machine != nullptr) {
+    list.ours("data_disk_free_bytes", machine->data_disk.free_bytes);
+    list.ours("data_disk_total_bytes", machine->data_disk.total_bytes);
+    list.ours("log_disk_free_bytes", machine->log_disk.free_bytes);
+    list.ours("log_disk_total_bytes", machine->log_disk.total_bytes);
+  }
+  // For want of it: all writes but deletes, and new sessions too.
+  list.ours("writes_refused", stats.disk_space != zab::DiskSpace::kEnough);
+  list.ours("sessions_refused", stats.disk_space == zab::DiskSpace::kNone);
+  list.gauge("uptime", stats.uptime_ms);
+  add_ensemble(stats, list);
+  list.counter("connection_request_count", stats.port.accepted);
+  list.counter("connection_rejected", stats.port.rejected);
+  list.counter("connection_drop_count", stats.port.dropped);
+  list.counter("bytes_received_count", stats.port.bytes_received);
+  list.counter("response_bytes", stats.port.bytes_sent);
+  list.counter("large_requests_rejected", stats.port.bad_frames);
+  list.counter("sessionless_connections_expired", stats.port.sessionless_closed);
+  list.ours("slow_readers_closed", stats.port.slow_readers_closed);
+  list.ours("soft_quota_exceeded", stats.soft_quota_excesses);
+  list.ours("watches_refused", stats.watches_refused);
+  list.ours("watch_events_sent", stats.clients.notifications);
+  list.counter("unrecoverable_error_count", 0);  // the process ends with the first
+  list.counter("stale_sessions_expired", stats.requests.sessions_expired);
+  list.counter("connection_revalidate_count", stats.requests.sessions_claimed);
+  list.counter("revalidate_count", stats.applying.sessions_claimed);
+  list.counter("looking_count", stats.elections.count);
+  list.counter("proposal_count", stats.broadcast.proposals);
+  list.counter("commit_count", stats.applying.applied);
+  list.counter("learner_commit_received_count", stats.broadcast.commits_heard);
+  list.counter("diff_count", stats.broadcast.difference_syncs + stats.broadcast.truncating_syncs);
+  list.counter("snap_count", stats.broadcast.snapshot_syncs);
+  if (machine != nullptr) list.ours("open_file_descriptor_count", machine->open_files);
+  return list.take();
+}
+
+std::vector<MntrMetric> mntr_stats(std::string_view version, const Stats& stats,
+                                   const MachineStats& machine,
+                                   const std::vector<NamespaceQuota>& quotas) {
+  std::vector<MntrMetric> list = {{"version", std::string(version)},
+                                  {"server_state", std::string(mode_of(stats))}};
+  if (stats.role != Role::kStandalone) list.push_back({"peer_state", peer_state_of(stats)});
+  for (MntrMetric& metric : server_stats(stats, &machine)) list.push_back(std::move(metric));
+  for (const NamespaceQuota& quota : quotas) {
+    for (const auto& [name, value] : stats_of(quota)) {
+      list.push_back({quota.name + "_" + name, value});
+    }
+    if (quota.fullest_percent > 0) {
+      list.push_back({quota.name + "_quota_fullest_percent", quota.fullest_percent});
+    }
+  }
+  for (const Summary& summary : summaries_of(stats)) add_summary(summary, list);
+  return list;
+}
+
+std::array<std::pair<const char*, int64_t>, 4> stats_of(const NamespaceQuota& quota) {
+  return {{{"quota_count_limit_per_namespace", quota.count_limit},
+           {"quota_bytes_limit_per_namespace", quota.bytes_limit},
+           {"quota_count_usage_per_namespace", quota.count_usage},
+           {"quota_bytes_usage_per_namespace", quota.bytes_usage}}};
+}
+
+std::vector<Summary> summaries_of(const Stats& stats) {
+  Histogram reads;
+  Histogram updates;
+  for (size_t place = 0; place < replica::RequestStats::kOperations; ++place) {
+    const OpCode op = replica::RequestStats::operation_at(place);
+    (is_write(op) ? updates : reads) += stats.requests.latency_us[place];
+  }
+  const auto once = [](int64_t value) {
+    Histogram values;
+    values.add(value);
+    return values;
+  };
+  const auto& [created, deleted, changed, children] = stats.requests.watchers;
+  const StartStats& start = stats.start;
+  constexpr int64_t kMs = 1'000;
+  return {{"readlatency", reads, kMs, true},
+          {"updatelatency", updates, kMs, true},
+          {"proposal_latency", stats.broadcast.proposal_us, kMs, true},
+          {"quorum_ack_latency", stats.broadcast.proposal_us, kMs, true},
+          {"propagation_latency", stats.applying.propagation_us, kMs, true},
+          {"fsynctime", stats.flushes.duration_us, kMs},
+          {"snapshottime", stats.checkpoint_us, kMs},
+          {"election_time", stats.elections.durations_us, kMs},
+          {"sync_processor_batch_size", stats.flushes.records},
+          {"node_created_watch_count", created},
+          {"node_deleted_watch_count", deleted},
+          {"node_changed_watch_count", changed},
+          {"node_children_watch_count", children},
+          {.name = "dbinittime", .values = once(start.tree_ms + start.replay_ms), .lasts = true},
+          {.name = "startup_txns_loaded",
+           .values = once(static_cast<int64_t>(start.replayed)),
+           .lasts = true}};
+}
+
+std::string mntr_text(const std::vector<MntrMetric>& list) {
+  std::string text;
+  for (const MntrMetric& metric : list) {
+    text.append("zk_").append(metric.name).append("\t").append(written(metric.value)).append("\n");
+  }
+  return text;
+}
+
+}  // namespace topod::admin
