@@ -82,7 +82,7 @@ Result<> Server::start() {
   TRY(prepare_logins());
   follow_clients();
   TRY(links_.listen(data.identity));
-  join(std::move(data));
+  wire_components(std::move(data));
   serve();
   keys_.start();
   // Who is killed in its first moment has started all the same.
@@ -207,7 +207,7 @@ void Server::warn_of_what_keeps_it_from_voting() const {
   }
 }
 
-void Server::join(recovery::OpenedData data) {
+void Server::wire_components(recovery::OpenedData data) {
   log_ = std::make_unique<loop::LogAdapter>(
       io_, std::move(data.log),
       loop::LogAdapter::Events{

@@ -60,7 +60,7 @@ class Server {
   [[nodiscard]] Result<> listen();
   [[nodiscard]] Result<> prepare_logins();
   [[nodiscard]] Result<> load(recovery::OpenedData& data);
-  void join(recovery::OpenedData data);
+  void wire_components(recovery::OpenedData data);
   void serve();
   void serve_operator();
   void warn_of_what_keeps_it_from_voting() const;

@@ -24,7 +24,7 @@ struct SessionLimits {
   size_t unsent_pause_bytes = limits::kUnsentPauseBytes;
 };
 
-// Whom a session tells of calls, from within `receive`, `resume` and `go_on`.
+// Whom a session tells of calls, from within `receive`, `resume` and `step`.
 class Service {
  public:
   virtual ~Service() = default;
@@ -48,7 +48,7 @@ class ClientSession {
   virtual void write(std::string& out, size_t bytes_max) = 0;
   // To be called after `receive` and `write`: tells of calls that nobody waits for any more, and
   // gives messages that have waited for room. True: the service has been told something.
-  virtual bool go_on() = 0;
+  virtual bool step() = 0;
   // The service takes messages again.
   virtual void resume() = 0;
   // Does nothing for a call that is over. Nothing follows an end.

@@ -192,7 +192,7 @@ void JsonSession::begin(const http::Request& request) {
   if (method->method == EtcdMethod::kLeaseKeepAlive) service_.ended(number_);
 }
 
-bool JsonSession::go_on() {
+bool JsonSession::step() {
   const int32_t before = number_;
   take_requests();
   return number_ != before;

@@ -22,7 +22,7 @@ class JsonSession final : public ClientSession {
 
   void receive(std::string_view bytes) override;
   void write(std::string& out, size_t bytes_max) override;
-  bool go_on() override;
+  bool step() override;
   void resume() override;
   void answer(int32_t stream, std::optional<replica::ClientBytes> message,
               const std::optional<replica::EtcdStatus>& end) override;

@@ -312,7 +312,7 @@ void Session::credit(int32_t stream, size_t bytes) {
   }
 }
 
-bool Session::go_on() {
+bool Session::step() {
   bool has_told = !given_up_.empty();
   for (const int32_t stream : std::exchange(given_up_, {})) service_.cancelled(stream);
   if (!is_paused_ && (!waiting_.empty() || !owed_.empty())) {

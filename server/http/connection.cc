@@ -92,7 +92,7 @@ void Connection::answer(const Answer& answer) {
   send(text_of(answer, is_head_, keeps_connection_));
 }
 
-void Connection::go_on(const std::optional<std::string>& piece) {
+void Connection::send_piece(const std::optional<std::string>& piece) {
   if (state_ == State::kClosed) return;
   if (!piece) more_ = nullptr;
   send(piece.value_or(""));

@@ -41,7 +41,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // To the request that the port was given.
   void answer(const Answer& answer);
   // What comes next of an answer that goes on; nothing: that was all.
-  void go_on(const std::optional<std::string>& piece);
+  void send_piece(const std::optional<std::string>& piece);
   void close();
 
   // Nobody waits for an answer here.

@@ -151,7 +151,7 @@ void Port::ask(std::shared_ptr<Connection> who, Request request) {
 void Port::ask_more(std::shared_ptr<Connection> who, decltype(Answer::more) more) {
   asio::post(workers_, [this, who = std::move(who), more = std::move(more)]() mutable {
     asio::post(acceptor_.get_executor(),
-               [who = std::move(who), piece = more()] { who->go_on(piece); });
+               [who = std::move(who), piece = more()] { who->send_piece(piece); });
   });
 }
 

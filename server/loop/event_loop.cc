@@ -239,29 +239,29 @@ void EventLoop::tick() {
 }
 
 bool EventLoop::end_turn() {
-  bool goes_on = replica_.go_on(now());
-  carry_out();
+  bool goes_on = replica_.resume_long_requests(now());
+  flush_output();
   for (int round = 0; round < kResumeRoundsMax; ++round) {
     if (is_settled_ && paused_.empty() && paused_etcd_.empty() && drained_.empty()) break;
-    go_on_answering();
+    resume_answers();
     resume_paused();
-    carry_out();
+    flush_output();
   }
   // Short answers have gone out before any long one.
-  goes_on |= net_.go_on_sending();
+  goes_on |= net_.resume_sending();
   turn_began_.reset();
   return goes_on || !is_settled_ || !drained_.empty() || replica_.etcd().has_more_reads() ||
          std::any_of(paused_.begin(), paused_.end(), [&](ConnectionId id) { return may_read(id); });
 }
 
-void EventLoop::carry_out() {
+void EventLoop::flush_output() {
   is_settled_ = true;
   replica::Output& output = replica_.output();
   if (!output.append.empty()) {
     for (const zab::Append& record : output.append) log_.add(record);
     log_.submit();
   }
-  if (peers_ != nullptr) carry_out_for_peers(output);
+  if (peers_ != nullptr) flush_peer_output(output);
   state::Changes& changes = replica_.changes();
   if (!changes.empty()) {
     tree_.collect(replica_.state(), changes);
@@ -300,7 +300,7 @@ void EventLoop::audit(replica::Output& output) {
   if (!output.audited.empty()) auditor_->audited(output.audited, now().wall_ms);
 }
 
-void EventLoop::carry_out_for_peers(replica::Output& output) {
+void EventLoop::flush_peer_output(replica::Output& output) {
   for (const zab::PeerSend& send : output.peers) {
     sent_.clear();
     send.message.AppendToString(&sent_);
@@ -362,7 +362,7 @@ void EventLoop::log_expired(const replica::ExpiredSession& expired) {
        {"peer", expired.address.empty() ? "unknown" : peer_text(expired.address, expired.port)}});
 }
 
-void EventLoop::go_on_answering() {
+void EventLoop::resume_answers() {
   for (const ConnectionId id : drained_) replica_.client_drained(id, now());
   drained_.clear();
 }

@@ -105,15 +105,15 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
 
  private:
   [[nodiscard]] replica::EtcdClients& etcd();
-  void carry_out();
+  void flush_output();
   void audit(replica::Output& output);
-  void carry_out_for_peers(replica::Output& output);
+  void flush_peer_output(replica::Output& output);
   void send_to_clients(replica::Output& output);
   // `why`: the field that stands first.
   void log_about(ConnectionId id, system::LogLevel level, std::string_view sentence,
                  const system::LogField& why);
   void log_expired(const replica::ExpiredSession& expired);
-  void go_on_answering();
+  void resume_answers();
   void resume_paused();
   [[nodiscard]] bool may_read(ConnectionId id) const;
   [[nodiscard]] bool may_write() const;

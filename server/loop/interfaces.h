@@ -120,7 +120,7 @@ class ClientNet {
   virtual size_t send(ConnectionId id, replica::ClientBytes& bytes) = 0;
   // To be called once per turn: long answers go out in turn, a limited amount at a time. True: the
   // next turn is to come at once.
-  virtual bool go_on_sending() { return false; }
+  virtual bool resume_sending() { return false; }
   // Closes once what was given to `send` is with the kernel.
   virtual void close_after_sending(ConnectionId id) = 0;
   virtual void resume_reading(ConnectionId id) = 0;

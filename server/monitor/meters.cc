@@ -85,7 +85,7 @@ bool Meters::visit_next() {
   return true;
 }
 
-void Meters::go_on_looking(int64_t left_ms) {
+void Meters::resume_sampling(int64_t left_ms) {
   const size_t all = replica_.clients().by_id().size() + replica_.etcd().by_id().size();
   const size_t later = std::max(all, kVisitsPerLook) * static_cast<size_t>(left_ms) / kLookMs;
   while (visits_ + later < all && visit_next()) {

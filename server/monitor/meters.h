@@ -47,7 +47,7 @@ class Meters final : public loop::Observer {
 
   // Visits as few connections as lets the look end in so long a time: what it tells is fresh then,
   // and no turn is long.
-  void go_on_looking(int64_t left_ms);
+  void resume_sampling(int64_t left_ms);
   // Visits the rest, and begins the next look.
   [[nodiscard]] Census end_look();
 

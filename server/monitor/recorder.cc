@@ -60,7 +60,7 @@ void Recorder::tick(Moment now, bool has_leader) {
                 {{"ms", passed_ms}});
   }
   const int64_t left_ms = look_ends_ms_ - now.monotonic_ms();
-  if (left_ms > 0) return parts_.meters.go_on_looking(left_ms);
+  if (left_ms > 0) return parts_.meters.resume_sampling(left_ms);
   end_look(now.wall_ms / kMinuteMs != minute_began_.stats.now.wall_ms / kMinuteMs);
 }
 

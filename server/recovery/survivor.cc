@@ -71,8 +71,8 @@ Result<Survivor> examine_survivor(const std::string& data_dir) {
                   .has_undecided_change = data.has_undecided_change};
 }
 
-Result<std::string> go_on_alone(const std::string& data_dir, int64_t wall_ms,
-                                system::Entropy& entropy) {
+Result<std::string> force_recovery(const std::string& data_dir, int64_t wall_ms,
+                                   system::Entropy& entropy) {
   storage::FileSystem& files = storage::posix_file_system();
   auto dir = TRY(storage::DataDir::open_existing(files, data_dir));
   StoppedData data = TRY(read_stopped(dir));

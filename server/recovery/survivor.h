@@ -29,7 +29,7 @@ struct Survivor {
 // gets a new identity in an ensemble of its own, with this server as the only voter: a member of
 // the old ensemble that returns is told so and stops serving. The old data moves into damaged-<n>/,
 // whose path is returned. A failure before that move changes nothing.
-[[nodiscard]] Result<std::string> go_on_alone(const std::string& data_dir, int64_t wall_ms,
-                                              system::Entropy& entropy);
+[[nodiscard]] Result<std::string> force_recovery(const std::string& data_dir, int64_t wall_ms,
+                                                 system::Entropy& entropy);
 
 }  // namespace topod::recovery

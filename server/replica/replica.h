@@ -77,7 +77,7 @@ class Replica {
   // follow.
   void client_unsent(ConnectionId id, size_t bytes);
   // To be called once per turn: clients' requests that take long go on. True: and in the next one.
-  [[nodiscard]] bool go_on(Moment now) { return clients_.go_on(now); }
+  [[nodiscard]] bool resume_long_requests(Moment now) { return clients_.resume_long_requests(now); }
   // Everything that was sent on this connection is with the kernel. Needed after `client_unsent`
   // and where `ClientOutput::holds_answers` was set.
   void client_drained(ConnectionId id, Moment now);

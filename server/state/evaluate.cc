@@ -228,9 +228,9 @@ void EntryEvaluation::end_session(const Session& session) {
 // ---- of etcd's API ---------------------------------------------------------------------------
 
 void EntryEvaluation::etcd_write(const entry::ClientWrite& write) {
-  const auto run = [&](auto request, auto carry_out) {
+  const auto run = [&](auto request, auto execute) {
     if (request.ParseFromString(write.body())) {
-      (this->*carry_out)(request);
+      (this->*execute)(request);
     } else {
       fail_etcd(effects_, etcd::kLeaseNotFound);
     }

@@ -62,8 +62,8 @@ class WatchesToSet {
   WatchesToSet(std::string_view body, bool has_persistent);
 
   // Deals with the next paths, at most so many. False: none are left.
-  [[nodiscard]] bool go_on(const State& state, Watches& watches, const Reader& reader,
-                           size_t paths_max, std::string& events);
+  [[nodiscard]] bool step(const State& state, Watches& watches, const Reader& reader,
+                          size_t paths_max, std::string& events);
   // What the reply says, once none are left.
   [[nodiscard]] ErrorCode error() const { return error_; }
 

@@ -145,8 +145,8 @@ WatchesToSet::WatchesToSet(std::string_view body, bool has_persistent)
   request_.read(in, has_persistent);
 }
 
-bool WatchesToSet::go_on(const State& state, Watches& watches, const Reader& reader,
-                         size_t paths_max, std::string& events) {
+bool WatchesToSet::step(const State& state, Watches& watches, const Reader& reader,
+                        size_t paths_max, std::string& events) {
   const ReadContext context{state, watches, reader};
   CatchUp catch_up(context, request_.relative_zxid, events);
   const auto leave = [&](Watches::Kind kind, std::string_view path) {
@@ -175,8 +175,7 @@ bool WatchesToSet::go_on(const State& state, Watches& watches, const Reader& rea
 ErrorCode set_watches(const ReadContext& context, JuteReader& in, bool has_persistent,
                       std::string& events) {
   WatchesToSet request(in.rest(), has_persistent);
-  static_cast<void>(
-      request.go_on(context.state, context.watches, context.reader, SIZE_MAX, events));
+  static_cast<void>(request.step(context.state, context.watches, context.reader, SIZE_MAX, events));
   return request.error();
 }
 

@@ -61,7 +61,7 @@ std::optional<InstanceId> Reconfiguration::directory_in_sync(ServerId server) co
   return learner->second.instance;
 }
 
-bool Reconfiguration::can_go_on_with(const std::vector<Voter>& voters) const {
+bool Reconfiguration::has_quorum_of(const std::vector<Voter>& voters) const {
   return Quorum(voters).reached_by([&](const Voter& voter) {
     const auto directory = directory_in_sync(voter.id);
     return directory && voter.speaks_from(*directory);
@@ -82,8 +82,8 @@ ErrorCode Reconfiguration::complete(entry::Configuration& configuration) {
     if (!directory) return ErrorCode::kNewConfigNoQuorum;
     voter.set_instance(to_bytes(*directory));
   }
-  return can_go_on_with(to_voters(configuration.voters())) ? ErrorCode::kOk
-                                                           : ErrorCode::kNewConfigNoQuorum;
+  return has_quorum_of(to_voters(configuration.voters())) ? ErrorCode::kOk
+                                                          : ErrorCode::kNewConfigNoQuorum;
 }
 
 bool Reconfiguration::needs_first() const {

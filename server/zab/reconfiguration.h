@@ -70,7 +70,7 @@ class Reconfiguration {
   // Of a server that is in sync: from where it is linked.
   [[nodiscard]] std::optional<InstanceId> directory_in_sync(ServerId server) const;
   // Those who are in sync are a quorum of these voters.
-  [[nodiscard]] bool can_go_on_with(const std::vector<Voter>& voters) const;
+  [[nodiscard]] bool has_quorum_of(const std::vector<Voter>& voters) const;
   [[nodiscard]] bool has_gone(ServerId server) const;
   [[nodiscard]] uint32_t supported_level() const;
   [[nodiscard]] const Learner* find_unadmitted() const;

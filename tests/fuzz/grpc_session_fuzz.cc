@@ -30,7 +30,7 @@ class Answering final : public topod::grpc::Service {
   std::vector<int32_t> ended_streams;
 };
 
-void go_on(Session& session, Answering& service) {
+void step(Session& session, Answering& service) {
   for (const int32_t stream : service.asked)
     session.answer(stream, topod::replica::ClientBytes("answer"), std::nullopt);
   for (const int32_t stream : service.ended_streams) {
@@ -40,7 +40,7 @@ void go_on(Session& session, Answering& service) {
   service.ended_streams.clear();
   std::string out;
   session.write(out, SIZE_MAX);
-  session.go_on();
+  session.step();
 }
 
 }  // namespace
@@ -55,11 +55,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
     const size_t length = std::min<size_t>(static_cast<uint8_t>(input.back()) + 1, input.size());
     session.receive(input.substr(0, length));
     input.remove_prefix(length);
-    go_on(session, service);
+    step(session, service);
     if (length % 2 == 0) session.resume();
   }
   session.go_away();
-  go_on(session, service);
+  step(session, service);
   CHECK(session.is_over() || session.calls() > 0);
   return 0;
 }

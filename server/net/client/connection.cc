@@ -132,7 +132,7 @@ bool ClientConnection::must_slow_down() {
   return true;
 }
 
-void ClientConnection::go_on_reading() {
+void ClientConnection::resume_reading() {
   slowed_down_ = false;
   if (is_dropped_ || closing()) return;
   process_frames();
@@ -248,7 +248,7 @@ void ClientConnection::begin_writing() {
   }
 }
 
-size_t ClientConnection::go_on_sending(size_t bytes_max) {
+size_t ClientConnection::resume_sending(size_t bytes_max) {
   const size_t bytes = write(bytes_max);
   if (is_dropped_) return bytes;
   note_unsent();

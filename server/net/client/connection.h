@@ -25,7 +25,7 @@ class ClientConnection final : public ClientSocket {
   void start(std::string_view plaintext = {});
   void send(replica::ClientBytes& bytes);
   void resume();
-  void go_on_reading() override;
+  void resume_reading() override;
   void stop_reading() override { draining_ = true; }
   void close_after_sending() override;
   [[nodiscard]] std::optional<std::string> overdue(int64_t now_ms) override;
@@ -59,7 +59,7 @@ class ClientConnection final : public ClientSocket {
   void bad_frame(int32_t length);
   void begin_writing();
   size_t write(size_t bytes_max);
-  size_t go_on_sending(size_t bytes_max) override;
+  size_t resume_sending(size_t bytes_max) override;
   // Whether the client's machine has acknowledged anything since the last call.
   [[nodiscard]] bool has_taken_more(int64_t now_ms);
 

@@ -133,7 +133,7 @@ void EtcdConnection::resume() {
   send_in_turn();
 }
 
-void EtcdConnection::go_on_reading() {
+void EtcdConnection::resume_reading() {
   if (listener_.may_ask(*this)) {
     resume();
   } else if (!is_dropped_) {
@@ -143,10 +143,10 @@ void EtcdConnection::go_on_reading() {
 
 // ---- what goes out ------------------------------------------------------------------------------
 
-size_t EtcdConnection::go_on_sending(size_t bytes_max) {
+size_t EtcdConnection::resume_sending(size_t bytes_max) {
   const size_t written = write(bytes_max);
   if (is_dropped_) return written;
-  session_->go_on();
+  session_->step();
   tell_if_full();
   note_unsent();
   if (unsent_bytes() > listener_.options().max_unsent_bytes) {

@@ -26,7 +26,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   void start(std::string_view bytes);
   void answer(replica::EtcdAnswer answer);
   void resume();
-  void go_on_reading() override;
+  void resume_reading() override;
   // The client is told to go elsewhere; what runs is finished.
   void stop_reading() override;
   void close_after_sending() override;
@@ -54,7 +54,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   void wait_readable();
   void read();
   void take(std::string_view bytes);
-  size_t go_on_sending(size_t bytes_max) override;
+  size_t resume_sending(size_t bytes_max) override;
   size_t write(size_t bytes_max);
   [[nodiscard]] bool is_all_out() const { return out_.empty() && wire_.unsent_bytes() == 0; }
   // Tells the loop if the client has ceased to take its answers, or has begun again.

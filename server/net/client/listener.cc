@@ -210,7 +210,7 @@ void ClientListener::slow_down(std::shared_ptr<ClientSocket> socket) {
   rate_timer_.async_wait([this](const asio::error_code& error) {
     const auto all = std::exchange(slowed_down_, {});
     if (error) return;
-    for (const auto& slowed : all) slowed->go_on_reading();
+    for (const auto& slowed : all) slowed->resume_reading();
   });
 }
 
@@ -317,7 +317,7 @@ void ClientListener::failed(ClientSocket& socket, std::string_view reason) {
 
 // Each connection may use up the rest of the turn: whoever comes first has his answer first, and a
 // very long one does not keep the others waiting.
-bool ClientListener::go_on_sending() {
+bool ClientListener::resume_sending() {
   if (held_bytes() > options_.max_unsent_bytes_total) close_slowest_readers();
   if (in_turn_.empty()) return false;
   for (size_t left = limits::kTurnWorkBytes; left > 0 && !in_turn_.empty();) {

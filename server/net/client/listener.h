@@ -51,7 +51,7 @@ class ClientListener final : public loop::ClientNet {
   void close_all();
 
   size_t send(ConnectionId id, replica::ClientBytes& bytes) override;
-  bool go_on_sending() override;
+  bool resume_sending() override;
   void close_after_sending(ConnectionId id) override;
   void resume_reading(ConnectionId id) override;
   [[nodiscard]] size_t socket_count() const override { return sockets_.size(); }

@@ -33,7 +33,7 @@ void ClientSocket::send_in_turn() {
 
 size_t ClientSocket::take_turn(size_t bytes_max) {
   is_listed_ = false;
-  return is_dropped_ ? 0 : go_on_sending(bytes_max);
+  return is_dropped_ ? 0 : resume_sending(bytes_max);
 }
 
 size_t ClientSocket::write_some(size_t bytes_max) {

@@ -31,7 +31,7 @@ class ClientSocket : public std::enable_shared_from_this<ClientSocket> {
   // Its turn has come, for so many bytes; returns how many were written.
   size_t take_turn(size_t bytes_max);
   // After `ClientListener::slow_down`.
-  virtual void go_on_reading() = 0;
+  virtual void resume_reading() = 0;
   // The server stops.
   virtual void stop_reading() = 0;
   virtual void close_after_sending() = 0;
@@ -60,7 +60,7 @@ class ClientSocket : public std::enable_shared_from_this<ClientSocket> {
   ClientSocket(ClientListener& listener, ConnectionId id, ClientWire wire, std::string address,
                uint16_t port, int64_t now_ms);
 
-  virtual size_t go_on_sending(size_t bytes_max) = 0;
+  virtual size_t resume_sending(size_t bytes_max) = 0;
   // Offers the kernel what is in `out_`, once. If it takes nothing, the connection's turn comes
   // when it does.
   size_t write_some(size_t bytes_max);

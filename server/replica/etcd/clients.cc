@@ -347,10 +347,10 @@ void EtcdClients::answer_confirmed() {
     if (full_.contains(read.stream.connection)) {
       waiting.push_back(std::move(read));
     } else {
-      carry_out(read);
+      execute(read);
     }
   }
-  if (ranges_.size() == ranges) go_on_with_a_range();  // else one has begun in this turn
+  if (ranges_.size() == ranges) resume_one_range();  // else one has begun in this turn
   has_more_reads_ = !confirmed_.empty() || !ranges_.empty();
   confirmed_.insert(confirmed_.begin(), std::make_move_iterator(waiting.begin()),
                     std::make_move_iterator(waiting.end()));

@@ -148,10 +148,10 @@ class EtcdClients {
   // Asks the leader before it is carried out.
   void wait(const EtcdStream& stream, EtcdMethod method, std::string_view bytes,
             SessionId lease = {});
-  void carry_out(const Read& read);
+  void execute(const Read& read);
   // Makes a piece of its answer; a long one goes on in another turn.
-  void go_on(EtcdRange range);
-  void go_on_with_a_range();
+  void step(EtcdRange range);
+  void resume_one_range();
   // It begins anew later.
   void postpone(const EtcdRange& range);
   template <class Request>

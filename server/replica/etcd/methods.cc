@@ -126,11 +126,11 @@ void EtcdClients::wait(const EtcdStream& stream, EtcdMethod method, std::string_
   gathered_.push_back({stream, method, std::string(bytes), lease, -1});
 }
 
-void EtcdClients::carry_out(const Read& read) {
+void EtcdClients::execute(const Read& read) {
   switch (read.method) {
     case EtcdMethod::kRange:
       if (auto request = parse<etcd::RangeRequest>(read.stream, read.message)) {
-        go_on(EtcdRange(read.stream, parts_.state, std::move(*request)));
+        step(EtcdRange(read.stream, parts_.state, std::move(*request)));
       }
       break;
     case EtcdMethod::kTxn:
@@ -148,9 +148,9 @@ void EtcdClients::carry_out(const Read& read) {
   }
 }
 
-void EtcdClients::go_on(EtcdRange range) {
+void EtcdClients::step(EtcdRange range) {
   const EtcdStream stream = range.stream();
-  auto answer = range.go_on(reader_of(stream), watches_.history());
+  auto answer = range.step(reader_of(stream), watches_.history());
   if (!answer) {
     answers_.count_work(limits::kTurnWorkBytes);
     if (ranges_.size() < kLongRangesMax) {
@@ -167,13 +167,13 @@ void EtcdClients::go_on(EtcdRange range) {
 }
 
 // With one in each turn, after the short ones, so that nobody waits for long.
-void EtcdClients::go_on_with_a_range() {
+void EtcdClients::resume_one_range() {
   while (!ranges_.empty()) {
     EtcdRange range = std::move(ranges_.front());
     ranges_.pop_front();
     if (!calls_.contains(range.stream())) continue;
     if (!full_.contains(range.stream().connection)) {
-      go_on(std::move(range));
+      step(std::move(range));
       break;
     }
     postpone(range);

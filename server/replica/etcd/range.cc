@@ -12,8 +12,8 @@ namespace {
 constexpr int kBeginningsMax = 4;
 }  // namespace
 
-std::optional<EtcdRange::Answer> EtcdRange::go_on(const state::EtcdReader& reader,
-                                                  const EtcdHistory& history) {
+std::optional<EtcdRange::Answer> EtcdRange::step(const state::EtcdReader& reader,
+                                                 const EtcdHistory& history) {
   if (shown_ && shown_ != state_->changed && !catch_up(reader, history)) {
     listing_ = state::EtcdListing(*state_, listing_.request());
     shown_.reset();
@@ -22,7 +22,7 @@ std::optional<EtcdRange::Answer> EtcdRange::go_on(const state::EtcdReader& reade
   if (!shown_ && listing_.is_of_the_past()) history.recall(listing_, reader);
   shown_ = state_->changed;
   const auto is_complete =
-      listing_.go_on(reader, begun_ < kBeginningsMax ? limits::kTurnWorkBytes : SIZE_MAX);
+      listing_.step(reader, begun_ < kBeginningsMax ? limits::kTurnWorkBytes : SIZE_MAX);
   if (!is_complete) return tl::unexpected(is_complete.error());
   if (!*is_complete) return std::nullopt;
   return listing_.take();

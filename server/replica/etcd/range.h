@@ -28,8 +28,8 @@ class EtcdRange {
   [[nodiscard]] const etcd::RangeRequest& request() const { return listing_.request(); }
   // About a turn's work. Nothing: it is to go on in another turn. Else the answer without its
   // header, of the state as it is now, or as it was at the revision that is asked for.
-  [[nodiscard]] std::optional<Answer> go_on(const state::EtcdReader& reader,
-                                            const EtcdHistory& history);
+  [[nodiscard]] std::optional<Answer> step(const state::EtcdReader& reader,
+                                           const EtcdHistory& history);
 
  private:
   [[nodiscard]] bool catch_up(const state::EtcdReader& reader, const EtcdHistory& history);

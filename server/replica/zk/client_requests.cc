@@ -57,17 +57,17 @@ void Clients::request(Connection& connection, std::string_view bytes, Moment now
   // Clients give up on a server that does not answer a ping, so it must not wait behind a write for
   // the disk.
   if (op == OpCode::kPing) {
-    handler_.carry_out(connection, header, reader.rest(), now.monotonic_us);
+    handler_.execute(connection, header, reader.rest(), now.monotonic_us);
     return;
   }
-  const Way way = way_of(connection, op, reader.rest(), now.monotonic_us);
-  if (way == Way::kLog && !connection.has_barrier) {
+  const Route route = route_of(connection, op, reader.rest(), now.monotonic_us);
+  if (route == Route::kLog && !connection.has_barrier) {
     PendingRequest& request = connection.enqueue(header.xid, op, bytes.size(), now, outstanding_);
     request.is_barrier = connection.has_barrier = is_barrier(op);
     forward(connection, request, reader.rest());
     return;
   }
-  if (way == Way::kAnswer &&
+  if (route == Route::kAnswer &&
       (connection.pending.empty() || (MUTANT(ReadsOvertakeWrites) && state::is_read(op)))) {
     answer(connection, header, reader.rest(), now.monotonic_us);
     return;
@@ -83,23 +83,23 @@ void Clients::request(Connection& connection, std::string_view bytes, Moment now
   // could be committed before the leader is confirmed. And a write that cannot be logged now must
   // not be overtaken by a later one that can.
   connection.has_barrier |= request.is_barrier || is_write(op) ||
-                            (way == Way::kLeader && !confirm_sync(connection, request));
+                            (route == Route::kLeader && !confirm_sync(connection, request));
 }
 
 // What answers a request once its turn has come.
-Clients::Way Clients::way_of(const Connection& connection, OpCode op, std::string_view body,
-                             int64_t arrived_us) const {
+Clients::Route Clients::route_of(const Connection& connection, OpCode op, std::string_view body,
+                                 int64_t arrived_us) const {
   if (is_write(op)) {
-    if (op == OpCode::kReconfig && awaits_members(arrived_us)) return Way::kMembers;
-    if (handler_.may_forward(connection, op, body)) return Way::kLog;
-    return handler_.must_upgrade(connection, op, body) ? Way::kUpgrade : Way::kAnswer;
+    if (op == OpCode::kReconfig && awaits_members(arrived_us)) return Route::kMembers;
+    if (handler_.may_forward(connection, op, body)) return Route::kLog;
+    return handler_.must_upgrade(connection, op, body) ? Route::kUpgrade : Route::kAnswer;
   }
-  if (logins_.takes(op, body)) return Way::kLogin;
-  if (is_long_set_watches(op, body) && connection.may_ask(op)) return Way::kParts;
-  if (handler_.must_wait_for_turn(op, body)) return Way::kTurn;
+  if (logins_.takes(op, body)) return Route::kLogin;
+  if (is_long_set_watches(op, body) && connection.may_ask(op)) return Route::kParts;
+  if (handler_.must_wait_for_turn(op, body)) return Route::kTurn;
   const bool asks_leader =
       op == OpCode::kSync && connection.may_ask(op) && !connection.is_read_only;
-  return asks_leader ? Way::kLeader : Way::kAnswer;
+  return asks_leader ? Route::kLeader : Route::kAnswer;
 }
 
 // A new ensemble serves some ticks before its members are in the state, and no change can build on
@@ -178,17 +178,17 @@ void Clients::advance(Connection& connection) {
       return;
     }
     const std::string_view body = std::string_view(front.frame).substr(kRequestHeaderBytes);
-    const Way way = way_of(connection, front.op, body, front.arrived_us);
-    if (way == Way::kLog) {
+    const Route route = route_of(connection, front.op, body, front.arrived_us);
+    if (route == Route::kLog) {
       --connection.waiting;
       forward(connection, front, body);
       break;
     }
-    if (way == Way::kMembers) {
+    if (route == Route::kMembers) {
       early_.push_back(connection.id);
       break;
     }
-    if (way == Way::kLogin) {
+    if (route == Route::kLogin) {
       logins_.ask(connection, front);
       break;
     }
@@ -196,17 +196,17 @@ void Clients::advance(Connection& connection) {
       replies_.close(connection, CloseReason::kTooMuchUnsent);
       break;
     }
-    if ((way == Way::kTurn && may_hold_answers(connection)) ||
-        (way == Way::kParts && !handler_.set_some_watches(connection, front))) {
+    if ((route == Route::kTurn && may_hold_answers(connection)) ||
+        (route == Route::kParts && !handler_.set_some_watches(connection, front))) {
       wait_for_turn(connection);
       return;
     }
-    if (way == Way::kUpgrade) {
+    if (route == Route::kUpgrade) {
       sessions_.upgrade(connection);
       break;
     }
-    if (way == Way::kLeader && !confirm_sync(connection, front)) break;
-    if (way != Way::kParts) {
+    if (route == Route::kLeader && !confirm_sync(connection, front)) break;
+    if (route != Route::kParts) {
       answer(connection, {front.xid, static_cast<int32_t>(front.op)}, body, front.arrived_us);
     }
     connection.pop_pending(outstanding_);
@@ -242,7 +242,7 @@ void Clients::wait_for_turn(Connection& connection) {
   queue_.push_back(connection.id);
 }
 
-bool Clients::go_on(Moment now) {
+bool Clients::resume_long_requests(Moment now) {
   handler_.work().begin_turn();
   if (queue_.empty()) return false;
   now_ = now;

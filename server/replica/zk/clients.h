@@ -52,9 +52,8 @@ class Clients {
   void closed(ConnectionId id);
   // So much of what was sent to the client is not with the kernel. `drained` follows.
   void unsent(ConnectionId id, size_t bytes);
-  // To be called once per turn: requests that take long go on, in turn, for a limited amount of
-  // work. True: there is more of it for the next turn.
-  [[nodiscard]] bool go_on(Moment now);
+  // Call once per turn. Returns true if long requests remain.
+  [[nodiscard]] bool resume_long_requests(Moment now);
   // Everything that was sent to the client is with the kernel: answers that were held back go on.
   void drained(ConnectionId id, Moment now);
   // The client is known to live, though its requests are not being read.
@@ -134,15 +133,14 @@ class Clients {
 
   // client_requests.cc
   void request(Connection& connection, std::string_view bytes, Moment now);
-  enum class Way { kAnswer, kLog, kLogin, kParts, kTurn, kUpgrade, kLeader, kMembers };
+  enum class Route { kAnswer, kLog, kLogin, kParts, kTurn, kUpgrade, kLeader, kMembers };
   void answer(Connection& connection, const RequestHeader& header, std::string_view body,
               int64_t arrived_us) {
-    if (connection.is_local)
-      return handler_.carry_out_locally(connection, header, body, arrived_us);
-    handler_.carry_out(connection, header, body, arrived_us);
+    if (connection.is_local) return handler_.execute_locally(connection, header, body, arrived_us);
+    handler_.execute(connection, header, body, arrived_us);
   }
-  [[nodiscard]] Way way_of(const Connection& connection, OpCode op, std::string_view body,
-                           int64_t arrived_us) const;
+  [[nodiscard]] Route route_of(const Connection& connection, OpCode op, std::string_view body,
+                               int64_t arrived_us) const;
   [[nodiscard]] bool awaits_members(int64_t since_us) const;
   void wait(Connection& connection, const RequestHeader& header, std::string_view bytes,
             Moment now);

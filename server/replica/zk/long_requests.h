@@ -1,5 +1,5 @@
 // Requests that take much longer than others: their answers are long, or they set very many
-// watches. `Clients::go_on` carries them out in turn, so that nobody else has to wait for long.
+// watches. `Clients::step` carries them out in turn, so that nobody else has to wait for long.
 #pragma once
 
 #include <cstddef>

@@ -54,8 +54,8 @@ state::Reader RequestHandler::reader_of(const Connection& connection) const {
           .config_node_data = config_.config_node_data};
 }
 
-void RequestHandler::carry_out(Connection& connection, const RequestHeader& header,
-                               std::string_view body, int64_t arrived_us) {
+void RequestHandler::execute(Connection& connection, const RequestHeader& header,
+                             std::string_view body, int64_t arrived_us) {
   const auto op = static_cast<OpCode>(header.op);
   if (!connection.may_ask(op)) {
     replies_.reply(connection, header.xid, Zxid(0), ErrorCode::kSessionClosedRequireAuth, {});
@@ -178,8 +178,8 @@ void RequestHandler::authenticate(Connection& connection, const RequestHeader& h
   replies_.reply(connection, header.xid, Zxid(0), ErrorCode::kOk, {});
 }
 
-void RequestHandler::carry_out_locally(Connection& connection, const RequestHeader& header,
-                                       std::string_view body, int64_t arrived_us) {
+void RequestHandler::execute_locally(Connection& connection, const RequestHeader& header,
+                                     std::string_view body, int64_t arrived_us) {
   const auto op = static_cast<OpCode>(header.op);
   if (op == OpCode::kCloseSession) {
     replies_.requests().add(op, 0, ErrorCode::kOk);
@@ -189,7 +189,7 @@ void RequestHandler::carry_out_locally(Connection& connection, const RequestHead
     replies_.requests().add(op, 0, ErrorCode::kNotReadOnly);
     replies_.reply(connection, header.xid, state_.applied, ErrorCode::kNotReadOnly, {});
   } else {
-    carry_out(connection, header, body, arrived_us);
+    execute(connection, header, body, arrived_us);
   }
 }
 
@@ -203,7 +203,7 @@ bool RequestHandler::set_some_watches(Connection& connection, const PendingReque
   constexpr size_t kPaths = limits::kTurnWorkBytes / kWatchWorkBytes;
   work_.add(kPaths * kWatchWorkBytes);
   events_.clear();
-  const bool goes_on = to_set->go_on(state_, watches_, reader_of(connection), kPaths, events_);
+  const bool goes_on = to_set->step(state_, watches_, reader_of(connection), kPaths, events_);
   if (!events_.empty() || !goes_on) replies_.mark(connection);
   connection.out.own += events_;
   if (goes_on) return false;

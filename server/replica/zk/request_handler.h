@@ -45,11 +45,11 @@ class RequestHandler {
                                 std::string_view body) const;
 
   // Answers one request, after everything before it.
-  void carry_out(Connection& connection, const RequestHeader& header, std::string_view body,
-                 int64_t arrived_us);
+  void execute(Connection& connection, const RequestHeader& header, std::string_view body,
+               int64_t arrived_us);
   // The same for a session that only this server knows.
-  void carry_out_locally(Connection& connection, const RequestHeader& header, std::string_view body,
-                         int64_t arrived_us);
+  void execute_locally(Connection& connection, const RequestHeader& header, std::string_view body,
+                       int64_t arrived_us);
   // Goes on with a setWatches that is carried out in parts. True: it is answered.
   [[nodiscard]] bool set_some_watches(Connection& connection, const PendingRequest& request);
 

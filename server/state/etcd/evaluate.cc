@@ -46,7 +46,7 @@ class EtcdEvaluation : private Evaluation {
 
   void run() {
     writer_.begin();
-    if (const EtcdResult<void> done = carry_out(); !done) {
+    if (const EtcdResult<void> done = execute(); !done) {
       writer_.roll_back();
       effects_.events.clear();
       effects_.event_paths.clear();
@@ -55,12 +55,12 @@ class EtcdEvaluation : private Evaluation {
   }
 
  private:
-  EtcdResult<void> carry_out();
+  EtcdResult<void> execute();
   EtcdResult<etcd::PutResponse> put(const etcd::PutRequest& request);
   EtcdResult<etcd::DeleteRangeResponse> delete_range(const etcd::DeleteRangeRequest& request);
   EtcdResult<etcd::RangeResponse> range(const etcd::RangeRequest& request);
   EtcdResult<etcd::TxnResponse> txn(const etcd::TxnRequest& request);
-  EtcdResult<etcd::TxnResponse> carry_out_list(const etcd::TxnRequest& request);
+  EtcdResult<etcd::TxnResponse> execute_list(const etcd::TxnRequest& request);
   EtcdResult<etcd::ResponseOp> operation(const etcd::RequestOp& request);
 
   EtcdResult<void> create(const etcd::PutRequest& request);
@@ -74,14 +74,14 @@ class EtcdEvaluation : private Evaluation {
     return (effects_.events.empty() ? revision_of(state_) : zxid_).value();
   }
 
-  // Answers with what `carry_out_one` returns. The server of the client adds the header.
+  // Answers with what `execute_one` returns. The server of the client adds the header.
   template <class Request, class Response>
-  EtcdResult<void> answer(EtcdResult<Response> (EtcdEvaluation::*carry_out_one)(const Request&)) {
+  EtcdResult<void> answer(EtcdResult<Response> (EtcdEvaluation::*execute_one)(const Request&)) {
     Request request;
     if (!request.ParseFromString(write_->body())) return tl::unexpected(etcd::kKeyNotFound);
     if (const EtcdObjection objection = objection_to(request, state_.feature_level))
       return tl::unexpected(*objection);
-    const Response response = TRY((this->*carry_out_one)(request));
+    const Response response = TRY((this->*execute_one)(request));
     response.AppendToString(&effects_.body);
     return {};
   }
@@ -94,7 +94,7 @@ class EtcdEvaluation : private Evaluation {
   size_t path_taken_ = 0;
 };
 
-EtcdResult<void> EtcdEvaluation::carry_out() {
+EtcdResult<void> EtcdEvaluation::execute() {
   switch (static_cast<EtcdWrite>(write_->op())) {
     case EtcdWrite::kPut: return answer(&EtcdEvaluation::put);
     case EtcdWrite::kDeleteRange: return answer(&EtcdEvaluation::delete_range);
@@ -266,11 +266,11 @@ EtcdResult<etcd::TxnResponse> EtcdEvaluation::txn(const etcd::TxnRequest& reques
     for (const etcd::RequestOp& one : request.success()) TRY(operation(one));
   }
   path_ = TRY(compare(state_, reader(), request));
-  return carry_out_list(request);
+  return execute_list(request);
 }
 
 // The one that the comparisons have chosen.
-EtcdResult<etcd::TxnResponse> EtcdEvaluation::carry_out_list(const etcd::TxnRequest& request) {
+EtcdResult<etcd::TxnResponse> EtcdEvaluation::execute_list(const etcd::TxnRequest& request) {
   const bool succeeded = path_[path_taken_++];
   etcd::TxnResponse response;
   response.set_succeeded(succeeded);
@@ -295,7 +295,7 @@ EtcdResult<etcd::ResponseOp> EtcdEvaluation::operation(const etcd::RequestOp& re
     *response.mutable_response_delete_range() =
         with_header(TRY(delete_range(request.request_delete_range())));
   } else if (request.has_request_txn()) {
-    *response.mutable_response_txn() = with_header(TRY(carry_out_list(request.request_txn())));
+    *response.mutable_response_txn() = with_header(TRY(execute_list(request.request_txn())));
   } else {
     *response.mutable_response_range() = with_header(TRY(range(request.request_range())));
   }

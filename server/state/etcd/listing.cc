@@ -72,7 +72,7 @@ void EtcdListing::knows_after(Zxid revision) {
   floor_ = rewind_floor(*state_);
 }
 
-EtcdResult<bool> EtcdListing::go_on(const EtcdReader& reader, size_t work_bytes) {
+EtcdResult<bool> EtcdListing::step(const EtcdReader& reader, size_t work_bytes) {
   if (is_of_the_past() && Zxid(request_.revision()) < floor_) {
     return tl::unexpected(etcd::kCompacted);
   }

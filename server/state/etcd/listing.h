@@ -29,7 +29,7 @@ class EtcdListing {
   EtcdListing(const State& state, etcd::RangeRequest request);
 
   // Goes on for about as much work as it is to write so many bytes. True: the answer is complete.
-  [[nodiscard]] EtcdResult<bool> go_on(const EtcdReader& reader, size_t work_bytes);
+  [[nodiscard]] EtcdResult<bool> step(const EtcdReader& reader, size_t work_bytes);
   // The tree has changed since then, and `changed` is told of each key, in the order of revisions.
   void tree_changed() { walk_.tree_changed(); }
   // `is_new`: there was no such key before; neither: it has another value now. False: this listing

@@ -76,7 +76,7 @@ EtcdResult<etcd::RangeResponse> read_range(const State& state, const EtcdReader&
                                            const Recall& recall) {
   EtcdListing listing(state, request);
   if (recall && listing.is_of_the_past()) recall(listing);
-  TRY(listing.go_on(reader, SIZE_MAX));
+  TRY(listing.step(reader, SIZE_MAX));
   etcd::RangeResponse response;
   for (const std::string& piece : listing.take()) response.MergeFromString(piece);
   response.mutable_header()->set_revision(revision_of(state).value());

@@ -76,7 +76,7 @@ class Core {
  public:
   explicit Core(const replica::ReplicaConfig& config) : driver_(config) {}
 
-  void carry_out(const std::string& line) {
+  void execute(const std::string& line) {
     std::istringstream words(line);
     std::string verb;
     uint64_t number = 0;
@@ -166,5 +166,5 @@ int main(int count, char** arguments) {
   for (int i = 1; i < count; ++i) config += std::string(arguments[i]) + '\n';
   topod::Core core(topod::read_config(config));
   std::string line;
-  while (std::getline(std::cin, line)) core.carry_out(line);
+  while (std::getline(std::cin, line)) core.execute(line);
 }

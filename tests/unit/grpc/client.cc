@@ -145,7 +145,7 @@ void Client::talk_to(Session& server, size_t piece) {
     }
     std::string answered;
     server.write(answered, SIZE_MAX);
-    const bool goes_on = server.go_on();
+    const bool goes_on = server.step();
     if (said.empty() && answered.empty() && !goes_on) return;
     receive(answered);
   }

@@ -32,7 +32,7 @@ class JsonCalls : public testing::Test {
   std::string read() {
     std::string said;
     session_.write(said, SIZE_MAX);
-    session_.go_on();
+    session_.step();
     return said;
   }
   void answer(const google::protobuf::Message& message, std::optional<EtcdStatus> end) {
@@ -88,7 +88,7 @@ TEST_F(JsonCalls, WhoTakesNoAnswersIsAskedForNoMoreRequests) {
     etcd::RangeResponse response;
     response.add_kvs()->set_value(std::string(pause, 'v'));
     answer(response, EtcdStatus{});
-    session_.go_on();
+    session_.step();
   }
   EXPECT_THAT(service_.messages, SizeIs(1));
   EXPECT_GT(read().size(), pause);

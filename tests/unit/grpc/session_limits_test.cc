@@ -107,7 +107,7 @@ TEST_F(GrpcLimits, AWatcherThatTakesNothingIsEndedBeforeItTakesAllMemory) {
   }
   EXPECT_LE(server_.unsent_bytes(), kMegabyte + kPrefixBytes);
   EXPECT_THAT(service_.cancelled_streams, IsEmpty());  // the service may be at work
-  server_.go_on();
+  server_.step();
   EXPECT_THAT(service_.cancelled_streams, ElementsAre(stream));
 }
 

@@ -277,12 +277,12 @@ void EnsembleDriver::tick(int id) {
 
 void EnsembleDriver::end_turn(int id) {
   Member& member = at(id);
-  static_cast<void>(member.replica->go_on(now(id)));
+  static_cast<void>(member.replica->resume_long_requests(now(id)));
   Output& output = member.replica->output();
   for (const zab::Append& append : output.append) {
     member.log.push_back({append.kind, append.zxid, append.number, std::string(append.payload)});
   }
-  carry_out_for_peers(id, output);
+  flush_peer_output(id, output);
   member.put_aside += output.keeps_replaced_tree ? 1 : 0;
   member.replica->changes().clear();
   const std::vector<ConnectionId> gone = deliver_to_clients(id, output);
@@ -303,7 +303,7 @@ void EnsembleDriver::end_turn(int id) {
   }
 }
 
-void EnsembleDriver::carry_out_for_peers(int id, Output& output) {
+void EnsembleDriver::flush_peer_output(int id, Output& output) {
   for (const zab::PeerSend& send : output.peers) {
     const std::string bytes = send.message.SerializeAsString();
     for (const LinkId link : send.links) {

@@ -214,7 +214,7 @@ class EnsembleDriver {
   [[nodiscard]] Client& client(ConnectionId id) { return clients_[id.value() - 1]; }
   void tick(int member);
   void end_turn(int member);
-  void carry_out_for_peers(int member, Output& output);
+  void flush_peer_output(int member, Output& output);
   // Returns the connections that the member has closed.
   std::vector<ConnectionId> deliver_to_clients(int member, Output& output);
   bool deliver(int from, int to);

@@ -33,7 +33,7 @@ class Newcomers : public Reconfiguration {
     ensemble().advance(300);
     ASSERT_EQ(ensemble().leader(), leader);
   }
-  void go_on(int newcomer) {
+  void step(int newcomer) {
     ensemble().set_filter({});
     ensemble().rejoin(newcomer);
   }
@@ -44,7 +44,7 @@ TEST_F(Newcomers, WaitForAVoterWhenTheirLeaderIsVotedOut) {
   lose_disk(3);
   meet_leaver(3, 1, {2});
   EXPECT_EQ(zab(3).role(), zab::Role::kLooking);
-  go_on(3);
+  step(3);
   ASSERT_TRUE(ensemble().await_agreement());
   EXPECT_EQ(membership(3).ensemble(), membership(2).ensemble());
 }
@@ -77,7 +77,7 @@ TEST_P(LostVoter, VotesAgainThoughItMetALeaverFirst) {
   ensemble().advance(300);
   ASSERT_EQ(ensemble().leader(), 4);
   meet_leaver(lost, 4);
-  go_on(lost);
+  step(lost);
   ASSERT_TRUE(ensemble().await([&] { return membership(lost).votes(); }));
   ASSERT_TRUE(ensemble().await_agreement());
   ensemble().crash(lost == 3 ? 2 : 3);

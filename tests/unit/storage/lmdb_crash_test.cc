@@ -123,7 +123,7 @@ class LmdbCrashTest : public ::testing::Test {
   // What the store may hold, by zxid.
   std::map<int64_t, TreeModel> expected_;
 
-  void expect_previous_or_next(const std::string& image, int64_t previous, bool go_on) {
+  void expect_previous_or_next(const std::string& image, int64_t previous, bool step) {
     const std::string dir = folder_ / "crashed";
     std::filesystem::create_directories(dir);
     {
@@ -137,7 +137,7 @@ class LmdbCrashTest : public ::testing::Test {
     EXPECT_TRUE(zxid == previous || zxid == previous + 1) << zxid << " after " << previous;
     ASSERT_TRUE(loaded.equals(expected_.at(zxid)));
     seen_next_ += zxid == previous + 1 ? 1 : 0;
-    if (go_on) expect_usable(dir, loaded);
+    if (step) expect_usable(dir, loaded);
     std::filesystem::remove_all(dir);
   }
   // The file that survived the crash takes further checkpoints.

@@ -156,7 +156,7 @@ Result<int> run_recover(Context& context, const RecoverOptions& options) {
                       "the greatest (--show)",
                   options.yes));
   system::SystemEntropy entropy;
-  const auto kept = TRY(recovery::go_on_alone(options.data_dir, wall_ms(), entropy));
+  const auto kept = TRY(recovery::force_recovery(options.data_dir, wall_ms(), entropy));
   give_to_owner(options.data_dir);
   give_to_owner(survivor.log_dir);
   Json json;

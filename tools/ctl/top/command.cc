@@ -285,14 +285,14 @@ Result<int> show_rounds(Context& context, Output& out, const TopOptions& options
   const auto ask = [&] {
     view.servers = servers_of(ensembles, [](Ensemble& one) { return one.now(); });
   };
-  const auto go_on = [&] {
+  const auto step = [&] {
     std::this_thread::sleep_for(std::chrono::milliseconds(kRoundMs));
     ask();
   };
   ask();
-  if (std::ranges::any_of(view.servers, &Server::is_estimated)) go_on();
+  if (std::ranges::any_of(view.servers, &Server::is_estimated)) step();
   TRY(code_of(view, options));
-  for (int64_t round = 1;; ++round, go_on()) {
+  for (int64_t round = 1;; ++round, step()) {
     print(out, view);
     out.flush();
     if (round == rounds || out.failed()) return kDone;

@@ -190,7 +190,7 @@ Result<int> bring(Context& context, Exported wanted, Znodes& znodes, const std::
                        " znodes are there with other content, " + plan.conflicts.front() +
                        " is the first; nothing was done. See --dry-run and --overwrite");
   }
-  const auto left = TRY(carry_out(znodes, plan, wanted, above));
+  const auto left = TRY(execute(znodes, plan, wanted, above));
   Json json = plan_json(plan, true);
   json["lowCounts"] = Json::array();
   for (const ImportLeft& one : left) {

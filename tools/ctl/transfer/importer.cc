@@ -229,8 +229,8 @@ Result<void> take_steps(Znodes& znodes, const ImportPlan& plan, const Exported& 
 
 }  // namespace
 
-Result<std::vector<ImportLeft>> carry_out(Znodes& znodes, const ImportPlan& plan,
-                                          const Exported& wanted, const Acls& above) {
+Result<std::vector<ImportLeft>> execute(Znodes& znodes, const ImportPlan& plan,
+                                        const Exported& wanted, const Acls& above) {
   TRY(must_fit(znodes, plan, wanted));
   if (!plan.steps.empty()) {
     TRY(make_parents(znodes, std::string(parent_of(plan.steps.front().path)), above));

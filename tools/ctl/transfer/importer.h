@@ -63,7 +63,7 @@ struct ImportLeft {
   std::string why;
 };
 // `above` protects what is missing above the target.
-[[nodiscard]] Result<std::vector<ImportLeft>> carry_out(Znodes& znodes, const ImportPlan& plan,
-                                                        const Exported& wanted, const Acls& above);
+[[nodiscard]] Result<std::vector<ImportLeft>> execute(Znodes& znodes, const ImportPlan& plan,
+                                                      const Exported& wanted, const Acls& above);
 
 }  // namespace topod::ctl

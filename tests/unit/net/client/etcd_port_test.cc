@@ -85,7 +85,7 @@ class EtcdClients : public testing::Test {
       const std::string said = is_silent_ ? "" : client_.output();
       if (!said.empty()) asio::write(socket_, asio::buffer(said), error);
       io_.run_one_for(std::chrono::milliseconds(10));
-      while (listener_->go_on_sending()) io_.poll();
+      while (listener_->resume_sending()) io_.poll();
       std::array<char, 65'536> room;
       while (!is_reading_nothing_) {
         const size_t size = socket_.read_some(asio::buffer(room), error);

@@ -44,7 +44,7 @@ class ClientPort : public testing::Test {
   [[nodiscard]] bool run_until(Condition condition) {
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
     while (!condition() && std::chrono::steady_clock::now() < deadline) {
-      while (listener_->go_on_sending()) io_.poll();
+      while (listener_->resume_sending()) io_.poll();
       io_.run_one_for(std::chrono::milliseconds(100));
     }
     return condition();
@@ -116,7 +116,7 @@ class UnreadClient : public ClientPort {
     replica::ClientBytes bytes;
     bytes.own.assign(size, 'x');
     connection_->send(bytes);
-    while (listener_->go_on_sending()) io_.poll();
+    while (listener_->resume_sending()) io_.poll();
   }
   // Whose answer is so long.
   void ask_word(size_t size) {
@@ -239,7 +239,7 @@ TEST_F(LongAnswer, IsNotCopiedAndTakesManyTurnsWhileAShortOneGoesOutAtOnce) {
   replica::ClientBytes bytes;
   bytes.own = "short";
   EXPECT_EQ(listener_->send(last, bytes), 0U);
-  for (uint64_t before = listener_->port_stats().bytes_sent; listener_->go_on_sending();) {
+  for (uint64_t before = listener_->port_stats().bytes_sent; listener_->resume_sending();) {
     const uint64_t now = listener_->port_stats().bytes_sent;
     EXPECT_LE(now - before, limits::kTurnWorkBytes + limits::kReadChunkBytes);
     before = now;

@@ -152,7 +152,7 @@ class ClientTlsPort : public testing::Test {
   [[nodiscard]] bool run_until(Condition condition) {
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
     while (!condition() && std::chrono::steady_clock::now() < deadline) {
-      while (listener_->go_on_sending()) io_.poll();
+      while (listener_->resume_sending()) io_.poll();
       io_.run_one_for(milliseconds(5));
       if (client_) client_->read();
     }
@@ -226,7 +226,7 @@ TEST_F(ClientTlsPort, ForgetsWhatAClientThatGoesHasNotTaken) {
   connect_and_open();
   reply(std::string("\0\x7f\0\0", 4) + std::string(0x7f'00'00, 'x'));
   for (int turn = 0; turn < 1'000; ++turn) {  // until all buffers on the way are full
-    listener_->go_on_sending();
+    listener_->resume_sending();
     io_.poll();
   }
   ASSERT_GT(listener_->port_stats().unsent_bytes, 0U);

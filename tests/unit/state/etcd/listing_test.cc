@@ -104,7 +104,7 @@ TEST(EtcdListing, ShowsTheStateOfItsEndWhateverHappensWhileItIsMade) {
       ChangingTree tree(seed);
       EtcdListing listing(tree.driver().state, request);
       // Some have to begin anew, for ever if the changes never ended.
-      for (int changes = 0; !listing.go_on({}, 1).value();) {
+      for (int changes = 0; !listing.step({}, 1).value();) {
         if (tree.pick(4) == 0 && ++changes < 20) tree.change(&listing);
       }
       etcd::RangeResponse response;
