@@ -175,7 +175,7 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
   list.counter("looking_count", stats.elections.count);
   list.counter("proposal_count", stats.broadcast.proposals);
   list.counter("commit_count", stats.applying.applied);
-  list.counter("learner_commit_received_count", stats.broadcast.commits_heard);
+  list.counter("learner_commit_received_count", stats.broadcast.commits_received);
   list.counter("diff_count", stats.broadcast.difference_syncs + stats.broadcast.truncating_syncs);
   list.counter("snap_count", stats.broadcast.snapshot_syncs);
   if (machine != nullptr) list.ours("open_file_descriptor_count", machine->open_files);

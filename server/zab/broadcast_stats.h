@@ -11,7 +11,7 @@ namespace topod::zab {
 
 struct BroadcastStats {
   uint64_t proposals = 0;
-  uint64_t commits_heard = 0;  // transactions that a leader has told to be committed
+  uint64_t commits_received = 0;  // transactions that a leader has told to be committed
   uint64_t difference_syncs = 0;
   uint64_t truncating_syncs = 0;  // a difference after a truncation
   uint64_t snapshot_syncs = 0;

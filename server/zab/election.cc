@@ -17,7 +17,7 @@ void Election::look(const Credentials& mine, Part part, int64_t now_ms) {
   for (const auto& [id, peer] : peers_) round_ = std::max(round_, peer.round);
   vote_.reset();
   think_anew(now_ms);
-  news_ = true;
+  status_changed_ = true;
   choose(now_ms);
 }
 
@@ -26,8 +26,8 @@ void Election::think_anew(int64_t now_ms) {
   voted_ms_ = now_ms;
 }
 
-void Election::heard(ServerId id, const InstanceId& instance,
-                     const peer::Notification& notification, int64_t now_ms) {
+void Election::on_notification(ServerId id, const InstanceId& instance,
+                               const peer::Notification& notification, int64_t now_ms) {
   const bool is_new = !peers_.contains(id);
   Peer& peer = peers_[id];
   peer.leads = notification.role() == peer::Notification::LEADING;
@@ -46,7 +46,7 @@ void Election::heard(ServerId id, const InstanceId& instance,
     began_ms_ = now_ms;
     vote_.reset();
     think_anew(now_ms);
-    news_ = true;
+    status_changed_ = true;
   }
   choose(now_ms);
 }
@@ -107,7 +107,7 @@ void Election::choose(int64_t now_ms) {
   if (vote == vote_) return;
   vote_ = vote;
   voted_ms_ = now_ms;
-  news_ = true;
+  status_changed_ = true;
 }
 
 bool Election::supports_me(const Voter& voter) const {
@@ -128,10 +128,10 @@ bool Election::won(int64_t now_ms) const {
   return all_spoke || now_ms - began_ms_ >= limits::kElectionSettleMs;
 }
 
-bool Election::take_news() {
-  const bool news = news_;
-  news_ = false;
-  return news;
+bool Election::take_status_changed() {
+  const bool changed = status_changed_;
+  status_changed_ = false;
+  return changed;
 }
 
 }  // namespace topod::zab

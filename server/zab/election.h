@@ -44,8 +44,8 @@ class Election {
   [[nodiscard]] bool has_space() const { return mine_.has_space; }
 
   // A linked peer's latest notification, and the data directory from which it votes.
-  void heard(ServerId peer, const InstanceId& instance, const peer::Notification& notification,
-             int64_t now_ms);
+  void on_notification(ServerId peer, const InstanceId& instance,
+                       const peer::Notification& notification, int64_t now_ms);
   void peer_gone(ServerId peer, int64_t now_ms);
   void tick(int64_t now_ms);
 
@@ -54,7 +54,7 @@ class Election {
   [[nodiscard]] std::optional<ServerId> vote() const { return vote_; }
   [[nodiscard]] uint64_t round() const { return round_; }
   // Whether the vote or the round has changed since the last call.
-  [[nodiscard]] bool take_news();
+  [[nodiscard]] bool take_status_changed();
 
  private:
   struct Peer {
@@ -86,7 +86,7 @@ class Election {
   Credentials mine_;
   Part part_ = Part::kNone;
   bool looking_ = false;
-  bool news_ = false;
+  bool status_changed_ = false;
   uint64_t round_ = 0;
   std::optional<ServerId> vote_;
   int64_t began_ms_ = 0;

@@ -13,7 +13,7 @@ Follower::Follower(const Parts& parts, ServerId leader, LinkId link, bool wants_
       leader_(leader),
       link_(link),
       began_ms_(now.monotonic_ms()),
-      heard_ms_(now.monotonic_ms()) {
+      last_contact_ms_(now.monotonic_ms()) {
   peer::FollowerInfo& info = *send_to_leader().mutable_follower_info();
   info.set_accepted_epoch(parts_.journal.promises().accepted_epoch.value());
   info.set_current_epoch(parts_.journal.promises().current_epoch.value());
@@ -25,7 +25,7 @@ Follower::Follower(const Parts& parts, ServerId leader, LinkId link, bool wants_
 }
 
 bool Follower::message(peer::Message& message, Moment now) {
-  heard_ms_ = now.monotonic_ms();
+  last_contact_ms_ = now.monotonic_ms();
   switch (message.kind_case()) {
     case peer::Message::kNewEpoch: return new_epoch(message.new_epoch());
     case peer::Message::kTruncate: return truncate(message.truncate());
@@ -97,7 +97,7 @@ void Follower::hear_committed(Zxid zxid) {
   // What was committed before this server followed is not counted.
   if (phase_ == Phase::kUpToDate) {
     const bool same_epoch = epoch_of(zxid) == epoch_of(committed_);
-    parts_.stats.commits_heard +=
+    parts_.stats.commits_received +=
         same_epoch ? static_cast<uint64_t>(counter_of(zxid) - counter_of(committed_)) : 1;
   }
   committed_ = zxid;
@@ -184,7 +184,7 @@ void Follower::heartbeat(const peer::Heartbeat& message) {
 
 void Follower::tick(Moment now) {
   const int64_t now_ms = now.monotonic_ms();
-  if (now_ms - heard_ms_ > parts_.config.sync_limit_ms) {
+  if (now_ms - last_contact_ms_ > parts_.config.sync_limit_ms) {
     fail(name_of(leader_) + " has been silent for syncLimit");
   } else if (phase_ < Phase::kSyncing && now_ms - began_ms_ > parts_.config.init_limit_ms) {
     fail("no epoch came from " + name_of(leader_) + " within initLimit");

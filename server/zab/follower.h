@@ -101,7 +101,7 @@ class Follower {
   bool installing_ = false;
 
   int64_t began_ms_;
-  int64_t heard_ms_;
+  int64_t last_contact_ms_;
   int64_t contact_us_ = 0;
   int64_t echo_token_ = 0;  // of the heartbeat to be answered; 0: none
 };

@@ -40,11 +40,11 @@ void Membership::tick(int64_t now_ms) {
 void Membership::durable(uint64_t record) {
   if (founding_durable_ || record < founding_record_) return;
   founding_durable_ = true;
-  news_ = true;
+  status_changed_ = true;
   found_if_due();
 }
 
-bool Membership::take_news() { return std::exchange(news_, false); }
+bool Membership::take_status_changed() { return std::exchange(status_changed_, false); }
 
 void Membership::found(entry::Founding founding) {
   is_given_up_ = founding.given_up();
@@ -60,58 +60,59 @@ bool Membership::has_founders() const {
 
 // ---- what peers tell each other ------------------------------------------------------------
 
-peer::Founded Membership::tell() const {
-  peer::Founded told;
+peer::Founded Membership::status_message() const {
+  peer::Founded peer_status;
   // Members that go by the state need not have the same files. Earlier versions close the link.
-  if (!has_configuration()) told.set_voters_hash(voters_hash(voters_));
-  for (const PeerConfig& member : members_) told.mutable_lines()->append(member.lines);
-  told.set_instance(to_bytes(config_.instance));
-  told.set_as_of(static_cast<uint64_t>(applied_.value()));
+  if (!has_configuration()) peer_status.set_voters_hash(voters_hash(voters_));
+  for (const PeerConfig& member : members_) peer_status.mutable_lines()->append(member.lines);
+  peer_status.set_instance(to_bytes(config_.instance));
+  peer_status.set_as_of(static_cast<uint64_t>(applied_.value()));
   // Only what still holds after a restart.
-  if (!founding_durable_) return told;
-  told.set_ensemble(ensemble().value());
-  *told.mutable_succeeds() = founding().succeeds();
-  told.set_given_up(is_given_up_);
-  told.set_votes(votes());
-  if (!has_founders()) told.set_digest(digest_);
+  if (!founding_durable_) return peer_status;
+  peer_status.set_ensemble(ensemble().value());
+  *peer_status.mutable_succeeds() = founding().succeeds();
+  peer_status.set_given_up(is_given_up_);
+  peer_status.set_votes(votes());
+  if (!has_founders()) peer_status.set_digest(digest_);
   for (const Voter& voter : voters_) {
     if (voter.instance == InstanceId{}) continue;
-    peer::Admitted* row = told.add_admitted();
+    peer::Admitted* row = peer_status.add_admitted();
     row->set_server(voter.id.value());
     row->set_instance(to_bytes(voter.instance));
     row->set_weight(voter.weight);
     row->set_group(voter.group);
   }
-  return told;
+  return peer_status;
 }
 
-std::string Membership::heard(ServerId peer, const peer::Founded& told) {
+std::string Membership::on_peer_status(ServerId peer, const peer::Founded& peer_status) {
   const uint64_t mine = ensemble().value();
-  const bool is_founded = told.admitted_size() > 0;
+  const bool is_founded = peer_status.admitted_size() > 0;
   const bool both_go_by_files =
-      !is_founded && told.voters_hash() != 0 && !has_founders() && !has_configuration();
-  if (both_go_by_files && told.voters_hash() != voters_hash(voters_)) {
+      !is_founded && peer_status.voters_hash() != 0 && !has_founders() && !has_configuration();
+  if (both_go_by_files && peer_status.voters_hash() != voters_hash(voters_)) {
     return "its list of voters, weights and groups differs from this server's";
   }
-  const bool may_join = told.votes() && this->may_join(peer, told);
-  const bool is_succeeded = !may_join && std::ranges::count(told.succeeds(), mine) > 0;
-  if (is_succeeded || (told.given_up() && told.ensemble() == mine)) give_up();
+  const bool may_join = peer_status.votes() && this->may_join(peer, peer_status);
+  const bool is_succeeded = !may_join && std::ranges::count(peer_status.succeeds(), mine) > 0;
+  if (is_succeeded || (peer_status.given_up() && peer_status.ensemble() == mine)) give_up();
   if (is_succeeded) return "its ensemble has gone on in the place of this server's";
-  if ((told.votes() || (is_founded && has_founders())) && told.ensemble() != mine && !may_join) {
+  if ((peer_status.votes() || (is_founded && has_founders())) && peer_status.ensemble() != mine &&
+      !may_join) {
     return "it belongs to another ensemble, which this server can join only with an empty data "
            "directory";
   }
-  if (told.lines() != told_[peer].lines()) ++lines_told_;
-  told_[peer] = told;
-  is_missed_ |= is_founded && told.ensemble() != mine && is_blank() && !MUTANT(CallsIgnored);
+  if (peer_status.lines() != peer_statuses_[peer].lines()) ++peer_line_changes_;
+  peer_statuses_[peer] = peer_status;
+  is_missed_ |= is_founded && peer_status.ensemble() != mine && is_blank() && !MUTANT(CallsIgnored);
   look_at_answers();
-  if (told.votes()) {
-    adopt(told);
+  if (peer_status.votes()) {
+    adopt(peer_status);
     return {};
   }
-  const bool both_found = told.ensemble() != 0 && !is_founded && !has_founders() &&
+  const bool both_found = peer_status.ensemble() != 0 && !is_founded && !has_founders() &&
                           is_voter(config_.self) && !config_.only_joins;
-  if (both_found && !begins_like_this(told)) {
+  if (both_found && !begins_like_this(peer_status)) {
     return "it would found an ensemble with other data than this server's: restore the same backup "
            "on every voter, or start all of them with empty data directories";
   }
@@ -120,8 +121,9 @@ std::string Membership::heard(ServerId peer, const peer::Founded& told) {
 }
 
 bool Membership::shares_ensemble(ServerId peer) const {
-  const auto told = told_.find(peer);
-  return has_founders() && told != told_.end() && told->second.ensemble() == ensemble().value();
+  const auto peer_status = peer_statuses_.find(peer);
+  return has_founders() && peer_status != peer_statuses_.end() &&
+         peer_status->second.ensemble() == ensemble().value();
 }
 
 // ---- founding ------------------------------------------------------------------------------
@@ -145,15 +147,16 @@ bool Membership::may_found() const {
   return waited_ms_ >= kCallMs || !may_be_called() || !is_blank() || ensemble() != EnsembleId{};
 }
 
-bool Membership::begins_like_this(const peer::Founded& told) const {
-  return Zxid(static_cast<int64_t>(told.as_of())) == applied_ && told.digest() == digest_;
+bool Membership::begins_like_this(const peer::Founded& peer_status) const {
+  return Zxid(static_cast<int64_t>(peer_status.as_of())) == applied_ &&
+         peer_status.digest() == digest_;
 }
 
 // One that names founders has learned them from a server that votes already: so will this one.
 bool Membership::would_found_too(ServerId peer) const {
-  const auto told = told_.find(peer);
-  return told != told_.end() && told->second.ensemble() != 0 && told->second.admitted_size() == 0 &&
-         begins_like_this(told->second);
+  const auto peer_status = peer_statuses_.find(peer);
+  return peer_status != peer_statuses_.end() && peer_status->second.ensemble() != 0 &&
+         peer_status->second.admitted_size() == 0 && begins_like_this(peer_status->second);
 }
 
 void Membership::found_if_due() {
@@ -166,12 +169,13 @@ void Membership::found_if_due() {
     // With other voters it is another ensemble: those of an earlier file may have agreed already.
     return log_founding(fresh ^ voters_hash(voters_), false);
   }
-  if (lowest != config_.self && would_found_too(lowest) && told_.at(lowest).ensemble() != mine) {
-    return log_founding(told_.at(lowest).ensemble(), false);
+  if (lowest != config_.self && would_found_too(lowest) &&
+      peer_statuses_.at(lowest).ensemble() != mine) {
+    return log_founding(peer_statuses_.at(lowest).ensemble(), false);
   }
   const bool all_agree = std::ranges::all_of(voters_, [&](const Voter& voter) {
     return voter.id == config_.self ||
-           (would_found_too(voter.id) && told_.at(voter.id).ensemble() == mine);
+           (would_found_too(voter.id) && peer_statuses_.at(voter.id).ensemble() == mine);
   });
   if (all_agree) log_founding(mine, true);
 }
@@ -179,9 +183,10 @@ void Membership::found_if_due() {
 void Membership::log_founding(uint64_t ensemble, bool with_instances) {
   std::vector<Voter> founders = voters_;
   for (Voter& voter : founders) {
-    voter.instance = !with_instances            ? InstanceId{}
-                     : voter.id == config_.self ? config_.instance
-                                                : to_instance(told_.at(voter.id).instance());
+    voter.instance = !with_instances ? InstanceId{}
+                     : voter.id == config_.self
+                         ? config_.instance
+                         : to_instance(peer_statuses_.at(voter.id).instance());
   }
   entry::Founding record;
   record.set_ensemble(ensemble);
@@ -193,38 +198,40 @@ void Membership::log_founding(uint64_t ensemble, bool with_instances) {
 // ---- joining -------------------------------------------------------------------------------
 
 // Blank, or a founder that had not heard yet that the others agree.
-bool Membership::may_join(ServerId peer, const peer::Founded& told) const {
+bool Membership::may_join(ServerId peer, const peer::Founded& peer_status) const {
   // Earlier versions followed leaders whose ensemble they did not know. Theirs has named this
   // peer's data directory, and no other ensemble can.
   if (!has_founders() && has_configuration() &&
-      directory_of(peer) == std::optional(to_instance(told.instance()))) {
+      directory_of(peer) == std::optional(to_instance(peer_status.instance()))) {
     return true;
   }
   if (votes()) return false;
   if (applied_ == Zxid(0) && !has_history()) return true;
-  return !has_founders() && std::ranges::any_of(told.admitted(), [&](const peer::Admitted& one) {
-    return one.server() == config_.self.value() && to_instance(one.instance()) == config_.instance;
-  });
+  return !has_founders() &&
+         std::ranges::any_of(peer_status.admitted(), [&](const peer::Admitted& one) {
+           return one.server() == config_.self.value() &&
+                  to_instance(one.instance()) == config_.instance;
+         });
 }
 
 // The peer votes already, so the ensemble is founded: take over its voters. This server votes if it
 // is one of them; otherwise it is a learner of that ensemble.
-void Membership::adopt(const peer::Founded& told) {
-  const bool is_mine = ensemble().value() == told.ensemble();
+void Membership::adopt(const peer::Founded& peer_status) {
+  const bool is_mine = ensemble().value() == peer_status.ensemble();
   if (is_mine && has_founders()) return;
   // Earlier versions tell no weights. This server knows them if it has the same voters.
-  const bool knows_voters = is_mine || told.voters_hash() == voters_hash(voters_);
+  const bool knows_voters = is_mine || peer_status.voters_hash() == voters_hash(voters_);
   std::vector<Voter> voters = knows_voters ? voters_ : std::vector<Voter>();
-  for (const peer::Admitted& one : told.admitted()) {
+  for (const peer::Admitted& one : peer_status.admitted()) {
     const ServerId server(one.server());
     if (!knows_voters) voters.push_back({server, one.has_weight() ? one.weight() : 1, one.group()});
     const auto voter = std::ranges::find(voters, server, &Voter::id);
     if (voter != voters.end()) voter->instance = to_instance(one.instance());
   }
   entry::Founding record;
-  record.set_ensemble(told.ensemble());
+  record.set_ensemble(peer_status.ensemble());
   record.set_level(founding().level());
-  *record.mutable_succeeds() = told.succeeds();
+  *record.mutable_succeeds() = peer_status.succeeds();
   set_voters(record, voters);
   awaits_answers_ = false;
   found(std::move(record));
@@ -235,10 +242,10 @@ void Membership::look_at_answers() {
   if (!awaits_answers_) return;
   awaits_answers_ = std::ranges::any_of(voters_of(config_), [&](const Voter& voter) {
     if (voter.id == config_.self || shares_ensemble(voter.id)) return false;
-    const auto told = told_.find(voter.id);
-    return told == told_.end() || told->second.as_of() != 0;
+    const auto peer_status = peer_statuses_.find(voter.id);
+    return peer_status == peer_statuses_.end() || peer_status->second.as_of() != 0;
   });
-  news_ |= !awaits_answers_;
+  status_changed_ |= !awaits_answers_;
 }
 
 // ---- successors ----------------------------------------------------------------------------

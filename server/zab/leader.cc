@@ -47,7 +47,7 @@ void Leader::follower_info(ServerId server, LinkId link, const InstanceId& insta
   learner.accepted_epoch = Epoch(info.accepted_epoch());
   learner.wants_snapshot = info.wants_snapshot();
   learner.barrier = parts_.history.last_zxid();
-  learner.heard_ms = learner.progress_ms = now.monotonic_ms();
+  learner.last_contact_ms = learner.progress_ms = now.monotonic_ms();
   // A member that has promised a later epoch to another leader needs a higher epoch to follow. A
   // guest must not be able to force an election, so it is served in this epoch, without a vote.
   learner.is_ahead = phase_ != Phase::kGathering && learner.accepted_epoch > epoch_;
@@ -230,7 +230,7 @@ void Leader::bring_up_to_date(Learner& learner) {
   peer::UpToDate& message = *send_to(learner.link).mutable_up_to_date();
   message.set_committed(committed_.value());
   message.set_barrier(learner.barrier.value());
-  learner.told_committed = committed_;
+  learner.sent_commit = committed_;
 }
 
 // ---- broadcast ------------------------------------------------------------------------------
@@ -319,7 +319,7 @@ void Leader::heartbeat_reply(ServerId server, const peer::HeartbeatReply& reply,
   const auto found = learners_.find(server);
   if (found == learners_.end()) return;
   Learner& learner = found->second;
-  learner.heard_ms = now.monotonic_ms();
+  learner.last_contact_ms = now.monotonic_ms();
   learner.echo_us = reply.sent_us();
   learner.is_in_sync =
       learner.phase == Learner::Phase::kUpToDate && learner.acked >= learner.expected;
@@ -382,7 +382,7 @@ void Leader::tick(Moment now) {
   std::vector<ServerId> silent;
   std::vector<ServerId> stuck;
   for (auto& [server, learner] : learners_) {
-    if (now_ms - learner.heard_ms > parts_.config.sync_limit_ms) silent.push_back(server);
+    if (now_ms - learner.last_contact_ms > parts_.config.sync_limit_ms) silent.push_back(server);
     // An epoch that waits for a snapshot must not be given up: the next leader would have to send
     // it again (ZOOKEEPER-1465).
     if (learner.note_progress(now_ms) && learner.votes) began_ms_ = now_ms;

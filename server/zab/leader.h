@@ -113,7 +113,7 @@ class Leader {
   [[nodiscard]] Zxid send_limit(const Learner& learner) const;
   bool stream(Learner& learner);
   void send_proposals(Learner& learner, size_t from);
-  void tell_committed();
+  void send_commits();
   void heartbeat(Moment now);
   void note_contact();
   peer::Message& send_to(LinkId link) { return parts_.output.send_to(link); }

@@ -41,7 +41,7 @@ void Leader::send(Moment now) {
     }
     if (established()) bring_up_to_date(learner);
   }
-  tell_committed();
+  send_commits();
   if (confirm_ || now.monotonic_ms() >= next_heartbeat_ms_) heartbeat(now);
 }
 
@@ -84,7 +84,7 @@ void Leader::send_proposals(Learner& learner, size_t from) {
     to.cursor = learner.cursor;
     to.unacked.push_back({to.cursor, bytes});
     to.unacked_bytes += bytes;
-    to.told_committed = std::max(to.told_committed, Zxid(propose.committed()));
+    to.sent_commit = std::max(to.sent_commit, Zxid(propose.committed()));
   };
   sent(learner);
   for (auto& [server, other] : learners_) {
@@ -142,17 +142,17 @@ void Leader::snapshot_sent(ServerId server, Zxid zxid, bool ok) {
   found->second.cursor = zxid;
 }
 
-void Leader::tell_committed() {
+void Leader::send_commits() {
   PeerSend* message = nullptr;
   for (auto& [server, learner] : learners_) {
     const auto least =
         MUTANT(CommitBeforeMatch) ? Learner::Phase::kEpochSent : Learner::Phase::kActive;
-    if (learner.phase < least || learner.told_committed >= committed_) continue;
+    if (learner.phase < least || learner.sent_commit >= committed_) continue;
     // It may not have been sent all of this yet; the proposals that follow carry the rest.
     const Zxid commit =
         MUTANT(CommitBeforeMatch) ? committed_ : std::min(committed_, learner.cursor);
-    if (commit <= learner.told_committed) continue;
-    learner.told_committed = commit;
+    if (commit <= learner.sent_commit) continue;
+    learner.sent_commit = commit;
     if (message != nullptr && message->message.commit().zxid() == commit.value()) {
       message->links.push_back(learner.link);
     } else {

@@ -47,7 +47,7 @@ struct Learner {
   Zxid acked;            // on its disk up to here
   Zxid catch_up_to;      // up to date once it has acknowledged this
   Zxid barrier;          // last zxid appended when its link was accepted
-  Zxid told_committed;   // the last commit that it was told of
+  Zxid sent_commit;      // the last commit that it was told of
   Zxid read_through;     // up to here the log is read for it
   bool reading = false;  // history is being read from the log for it
   bool snapshotting = false;
@@ -70,7 +70,7 @@ struct Learner {
   };
   Progress progress;
   int64_t progress_ms = 0;      // when it last changed
-  int64_t heard_ms = 0;         // when it last replied
+  int64_t last_contact_ms = 0;  // when it last replied
   int64_t echo_us = 0;          // `sent_us` of its last reply, by its own clock
   int64_t confirmed_token = 0;  // of the last heartbeat that it has answered
   // It keeps up: by its last reply it had on its disk what was committed at the one before.

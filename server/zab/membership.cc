@@ -105,8 +105,8 @@ bool Membership::is_alone() const {
 
 std::vector<std::string_view> Membership::texts() const {
   std::vector<std::string_view> texts = configurations_.texts();
-  for (const auto& [server, told] : told_) {
-    if (!told.lines().empty()) texts.emplace_back(told.lines());
+  for (const auto& [server, peer_status] : peer_statuses_) {
+    if (!peer_status.lines().empty()) texts.emplace_back(peer_status.lines());
   }
   return texts;
 }
@@ -147,7 +147,7 @@ void Membership::list_members() {
 void Membership::set_standing(Standing standing) {
   applied(standing.applied, standing.digest);
   feature_level_ = standing.feature_level;
-  news_ |= standing.admitted != admitted_ || standing.members != members_;
+  status_changed_ |= standing.admitted != admitted_ || standing.members != members_;
   admitted_ = std::move(standing.admitted);
   members_ = std::move(standing.members);
   version_ = standing.version;

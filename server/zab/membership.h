@@ -78,11 +78,11 @@ class Membership {
   void tick(int64_t now_ms);
 
   // ---- founding ------------------------------------------------------------------------------
-  // What to tell a peer: now, and again whenever `take_news` says so.
-  [[nodiscard]] peer::Founded tell() const;
+  // What to tell a peer: now, and again whenever `take_status_changed` says so.
+  [[nodiscard]] peer::Founded status_message() const;
   // Takes what a peer has told. Not empty: the reason why its link must be closed.
-  [[nodiscard]] std::string heard(ServerId peer, const peer::Founded& told);
-  void peer_gone(ServerId peer) { told_.erase(peer); }
+  [[nodiscard]] std::string on_peer_status(ServerId peer, const peer::Founded& peer_status);
+  void peer_gone(ServerId peer) { peer_statuses_.erase(peer); }
   // Both belong to one ensemble for good. Only then may this server follow the other.
   [[nodiscard]] bool shares_ensemble(ServerId peer) const;
   // A member of some ensemble has called this server, which belongs to none: it waits for those who
@@ -101,7 +101,7 @@ class Membership {
   // Log records up to this one are on disk.
   void durable(uint64_t record);
   // Whether there is something new to tell since the last call.
-  [[nodiscard]] bool take_news();
+  [[nodiscard]] bool take_status_changed();
 
   // ---- who counts ----------------------------------------------------------------------------
   // None before the ensemble is founded.
@@ -132,7 +132,9 @@ class Membership {
   [[nodiscard]] const std::vector<Voter>& voters() const { return voters_; }
   [[nodiscard]] bool is_voter(ServerId server) const;
   // Who votes, leads or has which address may have changed since this had another value.
-  [[nodiscard]] uint64_t revision() const { return configurations_.revision() + lines_told_; }
+  [[nodiscard]] uint64_t revision() const {
+    return configurations_.revision() + peer_line_changes_;
+  }
   // Lines that tell addresses: of the configurations in the log that are not applied, and of those
   // that linked peers have applied.
   [[nodiscard]] std::vector<std::string_view> texts() const;
@@ -198,9 +200,9 @@ class Membership {
   [[nodiscard]] bool is_blank() const;
   [[nodiscard]] bool may_be_called() const;
   [[nodiscard]] bool would_found_too(ServerId peer) const;
-  [[nodiscard]] bool begins_like_this(const peer::Founded& told) const;
-  [[nodiscard]] bool may_join(ServerId peer, const peer::Founded& told) const;
-  void adopt(const peer::Founded& told);
+  [[nodiscard]] bool begins_like_this(const peer::Founded& peer_status) const;
+  [[nodiscard]] bool may_join(ServerId peer, const peer::Founded& peer_status) const;
+  void adopt(const peer::Founded& peer_status);
   void look_at_answers();
   void give_up();
 
@@ -224,15 +226,15 @@ class Membership {
   std::vector<PeerConfig> members_;
   Zxid version_;
   uint64_t confirmation_ = 0;
-  Configurations configurations_;           // made of all this, and of the log
-  std::map<ServerId, peer::Founded> told_;  // by linked peers
-  uint64_t lines_told_ = 0;                 // how often one of them has told others
-  uint64_t founding_record_ = 0;            // of this run
+  Configurations configurations_;                    // made of all this, and of the log
+  std::map<ServerId, peer::Founded> peer_statuses_;  // by linked peers
+  uint64_t peer_line_changes_ = 0;                   // how often one of them has told others
+  uint64_t founding_record_ = 0;                     // of this run
   bool founding_durable_ = true;
   int64_t waited_ms_ = 0;                                    // for a call
   int64_t ticked_ms_ = std::numeric_limits<int64_t>::max();  // not yet
   bool is_missed_ = false;
-  bool news_ = false;
+  bool status_changed_ = false;
   bool has_new_voters_ = false;  // FOUNDING may name others
   bool awaits_answers_ = false;
   bool is_given_up_ = false;

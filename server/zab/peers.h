@@ -28,8 +28,8 @@ using Peers = std::map<ServerId, Peer>;
 // for a data directory that is lost. Believed is who looks for a leader, too, in an epoch that this
 // server has accepted: then it can follow no earlier leader, who might lack what was committed
 // since.
-[[nodiscard]] inline Zxid committed_as_told(const Peers& peers, const History& history,
-                                            Epoch accepted) {
+[[nodiscard]] inline Zxid committed_by_peers(const Peers& peers, const History& history,
+                                             Epoch accepted) {
   Zxid committed;
   for (const auto& [server, peer] : peers) {
     const peer::Notification& last = peer.notification;

@@ -71,7 +71,7 @@ void Zab::note_committed() {
   if (leader_) limit = leader_->committed();
   if (follower_) limit = std::max(limit, follower_->committed());
   if (role_ == Role::kLooking && !MUTANT(PromisesDoNotTell)) {
-    limit = std::max(limit, committed_as_told(peers_, history_, promises().accepted_epoch));
+    limit = std::max(limit, committed_by_peers(peers_, history_, promises().accepted_epoch));
   }
   limit = std::max(limit, membership_.known_committed());
   committed_ = std::max(committed_, std::min(limit, history_.last_zxid()));
@@ -140,7 +140,7 @@ peer::HeartbeatReply* Zab::heartbeat_reply() {
 // ---- disks -------------------------------------------------------------------------------------
 
 void Zab::set_disk_space(DiskSpace space) {
-  news_ |= space != disk_space_;
+  status_changed_ |= space != disk_space_;
   disk_space_ = space;
 }
 
@@ -157,7 +157,7 @@ void Zab::look_at_disks() {
   bool lacks = false;
   if (leader_ && leader_->established()) {
     lacks = leader_->lacks_disk_space(peers_, has_space(), now_);
-    news_ |= lacks != quorum_lacks_space_;
+    status_changed_ |= lacks != quorum_lacks_space_;
   } else if (follower_ && follower_->up_to_date()) {
     const auto peer = peers_.find(follower_->leader());
     lacks = peer != peers_.end() && peer->second.notification.quorum_lacks_space();

@@ -160,9 +160,9 @@ class Zab {
 
   // zab_peers.cc
   [[nodiscard]] bool is_closing(LinkId link) const;
-  [[nodiscard]] bool heard_follower_info(ServerId server, const peer::FollowerInfo& info);
-  void heard_notification(ServerId server, const peer::Notification& notification);
-  void heard_founded(ServerId server, const peer::Founded& told);
+  [[nodiscard]] bool on_follower_info(ServerId server, const peer::FollowerInfo& info);
+  void on_notification(ServerId server, const peer::Notification& notification);
+  void on_peer_status(ServerId server, const peer::Founded& peer_status);
   void notify(LinkId link);
   void notify_all();
 
@@ -181,8 +181,8 @@ class Zab {
   Zxid ready_at_;  // leading: the barrier
   // The highest epoch accepted by any server that wanted to follow this one. If this server stops
   // leading because of it, its next epoch is above it even if that server connects late again.
-  Epoch heard_accepted_;
-  bool news_ = false;  // the peers must be sent a notification
+  Epoch highest_peer_epoch_;
+  bool status_changed_ = false;  // the peers must be sent a notification
   bool stopping_ = false;
   bool diverged_ = false;
 

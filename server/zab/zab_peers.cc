@@ -30,7 +30,7 @@ void Zab::peer_connected(LinkId link, ServerId server, const InstanceId& instanc
   Peer& peer = peers_[server];
   peer.link = link;
   peer.instance = instance;
-  *output_.send_to(link).mutable_founded() = membership_.tell();
+  *output_.send_to(link).mutable_founded() = membership_.status_message();
   notify(link);
 }
 
@@ -46,10 +46,8 @@ bool Zab::peer_message(ServerId server, peer::Message& message, Moment now) {
   now_ = now;
   if (peers_.at(server).is_given_up && !message.has_founded()) return true;
   switch (message.kind_case()) {
-    case peer::Message::kFounded: heard_founded(server, message.founded()); return true;
-    case peer::Message::kNotification:
-      heard_notification(server, message.notification());
-      return true;
+    case peer::Message::kFounded: on_peer_status(server, message.founded()); return true;
+    case peer::Message::kNotification: on_notification(server, message.notification()); return true;
     case peer::Message::kNewEpoch:
     case peer::Message::kTruncate:
     case peer::Message::kSnapshotBegin:
@@ -65,7 +63,7 @@ bool Zab::peer_message(ServerId server, peer::Message& message, Moment now) {
   }
   if (!leader_) return true;  // to a leader that this server is no longer
   switch (message.kind_case()) {
-    case peer::Message::kFollowerInfo: return heard_follower_info(server, message.follower_info());
+    case peer::Message::kFollowerInfo: return on_follower_info(server, message.follower_info());
     case peer::Message::kAckEpoch: return leader_->ack_epoch(server, message.ack_epoch());
     case peer::Message::kAckNewLeader:
       return leader_->ack_new_leader(server, message.ack_new_leader());
@@ -77,7 +75,7 @@ bool Zab::peer_message(ServerId server, peer::Message& message, Moment now) {
   }
 }
 
-bool Zab::heard_follower_info(ServerId server, const peer::FollowerInfo& info) {
+bool Zab::on_follower_info(ServerId server, const peer::FollowerInfo& info) {
   const Peer& peer = peers_.at(server);
   if (is_closing(peer.link)) return true;  // its ensemble is another one
   if (info.accepted_epoch() >= kEpochMax) return false;
@@ -89,32 +87,32 @@ bool Zab::heard_follower_info(ServerId server, const peer::FollowerInfo& info) {
                         std::to_string(level) + ": upgrade that server, or set featureLevelMax"});
     return true;
   }
-  heard_accepted_ = std::max(heard_accepted_, Epoch(info.accepted_epoch()));
+  highest_peer_epoch_ = std::max(highest_peer_epoch_, Epoch(info.accepted_epoch()));
   history_.keep_window(true);
   leader_->follower_info(server, peer.link, peer.instance, info, now_);
   return true;
 }
 
-void Zab::heard_founded(ServerId server, const peer::Founded& told) {
+void Zab::on_peer_status(ServerId server, const peer::Founded& peer_status) {
   Peer& peer = peers_.at(server);
-  peer.is_given_up = membership_.succeeds(EnsembleId(told.ensemble()));
+  peer.is_given_up = membership_.succeeds(EnsembleId(peer_status.ensemble()));
   if (peer.is_given_up) {
     peer.notification.Clear();
     election_.peer_gone(server, now_.monotonic_ms());
     return;
   }
-  const std::string objection = membership_.heard(server, told);
+  const std::string objection = membership_.on_peer_status(server, peer_status);
   if (!objection.empty()) {
     output_.peers_closed.push_back({peer.link, objection});
     return;
   }
-  peer.applied = Zxid(static_cast<int64_t>(told.as_of()));
+  peer.applied = Zxid(static_cast<int64_t>(peer_status.as_of()));
 }
 
-void Zab::heard_notification(ServerId server, const peer::Notification& notification) {
+void Zab::on_notification(ServerId server, const peer::Notification& notification) {
   Peer& peer = peers_.at(server);
   peer.notification = notification;
-  election_.heard(server, peer.instance, notification, now_.monotonic_ms());
+  election_.on_notification(server, peer.instance, notification, now_.monotonic_ms());
 }
 
 void Zab::history_read(LinkId link, std::vector<HistoryEntry> entries, bool gone, Moment now) {

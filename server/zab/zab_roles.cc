@@ -33,16 +33,16 @@ void Zab::note_ready() {
 
 void Zab::advance(Moment now) {
   now_ = now;
-  if (membership_.take_news()) {
+  if (membership_.take_status_changed()) {
     for (const auto& [server, peer] : peers_) {
-      *output_.send_to(peer.link).mutable_founded() = membership_.tell();
+      *output_.send_to(peer.link).mutable_founded() = membership_.status_message();
     }
     if (role_ == Role::kLooking) look(last_change_);
   }
   for (int changes = 0; changes < kRoleChangesMax && change_role(); ++changes) {
   }
-  if (election_.take_news() || news_) {
-    news_ = false;
+  if (election_.take_status_changed() || status_changed_) {
+    status_changed_ = false;
     notify_all();
   }
   if (follower_) follower_->acknowledge();
@@ -95,7 +95,7 @@ bool Zab::change_role() {
       }
       if (!leader_->established() || was_established_) return false;
       was_established_ = true;
-      news_ = true;
+      status_changed_ = true;
       ready_at_ = leader_->committed();
       contact_us_ = now_.monotonic_us;
       return false;
@@ -158,15 +158,15 @@ void Zab::begin_leading() {
   election_.stop();
   role_ = Role::kLeading;
   ++elections_.count;
-  news_ = true;
-  leader_ = std::make_unique<Leader>(parts(), committed_, heard_accepted_, now_);
+  status_changed_ = true;
+  leader_ = std::make_unique<Leader>(parts(), committed_, highest_peer_epoch_, now_);
 }
 
 void Zab::follow(ServerId server) {
   election_.stop();
   role_ = Role::kFollowing;
   ++elections_.count;
-  news_ = true;
+  status_changed_ = true;
   const Peer& leader = peers_.at(server);
   followed_round_ = leader.notification.round();
   follower_ = std::make_unique<Follower>(parts(), server, leader.link, diverged_, now_);
@@ -176,7 +176,7 @@ void Zab::hand_over(Moment now) {
   now_ = now;
   stopping_ = true;
   if (role_ != Role::kFollowing) look("this server is about to stop");
-  news_ = true;
+  status_changed_ = true;
 }
 
 void Zab::set_diverged(std::string why, Moment now) {

@@ -53,7 +53,7 @@ MetricsView sample_view() {
   traffic.read_bytes.add(100);
   stats.requests.add_event(EventType::kNodeDataChanged, 3);
   stats.start = {.tree_ms = 20, .replay_ms = 5, .replayed = 14};
-  stats.broadcast.commits_heard = 9;
+  stats.broadcast.commits_received = 9;
   LockMetrics lock;
   lock.path = "/l";
   lock.wait_us.add(1'000'000);

@@ -32,9 +32,10 @@ TEST(Election, ServerZeroIsElectedByThoseWhoVoteForIt) {
   election.look({Epoch(1), Zxid(9), true, ServerId(0)}, Election::Part::kCandidate, 0);
   EXPECT_EQ(election.vote(), ServerId(0));
   const int64_t later_ms = limits::kElectionSettleMs;
-  election.heard(ServerId(1), kDirectory, looking(election.round(), Zxid(1), std::nullopt), 0);
+  election.on_notification(ServerId(1), kDirectory,
+                           looking(election.round(), Zxid(1), std::nullopt), 0);
   EXPECT_FALSE(election.won(later_ms));
-  election.heard(ServerId(1), kDirectory, looking(election.round(), Zxid(1), 0), 0);
+  election.on_notification(ServerId(1), kDirectory, looking(election.round(), Zxid(1), 0), 0);
   EXPECT_TRUE(election.won(later_ms));
 }
 
@@ -42,7 +43,7 @@ TEST(Election, OthersVoteForServerZeroIfItsHistoryIsTheBest) {
   const Quorums quorums = voters({0, 1, 2});
   Election election(ServerId(2), kDirectory, quorums);
   election.look({Epoch(0), Zxid(1), true, ServerId(2)}, Election::Part::kCandidate, 0);
-  election.heard(ServerId(0), kDirectory, looking(election.round(), Zxid(9), 0), 0);
+  election.on_notification(ServerId(0), kDirectory, looking(election.round(), Zxid(9), 0), 0);
   EXPECT_EQ(election.vote(), ServerId(0));
 }
 
@@ -52,7 +53,7 @@ TEST(Election, WhoSaysThatItMayLeadIsElectedAlsoByThoseWhoDoNotKnowItsDirectory)
   Election election(ServerId(2), kDirectory, quorums);
   election.look({Epoch(0), Zxid(1), true, ServerId(2)}, Election::Part::kCandidate, 0);
   const uint64_t later = election.round() + 5;
-  election.heard(ServerId(3), {9}, looking(later, Zxid(9), 3), 0);
+  election.on_notification(ServerId(3), {9}, looking(later, Zxid(9), 3), 0);
   EXPECT_EQ(election.vote(), ServerId(3));
   EXPECT_EQ(election.round(), later) << "else they would never meet";
 }
@@ -62,9 +63,9 @@ TEST(Election, VotesFromOtherDirectoriesThanTheAdmittedAreNotCounted) {
   Election election(ServerId(3), kDirectory, quorums);
   election.look({Epoch(1), Zxid(9), true, ServerId(3)}, Election::Part::kCandidate, 0);
   const int64_t later_ms = limits::kElectionSettleMs;
-  election.heard(ServerId(1), {9}, looking(election.round(), Zxid(1), 3), 0);
+  election.on_notification(ServerId(1), {9}, looking(election.round(), Zxid(1), 3), 0);
   EXPECT_FALSE(election.won(later_ms));
-  election.heard(ServerId(2), kDirectory, looking(election.round(), Zxid(1), 3), 0);
+  election.on_notification(ServerId(2), kDirectory, looking(election.round(), Zxid(1), 3), 0);
   EXPECT_TRUE(election.won(later_ms));
 }
 
@@ -73,9 +74,9 @@ TEST(Election, WhoHasLeftHelpsOnlyThoseWhoHaveHeardOfIt) {
   const Quorums quorums = voters({1, 2, 3});
   Election election(ServerId(4), kDirectory, quorums);
   election.look({Epoch(3), Zxid(5), true, ServerId(4)}, Election::Part::kGuest, 0);
-  election.heard(ServerId(1), kDirectory, looking(election.round(), Zxid(4), 1), 0);
+  election.on_notification(ServerId(1), kDirectory, looking(election.round(), Zxid(4), 1), 0);
   EXPECT_EQ(election.vote(), std::nullopt);
-  election.heard(ServerId(2), kDirectory, looking(election.round(), Zxid(5), 2), 0);
+  election.on_notification(ServerId(2), kDirectory, looking(election.round(), Zxid(5), 2), 0);
   EXPECT_EQ(election.vote(), ServerId(2)) << "though its epoch is an earlier one";
 }
 
