@@ -133,7 +133,7 @@ void MemberLinks::open_late(const replica::Replica& replica) {
   if (self == nullptr) {
     trouble = "this server is no member, and its configuration has no line server." +
               std::to_string(config_.server_id.value()) + " that says where it is";
-  } else if (!config::believes_peers_for_a_reason(config_) && !is_local) {
+  } else if (!config::has_peer_auth_policy(config_) && !is_local) {
     trouble = "a peerSecretFile is needed to tell them from strangers";
   } else if (!is_looked_up) {
     // A name server that does not answer must not hold up the clients.

@@ -68,7 +68,7 @@ bool has_proof_of_members(const Config& config) {
 
 // Without a secret or certificates, whoever reaches a member's port can pose as another member.
 // That is allowed only on a single machine, or if the operator says so.
-void check_peers_are_believed_for_a_reason(const Config& config, const TellOfKey& tell) {
+void check_peer_auth_policy(const Config& config, const TellOfKey& tell) {
   if (has_proof_of_members(config)) return;
   const std::optional<std::string> open = reachable_peer_port(config);
   if (!open) return;
@@ -117,7 +117,7 @@ void check_tls(Config& config, const TellOfKey& tell) {
 
 }  // namespace
 
-bool believes_peers_for_a_reason(const Config& config) {
+bool has_peer_auth_policy(const Config& config) {
   return has_proof_of_members(config) || config.peer_auth_off;
 }
 
@@ -135,7 +135,7 @@ tl::expected<Secret, std::string> read_peer_secret(const std::string& path, bool
 void settle_peer_trust(Config& config, const ReadFile& read_file, const TellOfKey& tell) {
   read_secrets(config, read_file, tell);
   if (config.members.size() < 2) return;
-  check_peers_are_believed_for_a_reason(config, tell);
+  check_peer_auth_policy(config, tell);
   check_tls(config, tell);
 }
 

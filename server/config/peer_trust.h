@@ -18,8 +18,8 @@ namespace topod::config {
                                                                  bool may_be_empty,
                                                                  const ReadFile& read_file);
 
-// Whether members can be told from strangers, or the operator believes whoever comes.
-[[nodiscard]] bool believes_peers_for_a_reason(const Config& config);
+// True if peers are authenticated, or authentication is explicitly off.
+[[nodiscard]] bool has_peer_auth_policy(const Config& config);
 
 // Tells the operator about a key.
 using TellOfKey =

@@ -40,7 +40,9 @@ bool Replica::replay(Zxid zxid, std::string_view entry_bytes) {
   return true;
 }
 
-void Replica::prepare(zab::Restored restored) { zab_.prepare(std::move(restored), standing()); }
+void Replica::prepare(zab::Restored restored) {
+  zab_.prepare(std::move(restored), applied_membership());
+}
 
 void Replica::restore(Zxid zxid, Zxid predecessor, std::string_view entry_bytes) {
   zab_.restore(zxid, predecessor, entry_bytes);
@@ -53,19 +55,20 @@ void Replica::start(Moment now) {
   follow_leader();
 }
 
-zab::Standing Replica::standing() {
+zab::AppliedMembership Replica::applied_membership() {
   const state::Configuration configuration = state::configuration_of(state_);
   member_changes_.agreed(configuration);
-  zab::Standing standing{.applied = state_.applied,
-                         .digest = state_.digest.low(),
-                         .feature_level = state_.feature_level,
-                         .admitted = {},
-                         .members = peers_of(configuration),
-                         .version = configuration.version};
+  zab::AppliedMembership applied_membership{.applied = state_.applied,
+                                            .digest = state_.digest.low(),
+                                            .feature_level = state_.feature_level,
+                                            .admitted = {},
+                                            .members = peers_of(configuration),
+                                            .version = configuration.version};
   for (const auto& [server, member] : state_.members) {
-    if (member.instance != InstanceId{}) standing.admitted.emplace(server, member.instance);
+    if (member.instance != InstanceId{})
+      applied_membership.admitted.emplace(server, member.instance);
   }
-  return standing;
+  return applied_membership;
 }
 
 // ---- inputs from clients and the disk --------------------------------------------------------
@@ -281,7 +284,7 @@ void Replica::install() {
   etcd_.state_replaced();
   comparison_.state_replaced();
   write_times_.forget();
-  zab_.state_replaced(standing());
+  zab_.state_replaced(applied_membership());
 }
 
 // ---- outputs --------------------------------------------------------------------------------
@@ -377,7 +380,7 @@ void Replica::apply(const zab::Proposal& proposal) {
   // A refused request changes no members: the next one must not find a change that is unfinished.
   const bool is_configuration = parsed_.configuration().voters_size() > 0;
   if (parsed_.has_admit() || parsed_.has_raise_feature_level() || is_configuration) {
-    zab_.set_standing(standing());
+    zab_.set_applied_membership(applied_membership());
   }
   zab_.applied(state_.digest.low());
   ++stats_.applied;

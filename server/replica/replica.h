@@ -159,7 +159,7 @@ class Replica {
   void audit(Zxid zxid);
   void install();
   void set_diverged(const std::string& why, bool drops_commits = false);
-  [[nodiscard]] zab::Standing standing();
+  [[nodiscard]] zab::AppliedMembership applied_membership();
 
   ReplicaConfig config_;
   state::State state_;

@@ -40,7 +40,7 @@ bool lets_others_vote(std::string_view entry_bytes, ServerId self) {
                      [&](const auto& voter) { return voter.server() != self.value(); });
 }
 
-void Configurations::set_standing(std::vector<Voter> voters, Zxid applied) {
+void Configurations::set_applied_voters(std::vector<Voter> voters, Zxid applied) {
   standing_ = std::move(voters);
   changes_.erase(changes_.begin(), changes_.upper_bound(applied));
   count_anew();

@@ -37,7 +37,7 @@ class Configurations {
   [[nodiscard]] const Quorums& in_force() const { return in_force_; }
 
   // Who votes according to the state that has applied so much; empty: nobody yet.
-  void set_standing(std::vector<Voter> voters, Zxid applied);
+  void set_applied_voters(std::vector<Voter> voters, Zxid applied);
   void appended(Zxid zxid, std::string_view entry_bytes);
   void truncated(Zxid last);
 

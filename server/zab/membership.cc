@@ -128,7 +128,7 @@ void Membership::count_anew() {
   }
   if (!has_configuration() && !config_.members.empty()) list_members();
   const bool are_known = has_configuration() || has_founders();
-  configurations_.set_standing(are_known ? voters_ : std::vector<Voter>(), applied_);
+  configurations_.set_applied_voters(are_known ? voters_ : std::vector<Voter>(), applied_);
 }
 
 void Membership::list_members() {
@@ -144,13 +144,14 @@ void Membership::list_members() {
   std::ranges::sort(listed_, {}, &PeerConfig::id);
 }
 
-void Membership::set_standing(Standing standing) {
-  applied(standing.applied, standing.digest);
-  feature_level_ = standing.feature_level;
-  status_changed_ |= standing.admitted != admitted_ || standing.members != members_;
-  admitted_ = std::move(standing.admitted);
-  members_ = std::move(standing.members);
-  version_ = standing.version;
+void Membership::set_applied_membership(AppliedMembership applied_membership) {
+  applied(applied_membership.applied, applied_membership.digest);
+  feature_level_ = applied_membership.feature_level;
+  status_changed_ |=
+      applied_membership.admitted != admitted_ || applied_membership.members != members_;
+  admitted_ = std::move(applied_membership.admitted);
+  members_ = std::move(applied_membership.members);
+  version_ = applied_membership.version;
   has_new_voters_ = true;
   count_anew();
 }

@@ -56,7 +56,7 @@ namespace topod::zab {
 void set_voters(entry::Founding& founding, const std::vector<Voter>& voters);
 
 // What the applied state says about the ensemble.
-struct Standing {
+struct AppliedMembership {
   Zxid applied;
   uint64_t digest = 0;
   uint32_t feature_level = 0;
@@ -178,7 +178,7 @@ class Membership {
     applied_ = zxid;
     digest_ = digest;
   }
-  void set_standing(Standing standing);
+  void set_applied_membership(AppliedMembership applied_membership);
   // This record of the log says that what the state tells of members is committed.
   void confirmed(uint64_t record) { confirmation_ = record; }
   // The log has changes that are not applied.

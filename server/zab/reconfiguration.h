@@ -1,11 +1,12 @@
 // What a leader does about the members of its ensemble while it serves: it admits data directories,
 // raises the feature level, completes the configurations that clients ask for, and confirms each
-// change. Every reign has its own object. Pure; one thread; times are monotonic, in milliseconds.
+// change. Every leadership has its own object. Pure; one thread; times are monotonic, in
+// milliseconds.
 //
 // From feature level 2 on, there is one change at a time. Once it is applied, the leader appends
 // CONFIRM; the change is over when that is applied, too. Then a quorum of the new members know that
-// it is committed, and whoever has left may be destroyed. A reign begins with CONFIRM as well: the
-// last leader may have died before it could append its own.
+// it is committed, and whoever has left may be destroyed. A leadership begins with CONFIRM as well:
+// the last leader may have died before it could append its own.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +24,7 @@
 
 namespace topod::zab {
 
-// Why a leader ends its reign that a change has made leave.
+// Why a leader ends its leadership that a change has made leave.
 inline constexpr std::string_view kVotesNoMore = "this server votes no more";
 
 class Reconfiguration {
@@ -83,8 +84,8 @@ class Reconfiguration {
   std::map<ServerId, int64_t> seen_ms_;  // when each of them was linked last
   Zxid change_;                          // to be confirmed
   Zxid confirmation_;                    // the CONFIRM that does it; 0: not appended yet
-  uint32_t raised_to_ = 0;               // the feature level that an entry of this reign raises to
-  std::optional<ServerId> waiting_;      // for a later epoch, to become a voter
+  uint32_t raised_to_ = 0;           // the feature level that an entry of this leadership raises to
+  std::optional<ServerId> waiting_;  // for a later epoch, to become a voter
 };
 
 }  // namespace topod::zab

@@ -23,13 +23,13 @@ Zab::Zab(const Config& config, Output& output)
 
 // ---- start -----------------------------------------------------------------------------------
 
-void Zab::prepare(Restored restored, Standing standing) {
-  const Zxid applied = standing.applied;
+void Zab::prepare(Restored restored, AppliedMembership applied_membership) {
+  const Zxid applied = applied_membership.applied;
   journal_.start(std::move(restored.promises));
   history_.start(std::move(restored.epoch_ends), applied, restored.log_begin);
   committed_ = logged_committed_ = applied;
   diverged_ = restored.diverged;
-  set_standing(std::move(standing));
+  set_applied_membership(std::move(applied_membership));
   log_watermark_ = false;
   membership_.confirmed(0);
 }
@@ -89,8 +89,8 @@ void Zab::applied(uint64_t digest) {
   membership_.applied(history_.applied_zxid(), digest);
 }
 
-void Zab::set_standing(Standing standing) {
-  membership_.set_standing(std::move(standing));
+void Zab::set_applied_membership(AppliedMembership applied_membership) {
+  membership_.set_applied_membership(std::move(applied_membership));
   if (!membership_.is_alone()) history_.keep_window(true);
   // At once: until the log says it, a restart also asks those whom a change has replaced.
   log_watermark_ = true;
@@ -106,8 +106,8 @@ std::optional<Snapshot> Zab::take_installed() {
   return installed;
 }
 
-void Zab::state_replaced(Standing standing) {
-  set_standing(std::move(standing));
+void Zab::state_replaced(AppliedMembership applied_membership) {
+  set_applied_membership(std::move(applied_membership));
   log_watermark_ = false;  // the record that installs the snapshot says it
   membership_.confirmed(0);
   if (MUTANT(TailForgottenByInstallation)) membership_.truncated(Zxid(0));

@@ -41,7 +41,7 @@ class Zab {
   Zab(const Config& config, Output& output);
 
   // ---- start -----------------------------------------------------------------------------------
-  void prepare(Restored restored, Standing standing);
+  void prepare(Restored restored, AppliedMembership applied_membership);
   // For each entry of the log that may or may not be committed.
   void restore(Zxid zxid, Zxid predecessor, std::string_view entry_bytes);
   void start(Moment now);
@@ -74,7 +74,7 @@ class Zab {
   [[nodiscard]] const Proposal* next_committed() const;
   void applied(uint64_t digest);
   // The last entry has changed more of this than `applied` tells.
-  void set_standing(Standing standing);
+  void set_applied_membership(AppliedMembership applied_membership);
   // Appends entries that the members' state calls for: admissions, a higher feature level.
   void add_due(std::vector<entry::Entry>& due) const { leader_->reconfiguration().add_due(due); }
 
@@ -82,7 +82,7 @@ class Zab {
   // A snapshot whose installation is on disk: the caller replaces the state, then calls
   // `state_replaced`.
   [[nodiscard]] std::optional<Snapshot> take_installed();
-  void state_replaced(Standing standing);
+  void state_replaced(AppliedMembership applied_membership);
   // Changes roles, and finds out what is committed.
   void advance(Moment now);
   // Sends what is due, after committed entries were applied and new ones proposed.

@@ -15,9 +15,9 @@
 
 #include "server/loop/etcd_interfaces.h"
 #include "server/loop/tree_adapter.h"
+#include "tests/sim/leadership_rules.h"
 #include "tests/sim/links.h"
 #include "tests/sim/member.h"
-#include "tests/sim/reign_rules.h"
 #include "tests/sim/snapshots.h"
 
 namespace topod::sim {
@@ -91,7 +91,7 @@ struct Member::Process {
   LogStore log;
   Snapshots snapshots;
   loop::EventLoop event_loop;
-  ReignRules rules;
+  LeadershipRules rules;
 
   std::vector<std::function<void()>> inbox;
   bool turn_is_due = false;

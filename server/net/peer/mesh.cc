@@ -44,7 +44,7 @@ PeerMesh::PeerMesh(asio::io_context& io, PeerOptions options, system::Entropy& e
       entropy_(entropy),
       sweep_timer_(io),
       keys_(io, options_),
-      strangers_(io, keys_),
+      pending_handshakes_(io, keys_),
       renewal_(rank_of(options_)) {
   ping_ms_ = std::clamp<int64_t>(options_.silence_max_ms / kPingsPerSilence, 1, kPeerPingMs);
   hello_.server = options_.self;
@@ -139,7 +139,7 @@ void PeerMesh::stop() {
   for (const auto& acceptor : acceptors_) acceptor->stop();
   sweep_timer_.cancel();
   keys_.stop();
-  strangers_.close_all();
+  pending_handshakes_.close_all();
   for (const auto& member : members_) {
     stop_dialing(*member);
     lose(*member, "this server stops");
@@ -203,7 +203,7 @@ void PeerMesh::stop_dialing(Member& member) {
 // ---- connections ----------------------------------------------------------------------------
 
 void PeerMesh::accepted(tcp::socket socket, const std::string& address) {
-  strangers_.add(connection(std::move(socket), address, nullptr), link_clock_ms());
+  pending_handshakes_.add(connection(std::move(socket), address, nullptr), link_clock_ms());
 }
 
 PeerMesh::LinkPointer PeerMesh::connection(tcp::socket socket, const std::string& address,
@@ -228,7 +228,7 @@ PeerMesh::LinkPointer PeerMesh::connection(tcp::socket socket, const std::string
 }
 
 tl::expected<tls::ContextPtr, std::string> PeerMesh::link_asks_for_tls(PeerLink&) {
-  return strangers_.context();
+  return pending_handshakes_.context();
 }
 
 std::vector<ServerId> PeerMesh::link_certifies(const PeerLink& link) const {
@@ -238,7 +238,7 @@ std::vector<ServerId> PeerMesh::link_certifies(const PeerLink& link) const {
 void PeerMesh::link_open(PeerLink& link) {
   const LinkPointer opened = link.shared_from_this();
   Member& member = *find(link.peer().server);
-  strangers_.remove(link, link_clock_ms());
+  pending_handshakes_.remove(link, link_clock_ms());
   if (member.greeting == opened) member.greeting.reset();
   lose(member, "replaced by a new link");
   report_lost(member);
@@ -270,7 +270,7 @@ void PeerMesh::link_failed(PeerLink& link, std::string_view reason) {
   const auto dialed = std::find_if(members_.begin(), members_.end(),
                                    [&](const auto& member) { return member->greeting == failed; });
   note_refusal(link, dialed == members_.end() ? nullptr : dialed->get(), reason);
-  strangers_.remove(link, link_clock_ms());
+  pending_handshakes_.remove(link, link_clock_ms());
   for (const auto& member : members_) {
     if (member->link == failed) {
       lose(*member, reason);
@@ -405,7 +405,7 @@ void PeerMesh::sweep() {
       if (late_ms > ping_ms_ && member->link) member->link->forgive(late_ms, now);
       look_after(*member, now);
     }
-    strangers_.drop_slow(options_.handshake_max_ms, now);
+    pending_handshakes_.drop_slow(options_.handshake_max_ms, now);
     refusals_.tick(now);
     renew_distrusted_link(now);
     sweep();

@@ -38,9 +38,9 @@
 #include "server/net/peer/keys.h"
 #include "server/net/peer/link.h"
 #include "server/net/peer/options.h"
+#include "server/net/peer/pending_handshakes.h"
 #include "server/net/peer/refusals.h"
 #include "server/net/peer/renewal.h"
-#include "server/net/peer/strangers.h"
 #include "server/system/entropy.h"
 
 namespace topod::net {
@@ -160,7 +160,7 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   std::vector<std::unique_ptr<PeerAcceptor>> acceptors_;
   asio::steady_timer sweep_timer_;
   PeerKeys keys_;
-  PeerStrangers strangers_;
+  PendingHandshakes pending_handshakes_;
   PeerRefusals refusals_;
   PeerRenewal renewal_;
   std::optional<ServerId> leader_;

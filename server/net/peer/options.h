@@ -83,6 +83,6 @@ inline constexpr int64_t kPeerWorkedMs = 1'000;
 inline constexpr int64_t kPeerJoinMs = 60'000;
 // Accepted connections in their handshake; beyond this the oldest is closed, since members need
 // only milliseconds.
-inline constexpr size_t kPeerStrangersMax = 64;
+inline constexpr size_t kPendingPeerHandshakesMax = 64;
 
 }  // namespace topod::net

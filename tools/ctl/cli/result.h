@@ -26,7 +26,7 @@ enum class ExitCode : int {
 
 struct Failure {
   Failure(ExitCode exit_code, std::string sentence) : code(exit_code), what(std::move(sentence)) {}
-  // What servers and files say becomes one of ours where TRY passes it on.
+  // Implicit, so that TRY can convert client and file errors.
   Failure(const client::Error& error);
   Failure(const Error& error);
 

@@ -215,7 +215,7 @@ TEST(PeerMesh, StrangersDisturbNobodyAndAreClosed) {
   append_peer_frame(frame, "garbage");
   say(frame);
   // More than are allowed to linger, each with the beginning of a frame and never the end.
-  for (size_t i = 0; i < 2 * kPeerStrangersMax; ++i) say(std::string("\0\0\0\x70stuck", 9));
+  for (size_t i = 0; i < 2 * kPendingPeerHandshakesMax; ++i) say(std::string("\0\0\0\x70stuck", 9));
 
   size_t closed = 0;
   char byte;
@@ -240,7 +240,7 @@ TEST(PeerMesh, AMemberFindsItsWayPastManyStrangersOfWhomTheOldestIsClosed) {
   options.handshake_max_ms = kNever;
   PeerNode& one = world.start(std::move(options));
   std::vector<tcp::socket> strangers;
-  for (size_t i = 0; i < kPeerStrangersMax; ++i) {
+  for (size_t i = 0; i < kPendingPeerHandshakesMax; ++i) {
     strangers.push_back(connect(world, world.port(1)));
   }
   bool closed = false;

@@ -304,7 +304,7 @@ TEST_F(PeerTlsTest, AFloodFromOneAddressClosesOnlyItsOwnConnections) {
   options.handshake_max_ms = 3'600'000;
   world_.start(std::move(options));
   std::vector<tcp::socket> sockets;
-  for (size_t i = 0; i <= kPeerStrangersMax; ++i) {
+  for (size_t i = 0; i <= kPendingPeerHandshakesMax; ++i) {
     tcp::socket& socket = sockets.emplace_back(world_.io, tcp::v4());
     socket.bind({asio::ip::make_address(i == 0 ? "127.0.0.2" : "127.0.0.1"), 0});
     socket.connect({asio::ip::address_v4::loopback(), world_.port(1)});

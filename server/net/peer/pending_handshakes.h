@@ -1,5 +1,5 @@
-// Connections that others have made to this member and that are in their handshake: how many there
-// may be, for how long, and who may have a session of TLS. Loop thread only; times in milliseconds.
+// Incoming peer connections that have not finished their handshake. Limits their number and their
+// duration, and decides which may start TLS. Loop thread only. Times are in milliseconds.
 #pragma once
 
 #include <cstdint>
@@ -13,19 +13,19 @@
 
 namespace topod::net {
 
-class PeerStrangers {
+class PendingHandshakes {
  public:
-  PeerStrangers(asio::io_context& io, const PeerKeys& keys) : io_(io), keys_(keys) {}
+  PendingHandshakes(asio::io_context& io, const PeerKeys& keys) : io_(io), keys_(keys) {}
 
   // Starts the link, after a delay if many handshakes from its address fail. Beyond
-  // kPeerStrangersMax, the oldest connection of the address that has the most is closed.
+  // kPendingPeerHandshakesMax, the oldest connection of the address that has the most is closed.
   void add(const std::shared_ptr<PeerLink>& link, int64_t now_ms);
-  // Of a connection that has ended, or has become a member's link. Others are not known here.
+  // Call when a connection has closed or has become a member's link. Unknown links are ignored.
   void remove(const PeerLink& link, int64_t now_ms);
   // Closes those that are older than this.
   void drop_slow(int64_t handshake_max_ms, int64_t now_ms);
   void close_all();
-  // For the session of a connection that asks for TLS, or why it may have none.
+  // The TLS context for a connection that asks for TLS, or the reason why there is none.
   [[nodiscard]] tl::expected<tls::ContextPtr, std::string> context() const;
 
  private:

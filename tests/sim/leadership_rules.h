@@ -18,9 +18,9 @@
 
 namespace topod::sim {
 
-class ReignRules {
+class LeadershipRules {
  public:
-  ReignRules(const Configurations& configurations, const DurableLogs& logs)
+  LeadershipRules(const Configurations& configurations, const DurableLogs& logs)
       : configurations_(configurations), logs_(logs) {}
 
   // After each turn. What was wrong in it, or nothing.

@@ -1,4 +1,4 @@
-#include "tests/sim/reign_rules.h"
+#include "tests/sim/leadership_rules.h"
 
 #include <algorithm>
 #include <utility>
@@ -30,7 +30,7 @@ bool counts_a_change_that_is_cut(const zab::Zab& zab) {
 
 }  // namespace
 
-std::string ReignRules::look_at(const zab::Zab& zab) {
+std::string LeadershipRules::look_at(const zab::Zab& zab) {
   if (has_left_too_early(zab)) {
     return "a leader leaves, but those who stay may not know that its change is committed";
   }
@@ -45,7 +45,7 @@ std::string ReignRules::look_at(const zab::Zab& zab) {
   return {};
 }
 
-bool ReignRules::has_touched_a_guest(const zab::Leader& leader) {
+bool LeadershipRules::has_touched_a_guest(const zab::Leader& leader) {
   std::set<ServerId> guests;
   bool has_touched = false;
   for (const auto& [server, learner] : leader.learners()) {
@@ -60,7 +60,7 @@ bool ReignRules::has_touched_a_guest(const zab::Leader& leader) {
   return has_touched;
 }
 
-bool ReignRules::has_taken_unready_voter(const zab::Zab& zab) {
+bool LeadershipRules::has_taken_unready_voter(const zab::Zab& zab) {
   const bool leads = zab.leading() != nullptr && zab.leading()->established();
   const Epoch epoch = leads ? zab.leading()->epoch() : Epoch{};
   const std::vector<zab::Quorum>& all = zab.membership().in_force().all();
@@ -72,14 +72,14 @@ bool ReignRules::has_taken_unready_voter(const zab::Zab& zab) {
   });
 }
 
-bool ReignRules::has_begun_second_change(const zab::Zab& zab) {
+bool LeadershipRules::has_begun_second_change(const zab::Zab& zab) {
   const bool leads = zab.leading() != nullptr && zab.leading()->established();
   const std::optional<size_t> before = std::exchange(under_way_, std::nullopt);
   if (leads) under_way_ = changes_in_force(zab);
   return leads && before && changes_in_force(zab) > std::max<size_t>(*before, 1);
 }
 
-bool ReignRules::has_left_too_early(const zab::Zab& zab) {
+bool LeadershipRules::has_left_too_early(const zab::Zab& zab) {
   const bool leads = zab.leading() != nullptr && zab.leading()->established();
   const bool has_left = leads && zab.membership().has_left();
   const Zxid left_by = std::exchange(left_by_, has_left ? zab.membership().version() : Zxid{});

@@ -1,4 +1,4 @@
-#include "server/net/peer/strangers.h"
+#include "server/net/peer/pending_handshakes.h"
 
 #include <algorithm>
 #include <chrono>
@@ -17,8 +17,8 @@ std::string without_port(const std::string& address) {
 }
 }  // namespace
 
-void PeerStrangers::add(const std::shared_ptr<PeerLink>& link, int64_t now_ms) {
-  if (links_.size() >= kPeerStrangersMax) make_room(now_ms);
+void PendingHandshakes::add(const std::shared_ptr<PeerLink>& link, int64_t now_ms) {
+  if (links_.size() >= kPendingPeerHandshakesMax) make_room(now_ms);
   links_.push_back(link);
   const int64_t delay_ms = failed_.delay_ms(without_port(link->address()), now_ms);
   if (delay_ms == 0) return link->start();
@@ -29,7 +29,7 @@ void PeerStrangers::add(const std::shared_ptr<PeerLink>& link, int64_t now_ms) {
   });
 }
 
-void PeerStrangers::make_room(int64_t now_ms) {
+void PendingHandshakes::make_room(int64_t now_ms) {
   std::unordered_map<std::string, size_t> counts;
   for (const auto& link : links_) ++counts[without_port(link->address())];
   const auto oldest = std::ranges::max_element(
@@ -39,7 +39,7 @@ void PeerStrangers::make_room(int64_t now_ms) {
   links_.erase(oldest);
 }
 
-void PeerStrangers::remove(const PeerLink& link, int64_t now_ms) {
+void PendingHandshakes::remove(const PeerLink& link, int64_t now_ms) {
   const auto found = std::find_if(links_.begin(), links_.end(),
                                   [&](const auto& stranger) { return stranger.get() == &link; });
   if (found == links_.end()) return;
@@ -47,7 +47,7 @@ void PeerStrangers::remove(const PeerLink& link, int64_t now_ms) {
   links_.erase(found);
 }
 
-void PeerStrangers::drop_slow(int64_t handshake_max_ms, int64_t now_ms) {
+void PendingHandshakes::drop_slow(int64_t handshake_max_ms, int64_t now_ms) {
   std::erase_if(links_, [&](const std::shared_ptr<PeerLink>& stranger) {
     const int64_t patience_ms = stranger->has_requested_join() ? kPeerJoinMs : handshake_max_ms;
     if (now_ms - stranger->began_ms() <= patience_ms) return false;
@@ -57,12 +57,12 @@ void PeerStrangers::drop_slow(int64_t handshake_max_ms, int64_t now_ms) {
   });
 }
 
-void PeerStrangers::close_all() {
+void PendingHandshakes::close_all() {
   for (const auto& stranger : links_) stranger->close();
   links_.clear();
 }
 
-tl::expected<tls::ContextPtr, std::string> PeerStrangers::context() const {
+tl::expected<tls::ContextPtr, std::string> PendingHandshakes::context() const {
   if (!keys_.accepts_tls()) {
     return tl::unexpected(std::string(
         "it asks for TLS, and this server has none for others: set portUnification=true here, or "
@@ -72,7 +72,7 @@ tl::expected<tls::ContextPtr, std::string> PeerStrangers::context() const {
 }
 
 // Only a TLS session costs CPU time.
-void PeerStrangers::note_end(const PeerLink& link, int64_t now_ms) {
+void PendingHandshakes::note_end(const PeerLink& link, int64_t now_ms) {
   if (link.session() == nullptr || link.is_verified()) return;
   failed_.failed(without_port(link.address()), link.session()->handshake_cpu_us(), now_ms);
 }
