@@ -55,7 +55,7 @@ uint64_t LogThread::submit(RecordBatchPtr batch) {
     list.push_back(std::move(batch));
     wake = sleeping_ && records != 0;
   }
-  if (wake) wake_.ring();
+  if (wake) wake_.notify();
   return last;
 }
 
@@ -65,7 +65,7 @@ void LogThread::free_segments(Trim trim) {
     trim.releases |= trim_ && trim_->releases;
     trim_ = trim;
   }
-  wake_.ring();
+  wake_.notify();
 }
 
 void LogThread::stop() {
@@ -73,7 +73,7 @@ void LogThread::stop() {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  wake_.ring();
+  wake_.notify();
   if (thread_.joinable()) thread_.join();
 }
 

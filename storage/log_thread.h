@@ -25,8 +25,8 @@
 #include <vector>
 
 #include "proto/base/error.h"
-#include "storage/doorbell.h"
 #include "storage/log.h"
+#include "storage/wakeup.h"
 
 namespace topod::storage {
 
@@ -107,7 +107,7 @@ class LogThread {
   std::atomic<size_t> queued_bytes_ = 0;
   std::atomic<size_t> room_bytes_ = 0;
 
-  Doorbell wake_;
+  Wakeup wake_;
 
   // Shared, under the mutex.
   std::mutex mutex_;

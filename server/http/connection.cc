@@ -23,7 +23,7 @@ Connection::Connection(Port& port, asio::ip::tcp::socket socket, std::string pee
       timer_(socket_.get_executor()) {}
 
 void Connection::start() {
-  close_unless_within(port_.patience().first);
+  close_unless_within(port_.timeouts().first);
   read();
 }
 
@@ -106,7 +106,7 @@ void Connection::send(std::string bytes) {
     if (!keeps_connection_ && !more_) session_->close();
     output_ = std::exchange(session_->output(), {});
   }
-  close_unless_within(port_.patience().silence);
+  close_unless_within(port_.timeouts().silence);
   write();
 }
 
@@ -133,7 +133,7 @@ void Connection::written() {
   }
   if (state_ == State::kSending) {
     state_ = State::kReading;
-    close_unless_within(port_.patience().next);
+    close_unless_within(port_.timeouts().next);
   }
   take_request();
 }
@@ -142,7 +142,7 @@ void Connection::end() {
   state_ = State::kEnding;
   asio::error_code ignored;
   socket_.shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
-  close_unless_within(port_.patience().end);
+  close_unless_within(port_.timeouts().end);
   read();
 }
 
@@ -163,7 +163,7 @@ void Connection::time_is_over() {
       (unsent > 0 || written_ < output_.size())) {
     const size_t taken = written_ - static_cast<size_t>(unsent);
     if (std::exchange(taken_, taken) != taken) {
-      return close_unless_within(port_.patience().silence);
+      return close_unless_within(port_.timeouts().silence);
     }
     // The kernel would otherwise keep it for minutes.
     asio::error_code ignored;

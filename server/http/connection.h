@@ -26,7 +26,7 @@ namespace topod::http {
 
 class Port;
 
-struct Patience {
+struct Timeouts {
   std::chrono::milliseconds first{10'000};    // for the first request, with the handshake before it
   std::chrono::milliseconds next{75'000};     // for the next one: scrapes come every minute
   std::chrono::milliseconds silence{10'000};  // with who has an answer to take and takes nothing

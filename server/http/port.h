@@ -32,7 +32,7 @@ struct Service {
   std::shared_ptr<tls::PortKeys> keys = nullptr;  // null: TLS is not spoken
   bool needs_tls = false;                         // else plain requests are answered, too
   bool needs_certificate = false;                 // or a token, if there are any
-  Patience patience = {};
+  Timeouts timeouts = {};
   size_t body_bytes_max = 0;  // of POST; 0: only GET and HEAD are served
 };
 
@@ -53,7 +53,7 @@ class Port {
   // For the next piece of an answer that goes on.
   void ask_more(std::shared_ptr<Connection> who, decltype(Answer::more) more);
   void closed(const Connection& connection);
-  [[nodiscard]] const Patience& patience() const { return service_.patience; }
+  [[nodiscard]] const Timeouts& timeouts() const { return service_.timeouts; }
   [[nodiscard]] size_t body_bytes_max() const { return service_.body_bytes_max; }
   // For one more session; null: the port does not speak TLS.
   [[nodiscard]] tls::ContextPtr tls_context() const;

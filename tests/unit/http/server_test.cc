@@ -208,7 +208,7 @@ Answer long_answer(const Request&) { return {.body = std::string(50'000'000, 'x'
 
 TEST_F(HttpServerTest, WhoTakesNothingOfHisAnswerIsCutOff) {
   const uint16_t port =
-      serve(server_, {.handler = long_answer, .patience = {.silence = milliseconds(20)}});
+      serve(server_, {.handler = long_answer, .timeouts = {.silence = milliseconds(20)}});
   Client client(port);
   client.send(kAsk);
   asio::error_code error;
@@ -220,7 +220,7 @@ TEST_F(HttpServerTest, WhoTakesNothingOfHisAnswerIsCutOff) {
 // the one holds up the other.
 TEST_F(HttpServerTest, WhoTakesHisAnswerSlowlyGetsAllOfIt) {
   constexpr milliseconds kSilence(200);
-  const uint16_t port = serve(server_, {.handler = long_answer, .patience = {.silence = kSilence}});
+  const uint16_t port = serve(server_, {.handler = long_answer, .timeouts = {.silence = kSilence}});
   Client client(port);
   std::string piece(200'000, '\0');
   // The kernel doubles it. Each piece empties it, which the server notices.
@@ -247,7 +247,7 @@ TEST_F(HttpServerTest, WhoTakesHisAnswerSlowlyGetsAllOfIt) {
 }
 
 TEST_F(HttpServerTest, WhoNeverFinishesHisRequestIsCutOff) {
-  const uint16_t port = serve(server_, {.handler = echo, .patience = {.first = milliseconds(20)}});
+  const uint16_t port = serve(server_, {.handler = echo, .timeouts = {.first = milliseconds(20)}});
   Client client(port);
   client.send("GET / HT");
   EXPECT_EQ(client.rest(), "");
