@@ -17,7 +17,7 @@ subdir('net')
 
 topod = executable('topod',
   'main.cc',
-  'app/certificate_ends.cc',
+  'app/certificate_expiry.cc',
   'app/client_access.cc',
   'app/config_reader.cc',
   'app/ensemble_log.cc',

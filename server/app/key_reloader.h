@@ -12,7 +12,7 @@
 
 #include <asio/io_context.hpp>
 
-#include "server/app/certificate_ends.h"
+#include "server/app/certificate_expiry.h"
 #include "server/tls/port_keys.h"
 
 namespace topod::server {
@@ -20,7 +20,7 @@ namespace topod::server {
 class KeyReloader {
  public:
   // `ends` is told when a port's certificates expire, and whether its files are usable.
-  KeyReloader(asio::io_context& loop, CertificateEnds& ends) : loop_(loop), ends_(ends) {}
+  KeyReloader(asio::io_context& loop, CertificateExpiry& ends) : loop_(loop), ends_(ends) {}
   ~KeyReloader() { stop(); }
   KeyReloader(const KeyReloader&) = delete;
   KeyReloader& operator=(const KeyReloader&) = delete;
@@ -49,7 +49,7 @@ class KeyReloader {
   void looked(Port& port, const Look& look);
 
   asio::io_context& loop_;
-  CertificateEnds& ends_;
+  CertificateExpiry& ends_;
   std::vector<Port> ports_;
   std::thread thread_;
   std::mutex mutex_;  // of what follows

@@ -243,7 +243,7 @@ void Server::wire_components(recovery::OpenedData data) {
                                      .start = loaded_},
       *replica_, *listener_, *log_, *tree_, clock_);
   ensemble_log_.emplace(*replica_, *administration_, service_manager_);
-  administration_->set_certificates(certificate_ends_.stats());
+  administration_->set_certificates(certificate_expiry_.stats());
   loop_->set_administrator(*administration_);
   // Before etcd's clients can write, they are served only where they are asked for.
   if (config_.etcd_port >= 0 || config::feature_level(config_) >= state::kEtcdLevel) {
@@ -390,11 +390,11 @@ void Server::follow_clients() {
 void Server::note_certificates() {
   const int64_t now_s = clock_.now().wall_ms / 1'000;
   access_.tick(now_s);
-  if (client_keys_) certificate_ends_.set_rotation("client", client_keys_->rotation());
+  if (client_keys_) certificate_expiry_.set_rotation("client", client_keys_->rotation());
   const auto peers = links_.keys_expiry();
-  if (peers) certificate_ends_.note("quorum", *peers, now_s);
+  if (peers) certificate_expiry_.note("quorum", *peers, now_s);
   for (const auto& [port, keys] : monitoring_.keys()) {
-    certificate_ends_.note(port, keys->expiry(), now_s);
+    certificate_expiry_.note(port, keys->expiry(), now_s);
   }
 }
 

@@ -90,8 +90,8 @@ class Server {
   uint64_t open_files_max_ = 0;
 
   ConfigReader config_reader_;
-  CertificateEnds certificate_ends_;
-  KeyReloader keys_{io_, certificate_ends_};
+  CertificateExpiry certificate_expiry_;
+  KeyReloader keys_{io_, certificate_expiry_};
   std::shared_ptr<tls::PortKeys> client_keys_;  // null: no client speaks TLS
   ClientAccess access_{config_};
   std::unique_ptr<net::ClientListener> listener_;

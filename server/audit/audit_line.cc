@@ -20,8 +20,9 @@ constexpr std::string_view kMulti = "multiOperation";
 constexpr std::string_view kSessionEnd = "ephemeralZNodeDeletionOnSessionCloseOrExpire";
 constexpr std::string_view kLogin = "authentication";
 
-std::string_view operation_of(const replica::Audited& record, const replica::Audited::Item& item) {
-  if (record.kind == replica::Audited::Kind::kSessionEnd) return kSessionEnd;
+std::string_view operation_of(const replica::AuditEvent& record,
+                              const replica::AuditEvent::Item& item) {
+  if (record.kind == replica::AuditEvent::Kind::kSessionEnd) return kSessionEnd;
   switch (item.op) {
     case OpCode::kCreate:
     case OpCode::kCreate2:
@@ -32,7 +33,7 @@ std::string_view operation_of(const replica::Audited& record, const replica::Aud
   }
 }
 
-std::string_view type_of(const replica::Audited::Item& item) {
+std::string_view type_of(const replica::AuditEvent::Item& item) {
   constexpr std::array<std::string_view, 7> kNames = {
       "persistent", "ephemeral",           "persistent_sequential",         "ephemeral_sequential",
       "container",  "persistent_with_ttl", "persistent_sequential_with_ttl"};
@@ -66,7 +67,7 @@ std::string text_of(const state::Acl& acl) {
   return text;
 }
 
-std::string address_of(const replica::Audited& record) {
+std::string address_of(const replica::AuditEvent& record) {
   for (const state::AuthId& id : record.ids) {
     if (id.scheme == state::kSchemeIp) return id.id;
   }
@@ -114,7 +115,7 @@ class ApacheLine {
   bool has_field_ = false;
 };
 
-std::string users_of(const replica::Audited& record) {
+std::string users_of(const replica::AuditEvent& record) {
   std::string users;
   for (const state::AuthId& id : record.ids) {
     if (id.scheme == state::kSchemeSuper) continue;  // it has no name
@@ -124,7 +125,7 @@ std::string users_of(const replica::Audited& record) {
   return users;
 }
 
-void write_apache(const replica::Audited& record, const replica::Audited::Item& item,
+void write_apache(const replica::AuditEvent& record, const replica::AuditEvent::Item& item,
                   std::string_view operation, int64_t wall_ms, std::string& out) {
   ApacheLine line(wall_ms, out);
   line.add("session", system::hex(record.session.value()));
@@ -159,7 +160,7 @@ void end_json(const nlohmann::ordered_json& json, std::string& out) {
   out += '\n';
 }
 
-void write_json(const replica::Audited& record, const replica::Audited::Item& item,
+void write_json(const replica::AuditEvent& record, const replica::AuditEvent::Item& item,
                 std::string_view operation, int64_t wall_ms, ServerId server, std::string& out) {
   nlohmann::ordered_json json = begin_json(wall_ms, server);
   json["session"] = system::hex(record.session.value());
@@ -181,21 +182,22 @@ void write_json(const replica::Audited& record, const replica::Audited::Item& it
 
 }  // namespace
 
-void write_lines(const replica::Audited& record, int64_t wall_ms, ServerId server,
+void write_lines(const replica::AuditEvent& record, int64_t wall_ms, ServerId server,
                  config::AuditFormat format, std::string& out) {
-  const auto write = [&](const replica::Audited::Item& item, std::string_view operation) {
+  const auto write = [&](const replica::AuditEvent::Item& item, std::string_view operation) {
     if (format == config::AuditFormat::kJson) {
       write_json(record, item, operation, wall_ms, server, out);
     } else {
       write_apache(record, item, operation, wall_ms, out);
     }
   };
-  if (record.kind == replica::Audited::Kind::kLogin) {
+  if (record.kind == replica::AuditEvent::Kind::kLogin) {
     write({}, kLogin);
   } else if (record.items.empty() && record.error != ErrorCode::kOk) {
     write({}, kMulti);
   }
-  for (const replica::Audited::Item& item : record.items) write(item, operation_of(record, item));
+  for (const replica::AuditEvent::Item& item : record.items)
+    write(item, operation_of(record, item));
 }
 
 void write_server_line(std::string_view operation, int64_t wall_ms, ServerId server,

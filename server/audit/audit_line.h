@@ -7,12 +7,12 @@
 
 #include "proto/ids.h"
 #include "server/config/config.h"
-#include "server/replica/audited.h"
+#include "server/replica/audit_event.h"
 
 namespace topod::audit {
 
 // Appends the lines to `out`, each with its end. `wall_ms`: when it happened.
-void write_lines(const replica::Audited& record, int64_t wall_ms, ServerId server,
+void write_lines(const replica::AuditEvent& record, int64_t wall_ms, ServerId server,
                  config::AuditFormat format, std::string& out);
 
 // This server has started or stopped; `operation` is serverStart or serverStop.

@@ -51,10 +51,10 @@ Result<> AuditLog::open_file() {
   return {};
 }
 
-void AuditLog::audited(std::vector<replica::Audited>& records, int64_t wall_ms) {
+void AuditLog::audited(std::vector<replica::AuditEvent>& records, int64_t wall_ms) {
   {
     const std::lock_guard lock(mutex_);
-    for (replica::Audited& record : records) {
+    for (replica::AuditEvent& record : records) {
       if (waiting_changes_ < kWaitingMax) {
         waiting_changes_ += std::max<size_t>(record.items.size(), 1);
         waiting_.push_back({std::move(record), wall_ms, {}});

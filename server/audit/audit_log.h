@@ -32,13 +32,13 @@ class AuditLog final : public loop::Auditor {
   AuditLog(const AuditLog&) = delete;
   AuditLog& operator=(const AuditLog&) = delete;
 
-  void audited(std::vector<replica::Audited>& records, int64_t wall_ms) override;
+  void audited(std::vector<replica::AuditEvent>& records, int64_t wall_ms) override;
   // serverStart or serverStop.
   void note_server(std::string_view operation, int64_t wall_ms);
 
  private:
   struct Waiting {
-    replica::Audited record;
+    replica::AuditEvent record;
     int64_t wall_ms = 0;
     std::string_view server_operation;  // instead of a record
   };

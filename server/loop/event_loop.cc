@@ -290,8 +290,8 @@ void EventLoop::audit(replica::Output& output) {
     const bool is_new_super =
         connection->is_super && audited_supers_.insert(client.connection).second;
     if (!is_refused && !is_new_super) continue;
-    replica::Audited login;
-    login.kind = replica::Audited::Kind::kLogin;
+    replica::AuditEvent login;
+    login.kind = replica::AuditEvent::Kind::kLogin;
     login.session = connection->shown_session();
     login.ids = connection->ids;
     login.error = is_refused ? ErrorCode::kAuthFailed : ErrorCode::kOk;

@@ -189,7 +189,7 @@ class Auditor {
  public:
   virtual ~Auditor() = default;
   // Takes the records and leaves none.
-  virtual void audited(std::vector<replica::Audited>& records, int64_t wall_ms) = 0;
+  virtual void audited(std::vector<replica::AuditEvent>& records, int64_t wall_ms) = 0;
 };
 
 // A checkpoint that is on disk.

@@ -23,7 +23,7 @@ LogAdapter::LogAdapter(asio::io_context& io, std::unique_ptr<storage::Log> log, 
     : io_(io),
       events_(std::move(events)),
       warning_ms_(warning_ms),
-      book_(*log),
+      index_(*log),
       history_(storage::HistoryReader(log->file_system(), log->dir(), log->identity()),
                [this](const storage::HistoryRequest& request, storage::HistoryAnswer answer) {
                  asio::post(io_, [this, request, found = std::move(answer)]() mutable {
@@ -45,22 +45,22 @@ LogAdapter::LogAdapter(asio::io_context& io, std::unique_ptr<storage::Log> log, 
 void LogAdapter::add(const zab::Append& record) {
   if (!batch_) batch_ = thread_->make_batch();
   batch_->add(record.kind, record.zxid, record.number, record.payload);
-  book_.add(record);
+  index_.add(record);
 }
 
 void LogAdapter::submit() {
   if (!batch_) return;
   thread_->submit(std::move(batch_));
-  book_.submit();
+  index_.submit();
 }
 
 void LogAdapter::read_history(const zab::HistoryRead& read) {
-  history_.submit(book_.request(read));
+  history_.submit(index_.request(read));
 }
 
 void LogAdapter::history_read(const storage::HistoryRequest& request,
                               storage::HistoryAnswer& answer) {
-  auto entries = book_.take(request, answer, system::monotonic_ms());
+  auto entries = index_.take(request, answer, system::monotonic_ms());
   const bool gone = entries.empty();
   if (gone) {
     system::log_info("log", "a peer needs more history than the log still holds",
@@ -70,11 +70,11 @@ void LogAdapter::history_read(const storage::HistoryRequest& request,
 }
 
 void LogAdapter::trim(storage::LogPosition keep) {
-  thread_->trim(book_.needed_from(keep, system::monotonic_ms()));
+  thread_->trim(index_.needed_from(keep, system::monotonic_ms()));
 }
 
 void LogAdapter::release(storage::LogPosition keep) {
-  thread_->release(book_.needed_from(keep, system::monotonic_ms()));
+  thread_->release(index_.needed_from(keep, system::monotonic_ms()));
 }
 
 zab::DiskSpace LogAdapter::disk_space() const {
@@ -85,7 +85,7 @@ zab::DiskSpace LogAdapter::disk_space() const {
   return room < taken + kReserveBytes ? zab::DiskSpace::kReserve : zab::DiskSpace::kEnough;
 }
 
-void LogAdapter::end_hold(LinkId link) { book_.end_hold(link, system::monotonic_ms()); }
+void LogAdapter::end_hold(LinkId link) { index_.end_hold(link, system::monotonic_ms()); }
 
 void LogAdapter::stop() {
   history_.stop();
@@ -100,7 +100,7 @@ void LogAdapter::durable(const storage::LogDurable& durable) {
   flushes_.duration_us.add(durable.flush_ns / 1000);
   flushes_.records.add(static_cast<int64_t>(durable.records));
   flushes_.bytes.add(static_cast<int64_t>(durable.bytes));
-  book_.durable(durable.last_sequence, durable.end);
+  index_.durable(durable.last_sequence, durable.end);
   if (durable.flush_ns / 1'000'000 > warning_ms_) {
     system::log(system::Event::kFlushSlow, system::LogLevel::kWarn, "log",
                 "a flush took long; is the disk shared or slow?",

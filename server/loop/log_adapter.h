@@ -11,7 +11,7 @@
 #include <asio/io_context.hpp>
 
 #include "server/loop/interfaces.h"
-#include "server/loop/log_book.h"
+#include "server/loop/log_index.h"
 #include "server/loop/loop_inbox.h"
 #include "server/zab/disk_space.h"
 #include "server/zab/history.h"
@@ -43,10 +43,10 @@ class LogAdapter final : public LogStore {
   [[nodiscard]] size_t queued_bytes() const override { return thread_->queued_bytes(); }
   [[nodiscard]] FlushStats flushes() const override { return flushes_; }
 
-  // The next two as LogBook.
-  void start_positions(storage::LogPosition from) { book_.start_positions(from); }
+  // The next two as LogIndex.
+  void start_positions(storage::LogPosition from) { index_.start_positions(from); }
   [[nodiscard]] storage::LogPosition restart_position(Zxid applied) {
-    return book_.restart_position(applied);
+    return index_.restart_position(applied);
   }
   // A restart needs the log only from here on.
   void trim(storage::LogPosition keep);
@@ -55,10 +55,10 @@ class LogAdapter final : public LogStore {
   // The disk has no space for the next segment.
   [[nodiscard]] bool is_full() const { return is_full_; }
   [[nodiscard]] zab::DiskSpace disk_space() const;
-  // The next three as LogBook.
-  void hold(LinkId link, storage::LogPosition from) { book_.hold(link, from); }
+  // The next three as LogIndex.
+  void hold(LinkId link, storage::LogPosition from) { index_.hold(link, from); }
   void end_hold(LinkId link);
-  [[nodiscard]] uint64_t logged_generation() const { return book_.logged_generation(); }
+  [[nodiscard]] uint64_t logged_generation() const { return index_.logged_generation(); }
   // Everything submitted becomes durable, the threads end.
   void stop();
 
@@ -74,7 +74,7 @@ class LogAdapter final : public LogStore {
                                         [this](const storage::LogDurable& done) { durable(done); }};
   storage::RecordBatchPtr batch_;
   bool is_full_ = false;
-  LogBook book_;
+  LogIndex index_;
   storage::HistoryThread history_;
   std::unique_ptr<storage::LogThread> thread_;  // last: its callbacks use the rest
 };

@@ -18,7 +18,8 @@ Connection* after(const std::map<ConnectionId, Connection*>& connections, Connec
   return next == connections.end() ? nullptr : next->second;
 }
 
-void keep_greater(Census::Peak& peak, const replica::Usage::Peak& other, const std::string& who) {
+void keep_greater(ClientUsage::Peak& peak, const replica::Usage::Peak& other,
+                  const std::string& who) {
   if (other.value > peak.value) peak = {other.value, other.op, who};
 }
 
@@ -42,13 +43,14 @@ void Meters::name(const Connection& connection) {
 void Meters::take_usage(Connection& connection) {
   name(connection);
   const replica::Usage usage = std::exchange(connection.usage, {});
-  auto& sketches = census_.sketches;
-  sketches[Census::kRequests].add(who_, usage.requests, usage.mostly);
-  sketches[Census::kBytes].add(who_, usage.bytes_in + usage.bytes_out);
-  sketches[Census::kNew].add(who_, usage.has_begun ? 1 : 0);
-  sketches[Census::kZnodes].add(who_, static_cast<uint64_t>(std::max<int64_t>(usage.znodes, 0)));
-  keep_greater(census_.slowest_us, usage.slowest_us, who_);
-  keep_greater(census_.largest_bytes, usage.largest_bytes, who_);
+  auto& sketches = client_usage_.sketches;
+  sketches[ClientUsage::kRequests].add(who_, usage.requests, usage.mostly);
+  sketches[ClientUsage::kBytes].add(who_, usage.bytes_in + usage.bytes_out);
+  sketches[ClientUsage::kNew].add(who_, usage.has_begun ? 1 : 0);
+  sketches[ClientUsage::kZnodes].add(who_,
+                                     static_cast<uint64_t>(std::max<int64_t>(usage.znodes, 0)));
+  keep_greater(client_usage_.slowest_us, usage.slowest_us, who_);
+  keep_greater(client_usage_.largest_bytes, usage.largest_bytes, who_);
   load_.used(connection.id, usage.requests, usage.bytes_in);
 }
 
@@ -60,7 +62,7 @@ void Meters::client_closes(ConnectionId id) {
     take_usage(connection);
     // Whoever expires that session does not know whose it was.
     const bool leaves = connection.phase == Connection::Phase::kLive && !connection.close_requested;
-    if (leaves) census_.sketches[Census::kLeft].add(who_, 1);
+    if (leaves) client_usage_.sketches[ClientUsage::kLeft].add(who_, 1);
   }
   load_.closed(id);
 }
@@ -75,13 +77,13 @@ bool Meters::visit_next() {
   visited_ = connection->id;
   ++visits_;
   take_usage(*connection);
-  auto& sketches = census_.sketches;
-  sketches[Census::kWatches].add(who_, connection == of_etcd
-                                           ? replica_.etcd().watches().count_of(visited_)
-                                           : replica_.clients().watches().count_of(visited_));
+  auto& sketches = client_usage_.sketches;
+  sketches[ClientUsage::kWatches].add(who_, connection == of_etcd
+                                                ? replica_.etcd().watches().count_of(visited_)
+                                                : replica_.clients().watches().count_of(visited_));
   if (connection->phase != Connection::Phase::kLive) return true;
-  sketches[Census::kSessions].add(who_, 1, connection->shown_session().value());
-  sketches[Census::kLocks].add(who_, locks_.held_by(connection->session));
+  sketches[ClientUsage::kSessions].add(who_, 1, connection->shown_session().value());
+  sketches[ClientUsage::kLocks].add(who_, locks_.held_by(connection->session));
   return true;
 }
 
@@ -92,16 +94,16 @@ void Meters::resume_sampling(int64_t left_ms) {
   }
 }
 
-Census Meters::end_look() {
+ClientUsage Meters::end_look() {
   while (visit_next()) {
   }
   visited_ = {};
   visits_ = 0;
   load_.take_paths([this](std::string_view path, uint64_t requests, uint64_t bytes) {
-    census_.path_requests.add(path, requests);
-    census_.path_bytes.add(path, bytes);
+    client_usage_.path_requests.add(path, requests);
+    client_usage_.path_bytes.add(path, bytes);
   });
-  return std::exchange(census_, {});
+  return std::exchange(client_usage_, {});
 }
 
 }  // namespace topod::monitor

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "server/loop/interfaces.h"
-#include "server/monitor/census.h"
+#include "server/monitor/client_usage.h"
 #include "server/monitor/load_meter.h"
 #include "server/monitor/lock_tracker.h"
 #include "server/replica/replica.h"
@@ -29,7 +29,7 @@ class Meters final : public loop::Observer {
     load_.opened(id, address, now_ms);
   }
   void client_refused(std::string_view address) override {
-    census_.sketches[Census::kRefused].add(address, 1);
+    client_usage_.sketches[ClientUsage::kRefused].add(address, 1);
   }
   uint32_t client_frame(std::string_view frame, int64_t answer_bytes, int64_t now_ms) override {
     load_.request(frame, now_ms, answer_bytes);
@@ -49,7 +49,7 @@ class Meters final : public loop::Observer {
   // and no turn is long.
   void resume_sampling(int64_t left_ms);
   // Visits the rest, and begins the next look.
-  [[nodiscard]] Census end_look();
+  [[nodiscard]] ClientUsage end_look();
 
   [[nodiscard]] const LoadMeter& load() const { return load_; }
   [[nodiscard]] const LockTracker& locks() const { return locks_; }
@@ -63,7 +63,7 @@ class Meters final : public loop::Observer {
   const replica::Replica& replica_;
   LoadMeter load_;
   LockTracker locks_;
-  Census census_;
+  ClientUsage client_usage_;
   ConnectionId visited_;  // the last one; those of both protocols are numbered together
   size_t visits_ = 0;
   std::string who_;  // of the connection at hand

@@ -82,8 +82,9 @@ void put_ensemble(Json& line, const Stats& stats) {
   put(line, "lag", lag);
 }
 
-void put_requests(Json& line, const Stats& before, const Census& census, const Stats& now) {
-  put(line, "requests", census.total(Census::kRequests));
+void put_requests(Json& line, const Stats& before, const ClientUsage& client_usage,
+                  const Stats& now) {
+  put(line, "requests", client_usage.total(ClientUsage::kRequests));
   put(line, "errors", errors_of(now) - errors_of(before));
   put(line, "read", latencies_us(now, state::is_read), latencies_us(before, state::is_read));
   put(line, "write", writes_us(now), writes_us(before));
@@ -103,22 +104,23 @@ void put_disk(Json& line, const Stats& before, const Reading& now) {
   if (now.stats.disk_space != zab::DiskSpace::kEnough) line["full"] = true;
 }
 
-void put_numbers(Json& line, const Stats& before, const Census& census, const Stats& now) {
+void put_numbers(Json& line, const Stats& before, const ClientUsage& client_usage,
+                 const Stats& now) {
   put(line, "connections", now.connections);
   put(line, "sessions", now.sessions + now.local_sessions);
-  put(line, "watches", census.total(Census::kWatches));
+  put(line, "watches", client_usage.total(ClientUsage::kWatches));
   put(line, "znodes", now.znodes);
   put(line, "dataBytes", now.data_bytes);
-  put(line, "new", census.total(Census::kNew));
-  put(line, "left", census.total(Census::kLeft));
-  put(line, "added", census.total(Census::kZnodes));
+  put(line, "new", client_usage.total(ClientUsage::kNew));
+  put(line, "left", client_usage.total(ClientUsage::kLeft));
+  put(line, "added", client_usage.total(ClientUsage::kZnodes));
   put(line, "expired", now.requests.sessions_expired - before.requests.sessions_expired);
 }
 
 }  // namespace
 
 void Period::add(const Period& later) {
-  census.add(later.census);
+  client_usage.add(later.client_usage);
   busy_us += later.busy_us;
   longest_turn_us = std::max(longest_turn_us, later.longest_turn_us);
   leaderless_us += later.leaderless_us;
@@ -130,16 +132,16 @@ Json json_of(const Reading& before, const Period& period, const Reading& now, si
   Json line = {{"t", began.wall_ms}, {"s", static_cast<double>(whole_ms(lasts_us)) / 1'000}};
   put_ensemble(line, now.stats);
   put(line, "noLeaderMs", whole_ms(period.leaderless_us));
-  put_requests(line, before.stats, period.census, now.stats);
+  put_requests(line, before.stats, period.client_usage, now.stats);
   put_disk(line, before.stats, now);
-  put_numbers(line, before.stats, period.census, now.stats);
+  put_numbers(line, before.stats, period.client_usage, now.stats);
   auto refused_before = refusals_of(before);
   for (const auto& [why, count] : refusals_of(now)) {
     if (count > refused_before[why]) line["refused"][why] = count - refused_before[why];
   }
   put(line, "busy", std::min<int64_t>(100 * period.busy_us / lasts_us, 100));
   put(line, "turnMs", whole_ms(period.longest_turn_us));
-  period.census.write(clients, line);
+  period.client_usage.write(clients, line);
   return line;
 }
 

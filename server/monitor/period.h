@@ -8,7 +8,7 @@
 #include <string>
 
 #include "server/admin/stats.h"
-#include "server/monitor/census.h"
+#include "server/monitor/client_usage.h"
 #include "server/record/record.h"
 
 namespace topod::monitor {
@@ -22,7 +22,7 @@ struct Reading {
 
 // What only the time between two readings tells.
 struct Period {
-  Census census;
+  ClientUsage client_usage;
   int64_t busy_us = 0;  // in turns of the loop
   int64_t longest_turn_us = 0;
   int64_t leaderless_us = 0;

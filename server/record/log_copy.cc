@@ -36,7 +36,7 @@ std::string_view id_of(Event event) {
     case Event::kDiskSpace: return "disk.space";
     case Event::kDamage: return "damage";
     case Event::kDiverged: return "diverged";
-    case Event::kCertificateEnds: return "certificate.ends";
+    case Event::kCertificateExpires: return "certificate.ends";
     case Event::kKeysRenewed: return "keys.renewed";
     case Event::kConfigRead: return "config.read";
     case Event::kMembersChanged: return "members.changed";

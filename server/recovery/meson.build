@@ -1,6 +1,7 @@
 # From a disk to a running replica.
 recovery_lib = static_library('recovery',
   'feature_level.cc',
+  'forced_recovery.cc',
   'listed_members.cc',
   'log_place.cc',
   'lost_data.cc',
@@ -14,7 +15,6 @@ recovery_lib = static_library('recovery',
   'state_rows.cc',
   'stopped_tree.cc',
   'stored_tree.cc',
-  'survivor.cc',
   include_directories : root_include,
   implicit_include_directories : false,
   dependencies : [replica_dep, storage_dep, config_dep, system_dep])

@@ -1,6 +1,6 @@
 # Agreement and state together, and the clients of one server.
 replica_lib = static_library('replica',
-  'audited.cc',
+  'audit_event.cc',
   'client_bytes.cc',
   'connection.cc',
   'forwarding.cc',

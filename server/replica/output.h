@@ -11,7 +11,7 @@
 
 #include "proto/codes.h"
 #include "proto/ids.h"
-#include "server/replica/audited.h"
+#include "server/replica/audit_event.h"
 #include "server/replica/client_bytes.h"
 #include "server/replica/etcd/calls.h"
 #include "server/replica/login.h"
@@ -63,7 +63,7 @@ struct ExpiredSession {
 };
 
 struct Output : zab::Output {
-  std::vector<Audited> audited;       // where `ReplicaConfig::audits` asks for it
+  std::vector<AuditEvent> audited;    // where `ReplicaConfig::audits` asks for it
   std::vector<ClientOutput> clients;  // each connection at most once
   std::vector<ExpiredSession> expired;
   std::vector<LoginStep> logins;

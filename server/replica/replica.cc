@@ -399,7 +399,7 @@ void Replica::audit(Zxid zxid) {
   if (effects_.ignored) return;
   if (parsed_.has_write()) {
     if (!forwarding_.is_ours(parsed_.origin())) return;
-    Audited& record = output_.audited.emplace_back(audited_change(parsed_, zxid, effects_));
+    AuditEvent& record = output_.audited.emplace_back(audited_change(parsed_, zxid, effects_));
     const Connection* asker = clients_.find(ConnectionId(parsed_.write().connection()));
     if (asker != nullptr) record.session = asker->shown_session();
     return;

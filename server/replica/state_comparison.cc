@@ -35,15 +35,15 @@ std::string StateComparison::heard(ServerId server, const peer::Digest& digest) 
 
 std::string StateComparison::compare(ServerId server, Zxid zxid, const state::Digest& digest) {
   if (zab_.leading() == nullptr || !zab_.leading()->established()) return {};
-  const DigestBook::Verdict verdict =
-      book_.note(server, zxid, digest, zab_.membership().in_force(),
-                 [&](ServerId voter) { return voter == config_.self || zab_.is_linked(voter); });
+  const DigestTable::Verdict verdict =
+      table_.note(server, zxid, digest, zab_.membership().in_force(),
+                  [&](ServerId voter) { return voter == config_.self || zab_.is_linked(voter); });
   if (verdict.is_open && zxid > open_question_) {
     open_question_ = zxid;
     note_mismatch("at " + text_of(zxid) + " no majority of the servers is in the same state");
   }
   for (const ServerId differs : verdict.differ) {
-    book_.forget(differs);
+    table_.forget(differs);
     if (differs == config_.self) return "the majority has another digest at " + text_of(zxid);
     note_mismatch("server " + std::to_string(differs.value()) +
                   " has another digest than the majority at " + text_of(zxid));
@@ -66,7 +66,7 @@ void StateComparison::note_mismatch(std::string what, bool drops_commits) {
 }
 
 void StateComparison::leader_lost() {
-  book_.clear();
+  table_.clear();
   unreported_.reset();
 }
 

@@ -10,7 +10,7 @@
 #include "proto/ids.h"
 #include "proto/peer.pb.h"
 #include "server/replica/config.h"
-#include "server/replica/digest_book.h"
+#include "server/replica/digest_table.h"
 #include "server/state/digest.h"
 #include "server/zab/zab.h"
 
@@ -40,7 +40,7 @@ class StateComparison {
   [[nodiscard]] static std::string reason_of(const peer::Diverged& told);
 
   void note_mismatch(std::string what, bool drops_commits = false);
-  void peer_gone(ServerId server) { book_.forget(server); }
+  void peer_gone(ServerId server) { table_.forget(server); }
   void leader_lost();
   void state_replaced() { samples_.clear(); }
   // Following: tells the leader the last digest.
@@ -58,7 +58,7 @@ class StateComparison {
   zab::Zab& zab_;
   std::deque<Sample> samples_;
   std::optional<peer::Digest> unreported_;  // following
-  DigestBook book_;                         // leading
+  DigestTable table_;                       // leading
   Zxid open_question_;  // leading: the last zxid at which no majority had the same digest
   Mismatches mismatches_;
 };

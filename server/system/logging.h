@@ -62,7 +62,7 @@ enum class Event : uint8_t {
   kDiskSpace,
   kDamage,
   kDiverged,
-  kCertificateEnds,
+  kCertificateExpires,
   kKeysRenewed,
   kConfigRead,
   kMembersChanged,

@@ -25,8 +25,8 @@ LogStore::LogStore(World& world, storage::SimulatedFileSystem& disk, storage::Lo
       batch_records_(batch_records),
       events_(std::move(events)),
       reader_(disk, log.dir(), log.identity()),
-      book_(log) {
-  book_.start_positions(from);
+      index_(log) {
+  index_.start_positions(from);
 }
 
 World::Action LogStore::alive(std::function<void()> action) {
@@ -37,13 +37,13 @@ World::Action LogStore::alive(std::function<void()> action) {
 
 void LogStore::add(const zab::Append& record) {
   events_.added(record);
-  book_.add(record);
+  index_.add(record);
   queue_.push_back({record.kind, record.zxid, record.number, std::string(record.payload)});
   queued_bytes_ += storage::kRecordHeaderBytes + record.payload.size();
 }
 
 void LogStore::submit() {
-  book_.submit();
+  index_.submit();
   submitted_ = queue_.size();
   if (!flushing_) begin_flush();
 }
@@ -88,7 +88,7 @@ void LogStore::end_flush() {
   if (!end) return fail(end.error());
   durable_ += batch_.records();
   queued_bytes_ -= piece.size();
-  book_.durable(durable_, *end);
+  index_.durable(durable_, *end);
   batch_.clear();
   flushing_ = false;
   if (log_.preparation_is_late()) static_cast<void>(prepare());
@@ -145,9 +145,9 @@ void LogStore::seal_when_idle() {
 
 void LogStore::read_history(const zab::HistoryRead& read) {
   const int64_t duration_us = world_.random().skewed(100, 20 * kMillisecond);
-  world_.after(duration_us, alive([this, request = book_.request(read)] {
+  world_.after(duration_us, alive([this, request = index_.request(read)] {
                  storage::HistoryAnswer answer = reader_.read(request);
-                 auto entries = book_.take(request, answer, now_ms());
+                 auto entries = index_.take(request, answer, now_ms());
                  const bool gone = entries.empty();
                  events_.history(request.link, std::move(entries), gone);
                }));
@@ -155,7 +155,7 @@ void LogStore::read_history(const zab::HistoryRead& read) {
 
 void LogStore::trim(storage::LogPosition keep) {
   if (failed_) return;
-  const auto trimmed = log_.trim(book_.needed_from(keep, now_ms()));
+  const auto trimmed = log_.trim(index_.needed_from(keep, now_ms()));
   if (!trimmed) fail(trimmed.error());
 }
 

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "server/loop/interfaces.h"
-#include "server/loop/log_book.h"
+#include "server/loop/log_index.h"
 #include "server/zab/history.h"
 #include "storage/history_reader.h"
 #include "storage/log.h"
@@ -46,7 +46,7 @@ class LogStore final : public loop::LogStore {
   [[nodiscard]] size_t queued_bytes() const override { return queued_bytes_; }
   [[nodiscard]] loop::FlushStats flushes() const override { return {}; }
 
-  [[nodiscard]] loop::LogBook& book() { return book_; }
+  [[nodiscard]] loop::LogIndex& index() { return index_; }
   void trim(storage::LogPosition keep);
   // The member stops: the disk may have a part of what is being written.
   void interrupt();
@@ -84,7 +84,7 @@ class LogStore final : public loop::LogStore {
   bool flushing_ = false;
   bool failed_ = false;
   bool no_space_ = false;
-  loop::LogBook book_;
+  loop::LogIndex index_;
 };
 
 }  // namespace topod::sim

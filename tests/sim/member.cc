@@ -473,7 +473,7 @@ void Member::observe_installation() {
 // It takes no time: a crash in it would leave the one checkpoint or the other.
 void Member::write_checkpoint_if_due() {
   Process& process = *process_;
-  process.tree.set_position(process.log.book().restart_position(process.replica.state().applied));
+  process.tree.set_position(process.log.index().restart_position(process.replica.state().applied));
   process.tree.checkpoint_if_due(process.replica, now().monotonic_ms());
   while (process.tree.is_busy()) process.io.run_one();
 }

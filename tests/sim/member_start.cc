@@ -57,7 +57,7 @@ Member::Process::Process(Member& member, replica::ReplicaConfig config, recovery
       log(member.world_, *member.disk_, *data.log, member.disk_speed_,
           member.ensemble_.batch_records, data.replay_from.value_or(storage::LogPosition{}),
           member.log_events()),
-      snapshots(member.world_, links, tree, log.book(), member.config_, member.feature_level_,
+      snapshots(member.world_, links, tree, log.index(), member.config_, member.feature_level_,
                 deliver,
                 {.sent = [this](LinkId link, Zxid zxid,
                                 bool ok) { event_loop.snapshot_sent(link, zxid, ok); },

@@ -12,7 +12,7 @@
 
 #include "server/config/config.h"
 #include "server/loop/interfaces.h"
-#include "server/loop/log_book.h"
+#include "server/loop/log_index.h"
 #include "server/loop/tree_adapter.h"
 #include "server/zab/follower.h"
 #include "storage/snapshot_stream.h"
@@ -29,7 +29,7 @@ class Snapshots final : public loop::SnapshotStore {
   };
 
   // `feature_level`: what this member knows.
-  Snapshots(World& world, Links& links, const loop::TreeAdapter& tree, loop::LogBook& log,
+  Snapshots(World& world, Links& links, const loop::TreeAdapter& tree, loop::LogIndex& log,
             const config::Config& config, uint32_t feature_level, Links::Deliver deliver,
             Events events)
       : world_(world),
@@ -65,7 +65,7 @@ class Snapshots final : public loop::SnapshotStore {
   World& world_;
   Links& links_;
   const loop::TreeAdapter& tree_;
-  loop::LogBook& log_;
+  loop::LogIndex& log_;
   const config::Config& config_;
   uint32_t feature_level_;
   uint64_t last_generation_;

@@ -27,7 +27,7 @@ class AuditLineTest : public testing::Test {
     EXPECT_TRUE(entry.ParseFromString(driver_.log.back().second));
     return lines_of(replica::audited_change(entry, driver_.log.back().first, driver_.effects));
   }
-  static std::vector<std::string> lines_of(const replica::Audited& record,
+  static std::vector<std::string> lines_of(const replica::AuditEvent& record,
                                            AuditFormat format = AuditFormat::kZooKeeper) {
     std::string text;
     write_lines(record, 1'766'000'000'123, ServerId(2), format, text);
@@ -99,7 +99,7 @@ TEST_F(AuditLineTest, TheEndOfASessionNamesTheZnodesThatGoWithIt) {
 }
 
 TEST_F(AuditLineTest, JsonHasSchemesZxidAndError) {
-  replica::Audited record;
+  replica::AuditEvent record;
   record.session = SessionId(0x10);
   record.zxid = Zxid(0x20);
   record.ids = {{"ip", "10.0.0.1"}, {"x509", "CN=vtctld"}, {"super", ""}};

@@ -17,8 +17,8 @@ namespace {
 using config::AuditFormat;
 using testing::HasSubstr;
 
-std::vector<replica::Audited> one_delete(const std::string& path) {
-  std::vector<replica::Audited> records(1);
+std::vector<replica::AuditEvent> one_delete(const std::string& path) {
+  std::vector<replica::AuditEvent> records(1);
   records[0].items = {{OpCode::kDelete, path, {}, {}}};
   return records;
 }
@@ -73,7 +73,7 @@ TEST(AuditLog, WhatIsLeftOutIsTold) {
   {
     const auto log = AuditLog::open(folder / "audit.log", AuditFormat::kJson, ServerId(1));
     ASSERT_TRUE(log) << log.error().text();
-    std::vector<replica::Audited> too_many(100'007);
+    std::vector<replica::AuditEvent> too_many(100'007);
     (*log)->audited(too_many, 0);
   }
   system::start_logging(system::LogLevel::kError);

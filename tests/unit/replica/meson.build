@@ -1,6 +1,6 @@
 test('replica', executable('replica_test',
     'broadcast_test.cc',
-    'digest_book_test.cc',
+    'digest_table_test.cc',
     'disk_test.cc',
     'divergence_test.cc',
     'ensemble_clients.cc',

@@ -11,7 +11,7 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
-#include "server/recovery/survivor.h"
+#include "server/recovery/forced_recovery.h"
 #include "server/system/entropy.h"
 #include "server/zab/quorum.h"
 #include "tools/ctl/cli/command.h"
@@ -49,7 +49,7 @@ std::string text_of_ids(const std::vector<uint32_t>& ids) {
   return fmt::format("{}", fmt::join(ids, ", "));
 }
 
-Result<int> show(Context& context, const recovery::Survivor& survivor) {
+Result<int> show(Context& context, const recovery::ForcedRecovery& survivor) {
   Json json;
   json["id"] = survivor.server.value();
   json["epoch"] = survivor.epoch.value();
@@ -97,7 +97,7 @@ bool answers(const state::PeerAddress& address) {
   return is_connected;
 }
 
-Result<void> check(const recovery::Survivor& survivor, const std::vector<uint32_t>& lost) {
+Result<void> check(const recovery::ForcedRecovery& survivor, const std::vector<uint32_t>& lost) {
   const std::vector<state::ConfiguredMember>& members = survivor.agreed.members;
   if (members.empty()) {
     return failure(ExitCode::kUsage,
@@ -142,7 +142,7 @@ void give_to_owner(const std::string& folder) {
 }
 
 Result<int> run_recover(Context& context, const RecoverOptions& options) {
-  const auto survivor = TRY(recovery::examine_survivor(options.data_dir));
+  const auto survivor = TRY(recovery::plan_forced_recovery(options.data_dir));
   if (options.show) return show(context, survivor);
   if (options.lost.empty()) {
     return failure(ExitCode::kUsage,

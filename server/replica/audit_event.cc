@@ -1,4 +1,4 @@
-#include "server/replica/audited.h"
+#include "server/replica/audit_event.h"
 
 #include <utility>
 
@@ -26,7 +26,7 @@ bool is_create(OpCode op) {
 }
 
 // What the request asks to change; of a check nothing.
-void add_item(OpCode op, JuteReader& in, std::vector<Audited::Item>& items) {
+void add_item(OpCode op, JuteReader& in, std::vector<AuditEvent::Item>& items) {
   switch (op) {
     case OpCode::kCreate:
     case OpCode::kCreate2:
@@ -59,8 +59,8 @@ void add_item(OpCode op, JuteReader& in, std::vector<Audited::Item>& items) {
   }
 }
 
-std::vector<Audited::Item> items_of(OpCode op, std::string_view body) {
-  std::vector<Audited::Item> items;
+std::vector<AuditEvent::Item> items_of(OpCode op, std::string_view body) {
+  std::vector<AuditEvent::Item> items;
   JuteReader in(body);
   if (op != OpCode::kMulti) {
     add_item(op, in, items);
@@ -74,7 +74,7 @@ std::vector<Audited::Item> items_of(OpCode op, std::string_view body) {
 }
 
 // Sequential znodes have got their names.
-void name_created(const state::Effects& effects, std::vector<Audited::Item>& items) {
+void name_created(const state::Effects& effects, std::vector<AuditEvent::Item>& items) {
   auto item = items.begin();
   for (const state::TreeEvent& event : effects.events) {
     if (event.type != EventType::kNodeCreated) continue;
@@ -98,10 +98,10 @@ ErrorCode error_of_multi(std::string_view reply) {
 
 }  // namespace
 
-Audited audited_change(const entry::Entry& entry, Zxid zxid, const state::Effects& effects) {
+AuditEvent audited_change(const entry::Entry& entry, Zxid zxid, const state::Effects& effects) {
   const entry::ClientWrite& write = entry.write();
   const auto op = static_cast<OpCode>(write.op());
-  Audited record;
+  AuditEvent record;
   record.session = SessionId(write.session());
   record.zxid = zxid;
   record.error = effects.error;
@@ -116,9 +116,9 @@ Audited audited_change(const entry::Entry& entry, Zxid zxid, const state::Effect
   return record;
 }
 
-std::optional<Audited> audited_etcd_change(const entry::Entry& entry, Zxid zxid,
-                                           const state::Effects& effects) {
-  Audited record;
+std::optional<AuditEvent> audited_etcd_change(const entry::Entry& entry, Zxid zxid,
+                                              const state::Effects& effects) {
+  AuditEvent record;
   record.zxid = zxid;
   record.error = effects.error;
   for (const entry::AuthId& id : entry.etcd_write().auth_ids()) {
@@ -139,10 +139,10 @@ std::optional<Audited> audited_etcd_change(const entry::Entry& entry, Zxid zxid,
   return record;
 }
 
-std::optional<Audited> audited_session_end(Zxid zxid, const state::Effects& effects,
-                                           std::vector<state::AuthId> ids) {
-  Audited record;
-  record.kind = Audited::Kind::kSessionEnd;
+std::optional<AuditEvent> audited_session_end(Zxid zxid, const state::Effects& effects,
+                                              std::vector<state::AuthId> ids) {
+  AuditEvent record;
+  record.kind = AuditEvent::Kind::kSessionEnd;
   record.session = effects.closed_session;
   record.zxid = zxid;
   record.ids = std::move(ids);

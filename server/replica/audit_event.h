@@ -1,5 +1,5 @@
-// What this server's clients have changed or tried to change, for the audit log. Plain values and
-// pure functions.
+// The changes that this server's clients have made or attempted, for the audit log. Plain values
+// and pure functions.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 namespace topod::replica {
 
 // One request, or the end of a session.
-struct Audited {
+struct AuditEvent {
   enum class Kind : uint8_t {
     kChange,
     kSessionEnd,  // with ephemeral znodes
@@ -33,26 +33,26 @@ struct Audited {
 
   Kind kind = Kind::kChange;
   SessionId session;
-  std::vector<state::AuthId> ids;  // of who asked; of a login: what he has proved
+  std::vector<state::AuthId> ids;  // the client's identities; for a login, the new one
   Zxid zxid;
   ErrorCode error = ErrorCode::kOk;
   std::vector<Item> items;  // a multi that failed has none
 };
 
-// An identity as others may see it: a digest's hash is as good as the password where it is tried
-// out.
+// An identity that is safe to show. The hash of a digest identity allows offline password guessing.
 [[nodiscard]] inline std::string_view without_secret(std::string_view scheme, std::string_view id) {
   return scheme == state::kSchemeDigest ? id.substr(0, id.find(':')) : id;
 }
 
 // `entry` is a write of a client and has been evaluated.
-[[nodiscard]] Audited audited_change(const entry::Entry& entry, Zxid zxid,
-                                     const state::Effects& effects);
+[[nodiscard]] AuditEvent audited_change(const entry::Entry& entry, Zxid zxid,
+                                        const state::Effects& effects);
 // The same for a write of etcd's clients. Nothing: it has neither changed znodes nor failed.
-[[nodiscard]] std::optional<Audited> audited_etcd_change(const entry::Entry& entry, Zxid zxid,
-                                                         const state::Effects& effects);
+[[nodiscard]] std::optional<AuditEvent> audited_etcd_change(const entry::Entry& entry, Zxid zxid,
+                                                            const state::Effects& effects);
 // A session has ended; `ids` of its client, as far as they are known. Nothing: it left no znodes.
-[[nodiscard]] std::optional<Audited> audited_session_end(Zxid zxid, const state::Effects& effects,
-                                                         std::vector<state::AuthId> ids);
+[[nodiscard]] std::optional<AuditEvent> audited_session_end(Zxid zxid,
+                                                            const state::Effects& effects,
+                                                            std::vector<state::AuthId> ids);
 
 }  // namespace topod::replica

@@ -1,4 +1,4 @@
-#include "server/app/certificate_ends.h"
+#include "server/app/certificate_expiry.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -17,10 +17,10 @@ using testing::IsEmpty;
 
 constexpr int64_t kDay = 24 * 3'600;
 
-class CertificateEndsTest : public testing::Test {
+class CertificateExpiryTest : public testing::Test {
  protected:
-  CertificateEndsTest() { system::start_logging(system::LogLevel::kInfo, &log_); }
-  ~CertificateEndsTest() override { system::start_logging(system::LogLevel::kError); }
+  CertificateExpiryTest() { system::start_logging(system::LogLevel::kInfo, &log_); }
+  ~CertificateExpiryTest() override { system::start_logging(system::LogLevel::kError); }
 
   // What is logged when so much time is left.
   std::string logged(int64_t left_s) {
@@ -39,10 +39,10 @@ class CertificateEndsTest : public testing::Test {
 
   static constexpr int64_t kEndS = 2'000'000'000;
   std::ostringstream log_;
-  CertificateEnds ends_;
+  CertificateExpiry ends_;
 };
 
-TEST_F(CertificateEndsTest, AreWarnedOfOnceAtEachMark) {
+TEST_F(CertificateExpiryTest, AreWarnedOfOnceAtEachMark) {
   EXPECT_THAT(logged(31 * kDay), IsEmpty());
   EXPECT_THAT(logged(30 * kDay),
               AllOf(HasSubstr("warn"), HasSubstr("port=client ends=2033-05-18T03:33:20Z")));
@@ -54,7 +54,7 @@ TEST_F(CertificateEndsTest, AreWarnedOfOnceAtEachMark) {
   EXPECT_THAT(logged(-kDay), IsEmpty());
 }
 
-TEST_F(CertificateEndsTest, OfANewOneAreWarnedOfAnew) {
+TEST_F(CertificateExpiryTest, OfANewOneAreWarnedOfAnew) {
   EXPECT_THAT(logged(kDay), HasSubstr("warn"));
   ends_.note("client", {.certificate_s = kEndS + 90 * kDay}, kEndS);
   EXPECT_THAT(logged(kDay), HasSubstr("warn"));
@@ -62,7 +62,7 @@ TEST_F(CertificateEndsTest, OfANewOneAreWarnedOfAnew) {
   EXPECT_EQ(ends_.stats()[0].expiry.certificate_s, kEndS);
 }
 
-TEST_F(CertificateEndsTest, OfRevocationListsAreWarnedOfWhenLittleOfTheirTimeIsLeft) {
+TEST_F(CertificateExpiryTest, OfRevocationListsAreWarnedOfWhenLittleOfTheirTimeIsLeft) {
   EXPECT_THAT(logged_of_list(2 * kDay), IsEmpty());
   EXPECT_THAT(logged_of_list(kDay), AllOf(HasSubstr("warn"), HasSubstr("a revocation list ends")));
   EXPECT_THAT(logged_of_list(kDay / 2), IsEmpty());

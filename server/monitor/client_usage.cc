@@ -1,4 +1,4 @@
-#include "server/monitor/census.h"
+#include "server/monitor/client_usage.h"
 
 #include <set>
 
@@ -16,7 +16,7 @@ using record::Json;
 using record::Sketch;
 
 constexpr size_t kPaths = 5;
-constexpr std::array<const char*, Census::kMeasures> kKeys = {
+constexpr std::array<const char*, ClientUsage::kMeasures> kKeys = {
     "requests", "bytes", "new", "left", "refused", "znodes", "sessions", "watches", "locks"};
 
 std::string_view name_of_op(int64_t op) {
@@ -39,29 +39,29 @@ std::string_view name_of_op(int64_t op) {
   }
 }
 
-Json json_of(const Census& census, std::string_view who) {
+Json json_of(const ClientUsage& client_usage, std::string_view who) {
   Json client = {{"who", who}};
-  for (size_t measure = 0; measure < Census::kMeasures; ++measure) {
-    const Sketch::Counter* counter = census.sketches[measure].find(who);
+  for (size_t measure = 0; measure < ClientUsage::kMeasures; ++measure) {
+    const Sketch::Counter* counter = client_usage.sketches[measure].find(who);
     if (counter == nullptr) continue;
     client[kKeys[measure]] = counter->told;
-    if (measure == Census::kRequests && counter->tag != 0) {
+    if (measure == ClientUsage::kRequests && counter->tag != 0) {
       client["mostly"] = name_of_op(counter->tag);
     }
-    if (measure == Census::kSessions && counter->told == 1) {
+    if (measure == ClientUsage::kSessions && counter->told == 1) {
       client["session"] = system::hex(counter->tag);
     }
   }
   return client;
 }
 
-Json json_of(const Census::Peak& peak, const char* key, int64_t value) {
+Json json_of(const ClientUsage::Peak& peak, const char* key, int64_t value) {
   return {{"op", name_of_op(peak.op)}, {"who", peak.who}, {key, value}};
 }
 
 }  // namespace
 
-void Census::add(const Census& later) {
+void ClientUsage::add(const ClientUsage& later) {
   for (size_t measure = 0; measure < kMeasures; ++measure) {
     if (measure < kSessions) {
       sketches[measure] += later.sketches[measure];
@@ -75,7 +75,7 @@ void Census::add(const Census& later) {
   if (later.largest_bytes.value > largest_bytes.value) largest_bytes = later.largest_bytes;
 }
 
-void Census::write(size_t count, Json& line) const {
+void ClientUsage::write(size_t count, Json& line) const {
   if (slowest_us.value > 0) line["slowest"] = json_of(slowest_us, "ms", whole_ms(slowest_us.value));
   if (largest_bytes.value > 0) {
     line["largest"] = json_of(largest_bytes, "bytes", largest_bytes.value);

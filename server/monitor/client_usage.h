@@ -1,5 +1,5 @@
-// Who has used this server how much over some time: a sketch for each measure. A client is an
-// address and what it has proved to be. A plain value of bounded size.
+// How much each client has used this server during a period: one sketch for each measure. A client
+// is an address with its authenticated identity. A plain value of bounded size.
 #pragma once
 
 #include <array>
@@ -13,7 +13,7 @@
 
 namespace topod::monitor {
 
-struct Census {
+struct ClientUsage {
   // From kSessions on: what is held at the end of the time. The others are sums over it.
   enum Measure : uint8_t {
     kRequests,  // tagged with their operation, as `replica::Usage` numbers them
@@ -42,7 +42,7 @@ struct Census {
 
   [[nodiscard]] uint64_t total(Measure measure) const { return sketches[measure].total(); }
   // It goes on with a later time.
-  void add(const Census& later);
+  void add(const ClientUsage& later);
   // The first so many of each measure, each with all its stats; and the paths and the peaks.
   void write(size_t count, record::Json& line) const;
 };

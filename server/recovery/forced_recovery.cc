@@ -1,4 +1,4 @@
-#include "server/recovery/survivor.h"
+#include "server/recovery/forced_recovery.h"
 
 #include <algorithm>
 #include <utility>
@@ -60,15 +60,15 @@ entry::Founding successor_of(const entry::Founding& given_up,
 
 }  // namespace
 
-Result<Survivor> examine_survivor(const std::string& data_dir) {
+Result<ForcedRecovery> plan_forced_recovery(const std::string& data_dir) {
   const auto dir = TRY(storage::DataDir::open_existing(storage::posix_file_system(), data_dir));
   const StoppedData data = TRY(read_stopped(dir));
-  return Survivor{.server = dir.identity().server,
-                  .epoch = data.promises.current_epoch,
-                  .last = data.tree.state.applied,
-                  .log_dir = data.log_dir,
-                  .agreed = state::configuration_of(data.tree.state),
-                  .has_undecided_change = data.has_undecided_change};
+  return ForcedRecovery{.server = dir.identity().server,
+                        .epoch = data.promises.current_epoch,
+                        .last = data.tree.state.applied,
+                        .log_dir = data.log_dir,
+                        .agreed = state::configuration_of(data.tree.state),
+                        .has_undecided_change = data.has_undecided_change};
 }
 
 Result<std::string> force_recovery(const std::string& data_dir, int64_t wall_ms,

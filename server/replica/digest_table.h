@@ -1,9 +1,8 @@
-// Who agrees with whom: digests of the state that servers have reported, each with the zxid it
-// belongs to. The leader's; volatile. Pure.
+// The state digests that servers have reported to the leader, by zxid. Not persisted. Pure.
 //
-// Replicas that evaluate the same entries reach the same digest. If they differ, a quorum of the
-// voters is believed and the others stop serving. Without such a quorum all go on, and an
-// administrator has to look at it.
+// Replicas that evaluate the same entries reach the same digest. If digests differ, the value of a
+// quorum of voters counts, and the other servers stop serving. Without such a quorum all servers
+// continue, and an operator has to investigate.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +15,7 @@
 
 namespace topod::replica {
 
-class DigestBook {
+class DigestTable {
  public:
   struct Verdict {
     // The servers that differ from the value which a quorum holds at this zxid.

@@ -1,4 +1,4 @@
-#include "server/app/certificate_ends.h"
+#include "server/app/certificate_expiry.h"
 
 #include <algorithm>
 #include <iterator>
@@ -19,7 +19,7 @@ constexpr int64_t kNotWarned = 31;
 
 }  // namespace
 
-size_t CertificateEnds::place_of(std::string_view port) {
+size_t CertificateExpiry::place_of(std::string_view port) {
   const auto found = std::find_if(stats_.begin(), stats_.end(),
                                   [&](const auto& known) { return known.port == port; });
   if (found != stats_.end()) return static_cast<size_t>(found - stats_.begin());
@@ -28,7 +28,7 @@ size_t CertificateEnds::place_of(std::string_view port) {
   return stats_.size() - 1;
 }
 
-void CertificateEnds::note(std::string_view port, const tls::Expiry& expiry, int64_t now_s) {
+void CertificateExpiry::note(std::string_view port, const tls::Expiry& expiry, int64_t now_s) {
   const size_t place = place_of(port);
   Warned& warned = warned_[place];
   const tls::Expiry known = std::exchange(stats_[place].expiry, expiry);
@@ -43,25 +43,25 @@ void CertificateEnds::note(std::string_view port, const tls::Expiry& expiry, int
                     {{"port", port}, {"validFrom", date_of(expiry.valid_from_s)}});
 }
 
-void CertificateEnds::warn_of_certificate(std::string_view port, int64_t end_s, int64_t now_s,
-                                          int64_t& warned_days) {
+void CertificateExpiry::warn_of_certificate(std::string_view port, int64_t end_s, int64_t now_s,
+                                            int64_t& warned_days) {
   const int64_t left_s = end_s - now_s;
   const auto* mark = std::find_if(std::begin(kWarnDays), std::end(kWarnDays),
                                   [&](int64_t days) { return left_s <= days * kDayS; });
   if (mark == std::end(kWarnDays) || *mark >= warned_days) return;
   warned_days = *mark;
   if (left_s <= 0) {
-    system::log(system::Event::kCertificateEnds, system::LogLevel::kError, "tls",
+    system::log(system::Event::kCertificateExpires, system::LogLevel::kError, "tls",
                 "a certificate has ended: nobody who checks it connects any more",
                 {{"port", port}, {"ended", date_of(end_s)}});
   } else {
-    system::log(system::Event::kCertificateEnds, system::LogLevel::kWarn, "tls",
+    system::log(system::Event::kCertificateExpires, system::LogLevel::kWarn, "tls",
                 "a certificate ends soon", {{"port", port}, {"ends", date_of(end_s)}});
   }
 }
 
-void CertificateEnds::warn_of_list(std::string_view port, const tls::Expiry& expiry, int64_t now_s,
-                                   ListAge& warned) {
+void CertificateExpiry::warn_of_list(std::string_view port, const tls::Expiry& expiry,
+                                     int64_t now_s, ListAge& warned) {
   const int64_t left_s = expiry.list_s - now_s;
   ListAge age = ListAge::kFresh;
   if (expiry.list_s > 0 && left_s <= tls::list_reserve_s(expiry.list_lifetime_s)) {
@@ -69,22 +69,22 @@ void CertificateEnds::warn_of_list(std::string_view port, const tls::Expiry& exp
   }
   if (std::exchange(warned, age) == age) return;
   if (age == ListAge::kEnded) {
-    system::log(system::Event::kCertificateEnds, system::LogLevel::kError, "tls",
+    system::log(system::Event::kCertificateExpires, system::LogLevel::kError, "tls",
                 "a revocation list has ended: all certificates of its CA are refused",
                 {{"port", port}, {"ended", date_of(expiry.list_s)}});
   } else if (age == ListAge::kOld) {
-    system::log(system::Event::kCertificateEnds, system::LogLevel::kWarn, "tls",
+    system::log(system::Event::kCertificateExpires, system::LogLevel::kWarn, "tls",
                 "a revocation list ends soon: from then on all certificates of its CA are "
                 "refused",
                 {{"port", port}, {"ends", date_of(expiry.list_s)}});
   }
 }
 
-void CertificateEnds::set_outdated(std::string_view port, bool is_outdated) {
+void CertificateExpiry::set_outdated(std::string_view port, bool is_outdated) {
   stats_[place_of(port)].is_outdated = is_outdated;
 }
 
-void CertificateEnds::set_rotation(std::string_view port, std::optional<tls::Rotation> rotation) {
+void CertificateExpiry::set_rotation(std::string_view port, std::optional<tls::Rotation> rotation) {
   stats_[place_of(port)].rotation = rotation;
 }
 

@@ -1,7 +1,7 @@
-// What a server knows of its log beside the records: where a restart would begin to read, what the
-// peers still need of it, and what can be read for them. Who writes and reads it stands elsewhere.
+// Positions in the log: where a restart would start to read, which part the peers still need, and
+// which part can be read for them. It does no I/O.
 //
-// Plain values; one thread. Times in milliseconds.
+// Plain values; one thread. Times are in milliseconds.
 #pragma once
 
 #include <cstdint>
@@ -17,9 +17,9 @@
 
 namespace topod::loop {
 
-class LogBook {
+class LogIndex {
  public:
-  explicit LogBook(const storage::Log& log)
+  explicit LogIndex(const storage::Log& log)
       : end_(log.end()), last_logged_(log.contents().last_zxid()) {}
 
   // Called before any record: a restart now would begin at `from`.

@@ -1,6 +1,6 @@
-// A majority of the voters is gone for good, and an operator lets one of those that are left go on
-// alone. Nobody can know what the lost ones had acknowledged besides; so he decides. For servers
-// that are stopped; both functions read the whole tree.
+// Recovery after a majority of the voters is lost permanently: an operator makes one surviving
+// server continue alone. The lost servers may have acknowledged writes that no survivor has, so
+// only an operator can decide this. The server must be stopped. Both functions read the whole tree.
 #pragma once
 
 #include <string>
@@ -12,9 +12,9 @@
 
 namespace topod::recovery {
 
-// Of several survivors the one with the greatest epoch goes on, and of these the one with the
-// greatest zxid.
-struct Survivor {
+// The data with which a survivor would continue. Choose the survivor with the highest epoch, and
+// among those the one with the highest zxid.
+struct ForcedRecovery {
   ServerId server;
   Epoch epoch;
   Zxid last;                    // in its log
@@ -23,7 +23,7 @@ struct Survivor {
   // The last change of the members may not have been committed.
   bool has_undecided_change = false;
 };
-[[nodiscard]] Result<Survivor> examine_survivor(const std::string& data_dir);
+[[nodiscard]] Result<ForcedRecovery> plan_forced_recovery(const std::string& data_dir);
 
 // Everything in the log counts as committed, and the state is rewound (rewind.h). The directory
 // gets a new identity in an ensemble of its own, with this server as the only voter: a member of

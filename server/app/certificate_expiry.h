@@ -1,6 +1,5 @@
-// When the certificates end that the ports of this server show, and the lists of revoked ones: for
-// metrics, and warned of in the log, 30, 7 and 1 days before the end of a certificate. Loop thread
-// only.
+// Tracks when the certificates and revocation lists of this server's ports expire. It provides the
+// metrics, and logs a warning 30, 7 and 1 days before a certificate expires. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +11,7 @@
 
 namespace topod::server {
 
-class CertificateEnds {
+class CertificateExpiry {
  public:
   // `port`: its name in metrics and in the log. `now_s`: since 1970. To be called now and then, for
   // time passes.
