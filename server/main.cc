@@ -8,8 +8,8 @@
 #include <string>
 
 #include "proto/base/escape.h"
-#include "server/app/named_files.h"
-#include "server/app/named_hosts.h"
+#include "server/app/check_files.h"
+#include "server/app/check_hosts.h"
 #include "server/app/server.h"
 #include "server/config/command_line.h"
 #include "server/recovery/startup.h"
@@ -106,7 +106,7 @@ int main(int count, char** arguments) {
     topod::system::log(remark.level, "config", topod::config::to_string(remark));
   }
   if (only_checks) {
-    for (const auto check : {topod::server::check_named_files, topod::server::check_named_hosts}) {
+    for (const auto check : {topod::server::check_files, topod::server::check_hosts}) {
       if (const auto named = check(loaded->config); !named) {
         std::fprintf(stderr, "%s\n", topod::escaped(named.error().text()).c_str());
         return topod::config::kExitBadConfig;

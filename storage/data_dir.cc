@@ -9,10 +9,10 @@
 #include <filesystem>
 #include <utility>
 
+#include "storage/atomic_file.h"
 #include "storage/foreign_data.h"
 #include "storage/log_segment.h"
 #include "storage/lost_identity.h"
-#include "storage/small_file.h"
 #include "storage/store.h"
 #include "storage/tree_schema.h"
 

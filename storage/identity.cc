@@ -7,8 +7,8 @@
 
 #include <xxhash.h>
 
+#include "storage/atomic_file.h"
 #include "storage/data_dir.h"
-#include "storage/small_file.h"
 
 namespace topod::storage {
 

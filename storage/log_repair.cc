@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "storage/atomic_file.h"
 #include "storage/log_segment.h"
-#include "storage/small_file.h"
 
 namespace topod::storage {
 namespace {

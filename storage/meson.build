@@ -16,6 +16,7 @@ storage_sources = files(
 
 # The tree at rest: LMDB.
 storage_sources += files(
+  'atomic_file.cc',
   'backup.cc',
   'checkpoint.cc',
   'data_dir.cc',
@@ -28,7 +29,6 @@ storage_sources += files(
   'lost_identity.cc',
   'row_writer.cc',
   'scrub.cc',
-  'small_file.cc',
   'snapshot_stream.cc',
   'store.cc',
   'store_thread.cc',

@@ -83,7 +83,7 @@ class Server {
   bool discard_damaged_;
   asio::io_context io_{1};
   system::SystemClock clock_;
-  record::Record record_;
+  record::RecorderStore record_;
   record::LogCopy log_copy_{record_, clock_, config_.metrics_path_depth};
   system::SystemEntropy entropy_;
   system::ServiceManager service_manager_ = system::ServiceManager::of_environment();

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/record/record.h"
+#include "server/record/recorder_store.h"
 #include "server/record/sketch.h"
 
 namespace topod::monitor {

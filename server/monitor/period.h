@@ -9,7 +9,7 @@
 
 #include "server/admin/stats.h"
 #include "server/monitor/client_usage.h"
-#include "server/record/record.h"
+#include "server/record/recorder_store.h"
 
 namespace topod::monitor {
 

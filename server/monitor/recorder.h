@@ -15,7 +15,7 @@
 #include "server/monitor/meters.h"
 #include "server/monitor/period.h"
 #include "server/record/log_copy.h"
-#include "server/record/record.h"
+#include "server/record/recorder_store.h"
 
 namespace topod::monitor {
 
@@ -23,7 +23,7 @@ class Recorder {
  public:
   struct Parts {
     const config::Config& config;
-    record::Record& record;
+    record::RecorderStore& record;
     record::LogCopy& log_copy;
     Meters& meters;
     std::function<Reading()> read;

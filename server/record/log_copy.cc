@@ -65,7 +65,7 @@ std::string discreet(std::string_view text, int path_depth) {
   return kept;
 }
 
-LogCopy::LogCopy(Record& record, const system::Clock& clock, int path_depth)
+LogCopy::LogCopy(RecorderStore& record, const system::Clock& clock, int path_depth)
     : record_(record), clock_(clock), path_depth_(path_depth) {
   system::set_log_reader(this);
 }

@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/record/record.h"
+#include "server/record/recorder_store.h"
 #include "server/system/clock.h"
 #include "server/system/logging.h"
 
@@ -27,7 +27,7 @@ class LogCopy final : public system::LogReader {
   static constexpr size_t kBytesPerMinute = 4'096;
 
   // `path_depth`: so many components of a path are kept.
-  LogCopy(Record& record, const system::Clock& clock, int path_depth);
+  LogCopy(RecorderStore& record, const system::Clock& clock, int path_depth);
   ~LogCopy() override;
   LogCopy(const LogCopy&) = delete;
   LogCopy& operator=(const LogCopy&) = delete;
@@ -44,7 +44,7 @@ class LogCopy final : public system::LogReader {
   };
   [[nodiscard]] Json json_of(const system::LogLine& line) const;
 
-  Record& record_;
+  RecorderStore& record_;
   const system::Clock& clock_;
   const int path_depth_;
   std::mutex mutex_;

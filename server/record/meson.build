@@ -1,8 +1,8 @@
 # What a server writes down about itself: lines of JSON in memory and in a file.
 record_lib = static_library('record',
   'log_copy.cc',
-  'record.cc',
   'record_file.cc',
+  'recorder_store.cc',
   'sketch.cc',
   include_directories : root_include,
   implicit_include_directories : false,

@@ -5,8 +5,8 @@
 
 #include "proto/base/text.h"
 #include "server/state/configuration.h"
+#include "storage/atomic_file.h"
 #include "storage/file.h"
-#include "storage/small_file.h"
 
 namespace topod::recovery {
 

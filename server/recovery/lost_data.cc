@@ -12,9 +12,9 @@
 #include "server/state/configuration.h"
 #include "server/system/entropy.h"
 #include "server/system/logging.h"
+#include "storage/atomic_file.h"
 #include "storage/log_recovery.h"
 #include "storage/log_segment.h"
-#include "storage/small_file.h"
 
 namespace topod::recovery {
 

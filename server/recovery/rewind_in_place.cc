@@ -9,7 +9,7 @@
 #include "server/recovery/stopped_tree.h"
 #include "server/system/clock.h"
 #include "server/system/logging.h"
-#include "storage/small_file.h"
+#include "storage/atomic_file.h"
 
 namespace topod::recovery {
 

@@ -63,7 +63,7 @@ class RecorderTest : public testing::Test, system::Clock {
   Reading reading_;
   config::Config config_;
   replica::ReplicaDriver driver_;
-  record::Record record_;
+  record::RecorderStore record_;
   record::LogCopy log_copy_{record_, *this, 3};
   Meters meters_{driver_.replica(), 3, 0};
   Recorder recorder_{{config_, record_, log_copy_, meters_, [this] { return read(); }}};

@@ -24,7 +24,7 @@ class LogCopyTest : public testing::Test, system::Clock {
   }
 
   int64_t wall_ms_ = 1'000;
-  Record record_;
+  RecorderStore record_;
   LogCopy copy_{record_, *this, 2};
 };
 
@@ -75,7 +75,7 @@ TEST_F(LogCopyTest, AMillionLinesInAnHourLeaveYesterday) {
   }
   std::string text;
   record_.append_since(0, text);
-  EXPECT_LT(text.size(), Record::kMemoryBytes / 10);
+  EXPECT_LT(text.size(), RecorderStore::kMemoryBytes / 10);
   EXPECT_EQ(lines()[0]["text"], "yesterday");
 }
 

@@ -1,6 +1,6 @@
 test('record', executable('record_test',
     'log_copy_test.cc',
-    'record_test.cc',
+    'recorder_store_test.cc',
     'sketch_test.cc',
     kwargs : test_program,
     dependencies : [record_dep, gtest_main_dep, gmock_dep]),

@@ -236,7 +236,7 @@ int CommandLine::run(int count, const char* const* arguments) {
   Context context(options_, Output(format_named(options_.output), wants_colour(options_.colour)));
   for (const Bound& bound : bound_) {
     if (!bound.app->parsed() || !bound.app->get_subcommands().empty()) continue;
-    const auto files = context.check_named_files();
+    const auto files = context.check_files();
     const std::string useless =
         files ? useless_option(options_, *app_, *bound.app, bound.name) : files.error().what;
     const Result<int> ended =

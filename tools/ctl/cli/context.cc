@@ -369,7 +369,7 @@ void Context::drop(const Znodes& znodes) {
   std::erase_if(connections_, [&](const auto& one) { return one.second.get() == &znodes; });
 }
 
-Result<void> Context::check_named_files() const {
+Result<void> Context::check_files() const {
   const client::TlsFiles& tls = options_.tls;
   for (const std::string& file :
        {options_.config_file, options_.topod_config, with_home(options_.auth_file),

@@ -90,7 +90,7 @@ class Context {
   void set_topod_config(std::string file) { options_.topod_config = std::move(file); }
 
   // That the files which the command line names are there, whether a command needs them or not.
-  [[nodiscard]] Result<void> check_named_files() const;
+  [[nodiscard]] Result<void> check_files() const;
 
   // For commands that write nothing: a server without a quorum will do, if there is no other. To be
   // said before anything is read.

@@ -1,4 +1,4 @@
-#include "server/app/named_files.h"
+#include "server/app/check_files.h"
 
 #include <filesystem>
 #include <string>
@@ -34,7 +34,7 @@ Result<> check_audit_file(const config::Config& config) {
 
 }  // namespace
 
-Result<> check_named_files(const config::Config& config) {
+Result<> check_files(const config::Config& config) {
   TRY(check_data_dir(config.data_dir));
   TRY(check_audit_file(config));
   if (config.secure_client_port >= 0 || config.client_port_takes_tls) {

@@ -1,4 +1,4 @@
-#include "server/record/record.h"
+#include "server/record/recorder_store.h"
 
 #include <algorithm>
 #include <charconv>
@@ -33,7 +33,7 @@ std::string line_of(const Json& json) {
 
 // By its two ends alone: to parse megabytes would hold up each start. After a power cut there may
 // be zeros in the place of what was not on the disk.
-std::optional<Record::Line> Record::parse(std::string text) {
+std::optional<RecorderStore::Line> RecorderStore::parse(std::string text) {
   std::string_view rest = text;
   const auto begin_ms = take_number(rest, R"({"t":)");
   if (!begin_ms || !rest.ends_with("}\n") || rest.find('\0') != std::string_view::npos) {
@@ -44,7 +44,7 @@ std::optional<Record::Line> Record::parse(std::string text) {
   return Line{*begin_ms, *begin_ms + lasts_s * 1'000, std::move(text)};
 }
 
-Record::~Record() {
+RecorderStore::~RecorderStore() {
   {
     const std::lock_guard lock(mutex_);
     is_stopping_ = true;
@@ -53,7 +53,7 @@ Record::~Record() {
   if (thread_.joinable()) thread_.join();
 }
 
-void Record::open(const std::string& data_dir) {
+void RecorderStore::open(const std::string& data_dir) {
   if (thread_.joinable()) return;
   const std::string tail = read_tail(files_, data_dir, kMemoryBytes);
   const std::lock_guard lock(mutex_);
@@ -69,7 +69,7 @@ void Record::open(const std::string& data_dir) {
   thread_ = std::thread([this, data_dir] { write_until_stopped({files_, data_dir}); });
 }
 
-void Record::keep(std::string text) {
+void RecorderStore::keep(std::string text) {
   std::optional<Line> line = parse(std::move(text));
   if (!line) return;
   line->text.shrink_to_fit();
@@ -80,13 +80,13 @@ void Record::keep(std::string text) {
   for (; bytes_ > kMemoryBytes; lines_.pop_front()) bytes_ -= lines_.front().text.size();
 }
 
-void Record::add(std::string line) {
+void RecorderStore::add(std::string line) {
   const std::lock_guard lock(mutex_);
   keep(std::move(line));
   changed_.notify_all();
 }
 
-void Record::set_minute(std::string line, bool is_whole) {
+void RecorderStore::set_minute(std::string line, bool is_whole) {
   const std::lock_guard lock(mutex_);
   if (is_whole) keep(std::exchange(line, {}));
   unfinished_ = std::move(line);
@@ -94,7 +94,7 @@ void Record::set_minute(std::string line, bool is_whole) {
   changed_.notify_all();
 }
 
-void Record::shift(int64_t ms) {
+void RecorderStore::shift(int64_t ms) {
   const std::lock_guard lock(mutex_);
   for (Line& line : lines_) {
     line.begin_ms += ms;
@@ -102,13 +102,13 @@ void Record::shift(int64_t ms) {
   }
 }
 
-void Record::flush(std::chrono::milliseconds patience) {
+void RecorderStore::flush(std::chrono::milliseconds patience) {
   std::unique_lock lock(mutex_);
   if (!thread_.joinable()) return;
   changed_.wait_for(lock, patience, [this] { return !has_news_ && !is_writing_; });
 }
 
-void Record::append_since(int64_t wall_ms, std::string& text) const {
+void RecorderStore::append_since(int64_t wall_ms, std::string& text) const {
   const std::lock_guard lock(mutex_);
   for (const Line& line : lines_) {
     if (line.end_ms >= wall_ms) text += line.text;
@@ -116,14 +116,14 @@ void Record::append_since(int64_t wall_ms, std::string& text) const {
   text += unfinished_;
 }
 
-std::optional<int64_t> Record::begin_ms() const {
+std::optional<int64_t> RecorderStore::begin_ms() const {
   const std::lock_guard lock(mutex_);
   if (lines_.empty()) return std::nullopt;
   return lines_.front().begin_ms;
 }
 
 // What has failed is tried again with the next news, which is seconds away.
-void Record::write_until_stopped(RecordFile file) {
+void RecorderStore::write_until_stopped(RecordFile file) {
   bool has_failed = false;
   std::unique_lock lock(mutex_);
   while (true) {

@@ -1,5 +1,4 @@
-// Text files of a few lines beside the large ones: whole or not there after a crash. Not
-// thread-safe.
+// Small text files that are either complete or absent after a crash. Not thread-safe.
 #pragma once
 
 #include <string>

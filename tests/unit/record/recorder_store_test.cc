@@ -1,4 +1,4 @@
-#include "server/record/record.h"
+#include "server/record/recorder_store.h"
 
 #include <sys/stat.h>
 
@@ -26,7 +26,7 @@ std::string minute_at(int64_t ms, const std::string& more = "") {
   return R"({"t":)" + std::to_string(ms) + R"(,"s":60.0)" + more + "}\n";
 }
 
-std::string since(const Record& record, int64_t ms) {
+std::string since(const RecorderStore& record, int64_t ms) {
   std::string text;
   record.append_since(ms, text);
   return text;
@@ -42,7 +42,7 @@ class RecordTest : public testing::Test {
 };
 
 TEST_F(RecordTest, WhatEndsAtATimeOrLaterIsTold) {
-  Record record;
+  RecorderStore record;
   record.add(event_at(10'000));
   record.add(event_at(50'000));
   record.set_minute(minute_at(0), true);
@@ -55,7 +55,7 @@ TEST_F(RecordTest, WhatEndsAtATimeOrLaterIsTold) {
 }
 
 TEST_F(RecordTest, AWholeMinuteTakesThePlaceOfTheUnfinishedOne) {
-  Record record;
+  RecorderStore record;
   record.open(folder_.path());
   const std::string open = minute_at(0, R"(,"open":true,"long":"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")");
   record.set_minute(open, false);
@@ -77,7 +77,7 @@ TEST_F(RecordTest, ItGoesOnBehindWhatACrashHasLeftAndSkipsWhatIsNoLine) {
   std::ofstream(folder_ / "record.old") << event_at(0) << "   ";
   std::ofstream(folder_ / "record") << left << R"({"t":5,"a":{})";
   {
-    Record record;
+    RecorderStore record;
     record.add(event_at(70'000));
     record.open(folder_.path());
     EXPECT_EQ(since(record, 0), event_at(0) + event_at(1) + open + event_at(70'000));
@@ -89,15 +89,15 @@ TEST_F(RecordTest, MemoryHasTheLastLinesAndAStartReadsThem) {
   const std::string filling = R"(,"x":")" + std::string(2'000, 'x') + "\"";
   std::string last;
   {
-    Record record;
+    RecorderStore record;
     record.open(folder_.path());
     for (int64_t minute = 0; minute < 3'000; ++minute) {
       record.set_minute(minute_at(minute * 60'000, filling), true);
     }
     last = since(record, 0);
-    EXPECT_NEAR(static_cast<double>(last.size()), Record::kMemoryBytes - 1'100, 1'100);
+    EXPECT_NEAR(static_cast<double>(last.size()), RecorderStore::kMemoryBytes - 1'100, 1'100);
   }
-  Record record;
+  RecorderStore record;
   record.open(folder_.path());
   EXPECT_TRUE(since(record, 0) == last);
 }
@@ -125,7 +125,7 @@ TEST_F(RecordTest, AFullFileBecomesTheOldOneAndHasItsSpaceInAdvance) {
 
 TEST_F(RecordTest, WhatCouldNotBeWrittenIsNotMissingAfterwards) {
   auto other_process = storage::posix_file_system().lock(folder_ / "record");
-  Record record;
+  RecorderStore record;
   record.open(folder_.path());
   record.add(event_at(1));
   record.flush(kForEver);
@@ -146,7 +146,7 @@ TEST_F(RecordTest, NobodyWaitsForADiskThatHangs) {
     std::promise<void> is_asked;
     std::promise<void> answers;
   } disk;
-  Record record(disk);
+  RecorderStore record(disk);
   record.open(folder_.path());
   record.add(event_at(1));
   disk.is_asked.get_future().wait();

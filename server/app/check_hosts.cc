@@ -1,4 +1,4 @@
-#include "server/app/named_hosts.h"
+#include "server/app/check_hosts.h"
 
 #include <string>
 #include <vector>
@@ -31,7 +31,7 @@ std::vector<std::string> own_hosts(const config::Config& config) {
 
 }  // namespace
 
-Result<> check_named_hosts(const config::Config& config) {
+Result<> check_hosts(const config::Config& config) {
   for (const std::string& host : own_hosts(config)) TRY(net::address_of(host));
   for (const config::Member& member : config.members) {
     if (member.id == config.server_id) continue;

@@ -1,4 +1,4 @@
-#include "storage/small_file.h"
+#include "storage/atomic_file.h"
 
 #include <span>
 

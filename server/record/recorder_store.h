@@ -1,8 +1,8 @@
-// What a server has written down about itself, a JSON object a line: the last days in memory, from
-// where questions are answered, and the last weeks on disk. A thread of its own writes, so nobody
-// waits for a disk that is slow, full or dead; lines wait in memory meanwhile.
+// The store of the flight recorder, with one JSON object on each line. The last days are kept in
+// memory to answer queries, and the last weeks on disk. A separate thread writes the file, so no
+// caller waits for a slow, full or dead disk.
 //
-// Any thread. Times are of the wall clock, in milliseconds.
+// Any thread. Times are wall-clock milliseconds.
 #pragma once
 
 #include <chrono>
@@ -26,15 +26,16 @@ using Json = nlohmann::ordered_json;
 // With its end. Clients choose some of the texts: what is no UTF-8 is replaced.
 [[nodiscard]] std::string line_of(const Json& json);
 
-class Record {
+class RecorderStore {
  public:
   static constexpr size_t kMemoryBytes = size_t{4} * 1024 * 1024;
 
-  explicit Record(storage::FileSystem& files = storage::posix_file_system()) : files_(files) {}
+  explicit RecorderStore(storage::FileSystem& files = storage::posix_file_system())
+      : files_(files) {}
   // Writes the rest.
-  ~Record();
-  Record(const Record&) = delete;
-  Record& operator=(const Record&) = delete;
+  ~RecorderStore();
+  RecorderStore(const RecorderStore&) = delete;
+  RecorderStore& operator=(const RecorderStore&) = delete;
 
   // Reads what earlier runs have left there, and writes from now on; also what was added so far.
   // Further calls do nothing.

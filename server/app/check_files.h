@@ -1,4 +1,4 @@
-// The files that the configuration names, for `--check`: it finds what a start would refuse.
+// For `--check`: finds the files in the configuration that would make a start fail.
 #pragma once
 
 #include "proto/base/error.h"
@@ -8,6 +8,6 @@ namespace topod::server {
 
 // Reads keys, certificates, passwords and tokens as a start does, and keeps nothing of them; looks
 // whose data the data directory holds. The error names the key and the file.
-[[nodiscard]] Result<> check_named_files(const config::Config& config);
+[[nodiscard]] Result<> check_files(const config::Config& config);
 
 }  // namespace topod::server

@@ -1,4 +1,4 @@
-// The hosts that the configuration names, for `--check`.
+// For `--check`: resolves the host names in the configuration.
 #pragma once
 
 #include "proto/base/error.h"
@@ -8,6 +8,6 @@ namespace topod::server {
 
 // An error if this server could not listen, for a name of its own cannot be resolved. The names of
 // other members may become known later: then the log warns. Blocks while the name service answers.
-[[nodiscard]] Result<> check_named_hosts(const config::Config& config);
+[[nodiscard]] Result<> check_hosts(const config::Config& config);
 
 }  // namespace topod::server
