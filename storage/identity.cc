@@ -7,6 +7,7 @@
 
 #include <xxhash.h>
 
+#include "proto/base/codecs.h"
 #include "storage/atomic_file.h"
 #include "storage/data_dir.h"
 
@@ -59,13 +60,7 @@ std::string encode(const DirectoryIdentity& identity) {
   text += "\nformat_version " + std::to_string(kDirectoryFormatVersion);
   text += "\nensemble_id " + hex64(identity.ensemble.value());
   text += "\nserver_id " + std::to_string(identity.server.value());
-  text += "\ninstance ";
-  for (const uint8_t byte : identity.instance) {
-    char digits[3];
-    std::snprintf(digits, sizeof digits, "%02x", byte);
-    text += digits;
-  }
-  text += "\n";
+  text += "\ninstance " + topod::to_hex(identity.instance) + "\n";
   if (identity.replaces_lost) text += "replaces_lost 1\n";
   return text + hash_line(text);
 }

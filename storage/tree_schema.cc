@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "proto/base/check.h"
+#include "proto/base/codecs.h"
 
 namespace topod::storage {
 
@@ -149,16 +150,7 @@ RowKey RowKey::of(ServerId id) {
   return key;
 }
 
-std::string hex_of(std::string_view key) {
-  constexpr char kHexDigits[] = "0123456789abcdef";
-  std::string text;
-  for (const char byte : key.substr(0, 16)) {
-    const auto value = static_cast<unsigned char>(byte);
-    text += kHexDigits[value >> 4];
-    text += kHexDigits[value & 15];
-  }
-  return text;
-}
+std::string hex_of(std::string_view key) { return topod::to_hex(key.substr(0, 16)); }
 
 void seal_row(Table table, std::string_view key, char* value, size_t bytes) {
   CHECK(bytes >= kHashBytes);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "proto/base/codecs.h"
 #include "proto/base/text.h"
 
 namespace topod {
@@ -203,11 +204,7 @@ Attributes reversed(const Attributes& attributes) {
 
 // ---- writing -----------------------------------------------------------------------------------
 
-void append_hex(char byte, std::string& out) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  out += kDigits[static_cast<uint8_t>(byte) >> 4];
-  out += kDigits[static_cast<uint8_t>(byte) & 0xF];
-}
+void append_hex(char byte, std::string& out) { out += to_hex(std::string_view(&byte, 1)); }
 
 // As certificates have it, with its tag and length.
 void append_encoded(std::string_view value, char tag, std::string& out) {

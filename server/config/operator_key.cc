@@ -2,11 +2,11 @@
 
 #include <array>
 
-#include <fmt/format.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
 #include "proto/base/check.h"
+#include "proto/base/codecs.h"
 
 namespace topod::config {
 
@@ -20,9 +20,7 @@ Secret operator_key(const Secret& peer_secret) {
   CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
              reinterpret_cast<const unsigned char*>(kPurpose.data()), kPurpose.size(), sum.data(),
              &size) != nullptr);
-  std::string text;
-  for (size_t i = 0; i < size; ++i) text += fmt::format("{:02x}", sum[i]);
-  return Secret(std::move(text));
+  return Secret(to_hex(std::span(sum.data(), size)));
 }
 
 std::vector<std::string> operator_keys(const Secret& peer_secret, const Secret& next) {

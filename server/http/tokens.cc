@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "proto/base/check.h"
+#include "proto/base/codecs.h"
 #include "server/config/text.h"
 
 namespace topod::http {
@@ -21,17 +22,7 @@ Error token_error(const std::string& path, const std::string& why) {
 
 // The password in "user:password"; empty: there is none.
 std::string password_in(std::string_view base64) {
-  std::string decoded(base64.size() / 4 * 3 + 1, '\0');
-  // Takes whole groups only, and gives a zero byte for each `=` at the end.
-  const int length = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(decoded.data()),
-                                     reinterpret_cast<const unsigned char*>(base64.data()),
-                                     static_cast<int>(base64.size()));
-  if (length <= 0) return {};
-  decoded.resize(static_cast<size_t>(length));
-  for (int i = 0; i < 2 && base64.ends_with('='); ++i) {
-    base64.remove_suffix(1);
-    decoded.pop_back();
-  }
+  const std::string decoded = from_base64(base64).value_or("");
   const size_t colon = decoded.find(':');
   return colon == std::string::npos ? std::string() : decoded.substr(colon + 1);
 }

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "proto/base/codecs.h"
 #include "server/tls/secrets.h"
 
 namespace topod::join {
@@ -43,7 +44,7 @@ JoinResponse Invitations::use(const JoinRequest& request, const std::string& add
                               const std::vector<uint32_t>& members) {
   using enum JoinResponse::Verdict;
   constexpr std::string_view kAnother = ". A new one: topoctl invite, on a member";
-  const auto found = std::ranges::find(open, tls::hex_of(request.token_id), &Invitation::id);
+  const auto found = std::ranges::find(open, to_hex(request.token_id), &Invitation::id);
   if (found == open.end()) return {kNotInvited, fmt::format("this token is too old{}", kAnother)};
   if (found->used_by.size() >= found->machines) {
     return {kNotInvited,

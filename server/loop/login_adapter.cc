@@ -6,6 +6,7 @@
 
 #include <asio/post.hpp>
 
+#include "proto/base/codecs.h"
 #include "server/system/logging.h"
 
 namespace topod::loop {
@@ -106,13 +107,7 @@ void LoginAdapter::answer(ConnectionId id,
 std::string LoginAdapter::new_nonce() {
   std::array<uint8_t, 16> bytes{};
   entropy_.fill(bytes);
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string nonce;
-  for (const uint8_t byte : bytes) {
-    nonce += kDigits[byte >> 4];
-    nonce += kDigits[byte & 0xF];
-  }
-  return nonce;
+  return to_hex(bytes);
 }
 
 }  // namespace topod::loop

@@ -2,21 +2,13 @@
 
 #include <utility>
 
+#include "proto/base/codecs.h"
+
 namespace topod::sasl {
 
 namespace {
 
 bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
-std::string hex(const Md5& digest) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const uint8_t byte : digest) {
-    text += kDigits[byte >> 4];
-    text += kDigits[byte & 0xF];
-  }
-  return text;
-}
 
 }  // namespace
 
@@ -57,8 +49,8 @@ std::string digest_proof(const Md5& secret, const DigestFields& fields, std::str
   a1 += ":" + value("nonce") + ":" + value("cnonce");
   if (const auto id = fields.find("authzid"); id != fields.end()) a1 += ":" + id->second;
   const std::string a2 = std::string(method) + ":" + value("digest-uri");
-  return hex(md5(hex(md5(a1)) + ":" + value("nonce") + ":" + value("nc") + ":" + value("cnonce") +
-                 ":" + value("qop") + ":" + hex(md5(a2))));
+  return to_hex(md5(to_hex(md5(a1)) + ":" + value("nonce") + ":" + value("nc") + ":" +
+                    value("cnonce") + ":" + value("qop") + ":" + to_hex(md5(a2))));
 }
 
 }  // namespace topod::sasl

@@ -9,6 +9,7 @@
 
 #include "proto/base/address.h"
 #include "proto/base/check.h"
+#include "proto/base/codecs.h"
 #include "server/state/acl.h"
 
 namespace topod::state {
@@ -16,16 +17,6 @@ namespace topod::state {
 namespace {
 
 using Algorithm = std::unique_ptr<EVP_MD, decltype(&EVP_MD_free)>;
-
-std::string base64(std::string_view bytes) {
-  // Four characters for three bytes, and the terminator that OpenSSL writes.
-  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');
-  const int size = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
-                                   reinterpret_cast<const unsigned char*>(bytes.data()),
-                                   static_cast<int>(bytes.size()));
-  text.resize(static_cast<size_t>(size));
-  return text;
-}
 
 std::string hash(std::string_view bytes, const std::string& algorithm) {
   const Algorithm method(EVP_MD_fetch(nullptr, algorithm.c_str(), nullptr), &EVP_MD_free);
@@ -55,7 +46,7 @@ std::string digest_id(std::string_view user_password, const std::string& algorit
   const std::string_view user = user_password.substr(0, user_password.find(':'));
   std::string id(user);
   id += ':';
-  id += base64(hash(user_password, algorithm));
+  id += to_base64(hash(user_password, algorithm));
   return id;
 }
 

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "proto/base/check.h"
+#include "proto/base/codecs.h"
 #include "server/tls/expiry.h"
 #include "server/tls/secrets.h"
 
@@ -140,7 +141,7 @@ CertificatePtr certify_authority(const KeyPtr& key, const std::string& name, con
 }
 
 // Two CAs of one name would be taken for one another.
-std::string fresh_name() { return std::string(kNamePrefix) + hex_of(random_bytes(kNameBytes)); }
+std::string fresh_name() { return std::string(kNamePrefix) + to_hex(random_bytes(kNameBytes)); }
 
 // Only the name tells a successor's cross-certificate from a predecessor that is an intermediate
 // CA, as `init --authority` may have been given.

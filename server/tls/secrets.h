@@ -14,6 +14,5 @@ inline constexpr size_t kHmacBytes = 32;
 // In a time that does not tell where they differ.
 [[nodiscard]] bool are_equal(std::string_view one, std::string_view other);
 // Two small digits for each byte.
-[[nodiscard]] std::string hex_of(std::string_view bytes);
 
 }  // namespace topod::tls

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "proto/base/codecs.h"
 #include "proto/base/subjects.h"
 
 namespace topod::tls {
@@ -58,12 +59,7 @@ bool append_hex(const ASN1_STRING* value, std::string& out) {
   unsigned char* der = nullptr;
   const int length = i2d_ASN1_TYPE(&any, &der);
   if (length < 0) return false;
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  out += '#';
-  for (int i = 0; i < length; ++i) {
-    out += kDigits[der[i] >> 4];
-    out += kDigits[der[i] & 0xF];
-  }
+  out += '#' + to_hex(std::span(der, static_cast<size_t>(length)));
   OPENSSL_free(der);
   return true;
 }

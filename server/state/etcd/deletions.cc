@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "proto/base/codecs.h"
 #include "proto/base/mutants.h"
 #include "proto/base/text.h"
 #include "server/state/etcd/changes.h"
@@ -45,10 +46,7 @@ void append_line(const State& state, const KeyChange& change, std::string& lines
                std::to_chars(digits, digits + sizeof digits, state.changed.value(), 16).ptr);
   lines.append(" ").append(path_of_key(change.key));
   if (const Acl& acl = state.acls.get(change.acl); !permits_anyone(acl, kPermRead)) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
-    lines += '\t';
-    for (const char byte : serialize_acl(acl))
-      lines += {kDigits[byte >> 4 & 15], kDigits[byte & 15]};
+    lines += '\t' + to_hex(serialize_acl(acl));
   }
   lines += '\n';
 }

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/base/codecs.h"
 #include "proto/base/escape.h"
 #include "tools/client/core/queue.h"
 
@@ -16,11 +17,6 @@ namespace topod::ctl {
 [[nodiscard]] bool equal_ignoring_case(std::string_view a, std::string_view b);
 [[nodiscard]] std::vector<std::string> split(std::string_view text, char separator);
 [[nodiscard]] std::string_view trimmed(std::string_view text);
-
-[[nodiscard]] std::string to_hex(std::string_view bytes);
-[[nodiscard]] std::optional<std::string> from_hex(std::string_view text);
-[[nodiscard]] std::string to_base64(std::string_view bytes);
-[[nodiscard]] std::optional<std::string> from_base64(std::string_view text);
 
 // Offsets, hex and characters, sixteen bytes a line.
 [[nodiscard]] std::string hex_dump(std::string_view bytes);

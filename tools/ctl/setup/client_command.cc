@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "proto/base/codecs.h"
 #include "server/config/machine.h"
 #include "server/join/client_list.h"
 #include "server/tls/authority.h"
@@ -226,7 +227,7 @@ Result<void> write_ca(const config::Config& settings, const tls::Authority& auth
 
 Result<std::string> new_password(const RunningServer& server, const std::string& name) {
   constexpr size_t kPasswordBytes = 16;
-  const std::string pair = name + ":" + tls::hex_of(tls::random_bytes(kPasswordBytes));
+  const std::string pair = name + ":" + to_hex(tls::random_bytes(kPasswordBytes));
   const std::string digest = state::digest_id(pair, server.settings().digest_algorithm);
   TRY(change_client(server, name, [&](join::ListedClient& client) { client.digest = digest; }));
   return "digest:" + pair + "\n";

@@ -1,5 +1,6 @@
 #include "tools/ctl/setup/commands.h"
 
+#include "proto/base/codecs.h"
 #include "server/tls/secrets.h"
 #include "tools/ctl/cli/text.h"
 
@@ -65,7 +66,7 @@ void tell_if_unmanaged(Context& context, const Installation& place, const Servic
 
 std::string new_secret() {
   constexpr size_t kSecretBytes = 32;
-  return tls::hex_of(tls::random_bytes(kSecretBytes)) + "\n";
+  return to_hex(tls::random_bytes(kSecretBytes)) + "\n";
 }
 
 std::string peer_address_of(const config::Config& settings) {

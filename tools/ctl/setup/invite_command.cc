@@ -9,6 +9,7 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
+#include "proto/base/codecs.h"
 #include "server/config/text_file.h"
 #include "server/join/invitations.h"
 #include "server/join/token.h"
@@ -195,7 +196,7 @@ Result<Json> invite(Context& context, const RunningServer& server, const Invited
   const auto roster = TRY(read_roster(server.znodes(), members));
   TRY(record_standby(server.znodes(), roster, roster));
   const join::Token token = join::new_token(server.settings().peer_secret);
-  const join::Invitation made{tls::hex_of(token.id), wall_ms() + who.minutes * 60'000, who.machines,
+  const join::Invitation made{to_hex(token.id), wall_ms() + who.minutes * 60'000, who.machines,
                               who.replaces};
   TRY(server.change(join::kInvitationsPath, [&](std::string_view text) {
     auto all = join::Invitations::parse(text, wall_ms());

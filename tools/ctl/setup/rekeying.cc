@@ -9,6 +9,7 @@
 #include <cstring>
 #include <thread>
 
+#include "proto/base/codecs.h"
 #include "server/config/operator_key.h"
 #include "server/config/peer_trust.h"
 #include "server/config/text_file.h"
@@ -81,7 +82,7 @@ Rekeying::Rekeying(const config::Config& settings, std::string secrets)
     : settings_(settings),
       secrets_(std::move(secrets)),
       secret_(secrets_.substr(0, secrets_.find('\n'))),
-      name_(tls::hex_of(tls::hmac_sha256(secret_.reveal(), "rekey").substr(0, 8))) {}
+      name_(to_hex(tls::hmac_sha256(secret_.reveal(), "rekey").substr(0, 8))) {}
 
 std::optional<Rekeying> Rekeying::in_progress(const config::Config& settings) {
   if (settings.peer_secret_file.empty()) return std::nullopt;
