@@ -66,14 +66,14 @@ void add_configuration(const AdminSource& source, Json& json) {
   json["client_port_listen_backlog"] = config.listen_backlog;
   if (settings.metrics_port != 0) json["metrics_http_port"] = settings.metrics_port;
   if (settings.metrics_https_port != 0) json["metrics_https_port"] = settings.metrics_https_port;
-  const config::Member* self = settings.self();
+  const state::ConfiguredMember* self = settings.self();
   if (self == nullptr || settings.members().size() < 2) return;
   json["init_limit"] = config.init_limit_ticks;
   json["sync_limit"] = config.sync_limit_ticks;
   json["election_alg"] = 3;
   json["election_port"] = self->addresses.front().election_port;
   json["quorum_port"] = self->addresses.front().quorum_port;
-  json["peer_type"] = self->role == config::MemberRole::kObserver ? 1 : 0;
+  json["peer_type"] = self->role == state::MemberRole::kObserver ? 1 : 0;
 }
 
 void add_connections(const AdminSource& source, Json& json) {
@@ -145,7 +145,7 @@ void add_leader(const AdminSource& source, Json& json) {
   json["leader_id"] = stats.leader;
   json["leader_ip"] = "";
   const Settings settings = source.settings();
-  for (const config::Member& member : settings.members()) {
+  for (const state::ConfiguredMember& member : settings.members()) {
     if (member.id.value() == stats.leader) json["leader_ip"] = member.addresses.front().host;
   }
 }
@@ -215,16 +215,16 @@ void add_stats(const AdminSource& source, Json& json) {
   json["secure_connections"] = Json::array();
 }
 
-std::string client_address_of(const config::Config& config, const config::Member& member) {
+std::string client_address_of(const config::Config& config, const state::ConfiguredMember& member) {
   return member.client && !config.hides_client_addresses ? to_string(*member.client) : "";
 }
 
-std::vector<std::string> addresses_of(const config::Member& member,
-                                      uint16_t config::PeerAddress::*port) {
+std::vector<std::string> addresses_of(const state::ConfiguredMember& member,
+                                      uint16_t state::PeerAddress::*port) {
   std::vector<std::string> addresses;
   addresses.reserve(member.addresses.size());
-  for (const config::PeerAddress& address : member.addresses) {
-    addresses.push_back(to_string(config::HostPort{address.host, address.*port}));
+  for (const state::PeerAddress& address : member.addresses) {
+    addresses.push_back(to_string(HostPort{address.host, address.*port}));
   }
   return addresses;
 }
@@ -232,11 +232,11 @@ std::vector<std::string> addresses_of(const config::Member& member,
 void add_voting_view(const AdminSource& source, Json& json) {
   const Settings settings = source.settings();
   Json& voters = json["current_config"] = Json::object();
-  for (const config::Member& member : settings.members()) {
-    if (member.role == config::MemberRole::kObserver) continue;
+  for (const state::ConfiguredMember& member : settings.members()) {
+    if (member.role == state::MemberRole::kObserver) continue;
     voters[std::to_string(member.id.value())] = {
-        {"server_addresses", addresses_of(member, &config::PeerAddress::quorum_port)},
-        {"election_addresses", addresses_of(member, &config::PeerAddress::election_port)},
+        {"server_addresses", addresses_of(member, &state::PeerAddress::quorum_port)},
+        {"election_addresses", addresses_of(member, &state::PeerAddress::election_port)},
         {"client_address", client_address_of(settings.config, member)},
         {"learner_type", "participant"}};
   }
@@ -271,9 +271,9 @@ void add_zab_state(const AdminSource& source, Json& json) {
   const Settings settings = source.settings();
   json["myid"] = stats.server.value();
   json["is_leader"] = leads(stats);
-  if (const config::Member* self = settings.self()) {
-    json["quorum_address"] = addresses_of(*self, &config::PeerAddress::quorum_port).front();
-    json["election_address"] = addresses_of(*self, &config::PeerAddress::election_port).front();
+  if (const state::ConfiguredMember* self = settings.self()) {
+    json["quorum_address"] = addresses_of(*self, &state::PeerAddress::quorum_port).front();
+    json["election_address"] = addresses_of(*self, &state::PeerAddress::election_port).front();
     json["client_address"] = client_address_of(settings.config, *self);
   }
   json["voting"] = stats.votes;

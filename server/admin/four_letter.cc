@@ -2,9 +2,9 @@
 
 #include <charconv>
 
+#include "proto/base/text.h"
 #include "proto/jute.h"
 #include "server/admin/text.h"
-#include "server/config/text.h"
 #include "server/config/version.h"
 
 namespace topod::admin {
@@ -76,7 +76,7 @@ Answer set_trace_mask(std::string_view argument) {
 }
 
 std::string past_text(std::string_view argument, const AdminSource& source) {
-  argument = config::trimmed(argument.substr(0, argument.find('\n')));
+  argument = trimmed(argument.substr(0, argument.find('\n')));
   if (argument.empty()) return source.past(-kPastMs);
   int64_t since_ms = 0;
   const auto [end, error] = std::from_chars(argument.begin(), argument.end(), since_ms);

@@ -6,17 +6,18 @@ namespace topod::admin {
 
 namespace {
 
-const config::Member* line_in(const std::vector<config::Member>& members, ServerId id) {
-  const auto found = std::ranges::find(members, id, &config::Member::id);
+const state::ConfiguredMember* line_in(const std::vector<state::ConfiguredMember>& members,
+                                       ServerId id) {
+  const auto found = std::ranges::find(members, id, &state::ConfiguredMember::id);
   return found == members.end() ? nullptr : &*found;
 }
 
-bool is_voter_line(const config::Member* member) {
-  return member != nullptr && member->role == config::MemberRole::kParticipant;
+bool is_voter_line(const state::ConfiguredMember* member) {
+  return member != nullptr && member->role == state::MemberRole::kParticipant;
 }
 
 // The host for clients may be left out of a line, and so may the port.
-bool has_moved(const config::Member& line, const config::Member& member) {
+bool has_moved(const state::ConfiguredMember& line, const state::ConfiguredMember& member) {
   return line.addresses != member.addresses ||
          (line.client && member.client && line.client->port != member.client->port);
 }
@@ -32,15 +33,15 @@ std::set<ServerId> FileDifferences::all() const {
 }
 
 FileDifferences differences_in(const config::Config& config,
-                               const std::vector<config::Member>& agreed) {
+                               const std::vector<state::ConfiguredMember>& agreed) {
   FileDifferences differences;
   if (config.own_id >= 0 && !config.begins_empty) return differences;
-  const std::vector<config::Member>& file = config.members;
-  for (const config::Member& member : agreed) {
+  const std::vector<state::ConfiguredMember>& file = config.members;
+  for (const state::ConfiguredMember& member : agreed) {
     if (line_in(file, member.id) == nullptr) differences.missing.insert(member.id);
   }
-  for (const config::Member& line : file) {
-    const config::Member* member = line_in(agreed, line.id);
+  for (const state::ConfiguredMember& line : file) {
+    const state::ConfiguredMember* member = line_in(agreed, line.id);
     if (member == nullptr) {
       differences.added.insert(line.id);
       continue;
@@ -52,12 +53,13 @@ FileDifferences differences_in(const config::Config& config,
   return differences;
 }
 
-bool would_begin_empty(const config::Config& config, const std::vector<config::Member>& agreed) {
+bool would_begin_empty(const config::Config& config,
+                       const std::vector<state::ConfiguredMember>& agreed) {
   if (!config.begins_empty || agreed.size() < 2) return false;
   if (config.members.size() < 2) return true;
   size_t voters = 0;
   size_t named = 0;
-  for (const config::Member& member : agreed) {
+  for (const state::ConfiguredMember& member : agreed) {
     if (!is_voter_line(&member)) continue;
     ++voters;
     if (is_voter_line(line_in(config.members, member.id))) ++named;

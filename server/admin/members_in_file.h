@@ -24,12 +24,12 @@ struct FileDifferences {
 // None for a file as `topoctl init` and `join` write it, with serverId and beginsEmpty=false: its
 // lines were never meant to name the members.
 [[nodiscard]] FileDifferences differences_in(const config::Config& config,
-                                             const std::vector<config::Member>& agreed);
+                                             const std::vector<state::ConfiguredMember>& agreed);
 
 // With empty disks the voters of this file could found an empty ensemble, though half of those who
 // vote today, or more, have lost nothing.
 [[nodiscard]] bool would_begin_empty(const config::Config& config,
-                                     const std::vector<config::Member>& agreed);
+                                     const std::vector<state::ConfiguredMember>& agreed);
 
 // "1,2,3"
 [[nodiscard]] std::string text_of_ids(const std::set<ServerId>& ids);

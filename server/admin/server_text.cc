@@ -66,7 +66,8 @@ void append_session(std::string& text, const ConnectionInfo& connection) {
 // As ZooKeeper says that there is none.
 int32_t shown_port(uint16_t port) { return port == 0 ? -1 : port; }
 
-void append_quorum(std::string& text, const config::Config& config, const config::Member& self) {
+void append_quorum(std::string& text, const config::Config& config,
+                   const state::ConfiguredMember& self) {
   fmt::format_to(std::back_inserter(text),
                  "initLimit={}\n"
                  "syncLimit={}\n"
@@ -76,11 +77,11 @@ void append_quorum(std::string& text, const config::Config& config, const config
                  "peerType={}\n",
                  config.init_limit_ticks, config.sync_limit_ticks,
                  self.addresses.front().election_port, self.addresses.front().quorum_port,
-                 self.role == config::MemberRole::kObserver ? 1 : 0);
+                 self.role == state::MemberRole::kObserver ? 1 : 0);
 }
 
 void append_configured(std::string& text, const config::Config& config) {
-  for (const config::Member& member : config.members) {
+  for (const state::ConfiguredMember& member : config.members) {
     if (member.cell.empty()) continue;
     fmt::format_to(std::back_inserter(text), "cell.{}={}\n", member.id.value(), member.cell);
   }
@@ -267,7 +268,7 @@ std::string conf_text(const Settings& settings, const DirectorySizes& sizes) {
   if (settings.metrics_https_port != 0) {
     text += fmt::format("metricsProvider.httpsPort={}\n", settings.metrics_https_port);
   }
-  const config::Member* self = settings.self();
+  const state::ConfiguredMember* self = settings.self();
   const bool has_others = self != nullptr && settings.members().size() > 1;
   if (has_others) append_quorum(text, config, *self);
   append_ids(text, "votersInData", settings.voters_in_data);

@@ -88,12 +88,12 @@ struct Settings {
   std::set<ServerId> voters_in_data = {};
 
   // Those that count.
-  [[nodiscard]] const std::vector<config::Member>& members() const {
+  [[nodiscard]] const std::vector<state::ConfiguredMember>& members() const {
     return agreed.members.empty() ? config.members : agreed.members;
   }
   // nullptr: this server is none of them.
-  [[nodiscard]] const config::Member* self() const {
-    const auto found = std::ranges::find(members(), config.server_id, &config::Member::id);
+  [[nodiscard]] const state::ConfiguredMember* self() const {
+    const auto found = std::ranges::find(members(), config.server_id, &state::ConfiguredMember::id);
     // One that was removed is still where its file says.
     return found == members().end() ? config::find_self(config) : &*found;
   }

@@ -22,7 +22,7 @@ std::vector<std::string> own_hosts(const config::Config& config) {
     hosts.push_back(config.metrics_address);
   }
   if (config.members.size() > 1) {
-    for (const config::HostPort& place : listen_addresses(config, *config::find_self(config))) {
+    for (const HostPort& place : listen_addresses(config, *config::find_self(config))) {
       hosts.push_back(place.host);
     }
   }
@@ -33,9 +33,9 @@ std::vector<std::string> own_hosts(const config::Config& config) {
 
 Result<> check_hosts(const config::Config& config) {
   for (const std::string& host : own_hosts(config)) TRY(net::address_of(host));
-  for (const config::Member& member : config.members) {
+  for (const state::ConfiguredMember& member : config.members) {
     if (member.id == config.server_id) continue;
-    for (const config::HostPort& place : quorum_addresses(member)) {
+    for (const HostPort& place : quorum_addresses(member)) {
       const auto found = net::address_of(place.host);
       if (found) continue;
       system::log_warn("config", "this machine does not know where another member is",

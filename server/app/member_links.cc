@@ -42,8 +42,8 @@ std::vector<net::PeerMember> peers_among(const std::vector<state::ConfiguredMemb
                               [&](const net::PeerMember& each) { return each.id == member.id; });
     if (place == peers.end())
       place = peers.insert(place, {member.id, {}, departed.contains(member.id)});
-    for (config::HostPort& address : quorum_addresses(member)) {
-      std::vector<config::HostPort>& addresses = place->addresses;
+    for (HostPort& address : quorum_addresses(member)) {
+      std::vector<HostPort>& addresses = place->addresses;
       const bool is_known =
           std::find(addresses.begin(), addresses.end(), address) != addresses.end();
       if (!is_known) addresses.push_back(std::move(address));
@@ -60,8 +60,8 @@ std::string ids_of(const std::vector<state::ConfiguredMember>& members) {
   return ids;
 }
 
-Result<std::vector<config::HostPort>> places_of(std::vector<config::HostPort> addresses) {
-  for (config::HostPort& address : addresses) address = TRY(net::listening_place(address));
+Result<std::vector<HostPort>> places_of(std::vector<HostPort> addresses) {
+  for (HostPort& address : addresses) address = TRY(net::listening_place(address));
   return addresses;
 }
 
@@ -69,7 +69,7 @@ Result<std::vector<config::HostPort>> places_of(std::vector<config::HostPort> ad
 
 // ---- the port --------------------------------------------------------------------------------
 
-Result<> MemberLinks::open(std::vector<config::HostPort> addresses) {
+Result<> MemberLinks::open(std::vector<HostPort> addresses) {
   net::PeerOptions options = peer_options(config_, identity_);
   options.listen = std::move(addresses);
   options.door = [this](net::PeerLink& link, std::string_view request) {
@@ -125,10 +125,9 @@ void MemberLinks::open_late(const replica::Replica& replica) {
   const state::ConfiguredMember* self = config::find_self(config_);
   if (self == nullptr) self = find(agreed.members, config_.server_id);
   if (self == nullptr && agreed.members.size() < 2) return;
-  const bool is_local = self != nullptr && std::all_of(self->addresses.begin(),
-                                                       self->addresses.end(), [](const auto& each) {
-                                                         return config::is_loopback(each.host);
-                                                       });
+  const bool is_local =
+      self != nullptr && std::all_of(self->addresses.begin(), self->addresses.end(),
+                                     [](const auto& each) { return is_loopback(each.host); });
   std::string trouble;
   if (self == nullptr) {
     trouble = "this server is no member, and its configuration has no line server." +
@@ -140,7 +139,7 @@ void MemberLinks::open_late(const replica::Replica& replica) {
     places_ = std::async(std::launch::async, places_of, listen_addresses(config_, *self));
     return;
   } else if (const auto opened = places_.get().and_then(
-                 [this](const std::vector<config::HostPort>& places) { return open(places); });
+                 [this](const std::vector<HostPort>& places) { return open(places); });
              !opened) {
     trouble = opened.error().what;
   } else {

@@ -69,7 +69,7 @@ class MemberLinks {
   [[nodiscard]] std::optional<tls::Expiry> keys_expiry() const;
 
  private:
-  [[nodiscard]] Result<> open(std::vector<config::HostPort> addresses);
+  [[nodiscard]] Result<> open(std::vector<HostPort> addresses);
   void open_late(const replica::Replica& replica);
   void follow(const replica::Replica& replica);
   void introduce(const replica::Replica& replica);
@@ -91,14 +91,14 @@ class MemberLinks {
   JoinService join_service_{io_, config_};
   std::unique_ptr<loop::SnapshotAdapter> snapshots_;
   bool has_started_ = false;
-  uint64_t followed_ = 0;                                      // Membership::revision
-  std::set<ServerId> departed_;                                // as the mesh was told
-  int64_t open_due_ms_ = 0;                                    // the next attempt to open the port
-  std::future<Result<std::vector<config::HostPort>>> places_;  // where, once it is looked up
-  std::string told_role_;                                      // in the log
-  std::string told_trouble_;                                   // likewise
-  std::string told_differing_;                                 // likewise
-  std::set<std::string_view> warned_;                          // likewise
+  uint64_t followed_ = 0;                              // Membership::revision
+  std::set<ServerId> departed_;                        // as the mesh was told
+  int64_t open_due_ms_ = 0;                            // the next attempt to open the port
+  std::future<Result<std::vector<HostPort>>> places_;  // where, once it is looked up
+  std::string told_role_;                              // in the log
+  std::string told_trouble_;                           // likewise
+  std::string told_differing_;                         // likewise
+  std::set<std::string_view> warned_;                  // likewise
   std::optional<net::PeerSecrets> taken_secrets_;
 };
 

@@ -11,9 +11,9 @@ namespace topod::server {
 
 namespace {
 // Nothing: it was not asked for.
-std::optional<config::HostPort> address_of_port(const std::string& host, int32_t port) {
+std::optional<HostPort> address_of_port(const std::string& host, int32_t port) {
   if (port < 0) return std::nullopt;
-  return config::HostPort{host, static_cast<uint16_t>(port)};
+  return HostPort{host, static_cast<uint16_t>(port)};
 }
 }  // namespace
 
@@ -67,24 +67,24 @@ net::PeerOptions peer_options(const config::Config& config,
   if (config.sync_limit_ticks > 0) {
     peers.silence_max_ms = int64_t{config.sync_limit_ticks} * config.tick_time_ms;
   }
-  for (const config::Member& member : config.members) {
+  for (const state::ConfiguredMember& member : config.members) {
     if (member.id == config.server_id) continue;
     peers.members.push_back({member.id, quorum_addresses(member)});
   }
   return peers;
 }
 
-std::vector<config::HostPort> quorum_addresses(const config::Member& member) {
-  std::vector<config::HostPort> addresses;
-  for (const config::PeerAddress& address : member.addresses) {
+std::vector<HostPort> quorum_addresses(const state::ConfiguredMember& member) {
+  std::vector<HostPort> addresses;
+  for (const state::PeerAddress& address : member.addresses) {
     addresses.push_back({address.host, address.quorum_port});
   }
   return addresses;
 }
 
-std::vector<config::HostPort> listen_addresses(const config::Config& config,
-                                               const config::Member& self) {
-  std::vector<config::HostPort> addresses = quorum_addresses(self);
+std::vector<HostPort> listen_addresses(const config::Config& config,
+                                       const state::ConfiguredMember& self) {
+  std::vector<HostPort> addresses = quorum_addresses(self);
   if (config.listen_for_peers_on_all) addresses = {{"", addresses.front().port}};
   return addresses;
 }

@@ -19,10 +19,10 @@ namespace topod::server {
 [[nodiscard]] net::PeerOptions peer_options(const config::Config& config,
                                             const storage::DirectoryIdentity& identity);
 // Where other members reach this one.
-[[nodiscard]] std::vector<config::HostPort> quorum_addresses(const config::Member& member);
+[[nodiscard]] std::vector<HostPort> quorum_addresses(const state::ConfiguredMember& member);
 // Where this server listens for them, if this is its line.
-[[nodiscard]] std::vector<config::HostPort> listen_addresses(const config::Config& config,
-                                                             const config::Member& self);
+[[nodiscard]] std::vector<HostPort> listen_addresses(const config::Config& config,
+                                                     const state::ConfiguredMember& self);
 
 // Keys of the HTTP ports. A certificate is never demanded in the handshake, as probes have none:
 // the path decides.

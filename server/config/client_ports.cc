@@ -32,8 +32,8 @@ void settle(std::string_view key, const std::optional<HostPort>& listed, int32_t
 // Wherever the file says that this server is, clients may look for it.
 void settle_certificate_names(Config& config) {
   std::vector<std::string> names;
-  if (const Member* self = find_self(config)) {
-    for (const PeerAddress& address : self->addresses) names.push_back(address.host);
+  if (const state::ConfiguredMember* self = find_self(config)) {
+    for (const state::PeerAddress& address : self->addresses) names.push_back(address.host);
   }
   if (config.advertised_client) names.push_back(config.advertised_client->host);
   names.insert(names.end(), {config.secure_client_address, config.client_address});
@@ -50,7 +50,7 @@ void settle_certificate_names(Config& config) {
 std::vector<Fault> settle_client_ports(Config& config, const Overrides& overrides,
                                        const ConfigOptions& options) {
   std::vector<Fault> faults;
-  if (const Member* self = find_self(config)) {
+  if (const state::ConfiguredMember* self = find_self(config)) {
     if (!overrides.client_port) {
       settle("clientPort", self->client, config.client_port, config.client_address, faults);
     }

@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "proto/base/text.h"
 #include "server/config/client_ports.h"
 #include "server/config/config_keys.h"
 #include "server/config/config_values.h"
@@ -14,7 +15,6 @@
 #include "server/config/lost_id.h"
 #include "server/config/peer_trust.h"
 #include "server/config/properties.h"
-#include "server/config/text.h"
 #include "server/config/text_file.h"
 #include "server/config/tls_keys.h"
 #include "server/state/state.h"
@@ -113,7 +113,7 @@ class Loader {
   const ReadFile& read_file_;
 
   Config config_;
-  MembershipReader membership_;
+  state::MembershipReader membership_;
   bool has_bad_member_ = false;  // which has been told
   std::string dynamic_file_;
   std::map<std::string, int, std::less<>> lines_;  // of the main file's keys
@@ -146,13 +146,13 @@ void Loader::read_properties(std::string_view text, const std::string& file) {
 
 void Loader::take(const Property& property, const std::string& file) {
   const std::string_view name = without_prefix(property.key);
-  if (MembershipReader::owns(name) || find_applied_key(name) != nullptr) {
+  if (state::MembershipReader::owns(name) || find_applied_key(name) != nullptr) {
     config_.value_hashes[std::string(name)] = std::hash<std::string_view>()(property.value);
   }
-  if (MembershipReader::owns(name)) {
-    if (!MembershipReader::id_in(name)) {
+  if (state::MembershipReader::owns(name)) {
+    if (!state::MembershipReader::id_in(name)) {
       remark(system::LogLevel::kError, file, property.line, name,
-             "expected a key that ends in " + expected_number(0, kServerIdMax));
+             "expected a key that ends in " + expected_number(0, state::kServerIdMax));
     } else if (const auto expected = membership_.add(name, property.value)) {
       remark(system::LogLevel::kError, file, property.line, name,
              "expected " + *expected + ", not " + shown(name, property.value));
@@ -219,7 +219,7 @@ void Loader::read_dynamic_file() {
 
 void Loader::take_dynamic(const Property& property, const std::string& file) {
   if (property.key == "version") return;
-  if (MembershipReader::owns(property.key)) {
+  if (state::MembershipReader::owns(property.key)) {
     take(property, file);
     return;
   }
@@ -253,9 +253,10 @@ void Loader::settle_members() {
   if (config_.members.size() < 2) return;
   if (config_.init_limit_ticks == 0) config_.init_limit_ticks = kInitLimitTicks;
   if (config_.sync_limit_ticks == 0) config_.sync_limit_ticks = kSyncLimitTicks;
-  const auto voters =
-      std::count_if(config_.members.begin(), config_.members.end(),
-                    [](const Member& member) { return member.role == MemberRole::kParticipant; });
+  const auto voters = std::count_if(config_.members.begin(), config_.members.end(),
+                                    [](const state::ConfiguredMember& member) {
+                                      return member.role == state::MemberRole::kParticipant;
+                                    });
   if (voters % 2 == 0) {
     remark(system::LogLevel::kWarn, file_, 0, "",
            std::to_string(voters) + " voting servers survive the loss of " +
@@ -286,9 +287,10 @@ void Loader::read_server_id() {
     return;
   }
   const auto id = parse_whole_number(trimmed(*text));
-  if (!id || *id < 0 || *id > kServerIdMax) {
+  if (!id || *id < 0 || *id > state::kServerIdMax) {
     remark(system::LogLevel::kError, path, 1, "",
-           "expected " + expected_number(0, kServerIdMax) + ", not " + shown("", trimmed(*text)));
+           "expected " + expected_number(0, state::kServerIdMax) + ", not " +
+               shown("", trimmed(*text)));
     return;
   }
   config_.server_id = ServerId(static_cast<uint32_t>(*id));
@@ -311,20 +313,21 @@ bool Loader::add_guest() {
   if (config_.feature_level_max == state::kFirstFeatureLevel || config_.peer_secret_file.empty()) {
     return false;
   }
-  Member guest;
+  state::ConfiguredMember guest;
   guest.id = config_.server_id;
-  guest.role = MemberRole::kObserver;
+  guest.role = state::MemberRole::kObserver;
   guest.addresses = {config_.members.front().addresses.front()};
   guest.addresses.front().host.clear();
-  const auto place = std::find_if(config_.members.begin(), config_.members.end(),
-                                  [&](const Member& each) { return each.id > guest.id; });
+  const auto place =
+      std::find_if(config_.members.begin(), config_.members.end(),
+                   [&](const state::ConfiguredMember& each) { return each.id > guest.id; });
   config_.members.insert(place, std::move(guest));
   return true;
 }
 
 std::string Loader::listed_ids() const {
   std::string ids;
-  for (const Member& member : config_.members) {
+  for (const state::ConfiguredMember& member : config_.members) {
     ids += (ids.empty() ? "" : ", ") + std::to_string(member.id.value());
   }
   return ids;
@@ -449,9 +452,10 @@ bool members_may_change(const Config& config) {
   return feature_level(config) >= state::kConfigurationLevel;
 }
 
-const Member* find_self(const Config& config) {
-  const auto self = std::find_if(config.members.begin(), config.members.end(),
-                                 [&](const Member& each) { return each.id == config.server_id; });
+const state::ConfiguredMember* find_self(const Config& config) {
+  const auto self = std::find_if(
+      config.members.begin(), config.members.end(),
+      [&](const state::ConfiguredMember& each) { return each.id == config.server_id; });
   return self == config.members.end() ? nullptr : &*self;
 }
 

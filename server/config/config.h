@@ -18,12 +18,12 @@
 
 #include <tl/expected.hpp>
 
+#include "proto/base/address.h"
 #include "proto/ids.h"
 #include "proto/limits.h"
-#include "server/config/address.h"
 #include "server/config/secret.h"
-#include "server/config/server_lines.h"
 #include "server/config/tls_options.h"
+#include "server/state/server_lines.h"
 #include "server/system/logging.h"
 
 namespace topod::config {
@@ -162,9 +162,10 @@ struct Config : ConnectionLimits {
   AuditFormat audit_format = AuditFormat::kZooKeeper;
 
   // ---- ensemble ----------------------------------------------------------------------------
-  std::vector<Member> members;  // ascending; empty: a single node without server lines
-  ServerId server_id{1};        // of this node, also without server lines
-  int64_t own_id = -1;          // in the place of the file myid; -1: that says it
+  std::vector<state::ConfiguredMember>
+      members;            // ascending; empty: a single node without server lines
+  ServerId server_id{1};  // of this node, also without server lines
+  int64_t own_id = -1;    // in the place of the file myid; -1: that says it
   int32_t init_limit_ticks = 0;
   int32_t sync_limit_ticks = 0;
   int64_t failover_hold_ms = limits::kFailoverHoldMs;
@@ -192,7 +193,7 @@ struct Config : ConnectionLimits {
 };
 
 // This server's own line; null: a single server without server lines.
-[[nodiscard]] const Member* find_self(const Config& config);
+[[nodiscard]] const state::ConfiguredMember* find_self(const Config& config);
 
 // The highest feature level that this server takes part in.
 [[nodiscard]] uint32_t feature_level(const Config& config);

@@ -6,8 +6,8 @@
 #include <numeric>
 #include <vector>
 
+#include "proto/base/text.h"
 #include "server/config/config_values.h"
-#include "server/config/text.h"
 #include "server/config/tls_keys.h"
 #include "server/state/state.h"
 
@@ -121,7 +121,7 @@ constexpr AppliedKey kAppliedKeys[] = {
     {"auditFormat", audit_format},
     // ---- ensemble
     {"beginsEmpty", truth<&Config::begins_empty>},
-    {"serverId", number<&Config::own_id, 0, kServerIdMax>},
+    {"serverId", number<&Config::own_id, 0, state::kServerIdMax>},
     {"initLimit", number<&Config::init_limit_ticks, 1, kInt32Max>},
     {"syncLimit", number<&Config::sync_limit_ticks, 1, kInt32Max>},
     {"failoverHoldMs", number<&Config::failover_hold_ms, 0, kDayMs>},

@@ -13,7 +13,8 @@ bool has_only_tls(const Config& config) {
 }
 
 // Where clients reach a member, as far as this server can tell.
-std::optional<HostPort> client_address(const Config& config, const Member& member) {
+std::optional<HostPort> client_address(const Config& config,
+                                       const state::ConfiguredMember& member) {
   const bool is_secure = has_only_tls(config);
   if (member.id == config.server_id && config.advertised_client) {
     HostPort advertised = *config.advertised_client;
@@ -37,7 +38,7 @@ std::optional<HostPort> client_address(const Config& config, const Member& membe
 std::map<ServerId, HostPort> client_addresses(const Config& config) {
   std::map<ServerId, HostPort> addresses;
   if (config.hides_client_addresses) return addresses;
-  for (const Member& member : config.members) {
+  for (const state::ConfiguredMember& member : config.members) {
     const std::optional<HostPort> address = client_address(config, member);
     if (!address) return {};
     addresses.emplace(member.id, *address);
@@ -47,10 +48,10 @@ std::map<ServerId, HostPort> client_addresses(const Config& config) {
 
 }  // namespace
 
-std::vector<Member> published_members(const Config& config) {
+std::vector<state::ConfiguredMember> published_members(const Config& config) {
   const std::map<ServerId, HostPort> addresses = client_addresses(config);
-  std::vector<Member> members = config.members;
-  for (Member& member : members) {
+  std::vector<state::ConfiguredMember> members = config.members;
+  for (state::ConfiguredMember& member : members) {
     member.client.reset();
     member.secure_client.reset();
     if (const auto address = addresses.find(member.id); address != addresses.end()) {
@@ -62,14 +63,14 @@ std::vector<Member> published_members(const Config& config) {
 
 std::string config_node_text(const Config& config) {
   if (config.members.size() < 2) return {};
-  std::vector<Member> members = published_members(config);
-  for (Member& member : members) {
+  std::vector<state::ConfiguredMember> members = published_members(config);
+  for (state::ConfiguredMember& member : members) {
     // What ZooKeeper would not write.
     member.cell.clear();
     if (!member.group) member.weight = 1;
   }
   // The version of a set of servers that is never changed while they run.
-  return lines_of(members) + "version=0";
+  return state::lines_of(members) + "version=0";
 }
 
 }  // namespace topod::config

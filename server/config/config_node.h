@@ -13,7 +13,7 @@
 namespace topod::config {
 
 // The configured members, with the addresses that clients can reach.
-[[nodiscard]] std::vector<Member> published_members(const Config& config);
+[[nodiscard]] std::vector<state::ConfiguredMember> published_members(const Config& config);
 
 // "server.1=zk1:2888:3888:participant;zk1:2181\n...version=0"; empty without an ensemble.
 [[nodiscard]] std::string config_node_text(const Config& config);

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "server/config/address.h"
-#include "server/config/text.h"
+#include "proto/base/address.h"
+#include "proto/base/text.h"
 #include "server/state/acl.h"
 
 namespace topod::config {

@@ -9,8 +9,8 @@
 #include <type_traits>
 #include <vector>
 
+#include "proto/base/text.h"
 #include "server/config/config.h"
-#include "server/config/text.h"
 
 namespace topod::config {
 

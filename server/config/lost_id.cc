@@ -1,7 +1,7 @@
 #include "server/config/lost_id.h"
 
+#include "proto/base/text.h"
 #include "server/config/config_values.h"
-#include "server/config/text.h"
 
 namespace topod::config {
 

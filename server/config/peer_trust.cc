@@ -3,8 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "proto/base/text.h"
 #include "server/config/config_keys.h"
-#include "server/config/text.h"
 #include "server/config/text_file.h"
 
 namespace topod::config {
@@ -50,8 +50,8 @@ void read_secrets(Config& config, const ReadFile& read_file, const TellOfKey& te
 
 // What other machines can reach of the ports between members, if anything.
 std::optional<std::string> reachable_peer_port(const Config& config) {
-  for (const Member& member : config.members) {
-    for (const PeerAddress& address : member.addresses) {
+  for (const state::ConfiguredMember& member : config.members) {
+    for (const state::PeerAddress& address : member.addresses) {
       if (is_loopback(address.host)) continue;
       return "server." + std::to_string(member.id.value()) + " at " + address.host;
     }

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "server/config/text.h"
+#include "proto/base/text.h"
 
 namespace topod::config {
 namespace {

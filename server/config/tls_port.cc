@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "proto/base/text.h"
 #include "server/config/ciphers.h"
 #include "server/config/config_keys.h"
-#include "server/config/text.h"
 
 namespace topod::config {
 

@@ -6,7 +6,7 @@
 
 #include <asio/post.hpp>
 
-#include "server/config/address.h"
+#include "proto/base/address.h"
 #include "server/system/clock.h"
 
 namespace topod::http {
@@ -30,7 +30,7 @@ std::string text_of(const tcp::endpoint& endpoint) {
   if (address.is_v6() && address.to_v6().is_v4_mapped()) {
     address = asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6());
   }
-  return to_string(config::HostPort{address.to_string(), endpoint.port()});
+  return to_string(HostPort{address.to_string(), endpoint.port()});
 }
 
 }  // namespace

@@ -5,13 +5,13 @@
 #include <optional>
 #include <vector>
 
-#include "server/config/text.h"
+#include "proto/base/text.h"
 
 namespace topod::http {
 namespace {
 
-using config::lower_case;
-using config::trimmed;
+using lower_case;
+using trimmed;
 
 using Parsed = tl::expected<void, Refusal>;
 
@@ -38,7 +38,7 @@ int digit_of(char c) {
 // Addresses that were put together from parts have two slashes in a row, or dots between them.
 std::string without_detours(std::string_view path) {
   std::vector<std::string_view> parts;
-  for (const std::string_view part : config::split(path, '/')) {
+  for (const std::string_view part : split(path, '/')) {
     if (part == ".." && !parts.empty()) parts.pop_back();
     if (!part.empty() && part != "." && part != "..") parts.push_back(part);
   }
@@ -91,8 +91,8 @@ Parsed take_first_line(std::string_view line, Request& request, bool serves_post
 
 // "gzip;q=0" means that it is not accepted.
 bool accepts_gzip(std::string_view encodings) {
-  for (const std::string_view encoding : config::split(encodings, ',')) {
-    const auto parts = config::split(encoding, ';');
+  for (const std::string_view encoding : split(encodings, ',')) {
+    const auto parts = split(encoding, ';');
     if (lower_case(trimmed(parts.front())) != "gzip") continue;
     if (parts.size() == 1) return true;
     const std::string weight = lower_case(trimmed(parts[1]));
@@ -102,7 +102,7 @@ bool accepts_gzip(std::string_view encodings) {
 }
 
 bool names(std::string_view list, std::string_view wanted) {
-  const auto parts = config::split(list, ',');
+  const auto parts = split(list, ',');
   return std::any_of(parts.begin(), parts.end(),
                      [&](std::string_view part) { return lower_case(trimmed(part)) == wanted; });
 }

@@ -8,13 +8,13 @@
 
 #include "proto/base/check.h"
 #include "proto/base/codecs.h"
-#include "server/config/text.h"
+#include "proto/base/text.h"
 
 namespace topod::http {
 
 namespace {
 
-using config::trimmed;
+using trimmed;
 
 Error token_error(const std::string& path, const std::string& why) {
   return Error{Error::kFailed, "httpTokenFile: " + path + " " + why, {}, 0};
@@ -53,7 +53,7 @@ Result<> Tokens::read() {
         path_, std::string("holds tokens that others can read: ") + config::kHowToClose));
   }
   std::vector<Hash> hashes;
-  for (const std::string_view line : config::split(*text, '\n')) {
+  for (const std::string_view line : split(*text, '\n')) {
     if (!trimmed(line).empty()) hashes.push_back(hash_of(trimmed(line)));
   }
   hashes_ = std::move(hashes);
@@ -68,7 +68,7 @@ Tokens::Hash Tokens::hash_of(std::string_view token) {
 
 bool Tokens::accept(std::string_view authorization) const {
   const size_t space = std::min(authorization.find(' '), authorization.size());
-  const std::string scheme = config::lower_case(authorization.substr(0, space));
+  const std::string scheme = lower_case(authorization.substr(0, space));
   const std::string_view credentials = trimmed(authorization.substr(space));
   std::string token;
   if (scheme == "bearer") token = credentials;

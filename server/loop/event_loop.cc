@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/base/address.h"
 #include "proto/limits.h"
-#include "server/config/address.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
 
@@ -16,7 +16,7 @@ namespace {
 constexpr int kResumeRoundsMax = 4;
 
 std::string peer_text(std::string_view address, uint16_t port) {
-  return to_string(config::HostPort{std::string(address), port});
+  return to_string(HostPort{std::string(address), port});
 }
 }  // namespace
 

@@ -94,7 +94,8 @@ std::string Recorder::past(int64_t since_ms, Moment now) const {
   record::Json head = {{"now", now.wall_ms},
                        {"server", config.server_id.value()},
                        {"version", config::topod_version()}};
-  if (const config::Member* self = config::find_self(config); self && !self->cell.empty()) {
+  if (const state::ConfiguredMember* self = config::find_self(config);
+      self && !self->cell.empty()) {
     head["cell"] = self->cell;
   }
   head["since"] = parts_.record.begin_ms().value_or(minute_began_.stats.now.wall_ms);

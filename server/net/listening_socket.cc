@@ -24,7 +24,7 @@ asio::ip::address any_address() {
 }  // namespace
 
 Result<asio::ip::address> address_of(const std::string& host) {
-  if (host.empty() || config::is_any_address(host)) return any_address();
+  if (host.empty() || is_any_address(host)) return any_address();
   asio::error_code error;
   const asio::ip::address literal = asio::ip::make_address(host, error);
   if (!error) return literal;
@@ -40,7 +40,7 @@ Result<asio::ip::address> address_of(const std::string& host) {
   return (ipv4 == found.end() ? found.begin() : ipv4)->endpoint().address();
 }
 
-Result<> listen(tcp::acceptor& acceptor, const config::HostPort& address, int backlog) {
+Result<> listen(tcp::acceptor& acceptor, const HostPort& address, int backlog) {
   const auto found = TRY(address_of(address.host));
   const tcp::endpoint endpoint(found, address.port);
   asio::error_code error;
@@ -68,7 +68,7 @@ std::string text_of(const asio::ip::address& address) {
 }
 
 std::string text_of(const tcp::endpoint& endpoint) {
-  return to_string(config::HostPort{text_of(endpoint.address()), endpoint.port()});
+  return to_string(HostPort{text_of(endpoint.address()), endpoint.port()});
 }
 
 }  // namespace topod::net

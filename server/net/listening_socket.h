@@ -6,8 +6,8 @@
 
 #include <asio/ip/tcp.hpp>
 
+#include "proto/base/address.h"
 #include "proto/base/error.h"
-#include "server/config/address.h"
 
 namespace topod::net {
 
@@ -18,7 +18,7 @@ namespace topod::net {
 
 // At what `address_of` says of the host; port 0 is one that the kernel picks, `backlog` 0 or less
 // as long as the kernel allows. The error says which address and why.
-[[nodiscard]] Result<> listen(asio::ip::tcp::acceptor& acceptor, const config::HostPort& address,
+[[nodiscard]] Result<> listen(asio::ip::tcp::acceptor& acceptor, const HostPort& address,
                               int backlog = 0);
 
 // After an accept that failed. Out of descriptors: some connection has to go before another one can

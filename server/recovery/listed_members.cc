@@ -17,7 +17,7 @@ constexpr std::string_view kName = "listed";
 // One id a line.
 std::string ids_in_file(const config::Config& config) {
   std::string ids;
-  for (const config::Member& member : config.members) {
+  for (const state::ConfiguredMember& member : config.members) {
     ids += std::to_string(member.id.value()) + "\n";
   }
   return ids;
@@ -47,7 +47,7 @@ Result<std::set<ServerId>> newly_listed(const config::Config& config, const Open
   if (!is_known) TRY(note(config, first_ids(config, data)));
   const std::string noted = TRY(storage::read_small_file(files, path));
   const std::vector<std::string_view> before = split(noted, '\n');
-  for (const config::Member& member : config.members) {
+  for (const state::ConfiguredMember& member : config.members) {
     const std::string id = std::to_string(member.id.value());
     if (std::find(before.begin(), before.end(), id) == before.end()) added.insert(member.id);
   }

@@ -45,10 +45,10 @@ std::optional<storage::DirectoryIdentity> identity_of_older_log(const config::Co
 bool has_other_voters(const config::Config& config) {
   const auto voters = std::count_if(
       config.members.begin(), config.members.end(),
-      [](const config::Member& m) { return m.role == config::MemberRole::kParticipant; });
-  const bool is_voter =
-      std::any_of(config.members.begin(), config.members.end(), [&](const config::Member& m) {
-        return m.id == config.server_id && m.role == config::MemberRole::kParticipant;
+      [](const state::ConfiguredMember& m) { return m.role == state::MemberRole::kParticipant; });
+  const bool is_voter = std::any_of(
+      config.members.begin(), config.members.end(), [&](const state::ConfiguredMember& m) {
+        return m.id == config.server_id && m.role == state::MemberRole::kParticipant;
       });
   return voters > (is_voter ? 1 : 0);
 }

@@ -15,12 +15,12 @@ replica::ReplicaConfig replica_config(const config::Config& config,
   replica.fresh_ensemble = identity.ensemble;
   replica.only_joins = identity.replaces_lost;
   replica.can_be_called = !config.peer_secret.empty();
-  for (const config::Member& member : config::published_members(config)) {
+  for (const state::ConfiguredMember& member : config::published_members(config)) {
     // All files agree about groups, and a line of these names several members.
-    config::Member alone = member;
+    state::ConfiguredMember alone = member;
     alone.group.reset();
-    replica.members.push_back({member.id, member.role == config::MemberRole::kObserver,
-                               member.weight, member.group.value_or(0), config::lines_of({alone})});
+    replica.members.push_back({member.id, member.role == state::MemberRole::kObserver,
+                               member.weight, member.group.value_or(0), state::lines_of({alone})});
   }
   // A single server needs none; if others join it, it has the defaults.
   if (config.init_limit_ticks > 0) {

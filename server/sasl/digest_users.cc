@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "proto/base/check.h"
-#include "server/config/text.h"
+#include "proto/base/text.h"
 #include "server/sasl/user_lines.h"
 
 namespace topod::sasl {
@@ -33,7 +33,7 @@ tl::expected<DigestUsers, std::string> parse_digest_users(std::string_view text,
   const size_t hash_size = base64_size(algorithm);
   DigestUsers users;
   const auto take = [&](std::string_view line) -> const char* {
-    line = config::trimmed(line);
+    line = trimmed(line);
     // A user's name may hold anything but a colon.
     const size_t colon = line.find(':');
     if (colon == std::string_view::npos) return "it is not user:BASE64(HASH(user:password))";

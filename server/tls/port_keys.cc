@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/base/text.h"
 #include "server/config/machine.h"
-#include "server/config/text.h"
 #include "server/config/text_file.h"
 #include "server/tls/context.h"
 #include "server/tls/stores.h"
@@ -76,7 +76,7 @@ Result<std::string> PortKeys::password_of(const config::StoreFile& file,
                                           const std::string& key) const {
   if (file.password_path.empty()) return file.password.reveal();
   const auto text = config::read_small_file(file.password_path).and_then(config::decoded_text);
-  if (text) return std::string(config::trimmed(*text));
+  if (text) return std::string(trimmed(*text));
   return tl::unexpected(error_of(key, file.password_path, "cannot be read: " + text.error()));
 }
 

@@ -7,7 +7,7 @@
 
 namespace topod::net {
 
-Result<> ClientAcceptor::listen(const config::HostPort& address, const ClientOptions& options) {
+Result<> ClientAcceptor::listen(const HostPort& address, const ClientOptions& options) {
   TRY(net::listen(acceptor_, address, options.backlog));
   asio::error_code ignored;
   // Accepted sockets inherit these, which spares a system call for each.

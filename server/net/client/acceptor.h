@@ -21,7 +21,7 @@ class ClientAcceptor {
   explicit ClientAcceptor(asio::io_context& io) : acceptor_(io), timer_(io) {}
 
   // Binds and listens; the error says which address and why.
-  [[nodiscard]] Result<> listen(const config::HostPort& address, const ClientOptions& options);
+  [[nodiscard]] Result<> listen(const HostPort& address, const ClientOptions& options);
   void start(Accepted accepted);
   void stop();
   // 0: it does not listen.

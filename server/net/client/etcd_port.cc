@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "server/config/address.h"
+#include "proto/base/address.h"
 #include "server/net/client/etcd_connection.h"
 #include "server/net/client/listener.h"
 #include "server/system/clock.h"
@@ -40,7 +40,7 @@ void EtcdPort::closed(const EtcdConnection& connection, std::string_view reason)
 void EtcdPort::log(const EtcdConnection& connection, std::string_view reason) {
   log_.log(system::coarse_ms(), system::LogLevel::kWarn, "closed connection of an etcd client",
            {{"reason", reason},
-            {"peer", to_string(config::HostPort{connection.address(), connection.port()})},
+            {"peer", to_string(HostPort{connection.address(), connection.port()})},
             {"connection", connection.id().value()}});
 }
 

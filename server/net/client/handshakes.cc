@@ -7,7 +7,7 @@
 
 #include <asio/post.hpp>
 
-#include "server/config/address.h"
+#include "proto/base/address.h"
 #include "server/system/clock.h"
 
 namespace topod::net {
@@ -73,7 +73,7 @@ void ClientHandshakes::note_failure(const HandshakeResult& result) {
   log_.log(now_ms, system::LogLevel::kWarn, "refused a client's TLS handshake",
            {{"reason", loop::kHandshakeFailures[place]},
             {"why", result.why},
-            {"peer", to_string(config::HostPort{result.address, result.port})},
+            {"peer", to_string(HostPort{result.address, result.port})},
             {"subject", result.subject},
             {"issuer", result.issuer},
             {"times", *times}});

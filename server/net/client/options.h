@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "proto/base/address.h"
 #include "proto/limits.h"
-#include "server/config/address.h"
 #include "server/config/config.h"
 #include "server/tls/port_keys.h"
 
@@ -34,10 +34,10 @@ struct ClientTls {
 
 struct ClientOptions : config::ConnectionLimits {
   // Empty host: all addresses, IPv4 and IPv6; port 0: the kernel picks; nothing: no such port.
-  std::optional<config::HostPort> plain{std::in_place};
-  std::optional<config::HostPort> secure;
+  std::optional<HostPort> plain{std::in_place};
+  std::optional<HostPort> secure;
   // Where etcd's clients look: it takes what `plain` does, or `secure` where that is alone.
-  std::optional<config::HostPort> etcd;
+  std::optional<HostPort> etcd;
   bool takes_tls_on_plain_port = false;
   ClientTls tls;
   int backlog = -1;  // -1: the system's maximum

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/config/address.h"
+#include "proto/base/address.h"
 #include "server/net/client/listener.h"
 #include "server/system/clock.h"
 
@@ -21,7 +21,7 @@ ClientSocket::ClientSocket(ClientListener& listener, ConnectionId id, ClientWire
 
 loop::ClientSocket ClientSocket::describe() const {
   return {.id = id_,
-          .peer = to_string(config::HostPort{address_, port_}),
+          .peer = to_string(HostPort{address_, port_}),
           .is_read = true,
           .asks_word = false,
           .unsent_bytes = unsent_bytes()};

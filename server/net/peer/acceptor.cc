@@ -9,7 +9,7 @@ namespace topod::net {
 
 using asio::ip::tcp;
 
-Result<config::HostPort> listening_place(config::HostPort address) {
+Result<HostPort> listening_place(HostPort address) {
   asio::error_code not_literal;
   asio::ip::make_address(address.host, not_literal);
   if (address.host.empty() || !not_literal) return address;
@@ -28,10 +28,10 @@ Result<config::HostPort> listening_place(config::HostPort address) {
   return address;
 }
 
-Result<> PeerAcceptor::listen(const config::HostPort& named) {
+Result<> PeerAcceptor::listen(const HostPort& named) {
   const auto place = listening_place(named);
   if (!place) return failure("for other members: " + place.error().what);
-  const config::HostPort& address = *place;
+  const HostPort& address = *place;
   if (auto listening = net::listen(acceptor_, address); !listening) {
     return failure("for other members: " + listening.error().what);
   }

@@ -12,14 +12,14 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
+#include "proto/base/address.h"
 #include "proto/base/error.h"
-#include "server/config/address.h"
 
 namespace topod::net {
 
 // Where a server listens whose members call it so. A name blocks until it is resolved; one that
 // leads back to this machine alone stands for all its addresses.
-[[nodiscard]] Result<config::HostPort> listening_place(config::HostPort address);
+[[nodiscard]] Result<HostPort> listening_place(HostPort address);
 
 class PeerAcceptor {
  public:
@@ -30,7 +30,7 @@ class PeerAcceptor {
 
   // An empty host is every address of this machine, port 0 one that the kernel picks. The error
   // says which address and why.
-  [[nodiscard]] Result<> listen(const config::HostPort& named);
+  [[nodiscard]] Result<> listen(const HostPort& named);
   void start(Accepted accepted);
   void stop();
   [[nodiscard]] uint16_t port() const { return port_; }

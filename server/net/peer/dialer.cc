@@ -11,8 +11,8 @@ namespace topod::net {
 
 using asio::ip::tcp;
 
-PeerDialer::PeerDialer(asio::io_context& io, std::vector<config::HostPort> addresses,
-                       std::string dial_from, Events events)
+PeerDialer::PeerDialer(asio::io_context& io, std::vector<HostPort> addresses, std::string dial_from,
+                       Events events)
     : io_(io),
       addresses_(std::move(addresses)),
       dial_from_(std::move(dial_from)),
@@ -21,7 +21,7 @@ PeerDialer::PeerDialer(asio::io_context& io, std::vector<config::HostPort> addre
       socket_(io),
       timer_(io) {}
 
-void PeerDialer::set_addresses(std::vector<config::HostPort> addresses) {
+void PeerDialer::set_addresses(std::vector<HostPort> addresses) {
   cancel();
   addresses_ = std::move(addresses);
 }
@@ -60,7 +60,7 @@ void PeerDialer::resolve() {
     events_.failed(why_);
     return;
   }
-  const config::HostPort& wanted = addresses_[address_];
+  const HostPort& wanted = addresses_[address_];
   asio::error_code error;
   const asio::ip::address literal = asio::ip::make_address(wanted.host, error);
   if (!error) {

@@ -16,7 +16,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "server/config/address.h"
+#include "proto/base/address.h"
 
 namespace topod::net {
 
@@ -30,11 +30,11 @@ class PeerDialer {
   };
 
   // `dial_from`: local address, empty for the kernel's choice.
-  PeerDialer(asio::io_context& io, std::vector<config::HostPort> addresses, std::string dial_from,
+  PeerDialer(asio::io_context& io, std::vector<HostPort> addresses, std::string dial_from,
              Events events);
 
   // From now on, for a member that has moved. An attempt that is under way ends.
-  void set_addresses(std::vector<config::HostPort> addresses);
+  void set_addresses(std::vector<HostPort> addresses);
   // Begins with the first address. Only while idle.
   void dial();
   // The last connection was not usable, for this reason: tries the next one.
@@ -65,7 +65,7 @@ class PeerDialer {
   [[nodiscard]] asio::error_code open_socket(const asio::ip::tcp::endpoint& endpoint);
 
   asio::io_context& io_;
-  std::vector<config::HostPort> addresses_;
+  std::vector<HostPort> addresses_;
   std::map<std::string, Known> known_;  // by address
   std::string dial_from_;
   Events events_;

@@ -82,7 +82,7 @@ std::vector<ServerId> PeerKeys::certified(const tls::Session& session,
                                           const std::vector<PeerMember>& members) const {
   const bool is_any = stores_ == nullptr || !tls_.files.checks_server_name;
   const tls::CertificatePtr certificate = session.peer_certificate();
-  const auto is_named = [&](const config::HostPort& address) {
+  const auto is_named = [&](const HostPort& address) {
     return certificate != nullptr && tls::names_host(*certificate, address.host);
   };
   std::vector<ServerId> found;

@@ -88,8 +88,7 @@ void PeerMesh::set_members(std::vector<PeerMember> members) {
     const auto told =
         std::find_if(options_.members.begin(), options_.members.end(),
                      [&](const PeerMember& each) { return each.id == known->config.id; });
-    auto addresses =
-        told == options_.members.end() ? std::vector<config::HostPort>() : told->addresses;
+    auto addresses = told == options_.members.end() ? std::vector<HostPort>() : told->addresses;
     const bool has_left = told == options_.members.end() || told->has_left;
     if (addresses == known->config.addresses && has_left == known->config.has_left) continue;
     known->config.addresses = addresses;
@@ -104,7 +103,7 @@ void PeerMesh::set_members(std::vector<PeerMember> members) {
 
 Result<> PeerMesh::listen() {
   TRY(keys_.load());
-  for (const config::HostPort& address : options_.listen) {
+  for (const HostPort& address : options_.listen) {
     auto acceptor = std::make_unique<PeerAcceptor>(io_);
     TRY(acceptor->listen(address));
     acceptors_.push_back(std::move(acceptor));

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/base/address.h"
 #include "proto/ids.h"
 #include "proto/limits.h"
-#include "server/config/address.h"
 #include "server/config/secret.h"
 #include "server/config/tls_options.h"
 
@@ -21,8 +21,8 @@ class PeerLink;
 
 struct PeerMember {
   ServerId id;
-  std::vector<config::HostPort> addresses;  // tried in their order; none: it dials
-  bool has_left = false;                    // it is not dialed or listed, and may still connect
+  std::vector<HostPort> addresses;  // tried in their order; none: it dials
+  bool has_left = false;            // it is not dialed or listed, and may still connect
   bool operator==(const PeerMember&) const = default;
 };
 
@@ -45,7 +45,7 @@ struct PeerOptions {
   ServerId self;
   // Addresses to listen at; an empty host is every address of this machine, port 0 one that the
   // kernel picks.
-  std::vector<config::HostPort> listen;
+  std::vector<HostPort> listen;
   std::string dial_from;  // local address of outgoing connections; empty: the kernel's choice
   std::vector<PeerMember> members;  // the others
   // Others are let in, too, if they have the secret; without one, nobody could tell them from

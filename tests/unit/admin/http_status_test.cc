@@ -104,7 +104,7 @@ TEST_F(HttpStatusTest, ACommandHasItsFieldsItsNameAndNoError) {
 
 TEST_F(HttpStatusTest, TheEnsembleIsShownAsAdminServerShowsIt) {
   source_.config.members = {sample_member(1, "zk1"), sample_member(2, "zk2")};
-  source_.config.members[1].role = config::MemberRole::kObserver;
+  source_.config.members[1].role = state::MemberRole::kObserver;
   source_.now.server = ServerId(1);
   source_.now.leader = 1;
   source_.now.phase = "broadcast";

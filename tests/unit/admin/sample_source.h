@@ -44,11 +44,11 @@ inline std::vector<ConnectionInfo> sample_connections() {
   return {asking, client};
 }
 
-inline config::Member sample_member(uint32_t id, const std::string& host) {
-  config::Member member;
+inline state::ConfiguredMember sample_member(uint32_t id, const std::string& host) {
+  state::ConfiguredMember member;
   member.id = ServerId(id);
   member.addresses = {{host, 2888, 3888}};
-  member.client = config::HostPort{host, 2181};
+  member.client = HostPort{host, 2181};
   return member;
 }
 

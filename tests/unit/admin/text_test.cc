@@ -145,7 +145,7 @@ TEST(AdminText, ConfOfAMemberEndsWithTheMembershipWithoutNewline) {
   config.init_limit_ticks = 10;
   config.sync_limit_ticks = 5;
   config.members = {sample_member(1, "a"), sample_member(2, "b")};
-  config.members[0].role = config::MemberRole::kObserver;
+  config.members[0].role = state::MemberRole::kObserver;
   config.members[0].cell = "z";
   EXPECT_TRUE(conf_text(source.settings(), source.directory_sizes())
                   .ends_with("serverId=1\n"

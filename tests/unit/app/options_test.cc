@@ -16,10 +16,10 @@ config::Config three_members() {
   config::Config config;
   config.server_id = ServerId(1);
   for (uint32_t id = 1; id <= 4; ++id) {
-    config::Member member;
+    state::ConfiguredMember member;
     member.id = ServerId(id);
     member.addresses = {{"10.0.0." + std::to_string(id), 2888, 3888}};
-    if (id == 4) member.role = config::MemberRole::kObserver;
+    if (id == 4) member.role = state::MemberRole::kObserver;
     config.members.push_back(member);
   }
   return config;
@@ -39,7 +39,7 @@ TEST(Options, PeersAreToldWhoVotes) {
   EXPECT_NE(told, told_by([](config::Config& config) { config.members[1].weight = 2; }));
   EXPECT_NE(told, told_by([](config::Config& config) { config.members[1].group = 1; }));
   EXPECT_NE(told, told_by([](config::Config& config) {
-              config.members[2].role = config::MemberRole::kObserver;
+              config.members[2].role = state::MemberRole::kObserver;
             }));
 }
 

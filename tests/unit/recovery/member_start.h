@@ -30,7 +30,7 @@ class MemberStart : public ::testing::Test {
   void set_voters(uint32_t count) {
     config_.members.clear();
     for (uint32_t id = 1; id <= count; ++id) {
-      config::Member member;
+      state::ConfiguredMember member;
       member.id = ServerId(id);
       config_.members.push_back(member);
     }
@@ -95,7 +95,7 @@ class MemberStart : public ::testing::Test {
     entry::Founding founding;
     founding.set_ensemble(77);
     const InstanceId& instance = data_->identity.instance;
-    for (const config::Member& member : config_.members)
+    for (const state::ConfiguredMember& member : config_.members)
       founding.add_voters()->set_server(member.id.value());
     if (config_.members.empty()) founding.add_voters()->set_server(config_.server_id.value());
     for (entry::Founding::Voter& voter : *founding.mutable_voters()) {

@@ -70,7 +70,7 @@ std::string new_secret() {
 }
 
 std::string peer_address_of(const config::Config& settings) {
-  const config::Member* self = config::find_self(settings);
+  const state::ConfiguredMember* self = config::find_self(settings);
   if (self == nullptr || self->addresses.front().host.empty()) return "";
   return to_string(HostPort{self->addresses.front().host, self->addresses.front().quorum_port});
 }

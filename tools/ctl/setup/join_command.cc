@@ -81,8 +81,9 @@ Result<void> get_files(const Installation& place, const JoinOptions& options) {
 // Others may join, and leaders be lost, at the same time: it looks again until it is a member.
 Result<Roster> become_member(const RunningServer& server, std::optional<ServerId> replaces,
                              std::chrono::seconds patience) {
-  const std::vector<config::Member> listed = config::published_members(server.settings());
-  const auto self = std::ranges::find(listed, server.settings().server_id, &config::Member::id);
+  const std::vector<state::ConfiguredMember> listed = config::published_members(server.settings());
+  const auto self =
+      std::ranges::find(listed, server.settings().server_id, &state::ConfiguredMember::id);
   if (self == listed.end()) return failure(ExitCode::kUsage, "its file has no line of its own");
   const auto deadline = std::chrono::steady_clock::now() + patience;
   while (true) {

@@ -1,7 +1,8 @@
 // Commands on the data directories of servers: backup, restore.
 #include <fmt/format.h>
 
-#include "server/config/server_lines.h"
+#include "proto/base/address.h"
+#include "server/state/server_lines.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/transfer/backup.h"
@@ -75,7 +76,7 @@ void declare_restore(CLI::App& app, RestoreOptions& options) {
       ->excludes(check);
   app.add_option("--server-id", options.server_id, "whose it is: as the file myid there says, or 1")
       ->type_name("N")
-      ->check(CLI::Range(0U, config::kServerIdMax).description(""))
+      ->check(CLI::Range(0U, state::kServerIdMax).description(""))
       ->excludes(check);
   auto* from_zookeeper =
       app.add_flag("--from-zookeeper", options.from_zookeeper,

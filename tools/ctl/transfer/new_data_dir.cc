@@ -7,8 +7,9 @@
 #include <set>
 #include <system_error>
 
-#include "server/config/server_lines.h"
+#include "proto/base/address.h"
 #include "server/recovery/rewind.h"
+#include "server/state/server_lines.h"
 #include "storage/backup.h"
 #include "storage/data_dir.h"
 #include "storage/foreign_data.h"
@@ -50,7 +51,7 @@ Result<std::optional<uint32_t>> named_server(const std::string& my_id) {
   const auto text = TRY(read_file(my_id).and_then(
       [&](const std::string& bytes) { return written_text(bytes, my_id); }));
   const auto id = parse_number(trimmed(text));
-  if (!id || *id < 0 || *id > config::kServerIdMax) {
+  if (!id || *id < 0 || *id > state::kServerIdMax) {
     return failure(ExitCode::kConflict, my_id + " holds no number of a server");
   }
   return static_cast<uint32_t>(*id);

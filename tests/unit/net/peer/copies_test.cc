@@ -78,7 +78,7 @@ TEST_P(CopiedMember, NobodyIsToldIfTheAddressDoesNotAnswer) {
 
 TEST_P(CopiedMember, NobodyIsToldIfOnlyAnOutdatedAddressAnswers) {
   PeerOptions options = world_.options(witness_id());
-  std::vector<config::HostPort>& addresses = options.members.front().addresses;
+  std::vector<HostPort>& addresses = options.members.front().addresses;
   addresses.insert(addresses.begin(), {"127.0.0.1", 0});
   PeerNode& witness = world_.start(std::move(options));
   ASSERT_TRUE(await_link(witness, start_process(true, told_first_)));
@@ -89,7 +89,7 @@ TEST_P(CopiedMember, NobodyIsToldIfOnlyAnOutdatedAddressAnswers) {
 TEST_P(CopiedMember, NobodyIsToldIfBothAnswerAtAKnownAddress) {
   PeerNode& first = start_process(false, told_first_);
   PeerOptions options = world_.options(witness_id());
-  std::vector<config::HostPort>& addresses = options.members.front().addresses;
+  std::vector<HostPort>& addresses = options.members.front().addresses;
   addresses.insert(addresses.begin(), {"127.0.0.1", first.mesh.ports().front()});
   PeerNode& witness = world_.start(std::move(options));
   ASSERT_TRUE(await_link(witness, first));
