@@ -8,7 +8,7 @@
 #include "server/admin/members_in_file.h"
 #include "server/app/options.h"
 #include "server/config/peer_trust.h"
-#include "server/net/peer/acceptor.h"
+#include "server/net/listening_socket.h"
 #include "server/recovery/lost_data.h"
 #include "server/replica/known_members.h"
 #include "server/state/configuration.h"

@@ -5,6 +5,8 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/v6_only.hpp>
 
+#include "server/system/logging.h"
+
 namespace topod::net {
 
 using asio::ip::tcp;
@@ -38,6 +40,25 @@ Result<asio::ip::address> address_of(const std::string& host) {
     return result.endpoint().address().is_v4();
   });
   return (ipv4 == found.end() ? found.begin() : ipv4)->endpoint().address();
+}
+
+Result<HostPort> listening_place(HostPort address) {
+  asio::error_code not_literal;
+  asio::ip::make_address(address.host, not_literal);
+  if (address.host.empty() || !not_literal) return address;
+  const asio::ip::address found = TRY(address_of(address.host));
+  // Debian's installer gives a machine's own name the address 127.0.1.1, where no other machine can
+  // reach it.
+  if (found.is_loopback() && address.host != "localhost") {
+    system::log_warn("peer",
+                     "this server's own name leads to a loopback address, probably by /etc/hosts: "
+                     "listening for members on all addresses instead",
+                     {{"name", address.host}});
+    address.host.clear();
+  } else {
+    address.host = found.to_string();
+  }
+  return address;
 }
 
 Result<> listen(tcp::acceptor& acceptor, const HostPort& address, int backlog) {

@@ -16,6 +16,10 @@ namespace topod::net {
 // empty host, 0.0.0.0 and :: are every address of this machine, IPv6 ones too where it has them.
 [[nodiscard]] Result<asio::ip::address> address_of(const std::string& host);
 
+// The address on which a member listens that the other members know by this one. Resolving a name
+// blocks. A name that only resolves to loopback stands for all addresses of this machine.
+[[nodiscard]] Result<HostPort> listening_place(HostPort address);
+
 // At what `address_of` says of the host; port 0 is one that the kernel picks, `backlog` 0 or less
 // as long as the kernel allows. The error says which address and why.
 [[nodiscard]] Result<> listen(asio::ip::tcp::acceptor& acceptor, const HostPort& address,

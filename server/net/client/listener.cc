@@ -33,9 +33,9 @@ constexpr auto kRatePeriod = std::chrono::milliseconds(10);
 ClientListener::ClientListener(asio::io_context& io, ClientOptions options)
     : io_(io),
       options_(std::move(options)),
-      plain_(io),
-      secure_(io),
-      beside_(io),
+      plain_(io, "client"),
+      secure_(io, "client"),
+      beside_(io, "client"),
       operator_(io),
       sweep_timer_(io),
       check_timer_(io),
@@ -43,9 +43,11 @@ ClientListener::ClientListener(asio::io_context& io, ClientOptions options)
       etcd_(*this) {}
 
 Result<> ClientListener::listen() {
-  const auto listen_at = [this](ClientAcceptor& acceptor, const auto& address, const char* port) {
+  const auto listen_at = [this](Acceptor& acceptor, const auto& address, const char* port) {
     if (!address) return Result<>{};
-    auto listening = acceptor.listen(*address, options_);
+    auto listening = acceptor.listen(*address, options_.backlog);
+    acceptor.set_option(tcp::no_delay(true));
+    acceptor.set_option(asio::socket_base::keep_alive(options_.tcp_keep_alive));
     return listening ? listening : failure(port + listening.error().what);
   };
   TRY(listen_at(plain_, options_.plain, "client port: "));
@@ -59,7 +61,7 @@ void ClientListener::start(loop::ClientHandler& handler) {
     handshakes_.emplace(io_, options_.tls, stats_,
                         [this](HandshakeResult result) { handshake_ended(std::move(result)); });
   }
-  const auto start_port = [this](ClientAcceptor& acceptor, bool by_tls) {
+  const auto start_port = [this](Acceptor& acceptor, bool by_tls) {
     if (acceptor.port() == 0) return;
     acceptor.start([this, by_tls](tcp::socket socket, const tcp::endpoint& peer) {
       accepted(std::move(socket), peer, by_tls);

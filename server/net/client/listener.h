@@ -18,7 +18,7 @@
 
 #include "proto/base/error.h"
 #include "server/loop/interfaces.h"
-#include "server/net/client/acceptor.h"
+#include "server/net/acceptor.h"
 #include "server/net/client/connection.h"
 #include "server/net/client/etcd_port.h"
 #include "server/net/client/handshakes.h"
@@ -122,9 +122,9 @@ class ClientListener final : public loop::ClientNet {
 
   asio::io_context& io_;
   ClientOptions options_;
-  ClientAcceptor plain_;
-  ClientAcceptor secure_;
-  ClientAcceptor beside_;  // for etcd's clients
+  Acceptor plain_;
+  Acceptor secure_;
+  Acceptor beside_;  // for etcd's clients
   OperatorSocket operator_;
   asio::steady_timer sweep_timer_;
   asio::steady_timer check_timer_;

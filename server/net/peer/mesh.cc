@@ -7,7 +7,9 @@
 #include <asio/post.hpp>
 
 #include "proto/base/check.h"
+#include "server/net/listening_socket.h"
 #include "server/system/entropy.h"
+#include "server/system/logging.h"
 
 namespace topod::net {
 
@@ -104,8 +106,11 @@ void PeerMesh::set_members(std::vector<PeerMember> members) {
 Result<> PeerMesh::listen() {
   TRY(keys_.load());
   for (const HostPort& address : options_.listen) {
-    auto acceptor = std::make_unique<PeerAcceptor>(io_);
-    TRY(acceptor->listen(address));
+    auto acceptor = std::make_unique<Acceptor>(io_, "peer");
+    const auto listening = listening_place(address).and_then(
+        [&](const HostPort& place) { return acceptor->listen(place); });
+    if (!listening) return failure("for other members: " + listening.error().what);
+    system::log_info("peer", "listening for members", {{"address", text_of(acceptor->endpoint())}});
     acceptors_.push_back(std::move(acceptor));
   }
   return {};
@@ -122,8 +127,8 @@ void PeerMesh::start(loop::PeerHandler& handler) {
   const int64_t now = link_clock_ms();
   keys_.start([this] { renewal_.begin(link_clock_ms()); });
   for (const auto& acceptor : acceptors_) {
-    acceptor->start([this](tcp::socket socket, const std::string& address) {
-      accepted(std::move(socket), address);
+    acceptor->start([this](tcp::socket socket, const tcp::endpoint& peer) {
+      accepted(std::move(socket), text_of(peer));
     });
   }
   for (const auto& member : members_) {

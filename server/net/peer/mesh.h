@@ -32,7 +32,7 @@
 #include "proto/base/error.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/peer_stats.h"
-#include "server/net/peer/acceptor.h"
+#include "server/net/acceptor.h"
 #include "server/net/peer/copies.h"
 #include "server/net/peer/dialer.h"
 #include "server/net/peer/keys.h"
@@ -157,7 +157,7 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   loop::PeerHandler* handler_ = nullptr;
   Hello hello_;                                   // the part that is the same in all of our hellos
   std::vector<std::unique_ptr<Member>> members_;  // and guests; handlers refer to them: none goes
-  std::vector<std::unique_ptr<PeerAcceptor>> acceptors_;
+  std::vector<std::unique_ptr<Acceptor>> acceptors_;
   asio::steady_timer sweep_timer_;
   PeerKeys keys_;
   PendingHandshakes pending_handshakes_;
