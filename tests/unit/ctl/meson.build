@@ -15,6 +15,7 @@ ctl_test = executable('ctl_test',
   'members/member_test.cc',
   'members/newcomers_test.cc',
   'members/roles_test.cc',
+  'members/status_text_test.cc',
   'top/view_test.cc',
   'transfer/compare_test.cc',
   'transfer/etcd_export_test.cc',
@@ -30,5 +31,5 @@ ctl_test = executable('ctl_test',
   'vitess/topology_check_test.cc',
   kwargs : test_program,
   cpp_args : '-DPAST_SAMPLES="' + meson.current_source_dir() / 'doctor/samples"',
-  dependencies : [ctl_dep, gtest_main_dep, gmock_dep])
+  dependencies : [ctl_dep, admin_dep, gtest_main_dep, gmock_dep])
 test('ctl', ctl_test, protocol : 'gtest', suite : unit_suites, timeout : 120)

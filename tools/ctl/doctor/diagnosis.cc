@@ -31,12 +31,7 @@ bool is_short_of_space(const MemberReport& report) {
 
 // It names other members, and is linked with none.
 bool is_cut_off(const MemberReport& report) {
-  const auto any_line = [&](std::string_view part) {
-    return std::any_of(report.peers.begin(), report.peers.end(), [&](const std::string& line) {
-      return line.starts_with("Peer ") && line.find(part) != std::string::npos;
-    });
-  };
-  return any_line(": ") && !any_line(": linked");
+  return !report.peers.empty() && std::ranges::none_of(report.peers, &PeerReport::is_linked);
 }
 
 class Diagnosis : past::Findings {
@@ -142,12 +137,8 @@ class Diagnosis : past::Findings {
       if (!report.is_waiting) continue;
       ++running;
       if (report.zxid) ++(report.zxid->value() == 0 ? blank : with_data);
-      size_t peers = 0;
-      for (const std::string& line : report.peers) {
-        peers += line.starts_with("Peer ") ? 1U : 0U;
-        voters_differ = voters_differ || line.starts_with("Not voting");
-      }
-      members = std::max(members, peers + 1);
+      voters_differ |= report.voters_differ;
+      members = std::max(members, report.peers.size() + 1);
     }
     if (running == 0) return;
     Json numbers = {{"running", running}, {"members", members}};
@@ -289,28 +280,25 @@ class Diagnosis : past::Findings {
 
   [[nodiscard]] bool any_refusal() const {
     return any([](const MemberReport& report) {
-      return std::any_of(report.peers.begin(), report.peers.end(),
-                         [](const std::string& line) { return refusal_in(line).has_value(); });
+      return std::ranges::any_of(report.peers,
+                                 [](const PeerReport& peer) { return peer.refusal.has_value(); });
     });
   }
 
   void judge_links(const MemberReport& report) {
-    for (const std::string& line : report.peers) {
-      if (!line.starts_with("Peer ") || line.find(": linked") != std::string::npos) continue;
-      const int64_t peer = parse_number(line.substr(5, line.find(':') - 5)).value_or(0);
-      const auto refusal = refusal_in(line);
+    for (const PeerReport& peer : report.peers) {
+      if (peer.is_linked) continue;
+      const auto& refusal = peer.refusal;
       Finding& finding =
           refusal ? add("members.refuse", report,
-                        {{"member", peer}, {"why", refusal->why}, {"remedy", refusal->advice}})
-                  : add("link.lost", report, {{"member", peer}, {"line", line}});
-      finding.servers.push_back(peer);
+                        {{"member", peer.id}, {"why", refusal->why}, {"remedy", refusal->advice}})
+                  : add("link.lost", report, {{"member", peer.id}, {"line", peer.line}});
+      finding.servers.push_back(peer.id);
     }
   }
 
   void judge_member(const MemberReport& report) {
-    for (const std::string& line : report.peers) {
-      if (line.starts_with("Not voting")) add("voters.differ", report);
-    }
+    if (report.voters_differ) add("voters.differ", report);
     judge_links(report);
     if (report.mode == "read-only") add("server.waits/reads", report);
     if (report.mntr.empty()) {

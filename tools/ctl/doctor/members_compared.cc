@@ -69,23 +69,13 @@ std::string how_to_follow_file(const MemberReport& report) {
   return commands.empty() ? "" : "if the file is right: " + commands;
 }
 
-// What follows in that line of its word srvr.
-std::optional<std::string> said(const MemberReport& report, std::string_view beginning) {
-  for (const std::string& line : report.peers) {
-    if (line.starts_with(beginning)) return line.substr(beginning.size());
-  }
-  return std::nullopt;
-}
-
 class DataComparison : past::Findings {
  public:
   std::vector<Finding> run(const std::vector<MemberReport>& reports) {
     std::multimap<int64_t, const MemberReport*, std::greater<>> by_znodes;
     for (const MemberReport& report : reports) {
-      if (said(report, "Given up")) add("server.given_up", report);
-      if (const auto own = said(report, "Own data: ")) {
-        by_znodes.emplace(parse_number(own->substr(0, own->find(' '))).value_or(0), &report);
-      }
+      if (report.is_given_up) add("server.given_up", report);
+      if (report.own_znodes) by_znodes.emplace(*report.own_znodes, &report);
     }
     for (const auto& [znodes, report] : by_znodes) {
       const auto& [most, kept] = *by_znodes.begin();

@@ -65,6 +65,49 @@ void read_membership(std::string_view key, std::string_view value,
   }
 }
 
+// "Peer 3: waiting (h3:2888: server 3 and server 1 ...: give both ...)". Other failures to connect
+// name no server.
+std::optional<LinkRefusal> refusal_in(const std::string& line) {
+  const size_t why = line.find(": ", line.find(" ("));
+  if (why == std::string::npos || !line.ends_with(')')) return std::nullopt;
+  const std::string text = line.substr(why + 2, line.size() - why - 3);
+  if (text.find("server ") == std::string::npos) return std::nullopt;
+  const size_t colon = text.find(": ");
+  if (colon == std::string::npos) return LinkRefusal{text, ""};
+  return LinkRefusal{text.substr(0, colon), text.substr(colon + 2)};
+}
+
+// The rest of the line, if it starts with the prefix.
+std::optional<std::string_view> after(std::string_view prefix, std::string_view line) {
+  if (!line.starts_with(prefix)) return std::nullopt;
+  return line.substr(prefix.size());
+}
+
+int64_t leading_number(std::string_view text) {
+  return parse_number(text.substr(0, text.find_first_of(": "))).value_or(0);
+}
+
+// The lines that topod adds to ZooKeeper's output of srvr (admin::status_text).
+void read_status_line(const std::string& line, MemberReport& report) {
+  if (const auto peer = after("Peer ", line)) {
+    const bool is_linked = peer->find(": linked") == peer->find(':');
+    report.peers.push_back({.id = leading_number(*peer),
+                            .is_linked = is_linked,
+                            .refusal = is_linked ? std::nullopt : refusal_in(line),
+                            .line = line});
+  } else if (const auto lost = after("Lost ", line)) {
+    const auto known = std::ranges::find(report.peers, leading_number(*lost), &PeerReport::id);
+    if (known == report.peers.end()) return;
+    known->lost_ms_ago = leading_number(lost->substr(lost->find(' ') + 1));
+  } else if (const auto own = after("Own data: ", line)) {
+    report.own_znodes = leading_number(*own);
+  } else if (line.starts_with("Last refused")) {
+    report.last_refused = line;
+  }
+  report.is_given_up |= line.starts_with("Given up");
+  report.voters_differ |= line.starts_with("Not voting");
+}
+
 int64_t wall_us() {
   return std::chrono::duration_cast<std::chrono::microseconds>(
              std::chrono::system_clock::now().time_since_epoch())
@@ -253,19 +296,6 @@ std::string name_of(const MemberReport& report) {
   return "server " + std::to_string(*report.id) + " (" + report.address + ")";
 }
 
-// "Peer 3: waiting (h3:2888: server 3 and server 1 ...: give both ...)". Other failures to connect
-// name no server.
-std::optional<LinkRefusal> refusal_in(const std::string& line) {
-  const size_t why =
-      line.starts_with("Peer ") ? line.find(": ", line.find(" (")) : std::string::npos;
-  if (why == std::string::npos || !line.ends_with(')')) return std::nullopt;
-  const std::string text = line.substr(why + 2, line.size() - why - 3);
-  if (text.find("server ") == std::string::npos) return std::nullopt;
-  const size_t colon = text.find(": ");
-  if (colon == std::string::npos) return LinkRefusal{text, ""};
-  return LinkRefusal{text.substr(0, colon), text.substr(colon + 2)};
-}
-
 bool read_srvr(std::string_view text, MemberReport& report) {
   constexpr std::string_view kVersion = "Zookeeper version: ";
   bool has_mode = false;
@@ -279,10 +309,8 @@ bool read_srvr(std::string_view text, MemberReport& report) {
       report.zxid = Zxid(parse_number(line.substr(6)).value_or(0));
     } else if (line.find("not currently serving") != std::string::npos) {
       report.is_waiting = true;
-    } else if (line.starts_with("Peer ") || line.starts_with("Lost ") ||
-               line.starts_with("Not voting") || line.starts_with("Last ") ||
-               line.starts_with("Given up") || line.starts_with("Own data")) {
-      report.peers.push_back(line);
+    } else {
+      read_status_line(line, report);
     }
   }
   return has_mode;
@@ -345,14 +373,12 @@ MemberPlace place_of(const ConfiguredMember& member, const MemberReport& teller,
 void compare_links(std::vector<MemberReport>& reports) {
   for (MemberReport& silent : reports) {
     if (!silent.id || silent.runs || silent.answers()) continue;
-    const std::string peer = "Peer " + std::to_string(*silent.id) + ": ";
     for (const MemberReport& report : reports) {
-      for (const std::string& line : report.peers) {
-        if (!line.starts_with(peer)) continue;
-        const bool is_up = line.starts_with(peer + "linked");
+      for (const PeerReport& peer : report.peers) {
+        if (peer.id != *silent.id) continue;
         // One link is enough to know that it runs.
-        if (is_up || silent.link == MemberReport::Link::kUntold) {
-          silent.link = is_up ? MemberReport::Link::kUp : MemberReport::Link::kDown;
+        if (peer.is_linked || silent.link == MemberReport::Link::kUntold) {
+          silent.link = peer.is_linked ? MemberReport::Link::kUp : MemberReport::Link::kDown;
         }
       }
     }

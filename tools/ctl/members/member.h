@@ -29,6 +29,21 @@ struct ConfiguredMember {
   bool operator==(const ConfiguredMember&) const = default;
 };
 
+// Why two members are not linked, if one of them refused the other.
+struct LinkRefusal {
+  std::string why;
+  std::string advice;
+};
+
+// The state of a server's connection to one of its peers.
+struct PeerReport {
+  int64_t id = 0;
+  bool is_linked = false;
+  std::optional<LinkRefusal> refusal = {};
+  std::optional<int64_t> lost_ms_ago = {};  // set if there was a link before
+  std::string line = {};                    // as the server printed it, only for display
+};
+
 struct MemberReport {
   // What others that answer say of their links with this one.
   enum class Link : uint8_t { kUntold, kUp, kDown };
@@ -45,7 +60,12 @@ struct MemberReport {
   std::string version;  // "3.9.4-topod-0.1.0"
   std::string mode;     // leader, follower, observer, standalone, read-only
   std::optional<Zxid> zxid;
-  std::vector<std::string> peers;            // srvr's lines "Peer 2: linked (...)"
+  std::vector<PeerReport> peers;
+  std::string last_refused;    // the line about the last peer that it refused, only for display
+  bool is_given_up = false;    // `topoctl member recover` has replaced its ensemble
+  bool voters_differ = false;  // only released versions report this
+  // Set while it has data from running alone and waits for the other voters of its file.
+  std::optional<int64_t> own_znodes;
   std::map<std::string, std::string> mntr;   // without "zk_"
   std::map<std::string, std::string> conf;   // "key=value" lines
   std::vector<ConfiguredMember> configured;  // as this member has it; of a single server none
@@ -81,15 +101,8 @@ struct MemberReport {
 // It knows of a change of the members that is not finished.
 [[nodiscard]] bool changes_members(const MemberReport& report);
 
-// Why two members are not linked, if one of them refused the other.
-struct LinkRefusal {
-  std::string why;
-  std::string advice;
-};
-// Of one of `MemberReport::peers`.
-[[nodiscard]] std::optional<LinkRefusal> refusal_in(const std::string& line);
-
-// Fill what the word tells. False: this is no answer to it ("not in the whitelist", say).
+// Parse the output of a four-letter command. No other code reads that text. They return false for
+// any other answer, such as "not in the whitelist".
 bool read_srvr(std::string_view text, MemberReport& report);
 bool read_mntr(std::string_view text, MemberReport& report);
 bool read_conf(std::string_view text, MemberReport& report);

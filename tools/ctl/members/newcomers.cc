@@ -28,9 +28,7 @@ bool serves_guests(const MemberReport& report) {
 std::string refusals_in(const std::vector<MemberReport>& reports) {
   std::string text;
   for (const MemberReport& report : reports) {
-    for (const std::string& line : report.peers) {
-      if (line.starts_with("Last refused")) text += ". " + name_of(report) + ": " + line;
-    }
+    if (!report.last_refused.empty()) text += ". " + name_of(report) + ": " + report.last_refused;
   }
   return text;
 }

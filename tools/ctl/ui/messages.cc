@@ -79,19 +79,15 @@ Json member_json(const std::vector<MemberReport>& reports, const MemberReport& r
           {"version", report.version}};
 }
 
-// Since when the others have no link to it: "Lost 3: 1500 ms ago". The last of them to lose it
-// knows best. 0: nobody tells.
+// The time at which the last of the other members lost its link to this one. 0 if none reports it.
 int64_t lost_since(const std::vector<MemberReport>& reports, const MemberReport& silent,
                    int64_t now_ms) {
   int64_t since_ms = 0;
   if (!silent.id || silent.link != MemberReport::Link::kDown) return since_ms;
-  const std::string start = "Lost " + std::to_string(*silent.id) + ": ";
   for (const MemberReport& report : reports) {
-    for (const std::string& line : report.peers) {
-      if (!line.starts_with(start)) continue;
-      const std::string rest = line.substr(start.size());
-      const auto ago_ms = parse_number(rest.substr(0, rest.find(' ')));
-      if (ago_ms) since_ms = std::max(since_ms, now_ms - *ago_ms);
+    for (const PeerReport& peer : report.peers) {
+      if (peer.id != *silent.id || !peer.lost_ms_ago) continue;
+      since_ms = std::max(since_ms, now_ms - *peer.lost_ms_ago);
     }
   }
   return since_ms;

@@ -35,7 +35,7 @@ std::vector<MemberReport> reports(const std::string& ensemble, const std::set<ui
       report.mntr = {{"uptime", "1000"}};
       report.configured = configured;
       for (const uint32_t other : silent) {
-        report.peers.push_back("Peer " + std::to_string(other) + ": waiting (refused)");
+        read_srvr("Peer " + std::to_string(other) + ": waiting (refused)", report);
       }
     }
     all.push_back(std::move(report));

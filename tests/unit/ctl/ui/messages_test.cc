@@ -51,8 +51,8 @@ TEST(MemberList, WhoWasSilentBeforeWeCameIsSoSinceTheLastOfTheOthersLostIt) {
   MemberList untold;
   untold.take({first, second, third}, kTakenMs);
   EXPECT_TRUE(untold.members()[2]["since"].is_null());
-  first.peers = {"Peer 3: waiting", "Lost 3: 70000 ms ago"};
-  second.peers = {"Peer 3: waiting", "Lost 3: 60000 ms ago", "Lost 33: 5 ms ago"};
+  read_srvr("Peer 3: waiting\nLost 3: 70000 ms ago", first);
+  read_srvr("Peer 3: waiting\nLost 3: 60000 ms ago\nLost 33: 5 ms ago", second);
   MemberList list;
   list.take({first, second, third}, kTakenMs);
   EXPECT_EQ(list.members()[2]["since"], kTakenMs - 60'000);
