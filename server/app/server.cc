@@ -79,12 +79,13 @@ Result<> Server::start() {
   }
   data.feature_level = config_.feature_level_max;
   TRY(load(data));
+  credentials_.connect({&*replica_, listener_.get(), &links_, &monitoring_});
   TRY(prepare_logins());
-  follow_clients();
+  credentials_.follow_client_list();
   TRY(links_.listen(data.identity));
   wire_components(std::move(data));
   serve();
-  keys_.start();
+  credentials_.start();
   // Who is killed in its first moment has started all the same.
   record_.flush(kRecordMax);
   return {};
@@ -95,11 +96,7 @@ Result<> Server::start() {
 Result<> Server::listen() {
   net::ClientOptions clients = client_options(config_, open_files_max_);
   if (clients.secure || clients.takes_tls_on_plain_port) {
-    config::TlsOptions tls = config_.client_tls;
-    tls.with_http2 = true;
-    client_keys_ = TRY(tls::PortKeys::load(tls, "ssl."));
-    clients.tls.keys = client_keys_;
-    keys_.add("client", client_keys_, [this] { listener_->check_certificates(); });
+    clients.tls.keys = TRY(credentials_.load_client_keys());
   }
   listener_ = std::make_unique<net::ClientListener>(io_, std::move(clients));
   TRY(listener_->listen());
@@ -149,10 +146,7 @@ Result<> Server::prepare_logins() {
           .answered =
               [this](replica::LoginAnswer answer) { loop_->login_answered(std::move(answer)); },
           .digest_users_read =
-              [this](const state::DigestUsers& users) {
-                access_.set_users_of_file(users);
-                replica_->set_digest_users(*access_.digest_users());
-              }});
+              [this](const state::DigestUsers& users) { credentials_.set_users_of_file(users); }});
   return logins_->start();
 }
 
@@ -243,7 +237,7 @@ void Server::wire_components(recovery::OpenedData data) {
                                      .start = loaded_},
       *replica_, *listener_, *log_, *tree_, clock_);
   ensemble_log_.emplace(*replica_, *administration_, service_manager_);
-  administration_->set_certificates(certificate_expiry_.stats());
+  administration_->set_certificates(credentials_.stats());
   loop_->set_administrator(*administration_);
   // Before etcd's clients can write, they are served only where they are asked for.
   if (config_.etcd_port >= 0 || config::feature_level(config_) >= state::kEtcdLevel) {
@@ -321,7 +315,7 @@ void Server::turn() {
   const int64_t began_us = loop_->now().monotonic_us;
   more_to_do_ = loop_->end_turn();
   links_.end_turn(*replica_);
-  follow_clients();
+  credentials_.follow_client_list();
   tree_->set_position(log_->restart_position(replica_->state().applied));
   const Moment now = clock_.now();
   recorder_->turn_took(now.monotonic_us - began_us);
@@ -352,8 +346,7 @@ void Server::schedule_tick() {
     recorder_->tick(clock_.now(), replica_->serving());
     ensemble_log_->tick();
     note_listed();
-    note_certificates();
-    follow_secrets();
+    credentials_.tick(clock_.now().wall_ms);
     quota_warning_.tick(replica_->state(), clock_.now().monotonic_ms());
     const loop::ClientPortStats& port = listener_->port_stats();
     heap_trimmer_.tick(replica_->state().tree, port.secure_connections + port.shaking_hands);
@@ -371,33 +364,6 @@ void Server::note_listed() {
   }
 }
 
-// An operator on this machine is known by the secret of the members.
-void Server::follow_secrets() {
-  const net::PeerSecrets* secrets = links_.take_new_secrets();
-  if (secrets == nullptr || !config::members_may_change(config_)) return;
-  replica_->set_operator_keys(config::operator_keys(secrets->own, secrets->next));
-}
-
-void Server::follow_clients() {
-  if (!access_.follow(replica_->state())) return;
-  if (auto users = access_.digest_users()) replica_->set_digest_users(std::move(*users));
-  for (const auto& [port, keys] : monitoring_.keys()) keys->withdraw(access_.withdrawn());
-  if (client_keys_) client_keys_->withdraw(access_.withdrawn());
-  listener_->check_certificates();
-}
-
-// Of the ports that look after their keys themselves.
-void Server::note_certificates() {
-  const int64_t now_s = clock_.now().wall_ms / 1'000;
-  access_.tick(now_s);
-  if (client_keys_) certificate_expiry_.set_rotation("client", client_keys_->rotation());
-  const auto peers = links_.keys_expiry();
-  if (peers) certificate_expiry_.note("quorum", *peers, now_s);
-  for (const auto& [port, keys] : monitoring_.keys()) {
-    certificate_expiry_.note(port, keys->expiry(), now_s);
-  }
-}
-
 void Server::await_signal() {
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) signals_.add(signal);
   signals_.async_wait([this](const asio::error_code& error, int signal) {
@@ -409,9 +375,8 @@ void Server::await_signal() {
     system::log_info("config",
                      "asked to read the configuration and the files of keys and users again");
     config_reader_.ask();
-    links_.refresh_keys();
+    credentials_.reload();
     if (logins_) logins_->refresh();
-    keys_.look();
     await_signal();
   });
 }
@@ -479,7 +444,7 @@ void Server::finish() {
   system::stop_waiting_for_space();
   links_.stop();
   monitoring_.stop();
-  keys_.stop();
+  credentials_.stop();
   log_->stop();
   tree_->stop(*replica_);
   if (audit_log_) audit_log_->note_server("serverStop", clock_.now().wall_ms);

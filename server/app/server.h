@@ -13,10 +13,9 @@
 #include <asio/steady_timer.hpp>
 
 #include "proto/base/error.h"
-#include "server/app/client_access.h"
 #include "server/app/config_reader.h"
+#include "server/app/credentials.h"
 #include "server/app/ensemble_log.h"
-#include "server/app/key_reloader.h"
 #include "server/app/member_links.h"
 #include "server/app/monitoring.h"
 #include "server/audit/audit_log.h"
@@ -73,9 +72,6 @@ class Server {
   [[nodiscard]] bool stopped() const;
   [[nodiscard]] bool is_alone() const { return replica_->zab().membership().is_alone(); }
   void note_listed();
-  void note_certificates();
-  void follow_secrets();
-  void follow_clients();
   void finish();
   void log_summary(const recovery::OpenedData& data, const recovery::Replayed& replayed) const;
 
@@ -90,10 +86,7 @@ class Server {
   uint64_t open_files_max_ = 0;
 
   ConfigReader config_reader_;
-  CertificateExpiry certificate_expiry_;
-  KeyReloader keys_{io_, certificate_expiry_};
-  std::shared_ptr<tls::PortKeys> client_keys_;  // null: no client speaks TLS
-  ClientAccess access_{config_};
+  Credentials credentials_{io_, config_};
   std::unique_ptr<net::ClientListener> listener_;
   std::optional<storage::DataDir> dir_;  // holds the lock
   std::optional<replica::Replica> replica_;
