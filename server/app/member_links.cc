@@ -115,7 +115,7 @@ void MemberLinks::start(const replica::Replica& replica) {
 // Of a server that was alone when it started.
 void MemberLinks::open_late(const replica::Replica& replica) {
   const int64_t now_ms = system::monotonic_ms();
-  const bool is_news = replica.zab().membership().revision() != followed_;
+  const bool is_news = replica.zab().members_revision() != followed_;
   const bool is_looked_up = places_.valid();
   if (now_ms < open_due_ms_ && !is_news && !is_looked_up) return;
   if (is_looked_up && places_.wait_for(std::chrono::seconds(0)) != std::future_status::ready)
@@ -183,8 +183,8 @@ void MemberLinks::follow(const replica::Replica& replica) {
   const zab::Follower* following = replica.zab().following();
   if (following != nullptr && !following->up_to_date()) return;
   const zab::Membership& membership = replica.zab().membership();
-  if (membership.revision() == followed_) return;
-  followed_ = membership.revision();
+  if (replica.zab().members_revision() == followed_) return;
+  followed_ = replica.zab().members_revision();
   departed_ = replica::departed_servers(replica, config_.members, config_.begins_empty);
   if (membership.has_configuration()) {
     const state::Configuration agreed = state::configuration_of(replica.state());
@@ -192,11 +192,10 @@ void MemberLinks::follow(const replica::Replica& replica) {
     tell_about_file(agreed);
   }
   // Until then the file says it all.
-  if (!mesh_ || (!membership.has_configuration() && membership.texts().empty())) return;
+  if (!mesh_ || (!membership.has_configuration() && replica.zab().server_lines().empty())) return;
   mesh_->require_level(state::kConfigurationLevel);
   mesh_->set_members(
-      peers_among(replica::known_members(membership, replica.state(), config_.members),
-                  config_.server_id, departed_));
+      peers_among(replica::known_members(replica, config_.members), config_.server_id, departed_));
 }
 
 void MemberLinks::tell_role(const state::Configuration& agreed) {
@@ -237,20 +236,21 @@ void MemberLinks::tell_about_file(const state::Configuration& agreed) {
       "beginsEmpty=false into it");
 }
 
-void MemberLinks::tell_about_data(const zab::Membership& membership) {
-  if (membership.is_given_up()) {
+void MemberLinks::tell_about_data(const zab::Zab& zab) {
+  const zab::Bootstrap& bootstrap = zab.bootstrap();
+  if (bootstrap.is_given_up()) {
     warn_once(
         "this server serves no more: topoctl member recover has let another ensemble go on in the "
         "place of its own. It can join that one with an empty data directory");
-  } else if (membership.is_missed()) {
+  } else if (bootstrap.is_missed()) {
     warn_once(
         "a member of an ensemble knows this server, whose data directory is empty: it waits for "
         "the voters of that ensemble, and begins no tree of its own");
-  } else if (membership.awaits_answers()) {
+  } else if (bootstrap.awaits_answers()) {
     warn_once(
         "this server has data from when it was alone: it serves when all other voters of its "
         "configuration file have answered, none with data of its own");
-  } else if (!members_may_change_ && membership.differs()) {
+  } else if (!members_may_change_ && zab.membership().differs()) {
     warn_once(
         "the configuration file names other voters, weights or groups than the data, which is what "
         "counts. Members change from featureLevelMax=2 on");
@@ -267,7 +267,8 @@ void MemberLinks::introduce(const replica::Replica& replica) {
   if (!mesh_) return;
   const zab::Membership& membership = replica.zab().membership();
   // Members of the ensemble that was given up must get far enough to be told so.
-  mesh_->set_ensemble(membership.ensemble(), membership.votes() && !membership.is_successor());
+  mesh_->set_ensemble(membership.ensemble(),
+                      membership.votes() && !replica.zab().bootstrap().is_successor());
   if (membership.has_founders()) mesh_->compare_no_voters();
 }
 
@@ -276,7 +277,7 @@ void MemberLinks::tick(const replica::Replica& replica) {
   if (departed_ != replica::departed_servers(replica, config_.members, config_.begins_empty)) {
     followed_ = 0;
   }
-  tell_about_data(replica.zab().membership());
+  tell_about_data(replica.zab());
   introduce(replica);
   if (mesh_) mesh_->set_leader(replica.zab().leader());
 }

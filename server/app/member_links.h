@@ -77,7 +77,7 @@ class MemberLinks {
   // In the log.
   void tell_role(const state::Configuration& agreed);
   void tell_about_file(const state::Configuration& agreed);
-  void tell_about_data(const zab::Membership& membership);
+  void tell_about_data(const zab::Zab& zab);
   // `what`: a literal.
   void warn_once(std::string_view what);
 

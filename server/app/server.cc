@@ -153,9 +153,9 @@ Result<> Server::prepare_logins() {
 void Server::serve() {
   links_.start(*replica_);
   // In a moment; or when it is sure that no ensemble misses it.
-  const zab::Membership& membership = replica_->zab().membership();
+  const zab::Bootstrap& bootstrap = replica_->zab().bootstrap();
   const auto founds = [&] {
-    return is_alone() && !membership.is_missed() && !membership.seeks_lost_data();
+    return is_alone() && !bootstrap.is_missed() && !bootstrap.seeks_lost_data();
   };
   while (founds() && !replica_->serving() && !stopping_) turn();
   if (stopping_) return;
@@ -186,12 +186,12 @@ void Server::serve_operator() {
 }
 
 void Server::warn_of_what_keeps_it_from_voting() const {
-  if (replica_->zab().membership().seeks_lost_data() && !config_.begins_empty) {
+  if (replica_->zab().bootstrap().seeks_lost_data() && !config_.begins_empty) {
     system::log_warn("start",
                      "waiting for members with data: beginsEmpty=false, and the data directory is "
                      "empty. Mount its disk, or restore a backup",
                      {{"dataDir", config_.data_dir}});
-  } else if (replica_->zab().membership().seeks_lost_data()) {
+  } else if (replica_->zab().bootstrap().seeks_lost_data()) {
     system::log_warn(
         "start",
         "this server has lost its data and needs a member that still has them. If none "

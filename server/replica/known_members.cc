@@ -5,10 +5,9 @@
 namespace topod::replica {
 
 std::vector<state::ConfiguredMember> known_members(
-    const zab::Membership& membership, const state::State& state,
-    const std::vector<state::ConfiguredMember>& file) {
-  std::vector<state::ConfiguredMember> known = state::configuration_of(state).members;
-  for (const std::string_view text : membership.texts()) {
+    const Replica& replica, const std::vector<state::ConfiguredMember>& file) {
+  std::vector<state::ConfiguredMember> known = state::configuration_of(replica.state()).members;
+  for (const std::string_view text : replica.zab().server_lines()) {
     const auto told = state::parse_configuration(text);
     if (told) known.insert(known.end(), told->members.begin(), told->members.end());
   }

@@ -14,8 +14,7 @@ namespace topod::replica {
 // this server's file, whose lines may lead to an ensemble that has gone on without it. One may come
 // several times, with other addresses.
 [[nodiscard]] std::vector<state::ConfiguredMember> known_members(
-    const zab::Membership& membership, const state::State& state,
-    const std::vector<state::ConfiguredMember>& file);
+    const Replica& replica, const std::vector<state::ConfiguredMember>& file);
 
 // Servers that have left the ensemble, and are not dialed though a file or a peer still names them.
 // The set is empty while this server misses a leader, because its own members may be outdated. It

@@ -58,7 +58,7 @@ void Replica::start(Moment now) {
 zab::AppliedMembership Replica::applied_membership() {
   const state::Configuration configuration = state::configuration_of(state_);
   member_changes_.agreed(configuration);
-  zab::AppliedMembership applied_membership{.applied = state_.applied,
+  zab::AppliedMembership applied_membership{.zxid = state_.applied,
                                             .digest = state_.digest.low(),
                                             .feature_level = state_.feature_level,
                                             .admitted = {},
@@ -440,7 +440,7 @@ void Replica::tick(Moment now) {
   const int64_t leaderless_for_ms = serving() ? 0 : now.monotonic_ms() - leaderless_ms_;
   clients_.set_read_only(
       config_.read_only_enabled && !serving() && !zab_.diverged() &&
-          !zab_.membership().is_guest(config_.self) && !zab_.membership().is_given_up() &&
+          !zab_.membership().is_guest(config_.self) && !zab_.bootstrap().is_given_up() &&
           leaderless_for_ms > std::max<int64_t>(kReadOnlyAfterMs, config_.tick_ms),
       now);
   clients_.tick(now, zab_.contact_us(), serving() ? std::nullopt : std::optional(leaderless_ms_));

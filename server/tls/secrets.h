@@ -13,6 +13,5 @@ inline constexpr size_t kHmacBytes = 32;
 [[nodiscard]] std::string hmac_sha256(std::string_view key, std::string_view text);
 // In a time that does not tell where they differ.
 [[nodiscard]] bool are_equal(std::string_view one, std::string_view other);
-// Two small digits for each byte.
 
 }  // namespace topod::tls

@@ -47,19 +47,8 @@ void set_voters(entry::Founding& founding, const std::vector<Voter>& voters) {
   }
 }
 
-Membership::Membership(const Config& config, Journal& journal)
+Membership::Membership(const Config& config, const Journal& journal)
     : config_(config), journal_(journal), voters_(voters_of(config)), listed_(config.members) {}
-
-// A start whose stored tree is damaged has only the log to tell whether others have these data. It
-// decides about no vote once the members are those of the state.
-void Membership::log_voters() {
-  if (!has_configuration() || ensemble() == EnsembleId{}) return;
-  entry::Founding present = founding();
-  present.clear_level();
-  set_voters(present, voters_);
-  if (present.SerializeAsString() == founding().SerializeAsString()) return;
-  journal_.found(std::move(present));
-}
 
 EnsembleId Membership::ensemble() const { return EnsembleId(founding().ensemble()); }
 
@@ -86,7 +75,7 @@ bool Membership::votes() const {
 
 bool Membership::is_guest(ServerId server) const {
   if (!has_configuration()) return false;
-  const bool is_member = std::any_of(members_.begin(), members_.end(),
+  const bool is_member = std::any_of(applied_.members.begin(), applied_.members.end(),
                                      [&](const PeerConfig& member) { return member.id == server; });
   const std::vector<Quorum>& all = in_force().all();
   return !is_member && std::none_of(all.begin(), all.end(),
@@ -96,30 +85,27 @@ bool Membership::is_guest(ServerId server) const {
 bool Membership::is_alone() const {
   if (MUTANT(AloneByFile)) return config_.members.size() < 2;
   const std::vector<Quorum>& all = in_force().all();
-  const size_t named = has_configuration() ? members_.size() : config_.members.size();
-  return named < 2 && !is_given_up_ &&
+  const size_t named = has_configuration() ? applied_.members.size() : config_.members.size();
+  return named < 2 && own_vote_ != OwnVote::kRevoked &&
          std::all_of(all.begin(), all.end(), [&](const Quorum& quorum) {
            return quorum.voters().size() == 1 && quorum.is_voter(config_.self);
          });
 }
 
-std::vector<std::string_view> Membership::texts() const {
-  std::vector<std::string_view> texts = configurations_.texts();
-  for (const auto& [server, peer_status] : peer_statuses_) {
-    if (!peer_status.lines().empty()) texts.emplace_back(peer_status.lines());
-  }
-  return texts;
+bool Membership::has_founders() const {
+  return std::ranges::any_of(founding().voters(),
+                             [](const auto& voter) { return !voter.instance().empty(); });
 }
 
-void Membership::count_anew() {
+void Membership::recount() {
   const std::vector<Voter> founders = to_voters(founding().voters());
   if (has_configuration()) {
-    voters_ = MUTANT(FilesWin) ? voters_of(config_) : voters_among(members_);
+    voters_ = MUTANT(FilesWin) ? voters_of(config_) : voters_among(applied_.members);
   } else {
     voters_ = has_founders() && !MUTANT(FilesWinAtFirst) ? founders : voters_of(config_);
   }
   for (Voter& voter : voters_) {
-    if (const auto named = admitted_.find(voter.id); named != admitted_.end()) {
+    if (const auto named = applied_.admitted.find(voter.id); named != applied_.admitted.end()) {
       voter.instance = named->second;
     } else if (!has_configuration()) {
       const auto founder = std::ranges::find(founders, voter.id, &Voter::id);
@@ -128,7 +114,7 @@ void Membership::count_anew() {
   }
   if (!has_configuration() && !config_.members.empty()) list_members();
   const bool are_known = has_configuration() || has_founders();
-  configurations_.set_applied_voters(are_known ? voters_ : std::vector<Voter>(), applied_);
+  configurations_.set_applied_voters(are_known ? voters_ : std::vector<Voter>(), applied_.zxid);
 }
 
 void Membership::list_members() {
@@ -144,16 +130,12 @@ void Membership::list_members() {
   std::ranges::sort(listed_, {}, &PeerConfig::id);
 }
 
-void Membership::set_applied_membership(AppliedMembership applied_membership) {
-  applied(applied_membership.applied, applied_membership.digest);
-  feature_level_ = applied_membership.feature_level;
-  status_changed_ |=
-      applied_membership.admitted != admitted_ || applied_membership.members != members_;
-  admitted_ = std::move(applied_membership.admitted);
-  members_ = std::move(applied_membership.members);
-  version_ = applied_membership.version;
-  has_new_voters_ = true;
-  count_anew();
+bool Membership::set_applied_membership(AppliedMembership applied) {
+  const bool has_changed =
+      applied.admitted != applied_.admitted || applied.members != applied_.members;
+  applied_ = std::move(applied);
+  recount();
+  return has_changed;
 }
 
 }  // namespace topod::zab

@@ -1,9 +1,9 @@
 # Agreement: who leads, and which entries are committed.
 zab_lib = static_library('zab',
+  'bootstrap.cc',
   'configurations.cc',
   'election.cc',
   'follower.cc',
-  'founding.cc',
   'history.cc',
   'journal.cc',
   'leader.cc',

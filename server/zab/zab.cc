@@ -19,12 +19,13 @@ Zab::Zab(const Config& config, Output& output)
       output_(output),
       journal_(output),
       membership_(config, journal_),
+      bootstrap_(config, journal_, membership_),
       election_(config.self, config.instance, membership_.in_force()) {}
 
 // ---- start -----------------------------------------------------------------------------------
 
 void Zab::prepare(Restored restored, AppliedMembership applied_membership) {
-  const Zxid applied = applied_membership.applied;
+  const Zxid applied = applied_membership.zxid;
   journal_.start(std::move(restored.promises));
   history_.start(std::move(restored.epoch_ends), applied, restored.log_begin);
   committed_ = logged_committed_ = applied;
@@ -45,8 +46,14 @@ void Zab::start(Moment now) {
   now_ = now;
   history_.durable(0);
   contact_us_ = looking_since_us_ = now.monotonic_us;
-  membership_.start();
+  bootstrap_.start();
   look(diverged_ ? "started; this server's state differs from that of the others" : "started");
+}
+
+std::vector<std::string_view> Zab::server_lines() const {
+  std::vector<std::string_view> lines = membership_.texts();
+  std::ranges::copy(bootstrap_.peer_lines(), std::back_inserter(lines));
+  return lines;
 }
 
 // ---- entries -----------------------------------------------------------------------------------
@@ -60,7 +67,7 @@ void Zab::durable(uint64_t record_number, Moment now) {
   now_ = now;
   journal_.durable(record_number);
   history_.durable(record_number);
-  membership_.durable(record_number);
+  bootstrap_.durable(record_number);
   flushes_.durable(journal_.all_durable(), now.monotonic_ms());
 }
 
@@ -86,11 +93,12 @@ const Proposal* Zab::next_committed() const {
 
 void Zab::applied(uint64_t digest) {
   history_.applied_next();
-  membership_.applied(history_.applied_zxid(), digest);
+  membership_.set_applied(history_.applied_zxid(), digest);
 }
 
 void Zab::set_applied_membership(AppliedMembership applied_membership) {
-  membership_.set_applied_membership(std::move(applied_membership));
+  bootstrap_.on_membership_applied(
+      membership_.set_applied_membership(std::move(applied_membership)));
   if (!membership_.is_alone()) history_.keep_window(true);
   // At once: until the log says it, a restart also asks those whom a change has replaced.
   log_watermark_ = true;

@@ -18,6 +18,7 @@
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
 #include "proto/peer.pb.h"
+#include "server/zab/bootstrap.h"
 #include "server/zab/broadcast_stats.h"
 #include "server/zab/config.h"
 #include "server/zab/disk_space.h"
@@ -123,6 +124,13 @@ class Zab {
   }
 
   [[nodiscard]] const Membership& membership() const { return membership_; }
+  [[nodiscard]] const Bootstrap& bootstrap() const { return bootstrap_; }
+  // Server lines beyond the applied state: from the log, and from the linked peers.
+  [[nodiscard]] std::vector<std::string_view> server_lines() const;
+  // Changes whenever the voters or their addresses may have changed.
+  [[nodiscard]] uint64_t members_revision() const {
+    return membership_.revision() + bootstrap_.peer_line_changes();
+  }
   [[nodiscard]] const History& history() const { return history_; }
   [[nodiscard]] const Promises& promises() const { return journal_.promises(); }
   // For checkpoints.
@@ -171,6 +179,7 @@ class Zab {
   Journal journal_;
   History history_;
   Membership membership_;
+  Bootstrap bootstrap_;
   Election election_;
   Role role_ = Role::kLooking;
   std::unique_ptr<Leader> leader_;      // while leading

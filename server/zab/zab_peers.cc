@@ -30,14 +30,14 @@ void Zab::peer_connected(LinkId link, ServerId server, const InstanceId& instanc
   Peer& peer = peers_[server];
   peer.link = link;
   peer.instance = instance;
-  *output_.send_to(link).mutable_founded() = membership_.status_message();
+  *output_.send_to(link).mutable_founded() = bootstrap_.status_message();
   notify(link);
 }
 
 void Zab::peer_disconnected(ServerId server, Moment now) {
   now_ = now;
   peers_.erase(server);
-  membership_.peer_gone(server);
+  bootstrap_.peer_gone(server);
   election_.peer_gone(server, now.monotonic_ms());
   if (leader_) leader_->peer_gone(server);
 }
@@ -95,13 +95,13 @@ bool Zab::on_follower_info(ServerId server, const peer::FollowerInfo& info) {
 
 void Zab::on_peer_status(ServerId server, const peer::Founded& peer_status) {
   Peer& peer = peers_.at(server);
-  peer.is_given_up = membership_.succeeds(EnsembleId(peer_status.ensemble()));
+  peer.is_given_up = bootstrap_.succeeds(EnsembleId(peer_status.ensemble()));
   if (peer.is_given_up) {
     peer.notification.Clear();
     election_.peer_gone(server, now_.monotonic_ms());
     return;
   }
-  const std::string objection = membership_.on_peer_status(server, peer_status);
+  const std::string objection = bootstrap_.on_peer_status(server, peer_status);
   if (!objection.empty()) {
     output_.peers_closed.push_back({peer.link, objection});
     return;

@@ -33,9 +33,9 @@ void Zab::note_ready() {
 
 void Zab::advance(Moment now) {
   now_ = now;
-  if (membership_.take_status_changed()) {
+  if (bootstrap_.take_status_changed()) {
     for (const auto& [server, peer] : peers_) {
-      *output_.send_to(peer.link).mutable_founded() = membership_.status_message();
+      *output_.send_to(peer.link).mutable_founded() = bootstrap_.status_message();
     }
     if (role_ == Role::kLooking) look(last_change_);
   }
@@ -51,7 +51,7 @@ void Zab::advance(Moment now) {
 
 // Makes one role change; false if none is due.
 bool Zab::change_role() {
-  if (membership_.is_given_up()) {
+  if (bootstrap_.is_given_up()) {
     if (role_ == Role::kLooking || (follower_ && follower_->is_installing())) return false;
     look("another ensemble has gone on in the place of this one");
     return true;
@@ -128,7 +128,7 @@ std::optional<ServerId> Zab::whom_to_follow() const {
     if (is_closing(peer.link) || peer.notification.role() != peer::Notification::LEADING) continue;
     // One that has just been voted out tells nobody its ensemble: who followed it would have that
     // ensemble's data, and belong nowhere.
-    if (!membership_.shares_ensemble(server) && !MUTANT(StrangersFollowed)) continue;
+    if (!bootstrap_.shares_ensemble(server) && !MUTANT(StrangersFollowed)) continue;
     // A leader that is not established yet is followed only by those who voted for it.
     if (peer.notification.established() || election_.vote() == server) return server;
   }
@@ -192,7 +192,7 @@ void Zab::set_diverged(std::string why, Moment now) {
 void Zab::tick(Moment now) {
   now_ = now;
   flushes_.tick(now.monotonic_ms());
-  membership_.tick(now.monotonic_ms());
+  bootstrap_.tick(now.monotonic_ms());
   election_.tick(now.monotonic_ms());
   if (follower_) follower_->tick(now);
   if (leader_) tick_leader();

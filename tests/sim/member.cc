@@ -378,13 +378,13 @@ std::set<ServerId> Member::departed_servers() const {
 
 // As server/app/member_links.h does it.
 void Member::link_with_members() {
-  const zab::Membership& membership = process_->replica.zab().membership();
-  if (membership.revision() == process_->followed) return;
-  process_->followed = membership.revision();
+  const uint64_t revision = process_->replica.zab().members_revision();
+  if (revision == process_->followed) return;
+  process_->followed = revision;
   process_->departed = departed_servers();
   std::set<Place> places;
   for (const state::ConfiguredMember& member :
-       replica::known_members(membership, process_->replica.state(), config_.members)) {
+       replica::known_members(process_->replica, config_.members)) {
     if (member.id == id_ || process_->departed.contains(member.id)) continue;
     places.insert(static_cast<Place>(member.id.value()));
   }

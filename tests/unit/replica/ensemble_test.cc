@@ -95,7 +95,7 @@ TEST(Ensemble, IsNotFoundedWithoutDataByAVoterThatHadThem) {
     for (int member = 1; member <= 3; ++member) {
       EXPECT_FALSE(ensemble.replica(member).zab().membership().votes()) << member;
     }
-    EXPECT_TRUE(ensemble.replica(lost).zab().membership().seeks_lost_data());
+    EXPECT_TRUE(ensemble.replica(lost).zab().bootstrap().seeks_lost_data());
     ensemble.crash(lost);
     ensemble.wipe(lost);
     ensemble.start(lost);
@@ -119,7 +119,7 @@ TEST(Ensemble, TakesBackAVoterThatLostItsDataWhichIsThenOneLikeAnyOther) {
   ensemble.start_all();
   ASSERT_TRUE(ensemble.await_agreement());
   for (int member = 1; member <= 3; ++member) {
-    EXPECT_FALSE(ensemble.replica(member).zab().membership().seeks_lost_data());
+    EXPECT_FALSE(ensemble.replica(member).zab().bootstrap().seeks_lost_data());
     EXPECT_TRUE(ensemble.has(member, "/kept"));
   }
 }

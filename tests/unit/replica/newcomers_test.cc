@@ -98,7 +98,7 @@ TEST_F(Newcomers, FoundNothingWhileAnObserverKnowsThem) {
   ensemble().cut(1, 4);
   ensemble().advance(8'000);
   EXPECT_EQ(membership(1).ensemble(), EnsembleId{}) << "it has called, and may come back";
-  EXPECT_TRUE(membership(1).is_missed());
+  EXPECT_TRUE(zab(1).bootstrap().is_missed());
   EXPECT_FALSE(ensemble().replica(1).serving());
   ensemble().rejoin(1);
   ASSERT_TRUE(ensemble().await_agreement());

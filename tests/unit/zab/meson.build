@@ -1,7 +1,7 @@
 test('zab', executable('zab_test',
+    'bootstrap_test.cc',
     'election_test.cc',
     'journal_test.cc',
-    'membership_test.cc',
     'quorum_test.cc',
     'sync_plan_test.cc',
     kwargs : test_program,

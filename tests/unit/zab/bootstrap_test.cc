@@ -1,5 +1,5 @@
 // When a server whose file names no others founds an ensemble alone.
-#include "server/zab/membership.h"
+#include "server/zab/bootstrap.h"
 
 #include <gtest/gtest.h>
 
@@ -21,12 +21,12 @@ class LoneFounder : public testing::Test {
  protected:
   LoneFounder() {
     journal_.start({});
-    membership_.start();
+    bootstrap_.start();
   }
 
   void wait(int64_t ms) {
     for (const int64_t end = now_ms_ + ms; now_ms_ < end; now_ms_ += kStepMs) {
-      membership_.tick(now_ms_);
+      bootstrap_.tick(now_ms_);
     }
   }
 
@@ -36,6 +36,7 @@ class LoneFounder : public testing::Test {
   Output output_;
   Journal journal_{output_};
   Membership membership_{config_, journal_};
+  Bootstrap bootstrap_{config_, journal_, membership_};
   int64_t now_ms_ = 1'000'000;
 };
 

@@ -1,11 +1,11 @@
-// Which ensemble a server belongs to: it founds one, joins one, or hears that its own was given up.
+#include "server/zab/bootstrap.h"
+
 #include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "proto/base/mutants.h"
 #include "proto/instance.h"
-#include "server/zab/membership.h"
 
 namespace topod::zab {
 
@@ -16,65 +16,96 @@ constexpr int64_t kCallMs = 5'000;
 constexpr int64_t kTickMaxMs = 1'000;
 }  // namespace
 
-void Membership::start() {
+void Bootstrap::start() {
   is_given_up_ = founding().given_up() && !MUTANT(GivenUpForgotten);
-  count_anew();
+  update_own_vote();
+  membership_.recount();
   // The file was put right before the founders had agreed. Nothing was promised so far.
-  if (ensemble() != EnsembleId{} && !has_founders() &&
-      voters_hash(to_voters(founding().voters())) != voters_hash(voters_)) {
+  if (membership_.ensemble() != EnsembleId{} && !membership_.has_founders() &&
+      voters_hash(to_voters(founding().voters())) != voters_hash(voters())) {
     journal_.found({});
   }
-  awaits_answers_ =
-      voters_.size() == 1 && votes() && differs() && !has_changes() && !MUTANT(StraysServe);
+  awaits_answers_ = voters().size() == 1 && membership_.votes() && membership_.differs() &&
+                    !membership_.has_changes() && !MUTANT(StraysServe);
+  update_own_vote();
   look_at_answers();
   found_if_due();
 }
 
-void Membership::tick(int64_t now_ms) {
+void Bootstrap::tick(int64_t now_ms) {
   if (founding_durable_ && std::exchange(has_new_voters_, false)) log_voters();
   if (waited_ms_ >= kCallMs) return;
   waited_ms_ += std::clamp<int64_t>(now_ms - std::exchange(ticked_ms_, now_ms), 0, kTickMaxMs);
   found_if_due();
 }
 
-void Membership::durable(uint64_t record) {
+void Bootstrap::durable(uint64_t record) {
   if (founding_durable_ || record < founding_record_) return;
   founding_durable_ = true;
+  update_own_vote();
   status_changed_ = true;
   found_if_due();
 }
 
-bool Membership::take_status_changed() { return std::exchange(status_changed_, false); }
+bool Bootstrap::take_status_changed() { return std::exchange(status_changed_, false); }
 
-void Membership::found(entry::Founding founding) {
+void Bootstrap::on_membership_applied(bool has_changed) {
+  status_changed_ |= has_changed;
+  has_new_voters_ = true;
+}
+
+void Bootstrap::update_own_vote() {
+  const bool is_suspended = !founding_durable_ || awaits_answers_;
+  membership_.set_own_vote(is_given_up_   ? OwnVote::kRevoked
+                           : is_suspended ? OwnVote::kSuspended
+                                          : OwnVote::kActive);
+}
+
+void Bootstrap::found(entry::Founding founding) {
   is_given_up_ = founding.given_up();
   founding_record_ = journal_.found(std::move(founding));
   founding_durable_ = false;
-  count_anew();
+  update_own_vote();
+  membership_.recount();
 }
 
-bool Membership::has_founders() const {
-  return std::ranges::any_of(founding().voters(),
-                             [](const auto& voter) { return !voter.instance().empty(); });
+// A start whose stored tree is damaged has only the log to tell whether others have these data. It
+// decides about no vote once the members are those of the state.
+void Bootstrap::log_voters() {
+  if (!membership_.has_configuration() || membership_.ensemble() == EnsembleId{}) return;
+  entry::Founding present = founding();
+  present.clear_level();
+  set_voters(present, voters());
+  if (present.SerializeAsString() == founding().SerializeAsString()) return;
+  journal_.found(std::move(present));
+}
+
+std::vector<std::string_view> Bootstrap::peer_lines() const {
+  std::vector<std::string_view> lines;
+  for (const auto& [server, status] : peer_statuses_) {
+    if (!status.lines().empty()) lines.emplace_back(status.lines());
+  }
+  return lines;
 }
 
 // ---- what peers tell each other ------------------------------------------------------------
 
-peer::Founded Membership::status_message() const {
+peer::Founded Bootstrap::status_message() const {
   peer::Founded peer_status;
   // Members that go by the state need not have the same files. Earlier versions close the link.
-  if (!has_configuration()) peer_status.set_voters_hash(voters_hash(voters_));
-  for (const PeerConfig& member : members_) peer_status.mutable_lines()->append(member.lines);
+  if (!membership_.has_configuration()) peer_status.set_voters_hash(voters_hash(voters()));
+  for (const PeerConfig& member : membership_.applied().members)
+    peer_status.mutable_lines()->append(member.lines);
   peer_status.set_instance(to_bytes(config_.instance));
-  peer_status.set_as_of(static_cast<uint64_t>(applied_.value()));
+  peer_status.set_as_of(static_cast<uint64_t>(membership_.applied().zxid.value()));
   // Only what still holds after a restart.
   if (!founding_durable_) return peer_status;
-  peer_status.set_ensemble(ensemble().value());
+  peer_status.set_ensemble(membership_.ensemble().value());
   *peer_status.mutable_succeeds() = founding().succeeds();
   peer_status.set_given_up(is_given_up_);
-  peer_status.set_votes(votes());
-  if (!has_founders()) peer_status.set_digest(digest_);
-  for (const Voter& voter : voters_) {
+  peer_status.set_votes(membership_.votes());
+  if (!membership_.has_founders()) peer_status.set_digest(membership_.applied().digest);
+  for (const Voter& voter : voters()) {
     if (voter.instance == InstanceId{}) continue;
     peer::Admitted* row = peer_status.add_admitted();
     row->set_server(voter.id.value());
@@ -85,20 +116,20 @@ peer::Founded Membership::status_message() const {
   return peer_status;
 }
 
-std::string Membership::on_peer_status(ServerId peer, const peer::Founded& peer_status) {
-  const uint64_t mine = ensemble().value();
+std::string Bootstrap::on_peer_status(ServerId peer, const peer::Founded& peer_status) {
+  const uint64_t mine = membership_.ensemble().value();
   const bool is_founded = peer_status.admitted_size() > 0;
-  const bool both_go_by_files =
-      !is_founded && peer_status.voters_hash() != 0 && !has_founders() && !has_configuration();
-  if (both_go_by_files && peer_status.voters_hash() != voters_hash(voters_)) {
+  const bool both_go_by_files = !is_founded && peer_status.voters_hash() != 0 &&
+                                !membership_.has_founders() && !membership_.has_configuration();
+  if (both_go_by_files && peer_status.voters_hash() != voters_hash(voters())) {
     return "its list of voters, weights and groups differs from this server's";
   }
   const bool may_join = peer_status.votes() && this->may_join(peer, peer_status);
   const bool is_succeeded = !may_join && std::ranges::count(peer_status.succeeds(), mine) > 0;
   if (is_succeeded || (peer_status.given_up() && peer_status.ensemble() == mine)) give_up();
   if (is_succeeded) return "its ensemble has gone on in the place of this server's";
-  if ((peer_status.votes() || (is_founded && has_founders())) && peer_status.ensemble() != mine &&
-      !may_join) {
+  if ((peer_status.votes() || (is_founded && membership_.has_founders())) &&
+      peer_status.ensemble() != mine && !may_join) {
     return "it belongs to another ensemble, which this server can join only with an empty data "
            "directory";
   }
@@ -110,8 +141,9 @@ std::string Membership::on_peer_status(ServerId peer, const peer::Founded& peer_
     adopt(peer_status);
     return {};
   }
-  const bool both_found = peer_status.ensemble() != 0 && !is_founded && !has_founders() &&
-                          is_voter(config_.self) && !config_.only_joins;
+  const bool both_found = peer_status.ensemble() != 0 && !is_founded &&
+                          !membership_.has_founders() && membership_.is_voter(config_.self) &&
+                          !config_.only_joins;
   if (both_found && !begins_like_this(peer_status)) {
     return "it would found an ensemble with other data than this server's: restore the same backup "
            "on every voter, or start all of them with empty data directories";
@@ -120,68 +152,71 @@ std::string Membership::on_peer_status(ServerId peer, const peer::Founded& peer_
   return {};
 }
 
-bool Membership::shares_ensemble(ServerId peer) const {
+bool Bootstrap::shares_ensemble(ServerId peer) const {
   const auto peer_status = peer_statuses_.find(peer);
-  return has_founders() && peer_status != peer_statuses_.end() &&
-         peer_status->second.ensemble() == ensemble().value();
+  return membership_.has_founders() && peer_status != peer_statuses_.end() &&
+         peer_status->second.ensemble() == membership_.ensemble().value();
 }
 
 // ---- founding ------------------------------------------------------------------------------
 
-bool Membership::is_blank() const {
-  return applied_ == Zxid(0) && journal_.promises().accepted_epoch == Epoch(0);
+bool Bootstrap::is_blank() const {
+  return membership_.applied().zxid == Zxid(0) && journal_.promises().accepted_epoch == Epoch(0);
 }
 
 // A file may be as old as an ensemble that has gone on with other members since.
-bool Membership::may_be_called() const {
-  if (MUTANT(FoundsAtOnce) && voters_.size() == 1) return false;
-  if (MUTANT(SeveralFoundAtOnce) && voters_.size() > 1) return false;
+bool Bootstrap::may_be_called() const {
+  if (MUTANT(FoundsAtOnce) && voters().size() == 1) return false;
+  if (MUTANT(SeveralFoundAtOnce) && voters().size() > 1) return false;
   return config_.feature_level >= kConfigurationLevel && !config_.members.empty() &&
          config_.can_be_called;
 }
 
-bool Membership::may_found() const {
+bool Bootstrap::may_found() const {
   if (config_.only_joins && !MUTANT(LostDisksFound)) return false;
-  if (has_founders() || is_missed_ || is_given_up_ || !is_voter(config_.self)) return false;
+  if (membership_.has_founders() || is_missed_ || is_given_up_ ||
+      !membership_.is_voter(config_.self))
+    return false;
   // What begins with data, as from a backup, is no empty tree, and somebody has wanted it.
-  return waited_ms_ >= kCallMs || !may_be_called() || !is_blank() || ensemble() != EnsembleId{};
+  return waited_ms_ >= kCallMs || !may_be_called() || !is_blank() ||
+         membership_.ensemble() != EnsembleId{};
 }
 
-bool Membership::begins_like_this(const peer::Founded& peer_status) const {
-  return Zxid(static_cast<int64_t>(peer_status.as_of())) == applied_ &&
-         peer_status.digest() == digest_;
+bool Bootstrap::begins_like_this(const peer::Founded& peer_status) const {
+  return Zxid(static_cast<int64_t>(peer_status.as_of())) == membership_.applied().zxid &&
+         peer_status.digest() == membership_.applied().digest;
 }
 
 // One that names founders has learned them from a server that votes already: so will this one.
-bool Membership::would_found_too(ServerId peer) const {
+bool Bootstrap::would_found_too(ServerId peer) const {
   const auto peer_status = peer_statuses_.find(peer);
   return peer_status != peer_statuses_.end() && peer_status->second.ensemble() != 0 &&
          peer_status->second.admitted_size() == 0 && begins_like_this(peer_status->second);
 }
 
-void Membership::found_if_due() {
+void Bootstrap::found_if_due() {
   if (!founding_durable_ || !may_found()) return;
-  const uint64_t mine = ensemble().value();
-  const ServerId lowest = voters_.front().id;
+  const uint64_t mine = membership_.ensemble().value();
+  const ServerId lowest = voters().front().id;
   const uint64_t fresh = config_.fresh_ensemble.value();
-  if (voters_.size() == 1) return log_founding(fresh, true);
+  if (voters().size() == 1) return log_founding(fresh, true);
   if (lowest == config_.self && mine == 0) {
     // With other voters it is another ensemble: those of an earlier file may have agreed already.
-    return log_founding(fresh ^ voters_hash(voters_), false);
+    return log_founding(fresh ^ voters_hash(voters()), false);
   }
   if (lowest != config_.self && would_found_too(lowest) &&
       peer_statuses_.at(lowest).ensemble() != mine) {
     return log_founding(peer_statuses_.at(lowest).ensemble(), false);
   }
-  const bool all_agree = std::ranges::all_of(voters_, [&](const Voter& voter) {
+  const bool all_agree = std::ranges::all_of(voters(), [&](const Voter& voter) {
     return voter.id == config_.self ||
            (would_found_too(voter.id) && peer_statuses_.at(voter.id).ensemble() == mine);
   });
   if (all_agree) log_founding(mine, true);
 }
 
-void Membership::log_founding(uint64_t ensemble, bool with_instances) {
-  std::vector<Voter> founders = voters_;
+void Bootstrap::log_founding(uint64_t ensemble, bool with_instances) {
+  std::vector<Voter> founders = voters();
   for (Voter& voter : founders) {
     voter.instance = !with_instances ? InstanceId{}
                      : voter.id == config_.self
@@ -198,16 +233,16 @@ void Membership::log_founding(uint64_t ensemble, bool with_instances) {
 // ---- joining -------------------------------------------------------------------------------
 
 // Blank, or a founder that had not heard yet that the others agree.
-bool Membership::may_join(ServerId peer, const peer::Founded& peer_status) const {
+bool Bootstrap::may_join(ServerId peer, const peer::Founded& peer_status) const {
   // Earlier versions followed leaders whose ensemble they did not know. Theirs has named this
   // peer's data directory, and no other ensemble can.
-  if (!has_founders() && has_configuration() &&
-      directory_of(peer) == std::optional(to_instance(peer_status.instance()))) {
+  if (!membership_.has_founders() && membership_.has_configuration() &&
+      membership_.directory_of(peer) == std::optional(to_instance(peer_status.instance()))) {
     return true;
   }
-  if (votes()) return false;
-  if (applied_ == Zxid(0) && !has_history()) return true;
-  return !has_founders() &&
+  if (membership_.votes()) return false;
+  if (membership_.applied().zxid == Zxid(0) && !has_history()) return true;
+  return !membership_.has_founders() &&
          std::ranges::any_of(peer_status.admitted(), [&](const peer::Admitted& one) {
            return one.server() == config_.self.value() &&
                   to_instance(one.instance()) == config_.instance;
@@ -216,46 +251,48 @@ bool Membership::may_join(ServerId peer, const peer::Founded& peer_status) const
 
 // The peer votes already, so the ensemble is founded: take over its voters. This server votes if it
 // is one of them; otherwise it is a learner of that ensemble.
-void Membership::adopt(const peer::Founded& peer_status) {
-  const bool is_mine = ensemble().value() == peer_status.ensemble();
-  if (is_mine && has_founders()) return;
+void Bootstrap::adopt(const peer::Founded& peer_status) {
+  const bool is_mine = membership_.ensemble().value() == peer_status.ensemble();
+  if (is_mine && membership_.has_founders()) return;
   // Earlier versions tell no weights. This server knows them if it has the same voters.
-  const bool knows_voters = is_mine || peer_status.voters_hash() == voters_hash(voters_);
-  std::vector<Voter> voters = knows_voters ? voters_ : std::vector<Voter>();
+  const bool knows_voters = is_mine || peer_status.voters_hash() == voters_hash(voters());
+  std::vector<Voter> adopted = knows_voters ? voters() : std::vector<Voter>();
   for (const peer::Admitted& one : peer_status.admitted()) {
     const ServerId server(one.server());
-    if (!knows_voters) voters.push_back({server, one.has_weight() ? one.weight() : 1, one.group()});
-    const auto voter = std::ranges::find(voters, server, &Voter::id);
-    if (voter != voters.end()) voter->instance = to_instance(one.instance());
+    if (!knows_voters)
+      adopted.push_back({server, one.has_weight() ? one.weight() : 1, one.group()});
+    const auto voter = std::ranges::find(adopted, server, &Voter::id);
+    if (voter != adopted.end()) voter->instance = to_instance(one.instance());
   }
   entry::Founding record;
   record.set_ensemble(peer_status.ensemble());
   record.set_level(founding().level());
   *record.mutable_succeeds() = peer_status.succeeds();
-  set_voters(record, voters);
+  set_voters(record, adopted);
   awaits_answers_ = false;
   found(std::move(record));
 }
 
 // Who has founders of another ensemble is refused, and so never answers.
-void Membership::look_at_answers() {
+void Bootstrap::look_at_answers() {
   if (!awaits_answers_) return;
   awaits_answers_ = std::ranges::any_of(voters_of(config_), [&](const Voter& voter) {
     if (voter.id == config_.self || shares_ensemble(voter.id)) return false;
     const auto peer_status = peer_statuses_.find(voter.id);
     return peer_status == peer_statuses_.end() || peer_status->second.as_of() != 0;
   });
+  update_own_vote();
   status_changed_ |= !awaits_answers_;
 }
 
 // ---- successors ----------------------------------------------------------------------------
 
-bool Membership::succeeds(EnsembleId other) const {
+bool Bootstrap::succeeds(EnsembleId other) const {
   return std::ranges::count(founding().succeeds(), other.value()) > 0;
 }
 
 // In the log: after a restart this server may not reach those who know it.
-void Membership::give_up() {
+void Bootstrap::give_up() {
   if (is_given_up_ || MUTANT(GivenUpServes)) return;
   entry::Founding record = founding();
   record.set_given_up(true);
