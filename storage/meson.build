@@ -31,6 +31,7 @@ storage_sources += files(
   'scrub.cc',
   'snapshot_stream.cc',
   'store.cc',
+  'store_space.cc',
   'store_thread.cc',
   'tree_schema.cc',
   'verify.cc',

@@ -10,10 +10,7 @@ namespace topod::storage {
 
 namespace {
 
-constexpr size_t kFixedPages = 128;        // the roots, the free list, the tables' own table
 constexpr size_t kPagesPerListPage = 512;  // of the free list: all others may come free at once
-// Held for checkpoints that delete; a small tree needs no more than a copy of itself.
-constexpr size_t kReserveBytes = size_t{8} * 1024 * 1024;
 // Held at the end of the file: for `settle`, and for the list of what a checkpoint frees. LMDB puts
 // that list in pages side by side, which a file that was full for long may have nowhere else.
 constexpr size_t kLastPages = 64;
@@ -24,25 +21,10 @@ constexpr size_t kLogBytes = 2 * limits::kSegmentBytes;
 // Where files are copy-on-write, the tree leaves the log this much, for sessions and deletes.
 constexpr size_t kLogReserveBytes = limits::kSegmentBytes / 4;
 
-// Pages that so many entries may copy, generously; none is copied twice. What a long znode has in
-// Table::kData begins and ends in leaves that it shares with others, and LMDB may join what is left
-// there with their neighbours; those between are only freed.
-size_t copied_pages(size_t entries, const TreePages& pages) {
-  constexpr size_t kDataLeaves = 4;
-  constexpr size_t kBranchesAbove = 3;  // a leaf, even in a tree of a hundred million rows
-  return std::min(entries, pages.leaf) + std::min(kDataLeaves * entries, pages.data) +
-         std::min(kBranchesAbove * entries, pages.branch);
-}
-
-// New ones: a row that has grown may split its leaf, and what many rows make is at least half full.
-size_t added_pages(size_t entries, size_t bytes, const TreePages& pages, size_t page_bytes) {
-  return std::min(entries, pages.leaf) + std::min(entries, pages.data) + 2 * bytes / page_bytes;
-}
-
 // Pages that the transaction may take beyond the end of the file.
 size_t pages_estimate(const Checkpoint& checkpoint, const TreePages& pages, size_t page_bytes) {
-  return copied_pages(checkpoint.entries(), pages) +
-         added_pages(checkpoint.entries(), checkpoint.bytes(), pages, page_bytes) + kFixedPages +
+  const StoreSpace space{.pages = pages, .page_bytes = page_bytes};
+  return space.bytes_for(checkpoint.entries(), checkpoint.bytes()) / page_bytes + kFixedTreePages +
          pages.all() / kPagesPerListPage;
 }
 
@@ -171,7 +153,7 @@ size_t Store::bytes_with(const Checkpoint& checkpoint) const {
 }
 
 Result<> Store::prepare(const Checkpoint& checkpoint) {
-  const size_t least = bytes_with(checkpoint) + reserve_bytes();
+  const size_t least = bytes_with(checkpoint) + space().reserve_bytes();
   const size_t next = std::max(options_.extend_bytes / 2,
                                pages_estimate(checkpoint, pages_, page_bytes_) * page_bytes_);
   asked_bytes_ = std::max(asked_bytes_, least + next);
@@ -179,7 +161,7 @@ Result<> Store::prepare(const Checkpoint& checkpoint) {
   const size_t wanted = least + next - environment_.used_pages() * page_bytes_;
   const size_t writable = overwritable_bytes(wanted);
   writable_bytes_ = writable < wanted ? std::optional(writable) : std::nullopt;
-  sizes_->is_full = extended_bytes_ < least + next || writable < wanted;
+  is_full_ = extended_bytes_ < least + next || writable < wanted;
   note_disk();
   note_sizes();
   return {};
@@ -187,7 +169,7 @@ Result<> Store::prepare(const Checkpoint& checkpoint) {
 
 void Store::shrink() {
   const size_t asked_bytes = std::exchange(asked_bytes_, 0);
-  const size_t bytes = in_steps(std::max(asked_bytes, bytes_with({}) + reserve_bytes()));
+  const size_t bytes = in_steps(std::max(asked_bytes, bytes_with({}) + space().reserve_bytes()));
   if (asked_bytes == 0 || bytes >= extended_bytes_ || !has_plenty()) return;
   // First, so that nobody counts on it. If the file stays longer, `extend_file` finds that.
   extended_bytes_ = bytes;
@@ -197,8 +179,7 @@ void Store::shrink() {
 
 Result<> Store::commit(const Checkpoint& checkpoint, const CheckpointMeta& meta) {
   const Result<> written = write(checkpoint, meta);
-  sizes_->expected_bytes = 0;
-  note_sizes();
+  note_sizes(/*is_commit_done=*/true);
   return written;
 }
 
@@ -208,8 +189,7 @@ Result<> Store::write(const Checkpoint& checkpoint, const CheckpointMeta& meta) 
   const size_t used_bytes = environment_.used_pages() * page_bytes_;
   if (extended_bytes_ < used_bytes) return no_space();
   if (overwritable_bytes(bytes - used_bytes) < bytes - used_bytes) return no_space();
-  const bool is_limited =
-      (sizes_->is_full || bytes > extended_bytes_) && extended_bytes_ < map_bytes_;
+  const bool is_limited = (is_full_ || bytes > extended_bytes_) && extended_bytes_ < map_bytes_;
   const size_t list_pages = kListPages + extended_bytes_ / page_bytes_ / kPagesPerListPage;
   TRY(set_map(is_limited ? limited_map_bytes(kLastPages + list_pages) : map_bytes_));
   // The pages of a killed backup would never be reused, and the file would grow for ever.
@@ -232,7 +212,7 @@ Result<> Store::write(const Checkpoint& checkpoint, const CheckpointMeta& meta) 
 }
 
 Result<bool> Store::pack() {
-  if (!is_full() || writable_bytes_ || !packer_.is_due(totals_)) return false;
+  if (!is_full_ || writable_bytes_ || !packer_.is_due(totals_)) return false;
   if (extended_bytes_ < environment_.used_pages() * page_bytes_) return false;
   // While somebody reads, pages are taken and none comes free.
   TRY(environment_.forget_dead_readers());
@@ -358,53 +338,42 @@ Result<Snapshot> Store::snapshot() const {
   return Snapshot(std::move(pass), std::move(transaction), tables_, dir_);
 }
 
-TreePages Store::noted_pages() const {
-  return {.data = sizes_->data_pages, .leaf = sizes_->leaf_pages, .branch = sizes_->branch_pages};
-}
-
-size_t Store::reserve_bytes() const {
-  return std::min(kReserveBytes, (noted_pages().all() + kFixedPages) * page_bytes_);
-}
-
-void Store::expect(const Checkpoint& checkpoint) {
-  sizes_->expected_bytes = bytes_for(checkpoint.entries(), checkpoint.bytes());
-}
-
-size_t Store::bytes_for(size_t entries, size_t bytes) const {
-  const TreePages pages = noted_pages();
-  return (copied_pages(entries, pages) + added_pages(entries, bytes, pages, page_bytes_)) *
-         page_bytes_;
-}
-
-size_t Store::bytes_for_removing(size_t entries) const {
-  return copied_pages(entries, noted_pages()) * page_bytes_;
-}
-
 void Store::note_disk() {
   // When it has refused to give more, it may still say that it has: there are quotas.
-  const uint64_t bytes = sizes_->is_full ? 0 : options_.files->free_bytes(dir_).value_or(0);
+  const uint64_t bytes = is_full_ ? 0 : options_.files->free_bytes(dir_).value_or(0);
   disk_bytes_ = bytes - std::min<uint64_t>(bytes, kLogBytes);
 }
 
-void Store::note_sizes() {
+StoreSpace Store::space() const {
+  const std::lock_guard lock(sizes_->mutex);
+  return sizes_->space;
+}
+
+void Store::expect(const Checkpoint& checkpoint) {
+  const std::lock_guard lock(sizes_->mutex);
+  sizes_->space.expected_bytes = sizes_->space.bytes_for(checkpoint.entries(), checkpoint.bytes());
+}
+
+void Store::note_sizes(bool is_commit_done) {
   const size_t used_bytes = environment_.used_pages() * page_bytes_;
   sizes_->used_bytes = used_bytes;
   sizes_->map_bytes = map_bytes_;
-  sizes_->leaf_pages = pages_.leaf;
-  sizes_->data_pages = pages_.data;
-  sizes_->branch_pages = pages_.branch;
-  // While the disk gives what is asked for, nobody needs to look for more in the file. All places
-  // for readers may be taken: then the next commit counts.
-  const size_t free_pages = sizes_->is_full ? environment_.free_pages().value_or(0) : 0;
+  // Free pages in the file only matter once the disk is full. If all reader slots are taken, the
+  // next commit counts them.
+  const size_t free_pages = is_full_ ? environment_.free_pages().value_or(0) : 0;
   const size_t prepared_bytes =
       std::min(extended_bytes_ - std::min(extended_bytes_, used_bytes) + free_pages * page_bytes_,
                writable_bytes_.value_or(SIZE_MAX));
-  sizes_->prepared_bytes = prepared_bytes;
-  sizes_->room_bytes = prepared_bytes + disk_bytes_;
-  // Both may copy and split all pages, and bring what is gathered and what waits.
+  const std::lock_guard lock(sizes_->mutex);
+  sizes_->space = {.is_full = is_full_,
+                   .prepared_bytes = prepared_bytes,
+                   .room_bytes = prepared_bytes + disk_bytes_,
+                   .expected_bytes = is_commit_done ? 0 : sizes_->space.expected_bytes,
+                   .pages = pages_,
+                   .page_bytes = page_bytes_};
+  // Each of two checkpoints may copy and split all pages, and add what is gathered and outstanding.
   constexpr size_t kNewBytes = 4 * (limits::kMaxGatheredBytes + limits::kMaxOutstandingBytes);
-  sizes_->has_plenty =
-      !sizes_->is_full && disk_bytes_ >= 4 * pages_.all() * page_bytes_ + kNewBytes;
+  sizes_->has_plenty = !is_full_ && disk_bytes_ >= 4 * pages_.all() * page_bytes_ + kNewBytes;
 }
 
 }  // namespace topod::storage

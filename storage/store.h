@@ -8,7 +8,7 @@
 // A full disk: the file is extended in advance, and a part of it is held in reserve for checkpoints
 // that delete, for LMDB copies what it changes before it frees anything. What they free is used
 // again. A checkpoint that does not fit may never fit, whatever is deleted later, so its owner must
-// not let it grow so large: `room_bytes` and `bytes_for` say when.
+// not let it grow so large: `StoreSpace` says when.
 //
 // Errors: kNoSpace from `commit` leaves everything as it was, the same checkpoint may be tried
 // again. Any other error is final: what the disk holds is unknown until it is read again, so the
@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,6 +33,7 @@
 #include "storage/lmdb.h"
 #include "storage/reader_gate.h"
 #include "storage/row_writer.h"
+#include "storage/store_space.h"
 #include "storage/tree_schema.h"
 
 namespace topod::storage {
@@ -74,13 +76,6 @@ class Snapshot {
   std::string where_;
 };
 
-struct TreePages {
-  size_t data = 0;    // leaves of Table::kData
-  size_t leaf = 0;    // of all other tables
-  size_t branch = 0;  // of all tables
-  [[nodiscard]] size_t all() const { return data + leaf + branch; }
-};
-
 class Store {
  public:
   struct Options {
@@ -120,23 +115,12 @@ class Store {
   [[nodiscard]] size_t used_bytes() const { return sizes_->used_bytes; }
   [[nodiscard]] size_t map_bytes() const { return sizes_->map_bytes; }
 
-  // Any thread. The disk did not give what the last `prepare` has asked for.
-  [[nodiscard]] bool is_full() const { return sizes_->is_full; }
-  // What checkpoints may take, with the reserve, as of the last `prepare` or commit: of the file,
-  // and of the file and the disk.
-  [[nodiscard]] size_t prepared_bytes() const { return sizes_->prepared_bytes; }
-  [[nodiscard]] size_t room_bytes() const { return sizes_->room_bytes; }
-  // More than two checkpoints could take of it: there is nothing to count.
+  // Any thread. A consistent value, as of the last `prepare`, `expect` or commit.
+  [[nodiscard]] StoreSpace space() const;
+  // Any thread, without a lock. The disk has more space than two checkpoints could take.
   [[nodiscard]] bool has_plenty() const { return sizes_->has_plenty; }
-  [[nodiscard]] size_t reserve_bytes() const;
-  // What the next commit takes of that, until it is done. To be asked after the room: so it may be
-  // left out for a moment, but is never counted twice.
+  // Counts this checkpoint in `expected_bytes` until its commit is done.
   void expect(const Checkpoint& checkpoint);
-  [[nodiscard]] size_t expected_bytes() const { return sizes_->expected_bytes; }
-  // What a checkpoint of so many entries takes at most before it frees anything, in `bytes` what
-  // they are long; and one that only removes.
-  [[nodiscard]] size_t bytes_for(size_t entries, size_t bytes) const;
-  [[nodiscard]] size_t bytes_for_removing(size_t entries) const;
 
   [[nodiscard]] const Totals& totals() const { return totals_; }
   [[nodiscard]] const std::string& dir() const { return dir_; }
@@ -146,14 +130,9 @@ class Store {
   struct Sizes {
     std::atomic<size_t> used_bytes = 0;
     std::atomic<size_t> map_bytes = 0;
-    std::atomic<size_t> leaf_pages = 0;
-    std::atomic<size_t> data_pages = 0;
-    std::atomic<size_t> branch_pages = 0;
-    std::atomic<size_t> prepared_bytes = 0;
-    std::atomic<size_t> room_bytes = 0;
-    std::atomic<size_t> expected_bytes = 0;
-    std::atomic<bool> is_full = false;
     std::atomic<bool> has_plenty = false;
+    std::mutex mutex;  // guards `space`
+    StoreSpace space;
   };
 
   Store(std::string dir, const Options& options, lmdb::Environment environment,
@@ -169,13 +148,12 @@ class Store {
   [[nodiscard]] tl::unexpected<Error> no_space() const;
   [[nodiscard]] size_t overwritable_bytes(size_t wanted) const;
   [[nodiscard]] size_t bytes_with(const Checkpoint& checkpoint) const;
-  [[nodiscard]] TreePages noted_pages() const;
   [[nodiscard]] size_t in_steps(size_t bytes) const;
   Result<> extend_file(size_t bytes, size_t least_bytes);
   Result<> set_map(size_t bytes);
   Result<> grow_map();
   void note_disk();
-  void note_sizes();
+  void note_sizes(bool is_commit_done = false);
 
   std::string dir_;
   Options options_;
@@ -186,6 +164,7 @@ class Store {
   size_t disk_bytes_ = 0;       // that the disk has besides, and that nobody else is known to need
   // What a copy-on-write file may still take of a disk that is short of space.
   std::optional<size_t> writable_bytes_;
+  bool is_full_ = false;
   size_t page_bytes_;
   size_t map_bytes_;     // as long as the disk is not full
   size_t mapped_bytes_;  // now

@@ -105,9 +105,9 @@ StoreThread::Step StoreThread::wait_for_work() {
     if (work_.has_value() && !refused_) return Step::kCommit;
     if (stopping_) return Step::kEnd;
     if (now >= scrub_at_) return Step::kScrub;
-    if (store_.is_full() && now >= look_at_) return Step::kLookForSpace;
+    if (store_.space().is_full && now >= look_at_) return Step::kLookForSpace;
     if (may_pack_) return Step::kPack;
-    changed_.wait_until(lock, store_.is_full() ? std::min(look_at_, scrub_at_) : scrub_at_);
+    changed_.wait_until(lock, store_.space().is_full ? std::min(look_at_, scrub_at_) : scrub_at_);
   }
 }
 

@@ -38,12 +38,14 @@ void tell(zab::DiskSpace space) {
 }  // namespace
 
 zab::DiskSpace DiskMonitor::look(int64_t now_ms) {
-  if (!tree_.is_full()) tree_had_space_ms_ = now_ms;
-  free_log(now_ms);
+  const SpaceBudget tree = tree_.budget();
+  if (!tree.is_full) tree_had_space_ms_ = now_ms;
+  free_log(tree.is_full, now_ms);
   look_for_data(now_ms);
   // Sessions go on: somebody has to come and save what is in memory.
-  const zab::DiskSpace space =
-      are_data_gone_ ? std::max(found(now_ms), zab::DiskSpace::kReserve) : found(now_ms);
+  const zab::DiskSpace space = are_data_gone_
+                                   ? std::max(found(tree, now_ms), zab::DiskSpace::kReserve)
+                                   : found(tree, now_ms);
   if (space >= space_) short_ms_ = now_ms;
   if (space > space_ || (space < space_ && now_ms - short_ms_ >= kShortMs)) {
     space_ = space;
@@ -54,8 +56,8 @@ zab::DiskSpace DiskMonitor::look(int64_t now_ms) {
 }
 
 // What is kept for peers beyond what a restart needs.
-void DiskMonitor::free_log(int64_t now_ms) {
-  const bool tree_needs_it = tree_.is_full() && facts_.share_a_disk;
+void DiskMonitor::free_log(bool is_tree_full, int64_t now_ms) {
+  const bool tree_needs_it = is_tree_full && facts_.share_a_disk;
   if (!tree_needs_it && !log_.is_full()) return;
   const storage::LogPosition keep = std::max(facts_.replayed_from, tree_.durable_position());
   if (keep.segment == kept_.segment && now_ms - freed_ms_ < kFreeAgainMs) return;
@@ -81,10 +83,10 @@ void DiskMonitor::look_for_data(int64_t now_ms) {
               {{"missing", facts_.lasting_file}});
 }
 
-zab::DiskSpace DiskMonitor::found(int64_t now_ms) const {
+zab::DiskSpace DiskMonitor::found(const SpaceBudget& tree, int64_t now_ms) const {
   const bool may_find_space =
-      tree_.is_full() && !tree_.is_overrun() && now_ms - tree_had_space_ms_ < kFreedMs;
-  return may_find_space ? log_.disk_space() : std::max(log_.disk_space(), tree_.disk_space());
+      tree.is_full && !tree.is_overrun && now_ms - tree_had_space_ms_ < kFreedMs;
+  return may_find_space ? log_.disk_space() : std::max(log_.disk_space(), tree.disk_space);
 }
 
 }  // namespace topod::loop

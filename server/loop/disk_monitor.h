@@ -32,9 +32,9 @@ class DiskMonitor {
   [[nodiscard]] zab::DiskSpace look(int64_t now_ms);
 
  private:
-  void free_log(int64_t now_ms);
+  void free_log(bool is_tree_full, int64_t now_ms);
   void look_for_data(int64_t now_ms);
-  [[nodiscard]] zab::DiskSpace found(int64_t now_ms) const;
+  [[nodiscard]] zab::DiskSpace found(const SpaceBudget& tree, int64_t now_ms) const;
 
   LogAdapter& log_;
   TreeAdapter& tree_;

@@ -219,14 +219,7 @@ bool TreeAdapter::is_due(int64_t now_ms) const {
   return since_ms >= config_.checkpoint_interval_ms ||
          gathering_.entries() >= limits::kCheckpointMaxEntries ||
          gathering_.bytes() >= limits::kCheckpointMaxBytes || !has_room_for(0, 0) ||
-         outgrows_file();
-}
-
-// The disk may have less by now than it had when it was last asked. What the file has is sure.
-bool TreeAdapter::outgrows_file() const {
-  constexpr size_t kAlwaysPreparedBytes = limits::kTreeExtendBytes / 2;
-  return disk_space() == zab::DiskSpace::kEnough &&
-         needed_bytes(0, 0) > std::max(thread_->store().prepared_bytes(), kAlwaysPreparedBytes);
+         budget().outgrows_file;
 }
 
 // It is tried again together with what has changed since: what was deleted needs no space.
@@ -238,56 +231,25 @@ void TreeAdapter::take_back(storage::Checkpoint refused) {
   busy_ = false;
 }
 
-// With what is gathered, and with the reserve.
-size_t TreeAdapter::needed_bytes(size_t requests, size_t bytes) const {
-  const storage::Store& store = thread_->store();
-  return store.reserve_bytes() +
-         store.bytes_for(gathering_.entries() + requests, gathering_.bytes() + bytes);
+SpaceBudget TreeAdapter::budget(size_t requests, size_t bytes) const {
+  return space_budget(thread_->store().space(), {.entries = gathering_.entries(),
+                                                 .bytes = gathering_.bytes(),
+                                                 .outstanding_requests = requests,
+                                                 .outstanding_bytes = bytes,
+                                                 .is_committing = busy_,
+                                                 .commit_lacks_space = lacks_space_,
+                                                 .was_refused = refused_bytes_ > 0,
+                                                 .mapped_write_waits = system::mapped_write_waits(),
+                                                 .refuses_writes = refuses_writes_});
 }
 
-// A checkpoint that is once too large for the disk may never fit, whatever is deleted later. So
-// writes wait until there is room for the next one with them. While there is no room for anything
-// else, what deletes has the reserve.
+// Runs for every request, so the usual case takes no lock.
 bool TreeAdapter::has_room_for(size_t requests, size_t bytes) const {
-  const storage::Store& store = thread_->store();
-  if (store.has_plenty() && !lacks_space() && refused_bytes_ == 0) return true;
-  const bool is_short = disk_space() != zab::DiskSpace::kEnough;
-  if (is_short && !refuses_writes_) return false;  // until the log has given way, or clients know
-  const bool is_idle = requests == 0 && !busy_ && gathering_.empty();
-  // A checkpoint that waits for disk space frees no room, so a client must not wait for it.
-  if (refused_bytes_ > 0 || is_idle || system::mapped_write_waits()) return true;
-  const size_t room_bytes = store.room_bytes();
-  const size_t taken_bytes = store.expected_bytes();
-  if (!is_short) return taken_bytes + needed_bytes(requests, bytes) <= room_bytes;
-  // One request may delete many znodes. Half is left for the checkpoint after it.
-  constexpr size_t kDeleteBytes = 32;
-  return taken_bytes + store.bytes_for_removing(gathering_.entries() + bytes / kDeleteBytes) <=
-         room_bytes / 2;
-}
-
-bool TreeAdapter::is_full() const {
-  return thread_->store().is_full() || system::mapped_write_waits();
+  if (thread_->store().has_plenty() && !lacks_space() && refused_bytes_ == 0) return true;
+  return budget(requests, bytes).has_room;
 }
 
 bool TreeAdapter::lacks_space() const { return lacks_space_ || system::mapped_write_waits(); }
-
-bool TreeAdapter::is_overrun() const {
-  const storage::Store& store = thread_->store();
-  if (!store.is_full() || gathering_.empty()) return false;
-  const size_t room_bytes = store.room_bytes();
-  return store.expected_bytes() + needed_bytes(0, 0) > room_bytes + store.reserve_bytes() / 2;
-}
-
-zab::DiskSpace TreeAdapter::disk_space() const {
-  const storage::Store& store = thread_->store();
-  if (lacks_space() || refused_bytes_ > 0) return zab::DiskSpace::kReserve;
-  if (!store.is_full()) return zab::DiskSpace::kEnough;
-  // One write is let in whenever nothing else is gathered, and must leave the reserve as it is.
-  const size_t write_bytes = store.bytes_for(1, limits::kMaxFrameBytes);
-  const size_t least_bytes = store.reserve_bytes() + std::max(store.reserve_bytes(), write_bytes);
-  return store.room_bytes() < least_bytes || is_overrun() ? zab::DiskSpace::kReserve
-                                                          : zab::DiskSpace::kEnough;
-}
 
 void TreeAdapter::begin(const replica::Replica& replica) {
   busy_ = true;

@@ -16,6 +16,7 @@
 #include "proto/base/error.h"
 #include "server/config/config.h"
 #include "server/loop/interfaces.h"
+#include "server/loop/space_budget.h"
 #include "server/replica/replica.h"
 #include "storage/checkpoint.h"
 #include "storage/data_dir.h"
@@ -72,13 +73,10 @@ class TreeAdapter final : public TreeStore {
   void set_position(storage::LogPosition position) { position_ = position; }
   // A restart now would begin here.
   [[nodiscard]] storage::LogPosition durable_position() const { return previous_; }
-  // The disk has no space to extend the tree's file in advance.
-  [[nodiscard]] bool is_full() const;
-  // It has none for a checkpoint.
+  // The disk has no space for a checkpoint.
   [[nodiscard]] bool lacks_space() const;
-  [[nodiscard]] zab::DiskSpace disk_space() const;
-  // What other members let in has asked nobody here for room, and begins to take the reserve.
-  [[nodiscard]] bool is_overrun() const;
+  // With so many outstanding requests of this total length.
+  [[nodiscard]] SpaceBudget budget(size_t requests = 0, size_t bytes = 0) const;
   // Clients are told that there is no space.
   void set_refuses_writes(bool refuses) { refuses_writes_ = refuses; }
   // Starts a checkpoint if enough time has passed or enough was collected.
@@ -102,8 +100,6 @@ class TreeAdapter final : public TreeStore {
             .files = &files_};
   }
   [[nodiscard]] bool is_due(int64_t now_ms) const;
-  [[nodiscard]] bool outgrows_file() const;
-  [[nodiscard]] size_t needed_bytes(size_t requests, size_t bytes) const;
   void take_back(storage::Checkpoint refused);
   void begin(const replica::Replica& replica);
   void done(int64_t commit_ns);

@@ -380,9 +380,9 @@ TEST_F(TreeAdapterTest, WritesWaitUnlessTheDiskHasRoomForACheckpointWithThem) {
   changes.add(AclId(1));
   adapter_->collect(state::State::initial(), changes);
   run_until([&] { return adapter_->has_room_for(1, 1'000); });
-  EXPECT_FALSE(adapter_->is_full());
+  EXPECT_FALSE(adapter_->budget().is_full);
   EXPECT_FALSE(adapter_->has_room_for(1, kManyBytes));
-  EXPECT_EQ(adapter_->disk_space(), zab::DiskSpace::kEnough);
+  EXPECT_EQ(adapter_->budget().disk_space, zab::DiskSpace::kEnough);
   disk_.free = size_t{1} << 40;
   run_until([&] { return adapter_->has_room_for(1, kManyBytes); });
 }
@@ -392,8 +392,8 @@ TEST_F(TreeAdapterTest, WithoutRoomWritesWaitUntilClientsKnowAndThenDeletesGoOn)
   disk_.full = true;
   static_cast<void>(make_tree(2));
   adapter_->switch_generation(2, ReplacedTree::kRemoved);
-  run_until([&] { return adapter_->is_full(); });
-  EXPECT_EQ(adapter_->disk_space(), zab::DiskSpace::kReserve);
+  run_until([&] { return adapter_->budget().is_full; });
+  EXPECT_EQ(adapter_->budget().disk_space, zab::DiskSpace::kReserve);
   EXPECT_FALSE(adapter_->has_room_for(0, 0)) << "the log may give way";
   adapter_->set_refuses_writes(true);
   EXPECT_TRUE(adapter_->has_room_for(0, 0));

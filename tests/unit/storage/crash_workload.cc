@@ -32,7 +32,7 @@ int main(int argc, char** argv) {
     CHECK_MSG(done.has_value(), done ? "" : done.error().what.c_str());
     lmdb_record_mark(static_cast<uint64_t>(history.zxid));
     disk.full = true;
-    CHECK(store->prepare(larger_than_disk).has_value() && store->is_full());
+    CHECK(store->prepare(larger_than_disk).has_value() && store->space().is_full);
     while (store->pack().value()) continue;
   }
   return 0;

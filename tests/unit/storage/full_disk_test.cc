@@ -33,7 +33,9 @@ class FullDiskTest : public StoreTest {
   // Until there is little more than the reserve.
   void fill(size_t data_bytes) {
     for (int round = 0; round < 1'000; ++round) {
-      if (store_->is_full() && store_->room_bytes() < 2 * store_->reserve_bytes()) return;
+      if (store_->space().is_full &&
+          store_->space().room_bytes < 2 * store_->space().reserve_bytes())
+        return;
       Checkpoint more;
       for (size_t bytes = 0; bytes < 100'000; bytes += 100 + data_bytes) {
         model_.put_node(sample_node(++last_id_, "name", std::string(data_bytes, 'x')), more);
@@ -62,11 +64,11 @@ TEST_F(FullDiskTest, DeletesAreWrittenAndWhatTheyFreeIsUsedAgain) {
   }
   fill(1'000);
   EXPECT_GT(last_id_, before + 1'000);
-  EXPECT_TRUE(store_->is_full());
+  EXPECT_TRUE(store_->space().is_full);
   EXPECT_LE(store_->used_bytes(), disk_.allocated);
   disk_.full = false;
   ASSERT_TRUE(store_->prepare({}));
-  EXPECT_FALSE(store_->is_full());
+  EXPECT_FALSE(store_->space().is_full);
   expect_stored();
 }
 
@@ -76,7 +78,7 @@ TEST_P(ScatteredDeletesTest, MakeSpaceBecauseWhatTheyLeaveIsPacked) {
   create_on_full_disk();
   fill(GetParam());
   while (store_->pack().value()) continue;
-  const auto used_bytes = [this] { return disk_.allocated - store_->room_bytes(); };
+  const auto used_bytes = [this] { return disk_.allocated - store_->space().room_bytes; };
   const size_t before = used_bytes();
   for (uint64_t id = 1; id <= last_id_;) {
     Checkpoint fewer;
@@ -111,9 +113,9 @@ class CountedRoomTest : public FullDiskTest, public ::testing::WithParamInterfac
   // New znodes and changes here and there, as many as there is room for.
   void write_as_much_as_fits() {
     Checkpoint more;
-    while (store_->reserve_bytes() +
-               store_->bytes_for(more.entries() + 1, more.bytes() + 200 + 2 * GetParam()) <=
-           store_->room_bytes()) {
+    while (store_->space().reserve_bytes() +
+               store_->space().bytes_for(more.entries() + 1, more.bytes() + 200 + 2 * GetParam()) <=
+           store_->space().room_bytes) {
       const bool is_new = model_.nodes.empty() || random_() % 2 == 0;
       const NodeId id = is_new ? NodeId(++last_id_) : any_node();
       model_.put_node(sample_node(id.value(), "name", some_data()), more);
@@ -123,8 +125,8 @@ class CountedRoomTest : public FullDiskTest, public ::testing::WithParamInterfac
   // The same of what is deleted, which may take half of the reserve.
   void delete_as_much_as_fits() {
     Checkpoint fewer;
-    while (!model_.nodes.empty() &&
-           store_->bytes_for_removing(fewer.entries() + 1) <= store_->room_bytes() / 2) {
+    while (!model_.nodes.empty() && store_->space().bytes_for_removing(fewer.entries() + 1) <=
+                                        store_->space().room_bytes / 2) {
       model_.remove_node(any_node(), fewer);
     }
     write(fewer);
@@ -160,7 +162,7 @@ INSTANTIATE_TEST_SUITE_P(BytesOfAZnode, CountedRoomTest,
 TEST_F(FullDiskTest, WhatAReaderKeepsIsNoRoom) {
   create_on_full_disk();
   fill(1'000);
-  const size_t before = store_->room_bytes();
+  const size_t before = store_->space().room_bytes;
   const uint64_t deleted = last_id_ / 4;
   {
     const auto reader = store_->snapshot();
@@ -168,10 +170,10 @@ TEST_F(FullDiskTest, WhatAReaderKeepsIsNoRoom) {
     Checkpoint fewer;
     for (uint64_t id = 1; id <= deleted; ++id) model_.remove_node(NodeId(id), fewer);
     write(fewer);
-    EXPECT_LE(store_->room_bytes(), before);
+    EXPECT_LE(store_->space().room_bytes, before);
   }
   write({});
-  EXPECT_GT(store_->room_bytes(), before + deleted * 900);
+  EXPECT_GT(store_->space().room_bytes, before + deleted * 900);
   expect_stored();
 }
 
@@ -182,12 +184,13 @@ TEST_F(StoreTest, WhatTheDiskHasIsRoomButForWhatTheLogMayTake) {
   create(options);
   disk.free = size_t{1} << 30;
   ASSERT_TRUE(store_->prepare({}));
-  EXPECT_EQ(store_->room_bytes() - store_->prepared_bytes(), disk.free - 2 * limits::kSegmentBytes);
+  EXPECT_EQ(store_->space().room_bytes - store_->space().prepared_bytes,
+            disk.free - 2 * limits::kSegmentBytes);
   disk.free = limits::kSegmentBytes;
   ASSERT_TRUE(store_->prepare({}));
-  EXPECT_EQ(store_->room_bytes(), store_->prepared_bytes());
-  EXPECT_GT(store_->room_bytes(), store_->reserve_bytes());
-  EXPECT_FALSE(store_->is_full());
+  EXPECT_EQ(store_->space().room_bytes, store_->space().prepared_bytes);
+  EXPECT_GT(store_->space().room_bytes, store_->space().reserve_bytes());
+  EXPECT_FALSE(store_->space().is_full);
 }
 
 TEST_F(StoreTest, ACheckpointThatDoesNotFitOnAFullDiskChangesNothing) {
@@ -244,10 +247,10 @@ TEST_F(LongFileTest, ShrinksOnceNoCheckpointHasAskedForItAndGrowsAgain) {
   stay_idle();
   EXPECT_EQ(file_bytes(), long_bytes_);
   stay_idle();
-  const size_t needed_bytes = store_->used_bytes() + store_->reserve_bytes();
+  const size_t needed_bytes = store_->used_bytes() + store_->space().reserve_bytes();
   EXPECT_GT(file_bytes(), needed_bytes);
   EXPECT_LT(file_bytes(), needed_bytes + (2 << 20));
-  EXPECT_EQ(store_->prepared_bytes(), file_bytes() - store_->used_bytes());
+  EXPECT_EQ(store_->space().prepared_bytes, file_bytes() - store_->used_bytes());
   write(many());
   EXPECT_GT(file_bytes(), long_bytes_);
   expect_stored();
@@ -265,7 +268,7 @@ TEST_F(LongFileTest, ThatHasShrunkKnowsOfAFullDiskBeforeItWrites) {
   stay_idle();
   disk_.full = true;
   ASSERT_TRUE(store_->prepare(many()));
-  EXPECT_TRUE(store_->is_full());
+  EXPECT_TRUE(store_->space().is_full);
 }
 
 }  // namespace

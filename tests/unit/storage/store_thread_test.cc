@@ -186,9 +186,9 @@ TEST_F(StoreThreadTest, ThatThereIsSpaceAgainIsNoticedWithoutACheckpoint) {
   auto store = Store::open(dir_, store_options);
   ASSERT_TRUE(store);
   run(std::move(*store), {.look_for_space_after = std::chrono::milliseconds(1)});
-  EXPECT_TRUE(await_that([this] { return thread_->store().is_full(); }));
+  EXPECT_TRUE(await_that([this] { return thread_->store().space().is_full; }));
   disk.full = false;
-  EXPECT_TRUE(await_that([this] { return !thread_->store().is_full(); }));
+  EXPECT_TRUE(await_that([this] { return !thread_->store().space().is_full; }));
   thread_.reset();  // it may still be asking the disk, which is gone at the end of the test
 }
 
@@ -206,14 +206,14 @@ TEST_F(StoreThreadTest, OnAFullDiskDeletesHereAndThereMakeSpace) {
   };
   uint64_t last_id = 100;
   const Store& store = thread_->store();
-  while (!store.is_full() || store.room_bytes() > 2 * store.reserve_bytes()) {
+  while (!store.space().is_full || store.space().room_bytes > 2 * store.space().reserve_bytes()) {
     Checkpoint more;
     for (int count = 0; count < 100; ++count) {
       model_.put_node(sample_node(++last_id, "n", std::string(1'000, 'x')), more);
     }
     write(std::move(more));
   }
-  const auto used_bytes = [&] { return disk.allocated - store.room_bytes(); };
+  const auto used_bytes = [&] { return disk.allocated - store.space().room_bytes; };
   const size_t before = used_bytes();
   for (uint64_t id = 101; id <= last_id;) {
     Checkpoint fewer;
