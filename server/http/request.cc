@@ -10,9 +10,6 @@
 namespace topod::http {
 namespace {
 
-using lower_case;
-using trimmed;
-
 using Parsed = tl::expected<void, Refusal>;
 
 tl::unexpected<Refusal> refuse(int status, std::string_view why) {

@@ -14,8 +14,6 @@ namespace topod::http {
 
 namespace {
 
-using trimmed;
-
 Error token_error(const std::string& path, const std::string& why) {
   return Error{Error::kFailed, "httpTokenFile: " + path + " " + why, {}, 0};
 }

@@ -44,7 +44,7 @@ std::string of_learner(const Replica& replica, const zab::Leader& leader,
   size_t bytes = 0;
   for (const zab::Learner::Sent& sent : learner.unacked) bytes += sent.bytes;
   if (bytes != learner.unacked_bytes) return "the bytes under way are counted wrongly";
-  if (!learner.votes && learner.told_committed > leader.committed()) {
+  if (!learner.votes && learner.sent_commit > leader.committed()) {
     return "a learner was told of a commit that is none";
   }
   return {};
