@@ -209,6 +209,18 @@ AclTable::Row::Row(Acl list) : acl(std::move(list)) {
   if (has_subjects) meant = with_subjects_meant(acl);
 }
 
+// The text of a list is there twice: in its entries, and as the key of `by_content_`.
+size_t AclTable::Row::memory_bytes() const {
+  constexpr size_t kTableNodesBytes = 224;
+  size_t bytes = kTableNodesBytes;
+  for (const Acl* list : {&acl, &meant}) {
+    for (const StoredAclEntry& entry : *list) {
+      bytes += sizeof entry + 2 * (entry.scheme.size() + entry.id.size());
+    }
+  }
+  return bytes;
+}
+
 AclId AclTable::acquire(const Acl& acl, bool& added) {
   auto content = serialize_acl(acl);
   const auto found = by_content_.find(content);
@@ -222,7 +234,9 @@ AclId AclTable::acquire(const Acl& acl, bool& added) {
   do {
     ++counter_;
   } while (counter_ == 0 || lists_.contains(counter_));
-  lists_.emplace(counter_, acl).first->second.references = 1;
+  Row& row = lists_.emplace(counter_, acl).first->second;
+  row.references = 1;
+  memory_bytes_ += row.memory_bytes();
   by_content_.emplace(std::move(content), counter_);
   added_.push_back(AclId(counter_));
   return AclId(counter_);
@@ -286,13 +300,16 @@ void AclTable::roll_back(uint32_t counter) {
 
 void AclTable::erase(std::map<uint32_t, Row>::iterator row) {
   by_content_.erase(serialize_acl(row->second.acl));
+  memory_bytes_ -= row->second.memory_bytes();
   lists_.erase(row);
 }
 
 bool AclTable::restore(AclId id, Acl acl) {
   auto content = serialize_acl(acl);
   if (id.value() == 0 || !by_content_.emplace(std::move(content), id.value()).second) return false;
-  if (!lists_.emplace(id.value(), std::move(acl)).second) return false;
+  const auto [row, is_new] = lists_.emplace(id.value(), std::move(acl));
+  if (!is_new) return false;
+  memory_bytes_ += row->second.memory_bytes();
   unreferenced_.push_back(id.value());
   return true;
 }

@@ -135,6 +135,8 @@ class AclTable {
   [[nodiscard]] uint32_t counter() const { return counter_; }
   void set_counter(uint32_t counter) { counter_ = counter; }
   [[nodiscard]] size_t size() const { return lists_.size(); }
+  // Allocated for all lists, approximately. O(1).
+  [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
   // visit(id, list), in ascending order of id.
   template <class Visit>
   void for_each(Visit visit) const {
@@ -144,6 +146,7 @@ class AclTable {
  private:
   struct Row {
     explicit Row(Acl list);
+    [[nodiscard]] size_t memory_bytes() const;
     Acl acl;
     Acl meant;  // empty: as it is written
     uint64_t references = 0;
@@ -154,6 +157,7 @@ class AclTable {
   std::unordered_map<std::string, uint32_t> by_content_;  // looked up, never iterated
   std::vector<uint32_t> unreferenced_;                    // candidates of the next purge
   std::vector<AclId> added_;
+  size_t memory_bytes_ = 0;
   uint32_t counter_ = 0;  // the last id that was given out
 };
 

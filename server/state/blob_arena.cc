@@ -15,6 +15,8 @@ namespace {
 constexpr size_t kPageBytes = size_t{32} * 1024;
 // Leaves room for malloc's header, so that pages can lie next to each other.
 constexpr size_t kUsableBytes = kPageBytes - 64;
+// What malloc adds to an allocation, on average.
+constexpr size_t kMallocBytes = 16;
 
 }  // namespace
 
@@ -64,6 +66,7 @@ char* BlobArena::allocate(size_t bytes) {
   if (bytes > kSmallBytes) {
     auto* const blob = static_cast<char*>(std::malloc(bytes));
     CHECK_MSG(blob != nullptr, "out of memory");
+    memory_bytes_ += bytes + kMallocBytes;
     return blob;
   }
   const size_t size_class = class_of(bytes);
@@ -77,6 +80,7 @@ char* BlobArena::allocate(size_t bytes) {
 void BlobArena::release(char* blob, size_t bytes) {
   if (bytes > kSmallBytes) {
     std::free(blob);
+    memory_bytes_ -= bytes + kMallocBytes;
     return;
   }
   Page* const page = page_of(blob);
@@ -88,6 +92,7 @@ void BlobArena::release(char* blob, size_t bytes) {
   if (page->live == 0 && !is_only) {
     unlink(page);
     std::free(page);
+    memory_bytes_ -= kPageBytes;
   }
 }
 
@@ -99,6 +104,7 @@ BlobArena::Page* BlobArena::page_of(char* blob) {
 BlobArena::Page* BlobArena::new_page(size_t place_bytes) {
   void* memory = nullptr;
   CHECK_MSG(posix_memalign(&memory, kPageBytes, kUsableBytes) == 0, "out of memory");
+  memory_bytes_ += kPageBytes;
   static_assert(sizeof(Page) % kGranuleBytes == 0);
   return new (memory)
       Page{nullptr, nullptr, nullptr, static_cast<uint32_t>(place_bytes), sizeof(Page), 0};

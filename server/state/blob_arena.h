@@ -27,6 +27,9 @@ class BlobArena {
   // `bytes`: as it was allocated.
   void release(char* blob, size_t bytes);
 
+  // Of all pages and large blobs.
+  [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
+
  private:
   struct Page;
   struct FreePlace;
@@ -36,7 +39,7 @@ class BlobArena {
   static constexpr size_t kClasses = kSmallBytes / kGranuleBytes + 1;
 
   static Page* page_of(char* blob);
-  static Page* new_page(size_t place_bytes);
+  Page* new_page(size_t place_bytes);
   void link(Page* page);
   void unlink(Page* page);
   [[nodiscard]] static size_t class_of(size_t bytes) {
@@ -45,6 +48,7 @@ class BlobArena {
 
   // For each size the pages with room, in no order.
   std::array<Page*, kClasses> with_room_{};
+  size_t memory_bytes_ = 0;
 };
 
 }  // namespace topod::state

@@ -160,6 +160,10 @@ class NodeSlab {
     return {node.blob, sizeof(BlobHeader) + header_of(node).name_size + data_size_of(node)};
   }
 
+  [[nodiscard]] size_t memory_bytes() const {
+    return (pages_.size() - vacant_.size()) * sizeof(Page) + blobs_.memory_bytes();
+  }
+
  private:
   static constexpr uint32_t kPageBits = 9;
   static constexpr uint32_t kPageNodes = 1u << kPageBits;

@@ -50,6 +50,8 @@ class SlotIndex {
     for (int i = 0; i < 4 && bucket_count_ / 4 > size_; ++i) merge();
   }
 
+  [[nodiscard]] size_t memory_bytes() const { return pages_.size() * sizeof(Page); }
+
  private:
   static constexpr uint32_t kPageBits = 10;
   static constexpr uint32_t kPageBuckets = 1u << kPageBits;

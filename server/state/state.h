@@ -14,6 +14,7 @@
 #include "server/state/quota.h"
 #include "server/state/sessions.h"
 #include "server/state/tree.h"
+#include "server/state/work_meter.h"
 
 namespace topod::state {
 
@@ -92,6 +93,9 @@ class State {
   NodeId last_soft_quota_excess;
 
   Changes changes;
+  // Of this process: not replicated, stored or part of the digest. Assigning another state to this
+  // one replaces the total and the listener too.
+  mutable WorkMeter work;
 
   // The list that callers are checked against: what it grants, at this feature level.
   [[nodiscard]] const Acl& checked_acl(AclId id) const {

@@ -249,6 +249,9 @@ Tree::Subtree Tree::subtree(NodeSlot slot) const {
 
 uint64_t Tree::size() const { return impl_->size; }
 uint64_t Tree::data_bytes() const { return impl_->data_bytes; }
+size_t Tree::memory_bytes() const {
+  return impl_->slab.memory_bytes() + impl_->by_name.memory_bytes() + impl_->by_id.memory_bytes();
+}
 uint64_t Tree::next_node_id() const { return impl_->next_node_id; }
 void Tree::set_next_node_id(uint64_t next) { impl_->next_node_id = next; }
 

@@ -100,6 +100,8 @@ class Tree {
 
   [[nodiscard]] uint64_t size() const;        // znodes, the permanent ones included
   [[nodiscard]] uint64_t data_bytes() const;  // approximate: paths are not counted, names are
+  // Allocated for slots, blobs, hash tables and child indices. O(1).
+  [[nodiscard]] size_t memory_bytes() const;
   [[nodiscard]] uint64_t next_node_id() const;
   void set_next_node_id(uint64_t next);
 

@@ -85,6 +85,8 @@ class EtcdHistory {
   [[nodiscard]] Iterator end() const { return events_.end(); }
   // Tells a listing at an old revision what has changed since then, and after `known`.
   void recall(state::EtcdListing& listing, const state::EtcdReader& reader, Zxid known = {}) const;
+  // Allocated for the events, approximately; at most kEtcdHistoryBytes.
+  [[nodiscard]] size_t memory_bytes() const { return bytes_; }
   // Of their bytes, those that can be shared.
   [[nodiscard]] size_t shared_bytes() const { return shared_bytes_; }
 
