@@ -57,6 +57,16 @@ class CellTest(unittest.TestCase):
                 return members
             self.assertLess(time.monotonic(), give_up, members)
 
+    def test_up_prints_the_exports_that_point_topoctl_at_the_cell(self):
+        up = self.run_cell('up', '1', '--binary', str(topod_binary()))
+        self.assertEqual(up.returncode, 0, up.stderr)
+        script = up.stderr + 'echo "${PATH%%:*}"; cat "$TOPOCTL_CONFIG"'
+        shown = subprocess.run(['sh', '-ec', script], capture_output=True, text=True,
+                               timeout=DEADLINE_S, check=True)
+        directory, *config = shown.stdout.splitlines()
+        self.assertEqual(directory, str(REPOSITORY / 'build/release/tools/ctl'))
+        self.assertIn(f'servers = {up.stdout.strip()}', config)
+
     def test_a_tour(self):
         hosts = self.cell('up', '3', '--observers', '1', '--binary', str(topod_binary())).strip()
         self.assertEqual(hosts.count(','), 3)
