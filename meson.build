@@ -75,26 +75,10 @@ subdir('storage')
 subdir('server')
 subdir('tools')
 
-# The operators' manual; conf/README.md names its pages. They lie as in the repository, so that they
-# find each other.
+# The operator's manual keeps the layout of the repository, so that its relative links work.
 documents = get_option('datadir') / 'doc/topod'
-install_data(
-  'LICENSE',
-  'conf/README.md',
-  'conf/backups.md',
-  'conf/configuration.md',
-  'conf/etcd.md',
-  'conf/joining.md',
-  'conf/monitoring.md',
-  'conf/recorder.md',
-  'conf/moving.md',
-  'conf/recovery.md',
-  'conf/security.md',
-  'tools/bench/README.md',
-  'tools/client/README.md',
-  'tools/ctl/README.md',
-  preserve_path : true,
-  install_dir : documents)
+install_subdir('conf/docs', install_dir : documents / 'conf')
+install_data('LICENSE', 'tools/client/README.md', preserve_path : true, install_dir : documents)
 
 # What the programs say of themselves: a page of the manual for each, and the completion of the shell.
 man_page = find_program('tools/man_page')

@@ -12,7 +12,7 @@ LINK = re.compile(r'\]\(([^)\s]+)\)')
 CODE = re.compile(r'^```.*?^```|`[^`\n]+`', re.MULTILINE | re.DOTALL)
 HEADING = re.compile(r'^#+ (.+)$', re.MULTILINE)
 # The page that explains what programs say, and what others than topod's say there.
-MESSAGES = 'conf/recovery.md'
+MESSAGES = 'conf/docs/troubleshooting.md'
 OF_OTHERS = {
     'zk: could not connect to a server', 'zk: connection closed', 'Host not found',
     'zk: session has been expired by the server', 'certificate has expired', 'waiting on etcd',
@@ -22,7 +22,7 @@ OF_OTHERS = {
 
 # What clients and topoctl say most often when something is wrong: it must be found there.
 SOUGHT = OF_OTHERS | {
-    'no server serves', 'closed without an answer', 'ConnectionLoss', 'SessionExpired',
+    'no server is available', 'closed without an answer', 'ConnectionLoss', 'SessionExpired',
     'cannot resolve'}
 
 

@@ -140,7 +140,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 2
-          # All of the tree is in memory: some 260 bytes for a znode of 100. A member that takes a
+          # All of the tree is in memory: some 240 bytes for a znode of 100. A member that takes a
           # snapshot from another holds its old tree and the new one for a moment: the limit must
           # have room for twice the tree. No limit of CPU: being throttled looks to the other
           # members like a slow machine.

@@ -26,7 +26,7 @@ class Samples(unittest.TestCase):
 
     def test_every_ensemble_is_accepted_on_each_of_its_machines(self):
         samples = {path.name: path.read_text() for path in sorted(CELLS.glob('*.cfg'))}
-        manual = (CONF / 'README.md').read_text()
+        manual = (CONF / 'docs/static-configuration.md').read_text()
         samples['manual'] = re.search(r'^```\n(dataDir=.*?)^```', manual, re.M | re.S)[1]
         for name, text in samples.items():
             self.assertEqual(members(text), [1, 2, 3], name)
@@ -38,7 +38,7 @@ class Samples(unittest.TestCase):
         text = (CELLS / 'zone1.cfg').read_text()
         done = check(text, 4, ['/etc/topod'])
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn('starts as a guest', done.stderr)
+        self.assertIn('starts as a non-member replica', done.stderr)
         done = check(f'{text}featureLevelMax=1\n', 4, ['/etc/topod'])
         self.assertEqual(done.returncode, 2)
         self.assertIn('server.4', done.stderr)
@@ -90,9 +90,9 @@ class Samples(unittest.TestCase):
         sample = {name.rstrip('0123456789').removesuffix('.') if name.startswith(
             ('server.', 'weight.', 'group.', 'cell.')) else name
             for name in KEY_LINE.findall((CONF / 'topod.cfg').read_text())}
-        manual = (CONF / 'configuration.md').read_text()
+        manual = (CONF / 'docs/configuration.md').read_text()
         described = set()
-        for rows in re.findall(r'^\| key \| default .*\n\|-.*\n((?:\|.*\n)+)', manual,
+        for rows in re.findall(r'^\| setting \| default .*\n\|-.*\n((?:\|.*\n)+)', manual,
                                re.MULTILINE):
             for names in re.findall(r'^\| (`[^|]+`) ', rows, re.MULTILINE):
                 described |= {name.removesuffix('.N') for name in re.findall('`([^`]+)`', names)}
@@ -109,6 +109,6 @@ class Samples(unittest.TestCase):
         of_ports = of_ports[of_ports.index('kPortKeys[] = {'):].split('\n};')[0]
         self.assertEqual({f'ssl.{name}' for name in re.findall(r'^    \{"([^"]+)",', of_ports,
                                                                re.MULTILINE)} - described, set())
-        listed = set(re.findall(r'`([^`]+)`', manual[manual.index('## Keys that are ignored'):]))
+        listed = set(re.findall(r'`([^`]+)`', manual[manual.index('## Ignored ZooKeeper'):]))
         self.assertGreater(len(ignored), 90)
         self.assertEqual(ignored - listed, set())

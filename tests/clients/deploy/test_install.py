@@ -58,8 +58,9 @@ class Install(unittest.TestCase):
                          f'topoctl {version}\n')
 
     def test_the_operators_manual_arrives_and_each_of_its_links_leads_somewhere(self):
-        pages = {page.name for page in (REPOSITORY / 'conf').glob('*.md')}
-        self.assertLessEqual({f'share/doc/topod/conf/{page}' for page in pages}, self.arrived)
+        pages = {page.name for page in (REPOSITORY / 'conf/docs').glob('*.md')}
+        self.assertIn('README.md', pages)
+        self.assertLessEqual({f'share/doc/topod/conf/docs/{page}' for page in pages}, self.arrived)
         rules, manual = REPOSITORY / 'tools/lib/manual_rules.py', self.prefix / 'share/doc/topod'
         done = subprocess.run([rules, manual], capture_output=True, text=True, timeout=60,
                               check=False)

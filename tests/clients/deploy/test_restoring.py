@@ -38,7 +38,7 @@ class Restoring(unittest.TestCase):
     def setUp(self):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix='restoring-'))
         self.folder = pathlib.Path(folder)
-        text = (REPOSITORY / 'conf/backups.md').read_text()
+        text = (REPOSITORY / 'conf/docs/backup-restore.md').read_text()
         self.commands = re.search(r'### On Kubernetes.*?```sh\n(.*?)```', text, re.S).group(1)
 
     def run_commands(self):

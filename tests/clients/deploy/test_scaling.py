@@ -1,4 +1,4 @@
-"""A cell on Kubernetes is scaled from three members to five and back, as conf/README.md has it.
+"""A cell on Kubernetes is scaled from three members to five and back, as the manual describes.
 
 There is no cluster here: each pod is a process with an address of its own on this machine, with the
 configuration that its init container makes, and with its volume, which outlives it.

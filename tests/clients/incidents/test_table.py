@@ -8,6 +8,7 @@ import yaml
 from harness.server import REPOSITORY
 
 CTL, PROMETHEUS = REPOSITORY / 'tools/ctl', REPOSITORY / 'conf/prometheus'
+DOCS = REPOSITORY / 'conf/docs'
 KEY = r'"([a-z]+(?:\.[a-z_]+)?(?:/[a-z]+)?)"'
 # What doctor calls that for which an alert fires. None: it does not know of it.
 CAUSES = {
@@ -19,12 +20,12 @@ CAUSES = {
     'TopodDiverged': 'diverged', 'TopodCheckpointOld': None, 'TopodStoreNearlyFull': None,
     'TopodFilesRunOut': 'files.short', 'TopodCertificateEnds': 'certificate.ends',
     'TopodRevocationListEnds': 'revocations.end', 'TopodSessionsLost': 'sessions.left',
-    'TopodLockWait': None}
+    'TopodMemoryFull': 'memory.full', 'TopodMemoryHigh': 'memory.high', 'TopodLockWait': None}
 
 
 def table():
     """By key: the ids that it explains."""
-    source = re.sub(r'"\s+"', '', (CTL / 'past/causes.cc').read_text())
+    source = re.sub(r'"\s+"', '', (CTL / 'doctor/causes.cc').read_text())
     for name, text in re.findall(r'std::string_view (k\w+) =\s+(".*");', source):
         source = re.sub(rf'\b{name}(?=[,}}])', text, source)
     rows = re.findall(rf'\{{{KEY}, k[A-Z]\w+,((?:\s*"[^"]*",?)+)\}}', source)
@@ -40,20 +41,41 @@ class Table(unittest.TestCase):
 
     def test_doctor_says_all_that_is_in_it_and_nothing_else(self):
         sources = [path for path in CTL.rglob('*.cc') if path.name != 'causes.cc'
-                   and re.search('past/(causes|finders).h', path.read_text())]
+                   and re.search('doctor/(causes|finders).h', path.read_text())]
         text = ''.join(path.read_text() for path in sources)
         self.assertEqual(set(table()) - set(re.findall(KEY, text)), set())
         said = re.findall(rf'\b(?:add(?!_option|_flag)\w*|finding_of)\(\s*{KEY}', text)
         self.assertEqual(set(said) - set(table()), set())
 
+    def test_each_problem_and_warning_has_an_impact(self):
+        troubles = re.findall(rf'\{{{KEY}, k(?:Problem|Warning),',
+                              (CTL / 'doctor/causes.cc').read_text())
+        impacts = re.findall(rf'\{{{KEY},', (CTL / 'doctor/impacts.cc').read_text())
+        self.assertEqual(sorted(impacts), sorted({key.split('/')[0] for key in troubles}),
+                         'tools/ctl/doctor/impacts.cc needs one row for each of these ids')
+
+    def test_the_runbook_of_each_alert_is_a_heading_of_the_installed_manual(self):
+        page = 'conf/docs/troubleshooting.md'
+        headings = re.findall(r'^#+ (.+)$', (REPOSITORY / page).read_text(), re.MULTILINE)
+        alerts = yaml.safe_load((PROMETHEUS / 'topod_alerts.yml').read_text())['groups'][0]['rules']
+        for rule in alerts:
+            self.assertIn(rule['alert'], headings)
+            self.assertEqual(rule['annotations']['runbook_url'],
+                             f'file:///usr/share/doc/topod/{page}#{rule["alert"].lower()}')
+
     def test_the_manual_has_each_id(self):
-        manual = (CTL / 'README.md').read_text()
+        manual = (DOCS / 'topoctl.md').read_text()
         listed = set()
         for first, more in re.findall(r'`([a-z]+(?:\.[a-z_]+)?)`((?:, `\.[a-z_]+`)*)',
                                       manual.partition('| ids |')[2].partition('\n\n')[0]):
             listed |= {first} | {first.split('.')[0] + end for end in re.findall(r'\.\w+', more)}
         ids = {key.split('/')[0] for key in table()}
         self.assertEqual({one for one in listed if '.' in one or one in ids}, ids)
+
+    def test_the_manual_has_a_runbook_for_each_alert(self):
+        alerts = yaml.safe_load((PROMETHEUS / 'topod_alerts.yml').read_text())['groups'][0]['rules']
+        runbooks = re.findall(r'^### (Topod\w+)$', (DOCS / 'troubleshooting.md').read_text(), re.M)
+        self.assertCountEqual(runbooks, [rule['alert'] for rule in alerts])
 
     def test_an_alert_holds_back_what_its_cause_explains_but_a_ticket_no_page(self):
         alerts = yaml.safe_load((PROMETHEUS / 'topod_alerts.yml').read_text())['groups'][0]['rules']

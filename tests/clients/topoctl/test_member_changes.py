@@ -45,15 +45,15 @@ class OnAMachineOfAMember(ChangesCase):
         newcomer.await_start()
         self.ensemble.await_that(lambda: 'guest' in self.tool('status').out, 'it is a guest')
         found = self.tool('doctor').out
-        self.assertIn('server 4: it is served as a guest', found)
+        self.assertIn('server 4: the server replicates the data but is not a member', found)
         self.assertIn('topoctl member add 4', found)
         self.add(5)
         self.member('add', 4)
         self.assertEqual(self.ensemble.voters(), [1, 2, 3, 4, 5])
         self.assertNotIn('guest', self.tool('status').out)
-        self.assertIn('differs in server 4', self.tool('doctor').out)
+        self.assertIn('differs for server 4', self.tool('doctor').out)
         refused = self.member('remove', 4, 5, code=2)
-        self.assertIn('of 5 voters two may fail now', refused.err)
+        self.assertIn('with 5 voters two may fail', refused.err)
         self.member('remove', 4, 5, '--yes')
         self.assertEqual(self.ensemble.voters(), [1, 2, 3])
 
@@ -65,7 +65,8 @@ class OnAMachineOfAMember(ChangesCase):
         (folder / 'other.cfg').write_text(f'peerSecretFile={folder}/other\n')
         (folder / 'none.cfg').write_text(f'peerSecretFile={folder}/none\n')
         line = self.ensemble.newcomer(9).line
-        for config, words in (('other.cfg', 'not by us'), ('none.cfg', 'Run this as a user')):
+        for config, words in (('other.cfg', 'you are not authorized'),
+                              ('none.cfg', 'Run this as a user')):
             refused = self.tool('member', 'add', line, '--yes', '--topod-config',
                                 folder / config, code=5)
             self.assertIn(words, refused.err)
@@ -73,7 +74,7 @@ class OnAMachineOfAMember(ChangesCase):
     def test_who_does_not_run_is_not_waited_for_for_ever(self):
         self.begin(1)
         refused = self.member('add', 7, '--wait', 1, code=3)
-        self.assertIn('has not heard where server 7 is', refused.err)
+        self.assertIn('does not know the address of server 7', refused.err)
         self.assertEqual(self.ensemble.voters(), [1])
 
     def test_a_single_server_gets_an_address(self):
@@ -101,15 +102,15 @@ class Recovery(ChangesCase):
         survivor.stop()
         self.assertEqual(self.recover(2, '--show', '-o', 'json').json['members'], [1, 2, 3])
         refused = self.recover(2, '--lost', '1,3', '--yes', code=6)
-        self.assertIn('answers at', refused.err)
+        self.assertIn('still responds at', refused.err)
         for member in lost:
             member.kill()
-        self.assertIn('the others are a majority', self.recover(2, '--lost', '1', code=2).err)
-        self.assertIn('no member', self.recover(2, '--lost', '1,9', code=2).err)
-        self.assertIn('of server 2', self.recover(2, '--lost', '1,2', code=2).err)
+        self.assertIn('servers are a majority', self.recover(2, '--lost', '1', code=2).err)
+        self.assertIn('not a member', self.recover(2, '--lost', '1,9', code=2).err)
+        self.assertIn('belongs to server 2', self.recover(2, '--lost', '1,2', code=2).err)
         refused = self.recover(2, '--lost', '1,3', code=2)
-        self.assertRegex(refused.err, 'nothing was changed: .*; --yes ')
-        manual = (REPOSITORY / 'conf/recovery.md').read_text()
+        self.assertRegex(refused.err, 'nothing was changed: .*Use --yes ')
+        manual = (REPOSITORY / 'conf/docs/backup-restore.md').read_text()
         as_printed = re.search('`topoctl member recover --data-dir [^ ]+ (--lost .*?)`', manual)[1]
         self.recover(2, *as_printed.split())
 
@@ -120,7 +121,7 @@ class Recovery(ChangesCase):
             self.assertNotIn(b'server.1=', client.get_data(CONFIG_PATH)[0])
         # With its old data it belongs to an ensemble that is no more.
         lost[0].launch()
-        self.ensemble.await_that(lambda: 'another ensemble' in lost[0].log_text(),
+        self.ensemble.await_that(lambda: 'its ensemble was replaced' in lost[0].log_text(),
                                  'it is refused')
         lost[0].kill()
         for number in (4, 5):
