@@ -1,9 +1,9 @@
-# What a test does takes its time in the libraries, which are optimized; so its own code, most of
-# what there is to compile, is hardly.
+# What a test does takes its time in the libraries, which are optimized; so its own code is not.
+# That almost halves the time to compile the tests.
 test_program = {
   'include_directories' : root_include,
   'implicit_include_directories' : false,
-  'override_options' : ['optimization=1'],
+  'override_options' : ['optimization=0'],
 }
 
 unit_suites = ['unit', 'quick']

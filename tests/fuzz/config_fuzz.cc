@@ -30,10 +30,12 @@ void check_config(const Config& config, const ConfigOptions& options) {
   CHECK(config.max_unsent_bytes >= limits::kUnsentPauseBytes);
   CHECK(!config.enforce_auth || !config.enforce_auth_schemes.empty());
   CHECK(std::is_sorted(config.members.begin(), config.members.end(),
-                       [](const Member& a, const Member& b) { return a.id < b.id; }));
-  const auto self =
-      std::find_if(config.members.begin(), config.members.end(),
-                   [&](const Member& member) { return member.id == config.server_id; });
+                       [](const state::ConfiguredMember& a, const state::ConfiguredMember& b) {
+                         return a.id < b.id;
+                       }));
+  const auto self = std::find_if(
+      config.members.begin(), config.members.end(),
+      [&](const state::ConfiguredMember& member) { return member.id == config.server_id; });
   CHECK(config.members.empty() == (self == config.members.end()));
 }
 

@@ -1,13 +1,13 @@
 # The C program that calls everything in Debian's C client library; test_c_client.py runs it.
 # Not secure.c: it needs a library that Debian does not have, and secure.py builds it.
 c_compiler = meson.get_compiler('c')
-zookeeper_dep = c_compiler.find_library('zookeeper_mt', has_headers : 'zookeeper/zookeeper.h',
+c_library_dep = c_compiler.find_library('zookeeper_mt', has_headers : 'zookeeper/zookeeper.h',
                                required : false)
-if zookeeper_dep.found()
+if c_library_dep.found()
   client_programs += executable('c_client',
     'acls.c', 'async_calls.c', 'checks.c', 'connection.c', 'failover.c', 'main.c',
     'members.c', 'multi.c', 'reconnection.c', 'sync_calls.c', 'watches.c',
     c_args : ['-DTHREADED', '-D_GNU_SOURCE'],
     build_by_default : false,
-    dependencies : [zookeeper_dep, threads])
+    dependencies : [c_library_dep, threads])
 endif

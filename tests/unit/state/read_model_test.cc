@@ -13,7 +13,7 @@ namespace {
 
 constexpr int kHistories = 20;
 constexpr int kStepsPerHistory = 1'500;
-constexpr size_t kConnections = 4;
+constexpr size_t kModelClients = 4;
 
 // How often each came up: a comparison that only ever sees refusals shows nothing.
 struct ReadOutcomes {
@@ -60,7 +60,7 @@ class ReadHistory {
   NaiveTree tree_;
   Watches watches_;
   NaiveWatches naive_watches_;
-  std::array<Client, kConnections> clients_;
+  std::array<Client, kModelClients> clients_;
   uint64_t last_connection_ = 10;
 };
 

@@ -94,7 +94,7 @@ TEST_F(Logging, RateLimitWritesSoManyLinesASecondAndSumsUpTheRest) {
   EXPECT_EQ(lines(), 2U);
   limited.log(2'000, LogLevel::kWarn, "bad frame");
   EXPECT_EQ(lines(), 4U);
-  EXPECT_THAT(text(), HasSubstr("left out lines of the last second lines=3\n"));
+  EXPECT_THAT(text(), HasSubstr("suppressed log lines in the last second lines=3\n"));
 }
 
 TEST_F(Logging, RateLimitSumsUpWithoutAnotherEvent) {
@@ -102,7 +102,7 @@ TEST_F(Logging, RateLimitSumsUpWithoutAnotherEvent) {
   limited.log(0, LogLevel::kWarn, "bad frame");
   limited.log(10, LogLevel::kWarn, "bad frame");
   limited.tick(999);
-  EXPECT_THAT(text(), Not(HasSubstr("left out")));
+  EXPECT_THAT(text(), Not(HasSubstr("suppressed")));
   limited.tick(1'000);
   EXPECT_THAT(text(), HasSubstr("lines=1\n"));
   limited.tick(5'000);
@@ -154,7 +154,7 @@ TEST_F(PipedLog, AReaderThatStandsStillHoldsUpNobody) {
   EXPECT_TRUE(before.ends_with("\n"));
   log_info("loop", "read again");
   const std::string after = read_all();
-  EXPECT_THAT(after, HasSubstr("no room lines=" + std::to_string(kLines - written) + "\n"));
+  EXPECT_THAT(after, HasSubstr("was full lines=" + std::to_string(kLines - written) + "\n"));
   EXPECT_THAT(after, HasSubstr("loop: read again\n"));
 }
 
@@ -167,9 +167,9 @@ TEST_F(PipedLog, ALineOfAnyLengthIsOneLine) {
 
 TEST(Secret, PrintsAsStars) {
   std::ostringstream out;
-  out << Secret("hunter2");
+  out << config::Secret("hunter2");
   EXPECT_EQ(out.str(), "***");
-  EXPECT_EQ(Secret("hunter2").reveal(), "hunter2");
+  EXPECT_EQ(config::Secret("hunter2").reveal(), "hunter2");
 }
 
 }  // namespace

@@ -40,19 +40,19 @@ TEST(Causes, EachHasItsSentenceAndStandsBeforeWhatItExplains) {
   }
 }
 
-constexpr int64_t kNowMs = 10 * kDayMs;
+constexpr int64_t kJudgedMs = 10 * kDayMs;
 
 // Of a single server that has run for long; `line` has what each minute says, by how long ago.
 template <class Line>
 std::vector<Finding> judged(int64_t minutes, const Line& line, const std::string& events = "") {
-  std::string text = Json({{"now", kNowMs}, {"server", 1}, {"since", 1}}).dump() + "\n" + events;
+  std::string text = Json({{"now", kJudgedMs}, {"server", 1}, {"since", 1}}).dump() + "\n" + events;
   for (int64_t ago = minutes; ago >= 0; --ago) {
     Json json = line(std::max<int64_t>(ago, 1));
-    json.update({{"t", kNowMs - ago * kMinuteMs}, {"s", 60}, {"role", "standalone"}});
-    if (ago == 0) json.update({{"t", kNowMs - 5'000}, {"s", 5}, {"look", true}});
+    json.update({{"t", kJudgedMs - ago * kMinuteMs}, {"s", 60}, {"role", "standalone"}});
+    if (ago == 0) json.update({{"t", kJudgedMs - 5'000}, {"s", 5}, {"look", true}});
     text += "\n" + json.dump();
   }
-  return judge(read_records(text), {}, {kNowMs - kRecentMs, kNowMs}, false);
+  return judge(read_records(text), {}, {kJudgedMs - kRecentMs, kNowMs}, false);
 }
 
 std::vector<std::string> troubles(const std::vector<Finding>& findings) {
@@ -73,8 +73,8 @@ TEST(Causes, AClientThatHadAsManySessionsADayAgoIsNoLeak) {
   EXPECT_THAT(troubles(with(500)), IsEmpty());
   const auto found = with(400);
   ASSERT_THAT(troubles(as_of_now(found)), ElementsAre("client.sessions"));
-  EXPECT_EQ(found[0].what, "it held 900 of 1000 sessions, and 400 before");
-  EXPECT_EQ(found[0].from_ms, kNowMs - 60 * kMinuteMs);
+  EXPECT_EQ(found[0].what, "the client held 900 of 1000 sessions, up from 400");
+  EXPECT_EQ(found[0].from_ms, kJudgedMs - 60 * kMinuteMs);
 }
 
 TEST(Causes, WhoFillsAQueueThatOthersEmptyDoesNotMakeTheTreeGrow) {
@@ -104,18 +104,20 @@ TEST(Causes, OneSlowFlushIsNoSlowDiskAndOneThatIsQuickAgainOnlyANote) {
 TEST(Causes, AServerThatEndsAgainAndAgainIsOneCause) {
   std::string events;
   for (int64_t ago = 4'000; ago > 0; --ago) {
-    const int64_t at_ms = kNowMs - ago * 5'000;
+    const int64_t at_ms = kJudgedMs - ago * 5'000;
     events += Json({{"t", at_ms}, {"event", "start"}, {"text", "a"}}).dump() + "\n" +
               Json({{"t", at_ms + 9}, {"event", "fatal"}, {"why", "EIO"}, {"text", "b"}}).dump() +
               "\n";
   }
-  const auto found = judge(read_records(events), {}, {kNowMs - kRecentMs, kNowMs}, false);
+  const auto found = judge(read_records(events), {}, {kJudgedMs - kRecentMs, kNowMs}, false);
   ASSERT_THAT(troubles(found), ElementsAre("server.died"));
-  EXPECT_EQ(found[0].what, "it ended by itself: EIO (4000 times)");
+  EXPECT_EQ(found[0].what, "the server exited with a fatal error: EIO (4000 times)");
 }
 
 TEST(Causes, WhatTwoCausesCouldExplainGoesWithTheOneThatHadMoreOfItsTime) {
-  const auto at = [](int64_t ago_s) { return "{\"t\":" + std::to_string(kNowMs - ago_s * 1'000); };
+  const auto at = [](int64_t ago_s) {
+    return "{\"t\":" + std::to_string(kJudgedMs - ago_s * 1'000);
+  };
   const auto found = judged(
       10,
       [](int64_t ago) {
@@ -160,7 +162,7 @@ TEST(Causes, WhoWaitsForTheNextLeaderDoesSoForWhatDroveOutTheLast) {
 }
 
 TEST(Causes, AProcessThatStoodStillHasNoSlowDisk) {
-  const std::string at = "{\"t\":" + std::to_string(kNowMs - 100'000);
+  const std::string at = "{\"t\":" + std::to_string(kJudgedMs - 100'000);
   const auto found = judged(
       10, [](int64_t) { return Json::object(); },
       at + R"(,"event":"flush.slow","ms":9000,"text":"a"})" + "\n" + at +
@@ -173,10 +175,56 @@ TEST(Causes, APauseDoesNotExplainFlushesThatWereShorterThanIt) {
     const Json slow = {{"flush", {180, p99_ms, 1'700}}, {"flushMs", 6'800}};
     return judged(
         10, [&](int64_t ago) { return ago == 2 ? slow : Json::object(); },
-        Json({{"t", kNowMs - 100'000}, {"event", "paused"}, {"ms", 1'700}, {"text", "a"}}).dump());
+        Json({{"t", kJudgedMs - 100'000}, {"event", "paused"}, {"ms", 1'700}, {"text", "a"}})
+            .dump());
   };
   EXPECT_THAT(troubles(with(525)), ElementsAre("disk.slow", "server.paused"));
-  EXPECT_THAT(troubles(with(1'700)), ElementsAre("server.paused"));
+  // The p99 of 180 flushes is the second slowest, and one pause lengthens only one.
+  EXPECT_THAT(troubles(with(1'700)), ElementsAre("disk.slow", "server.paused"));
+}
+
+TEST(Causes, APauseHidesOnlyItsOwnShareOfTheTimeSpentFlushing) {
+  const auto with = [](int64_t flushing_ms) {
+    const Json slow = {{"flush", {20, 9'000, 9'000}}, {"flushMs", flushing_ms}};
+    return judged(
+        10, [&](int64_t ago) { return ago == 2 ? slow : Json::object(); },
+        Json({{"t", kJudgedMs - 100'000}, {"event", "paused"}, {"ms", 9'000}, {"text", "a"}})
+            .dump());
+  };
+  EXPECT_THAT(troubles(with(9'100)), ElementsAre("server.paused"));
+  EXPECT_THAT(troubles(with(19'000)), testing::UnorderedElementsAre("disk.slow", "server.paused"));
+}
+
+TEST(Causes, AFlushThatOutlastsAPauseIsASlowDisk) {
+  const std::string at = "{\"t\":" + std::to_string(kJudgedMs - 100'000);
+  const auto found = judged(
+      10, [](int64_t) { return Json::object(); },
+      at + R"(,"event":"flush.slow","ms":15000,"text":"a"})" + "\n" + at +
+          R"(,"event":"paused","ms":9000,"text":"b"})");
+  ASSERT_THAT(troubles(found), ElementsAre("disk.slow", "server.paused"));
+  EXPECT_EQ(found[0].numbers["flushMs"], 6'000);
+}
+
+TEST(Causes, ABusyLoopIsNamedWithItsRequestAndClientAndExplainsSlowRequests) {
+  const auto with = [](int64_t cpu_ms) {
+    const Json slow = {{"write", {9, 2'100, 2'100}}};
+    return judged(
+        10, [&](int64_t ago) { return ago == 2 ? slow : Json::object(); },
+        Json({{"t", kJudgedMs - 100'000},
+              {"event", "loop.busy"},
+              {"ms", cpu_ms},
+              {"cpuMs", cpu_ms},
+              {"request", "Txn"},
+              {"client", "10.0.0.7"},
+              {"text", "a"}})
+            .dump());
+  };
+  const auto found = with(2'000);
+  ASSERT_THAT(troubles(found), ElementsAre("server.busy"));
+  EXPECT_EQ(found[0].what,
+            "the event loop was busy for 2.0 s with a request of type Txn from 10.0.0.7");
+  EXPECT_THAT(troubles(found[0].with), ElementsAre("requests.slow"));
+  EXPECT_THAT(troubles(with(120)), ElementsAre("requests.slow"));
 }
 
 TEST(Causes, APauseDoesNotExplainThatAClientIsOverItsOwnLimit) {
@@ -185,7 +233,8 @@ TEST(Causes, APauseDoesNotExplainThatAClientIsOverItsOwnLimit) {
                            {"clients", {{{"who", "a"}, {"refused", 34}}}}};
     return judged(
         10, [&](int64_t ago) { return ago == 2 ? refusals : Json::object(); },
-        Json({{"t", kNowMs - 100'000}, {"event", "paused"}, {"ms", 1'700}, {"text", "a"}}).dump());
+        Json({{"t", kJudgedMs - 100'000}, {"event", "paused"}, {"ms", 1'700}, {"text", "a"}})
+            .dump());
   };
   EXPECT_THAT(troubles(with("maxClientCnxns")),
               ElementsAre("connections.refused", "server.paused"));

@@ -58,12 +58,12 @@ std::vector<past::Record> recorded(int64_t from_ms) {
 }
 
 TEST(Stats, OfAMemberWithARecordTheHourIsKnownAtOnceAndLatenciesAreQuantiles) {
-  constexpr int64_t kNowMs = 10 * Stats::kHourMs;
+  constexpr int64_t kTenHoursMs = 10 * Stats::kHourMs;
   Stats stats;
-  stats.take({report(0, 0, 0)}, {}, kNowMs - 10'000);
-  stats.take({report(500, 1, 1)}, {}, kNowMs - 5'000);
+  stats.take({report(0, 0, 0)}, {}, kTenHoursMs - 10'000);
+  stats.take({report(500, 1, 1)}, {}, kTenHoursMs - 5'000);
   EXPECT_EQ(stats.history("zone1")["quantiles"][0], false);
-  EXPECT_TRUE(stats.take({report(900, 20, 20)}, recorded(kNowMs - 185'000), kNowMs));
+  EXPECT_TRUE(stats.take({report(900, 20, 20)}, recorded(kTenHoursMs - 185'000), kNowMs));
   const Json history = stats.history("zone1");
   EXPECT_EQ(history["quantiles"][0], true);
   const Json& requests = history["series"]["requests"][0];
@@ -73,7 +73,7 @@ TEST(Stats, OfAMemberWithARecordTheHourIsKnownAtOnceAndLatenciesAreQuantiles) {
   EXPECT_EQ(requests.back(), 20.0);
   EXPECT_EQ(stats.last("zone1")["values"]["writes"][0], 4.0);
   // A record that is missing once is a gap.
-  EXPECT_FALSE(stats.take({report(990, 40, 40)}, {}, kNowMs + 5'000));
+  EXPECT_FALSE(stats.take({report(990, 40, 40)}, {}, kTenHoursMs + 5'000));
   EXPECT_TRUE(stats.last("zone1")["values"]["writes"][0].is_null());
 }
 
