@@ -101,6 +101,14 @@ Result<void> write_file(const std::string& path, std::string_view bytes) {
     std::fwrite(bytes.data(), 1, bytes.size(), stdout);
     return {};
   }
+  return stream_file(path, [&](std::ostream& file) -> Result<void> {
+    file << bytes;
+    return {};
+  });
+}
+
+Result<void> stream_file(const std::string& path,
+                         const std::function<Result<void>(std::ostream&)>& write) {
   std::error_code error;
   const auto kind = std::filesystem::symlink_status(path, error).type();
   error.clear();
@@ -108,18 +116,19 @@ Result<void> write_file(const std::string& path, std::string_view bytes) {
       kind == std::filesystem::file_type::not_found || kind == std::filesystem::file_type::regular;
   const std::string target = is_plain ? path + ".new" : path;
   std::ofstream file(target, std::ios::binary | std::ios::trunc);
-  file.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+  auto written = write(file);
   file.close();
   int code = file ? 0 : errno;
-  if (file && is_plain) {
+  if (written && file && is_plain) {
     const auto done =
         sync_bytes(target)
             .and_then([&] { return storage::posix_file_system().rename(target, path); })
             .and_then([&] { return sync_names(storage::parent_of(path)); });
     if (!done) code = done.error().code;
   }
-  if (code == 0) return {};
+  if (written && code == 0) return {};
   if (is_plain) std::filesystem::remove(target, error);
+  if (!written) return written;
   return failure(ExitCode::kFailed, path + " cannot be written: " + std::strerror(code));
 }
 
@@ -214,7 +223,7 @@ Result<std::shared_ptr<client::Tls>> Context::tls(const client::TlsFiles& usual_
   }
   if (files.ca.empty()) {
     return failure(ExitCode::kUsage,
-                   "a certificate is for TLS: name the CA of the servers, too (--tls-ca)");
+                   "a client certificate requires TLS: also give the servers' CA with --tls-ca");
   }
   std::shared_ptr<client::Tls>& known =
       tls_[files.ca + "\n" + files.certificate + "\n" + files.key];
@@ -243,8 +252,7 @@ Result<std::unique_ptr<client::Client>> Context::open_session(client::Options op
     client = client::Client::connect(std::move(options));
     if (!client) return tl::unexpected(client.error());
   } else {
-    warn((*client)->server().text() +
-         " has no quorum and serves reads only: what it shows may be old");
+    warn((*client)->server().text() + " has no quorum and is read-only: its data may be stale");
   }
   return std::move(*client);
 }
@@ -358,8 +366,9 @@ Result<Context::Place> Context::named(const std::string& name) {
   }
   const auto address = cell_address(name);
   if (!address) {
-    return failure(address.error().code, "the configuration file has no toposphere " + name +
-                                             ", and for a cell: " + address.error().what);
+    return failure(address.error().code,
+                   "the configuration file has no toposphere " + name +
+                       ", and the cell lookup failed: " + address.error().what);
   }
   const auto znodes = TRY(cell(name, address->servers));
   return Place{znodes, address->root.empty() ? "/" : without_slash(address->root)};
@@ -388,7 +397,7 @@ int Context::code_with_left_out(int code) const {
     if (!znodes) continue;  // it could not be made
     for (const std::string& path : znodes->left_out()) {
       if (++count > kNamed) continue;
-      warn(path + " is missing here: the access control list does not permit to read it");
+      warn(path + " was skipped: its ACL does not permit reading");
     }
   }
   if (count > kNamed) warn("and " + std::to_string(count - kNamed) + " more");

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <iosfwd>
 #include <map>
 #include <memory>
 #include <optional>
@@ -142,6 +144,9 @@ class Context {
 // Atomically: the file is there whole or as it was, and on the disk when this returns. What is no
 // plain file, such as a pipe, a device or a link, is written to as it stands.
 [[nodiscard]] Result<void> write_file(const std::string& path, std::string_view bytes);
+// The same for content that `write` produces piece by piece. `path` is not standard output.
+[[nodiscard]] Result<void> stream_file(const std::string& path,
+                                       const std::function<Result<void>(std::ostream&)>& write);
 // What was written to this file, and its name, outlast a crash of the machine.
 [[nodiscard]] Result<void> make_durable(const std::string& path);
 

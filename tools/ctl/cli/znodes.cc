@@ -1,16 +1,18 @@
 #include "tools/ctl/cli/znodes.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "tools/ctl/cli/request_length.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/cli/walk.h"
 
 namespace topod::ctl {
 
 namespace {
 
-// Requests of a walk that are prepared at once; the client limits what is under way.
+// Requests of `get_all` that are prepared at once; the client limits what is under way.
 constexpr size_t kPathsPerBatch = 4'096;
 
 // Every server takes as much.
@@ -90,8 +92,8 @@ Failure Znodes::failure_of_request(const client::Error& error, const client::Req
 Failure Znodes::too_long(const client::Request& request) {
   const size_t length = length_of(request);
   const auto longest = longest_taken(*client_, length);
-  return {ExitCode::kUsage, request.path + ": this is too long, a request of " +
-                                std::to_string(length) + " bytes; the servers take " +
+  return {ExitCode::kUsage, request.path + ": the request is too large at " +
+                                std::to_string(length) + " bytes; the servers accept " +
                                 (longest ? std::to_string(*longest) + " at most" : "less") +
                                 " (jute.maxbuffer)"};
 }
@@ -161,100 +163,18 @@ Result<std::vector<Znode>> Znodes::get_all(const std::vector<std::string>& paths
   return all;
 }
 
-namespace {
-
-// What one level of a walk asks of each znode: children, and data and ACL if wanted. The stat is
-// the children's, or the data's.
-class Level {
- public:
-  Level(Znodes& znodes, const Znodes::WalkOptions& options, bool is_root)
-      : znodes_(znodes), options_(options), is_root_(is_root) {}
-
-  Result<std::vector<Znode>> read(const std::vector<std::string>& paths) {
-    std::vector<Znode> found;
-    for (size_t begin = 0; begin < paths.size(); begin += kPathsPerBatch) {
-      const size_t end = std::min(paths.size(), begin + kPathsPerBatch);
-      std::vector<client::Request> requests;
-      for (size_t i = begin; i < end; ++i) add_requests(paths[i], requests);
-      auto replies = TRY(znodes_.call_all(std::move(requests)));
-      size_t next = 0;
-      for (size_t i = begin; i < end; ++i) {
-        if (auto znode = TRY(take(paths[i], replies, next))) found.push_back(std::move(*znode));
-      }
-    }
-    return found;
-  }
-
- private:
-  [[nodiscard]] size_t requests_each() const {
-    return 1U + (options_.with_data ? 1U : 0U) + (options_.with_acls ? 1U : 0U);
-  }
-
-  void add_requests(const std::string& path, std::vector<client::Request>& requests) const {
-    requests.push_back(client::children_request(path));
-    if (options_.with_data) requests.push_back(client::get_request(path));
-    if (options_.with_acls) requests.push_back(client::acls_request(path));
-  }
-
-  static void compare(Znode& znode, const Stat& stat) {
-    znode.steady = znode.steady && stat == znode.stat;
-    znode.steady_shape = znode.steady_shape && has_same_shape(stat, znode.stat);
-  }
-
-  Result<std::optional<Znode>> take(const std::string& path,
-                                    std::vector<client::Result<client::Reply>>& replies,
-                                    size_t& next) const {
-    const size_t begin = std::exchange(next, next + requests_each());
-    for (size_t i = begin; i < next; ++i) {
-      if (replies[i]) continue;
-      if (replies[i].error().is(ErrorCode::kNoNode)) return std::optional<Znode>();
-      if (!is_root_ && znodes_.leaves_out(path, replies[i].error())) return std::optional<Znode>();
-      return tl::unexpected(replies[i].error());
-    }
-    Znode znode;
-    znode.path = path;
-    size_t at = begin;
-    auto children = TRY(client::children(*replies[at++]));
-    std::sort(children.names.begin(), children.names.end());
-    znode.children = std::move(children.names);
-    znode.stat = children.stat;
-    if (options_.with_data) {
-      auto node = TRY(client::node(*replies[at++]));
-      znode.data = std::move(node.data);
-      compare(znode, node.stat);
-      znode.stat = node.stat;
-    }
-    if (options_.with_acls) {
-      auto acls = TRY(client::acls(*replies[at++]));
-      znode.acls = std::move(acls.acls);
-      compare(znode, acls.stat);
-    }
-    return znode;
-  }
-
-  Znodes& znodes_;
-  const Znodes::WalkOptions& options_;
-  bool is_root_;
-};
-
-}  // namespace
-
 Result<std::vector<Znode>> Znodes::walk(const std::string& root, const WalkOptions& options) {
+  std::vector<std::vector<Znode>> levels;
+  const auto collect = [&](Znode& znode, const WalkPosition& position) -> Result<void> {
+    const auto depth = static_cast<size_t>(position.depth);
+    if (depth == levels.size()) levels.emplace_back();
+    znode.children = position.children.names();
+    levels[depth].push_back(std::move(znode));
+    return {};
+  };
+  TRY(walk_subtree(*this, root, options, {.enter = collect}));
   std::vector<Znode> all;
-  std::vector<std::string> level = {root};
-  for (int depth = 0; !level.empty() && depth <= options.depth; ++depth) {
-    auto found = TRY(Level(*this, options, depth == 0).read(level));
-    level.clear();
-    for (Znode& znode : found) {
-      // What topod remembers for the watches of etcd's clients is nobody's data.
-      if (znode.path == "/zookeeper") std::erase(znode.children, "deleted");
-      for (const std::string& name : znode.children) {
-        level.push_back(join_path(znode.path, name));
-      }
-      all.push_back(std::move(znode));
-    }
-  }
-  if (all.empty()) return failure(ExitCode::kNotFound, root + ": there is no such znode");
+  for (auto& level : levels) std::ranges::move(level, std::back_inserter(all));
   return all;
 }
 

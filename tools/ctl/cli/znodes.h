@@ -101,13 +101,15 @@ class Znodes {
   // Data and stat of many znodes; those that are gone are left out.
   [[nodiscard]] Result<std::vector<Znode>> get_all(const std::vector<std::string>& paths);
 
-  // From `root` down, level by level, parents before children and children in the order of their
-  // names. What vanishes meanwhile is left out. `depth` 0: only the root.
   struct WalkOptions {
     bool with_data = false;
     bool with_acls = false;
-    int depth = 1'000'000;
+    int depth = 1'000'000;  // 0: only the root
+    // Decides from a directory's path and Stat whether its children are read. Empty: they are.
+    std::function<bool(const Znode&)> descends = {};
   };
+  // The whole subtree in memory, level by level, with children in the order of their names. Use
+  // `walk_subtree` for subtrees that may be large.
   [[nodiscard]] Result<std::vector<Znode>> walk(const std::string& root,
                                                 const WalkOptions& options);
 

@@ -1,10 +1,11 @@
 // Commands that read and write single znodes: ls, tree, get, stat, edit, rm.
 #include <algorithm>
 #include <cstdlib>
-#include <map>
 
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/json_stream.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/cli/walk.h"
 #include "tools/ctl/data/editor.h"
 #include "tools/ctl/data/removal.h"
 #include "tools/ctl/data/value.h"
@@ -26,7 +27,8 @@ struct LsOptions {
 
 void declare_ls(CLI::App& app, LsOptions& options) {
   add_path(app, options.path);
-  app.add_flag("-l,--long", options.is_long, "size, children, version and age of each");
+  app.add_flag("-l,--long", options.is_long,
+               "show the size, child count, version and age of each child");
 }
 
 Json long_json(const Znode& znode) {
@@ -81,78 +83,92 @@ struct TreeOptions {
 
 void declare_tree(CLI::App& app, TreeOptions& options) {
   add_path(app, options.path);
-  app.add_option("-d,--depth", options.depth, "levels below the path")
+  app.add_option("-d,--depth", options.depth,
+                 "number of levels to show below the path (default: all)")
       ->type_name("N")
       ->check(CLI::Range(0, 1'000'000).description(""));
-  app.add_flag("-v,--values", options.values, "with the data of each, decoded, in one line");
+  app.add_flag("-v,--values", options.values, "show each znode's decoded data on one line");
 }
 
+// Prints each znode as the walk reaches it.
 class TreePrinter {
  public:
-  TreePrinter(Context& context, const TreeOptions& options, const std::vector<Znode>& all)
-      : context_(context), options_(options) {
-    for (const Znode& znode : all) by_path_[znode.path] = &znode;
+  TreePrinter(Output& out, bool with_values) : out_(out), with_values_(with_values) {}
+
+  void enter(const Znode& znode, const WalkPosition& position) {
+    switch (out_.format()) {
+      case Format::kTable: print_branch(znode, position); break;
+      case Format::kJson: open_object(znode); break;
+      case Format::kText:
+        out_.print_data(
+            escaped_field(znode.path) +
+            (with_values_ ? "\t" + value_line(znode.path, znode.data, kValueWidth) : "") + "\n");
+        break;
+    }
   }
 
-  void print(const std::string& path, const std::string& label, const std::string& indent) {
-    const Znode& znode = *by_path_.at(path);
+  void leave() {
+    if (!out_.is_json()) return;
+    const std::string end = children_.back().end();
+    children_.pop_back();
+    out_.print_json_text(end + close_json_object(object_level()) + (children_.empty() ? "\n" : ""));
+  }
+
+ private:
+  void print_branch(const Znode& znode, const WalkPosition& position) {
+    std::string label = znode.path;
+    if (position.depth > 0) {
+      indents_.resize(static_cast<size_t>(position.depth) - 1);
+      label.clear();
+      for (const char* indent : indents_) label += indent;
+      label.append(position.is_last ? "└── " : "├── ").append(name_in(znode.path));
+      indents_.push_back(position.is_last ? "    " : "│   ");
+    }
     std::vector<Cell> line = {label};
     if (znode.stat.ephemeral_owner != 0) {
       line.emplace_back("  [session " + hex_number(znode.stat.ephemeral_owner) + "]", Colour::kDim);
     }
-    if (options_.values && znode.stat.data_length > 0) {
-      line.emplace_back("  " + value_line(path, znode.data, kValueWidth), Colour::kDim);
+    if (with_values_ && znode.stat.data_length > 0) {
+      line.emplace_back("  " + value_line(znode.path, znode.data, kValueWidth), Colour::kDim);
     }
-    context_.out().print_coloured_line(line);
-    std::vector<std::string> shown;
-    for (const std::string& name : znode.children) {
-      if (by_path_.contains(join_path(path, name))) shown.push_back(name);
-    }
-    for (const std::string& name : shown) {
-      const bool last = &name == &shown.back();
-      const std::string branch = indent + (last ? "└── " : "├── ");
-      print(join_path(path, name), branch + name, indent + (last ? "    " : "│   "));
-    }
+    out_.print_coloured_line(line);
   }
 
-  [[nodiscard]] Json json(const std::string& path) const {
-    const Znode& znode = *by_path_.at(path);
+  // Each ancestor contributes an object and an array.
+  [[nodiscard]] size_t object_level() const { return 2 * children_.size(); }
+
+  void open_object(const Znode& znode) {
     Json json;
-    json["path"] = path;
+    json["path"] = znode.path;
     if (znode.stat.ephemeral_owner != 0) {
       json["ephemeralOwner"] = hex_number(znode.stat.ephemeral_owner);
     }
-    if (options_.values) add_value(json, path, znode.data, true);
-    json["children"] = Json::array();
-    for (const std::string& name : znode.children) {
-      const std::string child = join_path(path, name);
-      if (by_path_.contains(child)) json["children"].push_back(this->json(child));
-    }
-    return json;
+    if (with_values_) add_value(json, znode.path, znode.data, true);
+    if (!children_.empty()) out_.print_json_text(children_.back().separator());
+    const size_t level = object_level();
+    out_.print_json_text(open_json_object(std::move(json), "children", level));
+    children_.emplace_back(level + 1);
   }
 
- private:
-  Context& context_;
-  const TreeOptions& options_;
-  std::map<std::string, const Znode*> by_path_;
+  Output& out_;
+  bool with_values_;
+  std::vector<const char*> indents_;       // one for each ancestor below the root
+  std::vector<JsonArrayStream> children_;  // the open arrays
 };
 
 Result<int> run_tree(Context& context, const TreeOptions& options) {
   const auto znodes = TRY(context.znodes());
-  const auto all = TRY(znodes->walk(
-      options.path, {.with_data = options.values, .with_acls = false, .depth = options.depth}));
-  TreePrinter printer(context, options, all);
-  switch (context.out().format()) {
-    case Format::kJson: context.out().print_json(printer.json(options.path)); break;
-    case Format::kText:
-      for (const Znode& znode : all) {
-        const std::string value =
-            options.values ? "\t" + value_line(znode.path, znode.data, kValueWidth) : "";
-        context.out().print_data(escaped_field(znode.path) + value + "\n");
-      }
-      break;
-    case Format::kTable: printer.print(options.path, options.path, ""); break;
-  }
+  TreePrinter printer(context.out(), options.values);
+  const auto enter = [&](const Znode& znode, const WalkPosition& position) -> Result<void> {
+    printer.enter(znode, position);
+    return {};
+  };
+  const auto leave = [&](const std::string&, int) -> Result<void> {
+    printer.leave();
+    return {};
+  };
+  TRY(walk_subtree(*znodes, options.path, {.with_data = options.values, .depth = options.depth},
+                   {enter, leave}));
   return kDone;
 }
 
@@ -166,15 +182,16 @@ struct GetOptions {
 
 void declare_get(CLI::App& app, GetOptions& options) {
   add_path(app, options.path)->required();
-  auto* raw = app.add_flag("--raw", options.raw, "the very bytes, not decoded");
-  app.add_option("--type", options.type, "decode as this record, whatever the path is")
+  auto* raw = app.add_flag("--raw", options.raw, "write the exact bytes without decoding them");
+  app.add_option("--type", options.type,
+                 "decode as this record type (default: inferred from the path)")
       ->type_name("RECORD")
       ->excludes(raw);
 }
 
 Result<int> run_get(Context& context, const GetOptions& options) {
   if (options.raw && context.out().is_json()) {
-    return failure(ExitCode::kUsage, "--raw writes bytes, not JSON: leave --raw or -o json out");
+    return failure(ExitCode::kUsage, "--raw writes bytes, not JSON: remove --raw or -o json");
   }
   const auto type = options.type.empty() ? std::nullopt : record_type_named(options.type);
   if (!options.type.empty() && !type) {
@@ -244,7 +261,7 @@ Result<int> run_edit(Context& context, const PathOptions& options) {
   };
   const auto edited = TRY(edit_value(options.path, node.data, write));
   if (!edited) {
-    context.out().print_done(options.path + " left as it was",
+    context.out().print_done(options.path + " was not changed",
                              {{"path", options.path}, {"done", "nothing"}});
     return kDone;
   }
@@ -265,21 +282,21 @@ struct RmOptions {
 
 void declare_rm(CLI::App& app, RmOptions& options) {
   add_path(app, options.path)->required();
-  auto* recursive = app.add_flag("-r,--recursive", options.recursive, "with everything below");
-  app.add_flag("--dry-run", options.dry_run, "say what would be removed");
-  app.add_option("--version", options.version, "only if the znode has this version")
+  auto* recursive =
+      app.add_flag("-r,--recursive", options.recursive, "also remove all descendants");
+  app.add_flag("--dry-run", options.dry_run, "show what would be removed, and remove nothing");
+  app.add_option("--version", options.version, "remove only if the znode has this version")
       ->type_name("N")
       ->excludes(recursive);
 }
 
 Failure with_advice(Failure why) {
-  if (why.what.ends_with("it has children")) why.what += ": -r removes them, too";
+  if (why.what.ends_with("the znode has children")) why.what += ": use -r to remove them too";
   return why;
 }
 
-// The znode alone, if a server would remove it.
-Result<std::vector<std::string>> removable(Znodes& znodes, const std::string& path,
-                                           int32_t version) {
+// Fails as the removal of this one znode would.
+Result<void> check_removable(Znodes& znodes, const std::string& path, int32_t version) {
   const auto there = TRY(znodes.exists(path));
   const auto refused = [&](ErrorCode code) {
     return tl::unexpected(with_advice(client::Error{.code = code, .path = path}));
@@ -289,19 +306,39 @@ Result<std::vector<std::string>> removable(Znodes& znodes, const std::string& pa
     return refused(ErrorCode::kBadVersion);
   }
   if (there->num_children > 0) return refused(ErrorCode::kNotEmpty);
-  return std::vector<std::string>{path};
+  return {};
+}
+
+Result<int> print_removal(Output& out, Znodes& znodes, const RmOptions& options) {
+  bool is_first = true;
+  JsonArrayStream paths(1);
+  const auto print = [&](const std::string& path) -> Result<void> {
+    if (std::exchange(is_first, false)) {
+      if (out.is_json()) out.print_json_text(open_json_object(Json::object(), "wouldRemove", 0));
+      if (out.format() == Format::kTable) {
+        out.print_coloured_line({Cell("WOULD BE REMOVED", Colour::kTitle)});
+      }
+    }
+    switch (out.format()) {
+      case Format::kTable: out.print_line(escaped_field(path)); break;
+      case Format::kJson: out.print_json_text(paths.element(path)); break;
+      case Format::kText: out.print_data(escaped_field(path) + "\n"); break;
+    }
+    return {};
+  };
+  if (options.recursive) {
+    TRY(visit_bottom_up(znodes, options.path, print));
+  } else {
+    TRY(check_removable(znodes, options.path, options.version));
+    TRY(print(options.path));
+  }
+  if (out.is_json()) out.print_json_text(paths.end() + close_json_object(0) + "\n");
+  return kDone;
 }
 
 Result<int> run_rm(Context& context, const RmOptions& options) {
   const auto znodes = TRY(context.znodes());
-  if (options.dry_run) {
-    const auto removed = TRY(options.recursive ? subtree_bottom_up(*znodes, options.path)
-                                               : removable(*znodes, options.path, options.version));
-    Table table({"WOULD BE REMOVED"});
-    for (const std::string& path : removed) table.add({path});
-    context.out().print(table, {{"wouldRemove", removed}});
-    return kDone;
-  }
+  if (options.dry_run) return print_removal(context.out(), *znodes, options);
   if (options.recursive) {
     const auto count = TRY(remove_subtree(*znodes, options.path));
     context.out().print_done(options.path + " removed, " + std::to_string(count) + " znodes in all",
@@ -320,38 +357,40 @@ Result<int> run_rm(Context& context, const RmOptions& options) {
 
 std::vector<Command> data_commands() {
   return {
-      {"ls", group::kData, "names of the children of a znode", "",
+      {"ls", group::kData, "list the children of a znode", "",
        "topoctl ls /vitess/global\n"
        "topoctl ls -l /vitess/zone1/tablets\n"
        "topoctl --cell zone1 ls / -o json",
        reading_with_gaps(declare_ls, run_ls)},
-      {"tree", group::kData, "a znode and everything below it", "",
+      {"tree", group::kData, "show a znode and all its descendants", "",
        "topoctl tree /vitess\n"
        "topoctl tree --values --depth 3 /vitess/global/cells\n"
        "topoctl tree -o text / | grep locks",
        reading_with_gaps(declare_tree, run_tree)},
-      {"get", group::kData, "the data of a znode, decoded",
-       "Vitess's records are shown as JSON; a field that is not known stands under @unknown by\n"
-       "its number. Text is shown as text, anything else in hex. On a terminal, unprintable\n"
-       "characters are escaped. --raw writes the exact bytes.",
+      {"get", group::kData, "show the decoded data of a znode",
+       "Vitess records are shown as JSON, with unknown fields listed by number under @unknown.\n"
+       "Text is shown as text, and anything else in hex. On a terminal, unprintable characters "
+       "are\n"
+       "escaped. --raw writes the exact bytes.",
        "topoctl get /vitess/global/cells/zone1/CellInfo\n"
        "topoctl get -o json /vitess/zone1/tablets/zone1-0000000100/Tablet | jq .value.hostname\n"
        "topoctl get --raw /vitess/zone1/SrvVSchema > srv_vschema.bin",
        reading(declare_get, run_get)},
-      {"stat", group::kData, "versions, times and access control list of a znode", "",
+      {"stat", group::kData, "show the versions, timestamps and ACL of a znode", "",
        "topoctl stat /vitess/global/keyspaces/commerce/shards/0/Shard",
        reading(declare_path, run_stat)},
       put_command(),
-      {"edit", group::kData, "change a value in $EDITOR, records as JSON",
-       "Nothing is written if the text is left as it was, if it cannot be encoded (the editor is\n"
-       "opened again), or if somebody else has written the znode meanwhile (exit code 6). What\n"
-       "could not be written is kept in a file.",
+      {"edit", group::kData, "edit a znode's data in $EDITOR, with Vitess records as JSON",
+       "Nothing is written if the text is unchanged, if it cannot be encoded (the editor opens\n"
+       "again), or if another client wrote the znode in the meantime (exit code 6). Text that\n"
+       "could not be written is saved to a file.",
        "topoctl edit /vitess/global/keyspaces/commerce/shards/0/Shard\n"
        "EDITOR='sed -i s/16100/16101/' topoctl edit /vitess/zone1/tablets/zone1-0000000100/Tablet",
        with_options(declare_path, run_edit)},
-      {"rm", group::kData, "remove a znode, with -r everything below it too",
-       "-r is many requests, not one transaction: what others create below meanwhile goes as\n"
-       "well, and an interruption leaves a part.",
+      {"rm", group::kData, "remove a znode, or a subtree with -r",
+       "-r is not atomic: it also removes znodes that other clients create in the subtree while "
+       "it\n"
+       "runs, and an interruption leaves part of the subtree.",
        "topoctl rm /vitess/global/metadata/owner\n"
        "topoctl rm -r --dry-run /vitess/zone3\n"
        "topoctl rm -r /vitess/zone3",

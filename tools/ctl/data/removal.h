@@ -2,17 +2,19 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
-#include <vector>
 
 #include "tools/ctl/cli/result.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {
 
-// Everything that would go, children first. What every server keeps (/zookeeper) is not in it.
-[[nodiscard]] Result<std::vector<std::string>> subtree_bottom_up(Znodes& znodes,
-                                                                 const std::string& root);
+// Calls `visit` for every znode that a removal would delete, children before their parent. Refuses
+// the paths that belong to the server.
+[[nodiscard]] Result<void> visit_bottom_up(
+    Znodes& znodes, const std::string& root,
+    const std::function<Result<void>(const std::string&)>& visit);
 
 // How many were removed. What others create meanwhile is removed as well, a few times over.
 [[nodiscard]] Result<size_t> remove_subtree(Znodes& znodes, const std::string& root);

@@ -1,10 +1,13 @@
 // Commands that look through a subtree: find, du.
 #include <algorithm>
-#include <map>
+#include <array>
+#include <deque>
 #include <optional>
 
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/json_stream.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/cli/walk.h"
 #include "tools/ctl/data/value.h"
 #include "tools/ctl/vitess/message.h"
 
@@ -28,22 +31,25 @@ struct FindOptions {
 
 void declare_find(CLI::App& app, FindOptions& options) {
   add_path(app, options.path);
-  app.add_option("--name", options.name, "last component matches, with * and ?")
+  app.add_option("--name", options.name, "match the last path component; * and ? are wildcards")
       ->type_name("PATTERN");
-  app.add_option("--type", options.type, "a record of this type: Tablet, Shard, ...")
+  app.add_option("--type", options.type, "match records of this type, such as Tablet or Shard")
       ->type_name("RECORD");
-  auto* contains =
-      app.add_option("--contains", options.contains, "the data, decoded, contain this text")
-          ->type_name("TEXT");
-  app.add_flag("--ephemeral", options.ephemeral, "of a session");
-  app.add_option("--session", options.session, "of this session")->type_name("ID");
-  auto* empty = app.add_flag("--empty", options.empty, "without data and without children")
-                    ->excludes(contains);
-  app.add_option("--larger", options.larger_bytes, "more data than this")
+  auto* contains = app.add_option("--contains", options.contains,
+                                  "match znodes whose decoded data contains this text")
+                       ->type_name("TEXT");
+  app.add_flag("--ephemeral", options.ephemeral, "match ephemeral znodes");
+  app.add_option("--session", options.session, "match ephemeral znodes of this session")
+      ->type_name("ID");
+  auto* empty =
+      app.add_flag("--empty", options.empty, "match znodes without data and without children")
+          ->excludes(contains);
+  app.add_option("--larger", options.larger_bytes, "match znodes with more data than this")
       ->type_name("BYTES")
       ->check(not_negative())
       ->excludes(empty);
-  app.add_option("--changed-within", options.changed_within_s, "data changed in the last seconds")
+  app.add_option("--changed-within", options.changed_within_s,
+                 "match znodes whose data changed within this many seconds")
       ->type_name("S")
       ->check(not_negative());
 }
@@ -56,13 +62,14 @@ class Filter {
       filter.type_ = record_type_named(options.type);
       if (!filter.type_) {
         return failure(ExitCode::kUsage, "there is no record type " + options.type +
-                                             "; there are " + record_types_text());
+                                             "; valid types are " + record_types_text());
       }
     }
     if (!options.session.empty()) {
       filter.session_ = parse_number(options.session);
       if (!filter.session_) {
-        return failure(ExitCode::kUsage, options.session + " is no session, such as 0x100000002");
+        return failure(ExitCode::kUsage,
+                       options.session + " is not a session id such as 0x100000002");
       }
     }
     return filter;
@@ -97,20 +104,22 @@ class Filter {
 Result<int> run_find(Context& context, const FindOptions& options) {
   const auto filter = TRY(Filter::of(options));
   const auto znodes = TRY(context.znodes());
-  const auto all = TRY(znodes->walk(options.path, {.with_data = filter.needs_data()}));
-  Json json = Json::array();
-  std::string lines;
-  for (const Znode& znode : all) {
-    if (!filter.matches(znode)) continue;
-    lines += escaped_field(znode.path) + "\n";
-    json.push_back({{"path", znode.path}, {"stat", stat_json(znode.stat)}});
-  }
-  if (context.out().is_json()) {
-    context.out().print_json(json);
-  } else {
-    context.out().print_data(lines);
-    if (json.empty()) context.out().note("nothing in " + options.path + " is as asked");
-  }
+  Output& out = context.out();
+  JsonArrayStream json(0);
+  bool is_found = false;
+  const auto print = [&](const Znode& znode, const WalkPosition&) -> Result<void> {
+    if (!filter.matches(znode)) return {};
+    is_found = true;
+    if (out.is_json()) {
+      out.print_json_text(json.element({{"path", znode.path}, {"stat", stat_json(znode.stat)}}));
+    } else {
+      out.print_data(escaped_field(znode.path) + "\n");
+    }
+    return {};
+  };
+  TRY(walk_subtree(*znodes, options.path, {.with_data = filter.needs_data()}, {.enter = print}));
+  if (out.is_json()) out.print_json_text(json.end() + "\n");
+  if (!is_found) out.note("nothing in " + options.path + " matches");
   return kDone;
 }
 
@@ -124,68 +133,109 @@ struct DuOptions {
 
 void declare_du(CLI::App& app, DuOptions& options) {
   add_path(app, options.path);
-  app.add_option("-d,--depth", options.depth, "levels that get a line of their own: 1")
+  app.add_option("-d,--depth", options.depth, "number of levels to list separately (default: 1)")
       ->type_name("N")
       ->check(CLI::Range(0, 1'000'000).description(""));
-  app.add_option("--top", options.top, "only the largest so many")
+  app.add_option("--top", options.top, "show only the N largest subtrees")
       ->type_name("N")
       ->check(not_negative());
 }
 
 struct Usage {
-  std::string path;
+  std::string path;  // without the path that du was given, which all lines share
   uint64_t bytes = 0;
-  uint64_t znodes = 0;
-  uint64_t ephemerals = 0;
+  uint32_t znodes = 0;
+  uint32_t ephemerals = 0;
 };
 
-// What each subtree of the first `depth` levels holds, the largest first.
-std::vector<Usage> usage_of(const std::vector<Znode>& all, const std::string& root, int depth) {
-  std::map<std::string, Usage> by_path;
-  for (const Znode& znode : all) {
-    std::string path = znode.path;
-    const auto level_of = [&](const std::string& of) {
-      const auto slashes = std::count(of.begin(), of.end(), '/');
-      return (of == "/" ? 0 : slashes) -
-             (root == "/" ? 0 : std::count(root.begin(), root.end(), '/'));
-    };
-    for (auto level = level_of(path);; --level) {
-      if (level <= depth) {
-        Usage& usage = by_path[path];
-        usage.path = path;
-        usage.bytes += static_cast<uint64_t>(znode.stat.data_length);
-        ++usage.znodes;
-        usage.ephemerals += znode.stat.ephemeral_owner != 0 ? 1U : 0U;
-      }
-      if (level <= 0) break;
-      path = parent_of(path);
+bool is_larger(const Usage& a, const Usage& b) {
+  return a.bytes != b.bytes ? a.bytes > b.bytes : a.path < b.path;
+}
+
+// Returns the lines to print, largest first. No other lines are kept during the walk.
+Result<std::deque<Usage>> usage_of(Znodes& znodes, const DuOptions& options) {
+  std::deque<Usage> lines;  // a heap with the smallest in front
+  std::vector<Usage> open;  // the current znode and its ancestors
+  const auto enter = [&](const Znode& znode, const WalkPosition&) -> Result<void> {
+    open.push_back({"", static_cast<uint64_t>(znode.stat.data_length), 1,
+                    znode.stat.ephemeral_owner != 0 ? 1U : 0U});
+    return {};
+  };
+  const auto leave = [&](const std::string& path, int depth) -> Result<void> {
+    Usage usage = std::move(open.back());
+    open.pop_back();
+    if (!open.empty()) {
+      open.back().bytes += usage.bytes;
+      open.back().znodes += usage.znodes;
+      open.back().ephemerals += usage.ephemerals;
     }
-  }
-  std::vector<Usage> usages;
-  usages.reserve(by_path.size());
-  for (auto& [path, usage] : by_path) usages.push_back(std::move(usage));
-  std::stable_sort(usages.begin(), usages.end(),
-                   [](const Usage& a, const Usage& b) { return a.bytes > b.bytes; });
-  return usages;
+    if (depth > options.depth) return {};
+    usage.path = path.substr(options.path.size());
+    lines.push_back(std::move(usage));
+    std::push_heap(lines.begin(), lines.end(), is_larger);
+    if (options.top > 0 && lines.size() > options.top) {
+      std::pop_heap(lines.begin(), lines.end(), is_larger);
+      lines.pop_back();
+    }
+    return {};
+  };
+  TRY(walk_subtree(znodes, options.path, {}, {enter, leave}));
+  std::sort_heap(lines.begin(), lines.end(), is_larger);
+  return lines;
+}
+
+using UsageColumns = std::array<std::string, 4>;
+
+UsageColumns columns_of(const Usage& usage) {
+  return {size_text(usage.bytes), std::to_string(usage.bytes), std::to_string(usage.znodes),
+          std::to_string(usage.ephemerals)};
+}
+
+// Has the layout of a Table, which would need several hundred bytes for each line.
+void print_usage_table(Output& out, const std::string& root, const std::deque<Usage>& lines) {
+  const UsageColumns headings = {"SIZE", "BYTES", "ZNODES", "EPHEMERAL"};
+  std::array<size_t, 4> widths{};
+  const auto widen = [&](const UsageColumns& columns) {
+    for (size_t i = 0; i < widths.size(); ++i) widths[i] = std::max(widths[i], columns[i].size());
+  };
+  const auto print = [&](const UsageColumns& columns, const std::string& path, Colour colour) {
+    std::vector<Cell> cells;
+    for (size_t i = 0; i < widths.size(); ++i) {
+      cells.insert(cells.end(), {std::string(widths[i] - columns[i].size(), ' '),
+                                 Cell(columns[i], colour), "  "});
+    }
+    cells.emplace_back(escaped_field(path), colour);
+    out.print_coloured_line(cells);
+  };
+  widen(headings);
+  for (const Usage& usage : lines) widen(columns_of(usage));
+  print(headings, "PATH", Colour::kTitle);
+  for (const Usage& usage : lines) print(columns_of(usage), root + usage.path, Colour::kNone);
 }
 
 Result<int> run_du(Context& context, const DuOptions& options) {
   const auto znodes = TRY(context.znodes());
-  const auto all = TRY(znodes->walk(options.path, {}));
-  std::vector<Usage> usages = usage_of(all, options.path, options.depth);
-  if (options.top > 0 && usages.size() > options.top) usages.resize(options.top);
-  Table table({"SIZE", "BYTES", "ZNODES", "EPHEMERAL", "PATH"});
-  table.right(0).right(1).right(2).right(3);
-  Json json = Json::array();
-  for (const Usage& usage : usages) {
-    table.add({size_text(usage.bytes), std::to_string(usage.bytes), std::to_string(usage.znodes),
-               std::to_string(usage.ephemerals), usage.path});
-    json.push_back({{"path", usage.path},
-                    {"bytes", usage.bytes},
-                    {"znodes", usage.znodes},
-                    {"ephemerals", usage.ephemerals}});
+  const auto lines = TRY(usage_of(*znodes, options));
+  Output& out = context.out();
+  switch (out.format()) {
+    case Format::kTable: print_usage_table(out, options.path, lines); break;
+    case Format::kText:
+      for (const Usage& usage : lines) {
+        for (const std::string& column : columns_of(usage)) out.print_data(column + "\t");
+        out.print_data(escaped_field(options.path + usage.path) + "\n");
+      }
+      break;
+    case Format::kJson:
+      JsonArrayStream json(0);
+      for (const Usage& usage : lines) {
+        out.print_json_text(json.element({{"path", options.path + usage.path},
+                                          {"bytes", usage.bytes},
+                                          {"znodes", usage.znodes},
+                                          {"ephemerals", usage.ephemerals}}));
+      }
+      out.print_json_text(json.end() + "\n");
+      break;
   }
-  context.out().print(table, json);
   return kDone;
 }
 
@@ -193,14 +243,14 @@ Result<int> run_du(Context& context, const DuOptions& options) {
 
 std::vector<Command> search_commands() {
   return {
-      {"find", group::kData, "paths of znodes that fulfil all conditions", "",
+      {"find", group::kData, "list the znodes that match all given conditions", "",
        "topoctl find /vitess --type Tablet --contains '\"keyspace\": \"commerce\"'\n"
        "topoctl find / --ephemeral\n"
        "topoctl find / --larger 100000\n"
        "topoctl find /vitess --name '*-0000000100' --changed-within 60",
        reading_with_gaps(declare_find, run_find)},
-      {"du", group::kData, "which subtrees are big",
-       "Counts the data of znodes; names, ACLs and what a server needs beside them are not in it.",
+      {"du", group::kData, "show the size of subtrees",
+       "Counts znode data only. Names, ACLs and server overhead are not included.",
        "topoctl du /\n"
        "topoctl du --depth 10 --top 20 /vitess",
        reading_with_gaps(declare_du, run_du)},

@@ -5,12 +5,14 @@
 //   lists are not in that answer; they were read before, and the versions in it tell whether they
 //   hold. Fits if request and answer are not too long.
 // - Otherwise everything is read, and then every Stat again: if none has changed, then all that was
-//   read held together at the end of the first pass.
+//   read held together at the end of the first pass. The passes are compared by a checksum of
+//   paths and Stats, so nothing has to be kept in memory.
 //
 // Both are tried a few times. A subtree in which znodes are created and deleted all the time, or a
 // large one that is written to, does not hold still: then this fails (`topoctl backup` does not).
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -28,5 +30,15 @@ struct Subtree {
 
 // `fuzzy`: what does not hold still is returned as it was found.
 [[nodiscard]] Result<Subtree> read_subtree(Znodes& znodes, const std::string& root, bool fuzzy);
+
+// Receives a subtree depth first. `begin` precedes each attempt and discards the one before.
+struct SubtreeSink {
+  std::function<void()> begin;
+  std::function<Result<void>(Znode)> add;
+};
+
+// Like `read_subtree`, but the znodes go to the sink and `Subtree::znodes` stays empty.
+[[nodiscard]] Result<Subtree> stream_subtree(Znodes& znodes, const std::string& root, bool fuzzy,
+                                             const SubtreeSink& sink);
 
 }  // namespace topod::ctl

@@ -1,5 +1,6 @@
 // Commands that take subtrees from one place to another: export, import, copy, diff.
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "tools/ctl/cli/command.h"
@@ -15,9 +16,10 @@ namespace topod::ctl {
 
 namespace {
 
-std::string consistency_text(const Exported& exported) {
-  const std::string zxid = hex_number(exported.zxid.value());
-  return exported.at_one_zxid ? "as of zxid " + zxid : "not of one moment, up to zxid " + zxid;
+std::string consistency_text(const Subtree& subtree) {
+  const std::string zxid = hex_number(subtree.zxid.value());
+  return subtree.at_one_zxid ? "as of zxid " + zxid
+                             : "not a consistent snapshot, up to zxid " + zxid;
 }
 
 // ---- export ------------------------------------------------------------------------------------
@@ -33,15 +35,15 @@ struct ExportOptions {
 
 void declare_export(CLI::App& app, ExportOptions& options) {
   add_path(app, options.path)->required();
-  app.add_option("file", options.file, "where to: a file, or - for standard output")
+  app.add_option("file", options.file, "output file, or - for standard output (default: -)")
       ->type_name(kFileType);
   auto* directory =
-      app.add_flag("--dir", options.directory, "make a directory with a file for each znode");
-  app.add_flag("--decode", options.decode, "Vitess's records as JSON instead of their bytes")
+      app.add_flag("--dir", options.directory, "write a directory with one file per znode");
+  app.add_flag("--decode", options.decode, "write Vitess records as JSON instead of raw bytes")
       ->excludes(directory);
-  app.add_flag("--fuzzy", options.fuzzy, "go on if the subtree does not hold still");
+  app.add_flag("--fuzzy", options.fuzzy, "continue even if the subtree keeps changing");
   app.add_flag("--masked", options.masked,
-               "go on if ACLs are not shown whole; import refuses them");
+               "continue even if ACL hashes are masked; import rejects such a file");
 }
 
 Result<int> run_export(Context& context, const ExportOptions& options) {
@@ -49,21 +51,21 @@ Result<int> run_export(Context& context, const ExportOptions& options) {
     return failure(ExitCode::kUsage, "--dir needs the name of a directory");
   }
   const auto znodes = TRY(context.znodes());
-  auto subtree = TRY(read_subtree(*znodes, options.path, options.fuzzy));
-  const Exported result = exported(std::move(subtree));
+  const ExportWriter::Target target{options.file, options.directory, options.decode};
+  std::optional<ExportWriter> writer;
+  const SubtreeSink sink{[&] { writer.emplace(options.path, target); },
+                         [&](Znode znode) { return writer->add(std::move(znode)); }};
+  const Subtree result = TRY(stream_subtree(*znodes, options.path, options.fuzzy, sink));
   // Better no file than one that turns out to be of no use when it is needed.
-  if (const std::string trouble = acl_trouble(result); !trouble.empty() && !options.masked) {
+  if (const std::string trouble = writer->acl_trouble(); !trouble.empty() && !options.masked) {
     return failure(ExitCode::kForbidden, trouble + "; nothing was written. See --masked");
   }
-  const std::string time = time_text(wall_ms() / 1'000);
-  if (is_standard_output(options.file)) {
-    context.out().print_json(to_json(result, options.decode, time));
-  } else {
-    TRY(write_export(result, options.file, options.directory, options.decode, time));
-    context.out().print_done(std::to_string(result.nodes.size()) + " znodes of " + options.path +
+  TRY(writer->finish(result, time_text(wall_ms() / 1'000), context.out()));
+  if (!is_standard_output(options.file)) {
+    context.out().print_done(std::to_string(writer->size()) + " znodes of " + options.path +
                                  " written to " + options.file + ", " + consistency_text(result),
                              {{"file", options.file},
-                              {"znodes", result.nodes.size()},
+                              {"znodes", writer->size()},
                               {"zxid", hex_number(result.zxid.value())},
                               {"atOneZxid", result.at_one_zxid}});
   }
@@ -81,17 +83,16 @@ struct ImportCommandOptions {
 };
 
 void declare_import_flags(CLI::App& app, ImportCommandOptions& options) {
-  app.add_flag("-n,--dry-run", options.dry_run, "say what would be done");
+  app.add_flag("-n,--dry-run", options.dry_run, "show what would be done, and change nothing");
   app.add_flag("--overwrite", options.import.overwrite, "replace data and ACLs that differ");
-  app.add_flag("--delete", options.import.remove, "remove what the source does not have");
+  app.add_flag("--delete", options.import.remove, "remove znodes that the source does not have");
 }
 
 void declare_import(CLI::App& app, ImportCommandOptions& options) {
-  app.add_option("file", options.from, "what export or etcdctl wrote: a file, a directory, or -")
+  app.add_option("file", options.from, "output of export or etcdctl: a file, a directory, or -")
       ->type_name(kFileType)
       ->required();
-  takes_paths(
-      app.add_option("path", options.to, "where to; without it the path that was exported"));
+  takes_paths(app.add_option("path", options.to, "destination path (default: the exported path)"));
   declare_import_flags(app, options);
 }
 
@@ -99,9 +100,11 @@ void declare_copy(CLI::App& app, ImportCommandOptions& options) {
   app.add_option("from", options.from, "/path, SERVERS/path, SPHERE:/path or CELL:/path")
       ->type_name("SOURCE")
       ->required();
-  app.add_option("to", options.to, "the same")->type_name("TARGET")->required();
+  app.add_option("to", options.to, "destination, in the same forms as the source")
+      ->type_name("TARGET")
+      ->required();
   declare_import_flags(app, options);
-  app.add_flag("--fuzzy", options.fuzzy, "go on if the source does not hold still");
+  app.add_flag("--fuzzy", options.fuzzy, "continue even if the source keeps changing");
 }
 
 Json plan_json(const ImportPlan& plan, bool done) {
@@ -127,26 +130,26 @@ std::string plan_summary(const ImportPlan& plan, size_t counted_up) {
   for (const ImportStep& step : plan.steps) ++counts[static_cast<size_t>(step.kind)];
   std::string counted;
   if (counted_up > 0) {
-    counted = ", numbers of sequential names go on: " + std::to_string(counted_up);
+    counted = ", sequence counters advanced: " + std::to_string(counted_up);
   }
   std::string kept;
   if (!plan.kept.empty()) {
     kept = ", " + std::to_string(plan.kept.size()) +
-           " kept: ephemerals and what is above them, such as " + plan.kept.front();
+           " kept: ephemerals and their ancestors, such as " + plan.kept.front();
   }
   return std::to_string(counts[0]) + " created, " + std::to_string(counts[1]) + " updated, " +
          std::to_string(counts[2]) + " ACLs set, " + std::to_string(counts[3]) + " removed, " +
          std::to_string(plan.unchanged) + " unchanged, " + std::to_string(plan.ephemerals) +
-         " ephemerals left out" + counted + kept;
+         " ephemerals skipped" + counted + kept;
 }
 
 // Numbers that begin anew where others are in use already.
 void warn_of_count(const Context& context, const ImportCount& count, const std::string& why) {
-  context.warn(
-      count.path + ": the next sequential child gets number " + std::to_string(count.before) +
-      ", where it came from it is " + std::to_string(count.next) + ": " + why +
-      ". It comes before those that are there, and a name that is there already is refused "
-      "(NodeExists)");
+  context.warn(count.path + ": the next sequential child gets number " +
+               std::to_string(count.before) + ", but in the source it is " +
+               std::to_string(count.next) + ": " + why +
+               ". New children will sort before existing ones, and a name that already exists "
+               "fails with NodeExists");
 }
 
 // What protects whatever does not bring its own access control list along.
@@ -187,8 +190,9 @@ Result<int> bring(Context& context, Exported wanted, Znodes& znodes, const std::
   if (!plan.conflicts.empty()) {
     return failure(ExitCode::kConflict,
                    std::to_string(plan.conflicts.size()) +
-                       " znodes are there with other content, " + plan.conflicts.front() +
-                       " is the first; nothing was done. See --dry-run and --overwrite");
+                       " znodes already exist with different content, starting with " +
+                       plan.conflicts.front() +
+                       "; nothing was done. See --dry-run and --overwrite");
   }
   const auto left = TRY(execute(znodes, plan, wanted, above));
   Json json = plan_json(plan, true);
@@ -224,7 +228,8 @@ Result<int> run_import(Context& context, const ImportCommandOptions& options) {
 Result<int> run_copy(Context& context, const ImportCommandOptions& options) {
   const auto target = TRY(find_source(context, options.to));
   if (target.kind == Source::Kind::kFile) {
-    return failure(ExitCode::kUsage, options.to + " is no place on a server; see export");
+    return failure(ExitCode::kUsage,
+                   options.to + " is not a path on a server; to write a file, use export");
   }
   if (const std::string trouble = path_trouble(target.path); !trouble.empty()) {
     return failure(ExitCode::kUsage, trouble);
@@ -232,8 +237,7 @@ Result<int> run_copy(Context& context, const ImportCommandOptions& options) {
   const auto from = TRY(find_source(context, options.from));
   TRY(check_cell(context, from, target));
   if (options.fuzzy && from.kind == Source::Kind::kFile) {
-    return failure(ExitCode::kUsage,
-                   options.from + " is a file, which holds still: leave --fuzzy out");
+    return failure(ExitCode::kUsage, options.from + " is a file and cannot change: remove --fuzzy");
   }
   auto wanted = TRY(read_source(context, from, options.fuzzy));
   if (const std::string trouble = acl_trouble(wanted); !trouble.empty()) {
@@ -258,11 +262,10 @@ void declare_diff(CLI::App& app, DiffOptions& options) {
       "/path, SERVERS/path, SPHERE:/path, CELL:/path, or file:NAME of an export or backup";
   app.add_option("left", options.left, what)->type_name("SOURCE")->required();
   app.add_option("right", options.right, what)->type_name("SOURCE")->required();
-  app.add_flag("-q,--names-only", options.names_only, "which znodes differ, not how");
+  app.add_flag("-q,--names-only", options.names_only, "list only the paths that differ");
   app.add_flag("--ignore-acls", options.no_acls, "compare data only");
-  app.add_flag("--ephemerals", options.compare.ephemerals, "compare ephemeral znodes, too");
-  app.add_flag("--counts", options.compare.counts,
-               "compare the numbers that sequential names go on with, too");
+  app.add_flag("--ephemerals", options.compare.ephemerals, "also compare ephemeral znodes");
+  app.add_flag("--counts", options.compare.counts, "also compare sequence counters");
 }
 
 std::string content_of(const Exported& exported, const Difference& difference) {
@@ -310,8 +313,7 @@ Result<int> run_diff(Context& context, const DiffOptions& options) {
   for (const Exported* side : {&left, &right}) {
     if (!side->at_one_zxid) {
       context.warn(side->root +
-                   " was written to meanwhile: what is shown may be of different "
-                   "moments");
+                   " changed while it was read: the result is not a consistent snapshot");
     }
   }
   CompareOptions compare_options = options.compare;
@@ -331,7 +333,7 @@ Result<int> run_diff(Context& context, const DiffOptions& options) {
     }
   }
   if (out.is_json()) out.print_json(json);
-  if (differences.empty()) out.note("they do not differ");
+  if (differences.empty()) out.note("no differences");
   return differences.empty() ? kDone : kFound;
 }
 
@@ -339,51 +341,54 @@ Result<int> run_diff(Context& context, const DiffOptions& options) {
 
 std::vector<Command> transfer_commands() {
   return {
-      {"export", group::kCopies, "a subtree into a file or a directory, at one zxid",
-       "Data, ACLs, versions, at one zxid, over the network. A subtree that fits into one answer\n"
-       "of 4 MiB may be written to meanwhile, as long as its znodes stay the same; a larger one\n"
-       "must hold still for as long as reading it takes. Over the network containers and TTL "
-       "nodes\n"
-       "look like permanent ones, and so they are written. `topoctl backup` has no such limits.\n"
-       "Who may not administer a znode is shown x instead of the hashes in its ACL: then nothing\n"
-       "is written, unless --masked is given. Import takes that file once the hashes are put in.\n"
-       "Of a server without a quorum, which serves reads only, the data may be old: then there is\n"
-       "a warning on standard error, and the exit code is 0 all the same.",
+      {"export", group::kCopies, "save a consistent snapshot of a subtree to a file or directory",
+       "Reads data, ACLs and versions at one zxid, over the network. A subtree that fits in one 4\n"
+       "MiB response may be written to during the export, as long as no znodes are added or\n"
+       "removed. A larger subtree must not change while it is read. Containers and TTL nodes look\n"
+       "persistent over the network, and are exported as such. `topoctl backup` has none of these\n"
+       "limits.\n\n"
+       "Without the admin permission on a znode, you see x instead of the hashes in its ACL.\n"
+       "Nothing is written then, unless you give --masked; import accepts that file once the\n"
+       "hashes are filled in. A read-only server without a quorum may return stale data: topoctl\n"
+       "then warns on standard error, and the exit code is still 0.",
        "topoctl export /vitess vitess.json\n"
        "topoctl export --decode /vitess/global | jq '.znodes[] | select(.type == \"Shard\")'\n"
        "topoctl export --dir /vitess ./vitess && git -C ./vitess init",
        reading(declare_export, run_export)},
-      {"import", group::kCopies, "what export or etcdctl wrote, into a server",
-       "Nothing is done if a znode is there with other content, unless --overwrite is given.\n"
-       "Versions and times become new ones, for no client can set them: `topoctl restore` keeps\n"
-       "them. Ephemeral znodes are left out, and --delete keeps them and what is above them.\n"
-       "Containers and TTL nodes stay what they are if they come from a backup, and become\n"
-       "permanent if they come from export. Sequential names go on with the next number; where\n"
-       "that is more than a million away, a warning says which number comes instead.\n"
-       "Of etcd it takes what `etcdctl get --prefix PATH -w json` prints, without keys that have\n"
-       "a lease. Their path is the deepest one that all have in common.",
+      {"import", group::kCopies, "load the output of export or etcdctl into a server",
+       "Nothing is done if a znode exists with different content, unless you give --overwrite.\n"
+       "Znodes get new versions and timestamps, because clients cannot set them; `topoctl "
+       "restore`\n"
+       "preserves them. Ephemeral znodes are skipped, and --delete keeps them and their "
+       "ancestors.\n"
+       "Containers and TTL nodes keep their type if they come from a backup, and become "
+       "persistent\n"
+       "if they come from export. Sequence counters are carried over; if a counter is more than a\n"
+       "million ahead, a warning gives the number that is used instead.\n\n"
+       "From etcd, import reads the output of `etcdctl get --prefix PATH -w json` and skips keys\n"
+       "with a lease. The exported path is the deepest one that all keys share.",
        "topoctl import --dry-run vitess.json\n"
        "topoctl import vitess.json /vitess-copy\n"
        "etcdctl get --prefix /vitess -w json | topoctl import -\n"
        "topoctl import --overwrite --delete ./vitess",
        with_options(declare_import, run_import)},
-      {"copy", group::kCopies, "a subtree from one server to another",
-       "As export and import do it: ephemeral znodes are left out, containers and TTL nodes "
-       "become\n"
-       "permanent, except from a backup. It takes credentials that show the ACLs whole.",
+      {"copy", group::kCopies, "copy a subtree within a server or to another one",
+       "Works like export followed by import: ephemeral znodes are skipped, and containers and "
+       "TTL\n"
+       "nodes become persistent unless they come from a backup. Requires credentials that can "
+       "read\n"
+       "the ACLs unmasked.",
        "topoctl copy /vitess/global /vitess/global-before\n"
        "topoctl copy old1:2181,old2:2181/vitess production:/vitess --dry-run\n"
        "topoctl copy old1:2181/vitess production:/vitess --overwrite && \\\n"
        "    topoctl diff old1:2181/vitess production:/vitess",
        with_options(declare_copy, run_copy)},
-      {"diff", group::kCopies,
-       "what differs between two subtrees, decoded; exit code 7 if anything does",
-       "Data and ACLs are compared, versions and times are not, and the numbers of sequential "
-       "names\n"
-       "only with --counts. A masked-acl may be the same or\n"
-       "not: its hashes are shown only to who may administer the znode.\n"
-       "Of a server without a quorum, which serves reads only, the data may be old: then there is\n"
-       "a warning on standard error, and the exit code is 0 or 7 all the same.",
+      {"diff", group::kCopies, "compare two subtrees; the exit code is 7 if they differ",
+       "Compares data and ACLs, but not versions or timestamps. Sequence counters are compared\n"
+       "only with --counts. masked-acl means that the ACLs may or may not be equal: their hashes\n"
+       "are visible only with the admin permission. A read-only server without a quorum may "
+       "return\n"
+       "stale data: topoctl then warns on standard error, and the exit code is still 0 or 7.",
        "topoctl diff vitess.json /vitess\n"
        "topoctl diff file:/backup/2026-11-23 /\n"
        "topoctl diff -q zone1: zone2:    # two cells, wherever they are\n"

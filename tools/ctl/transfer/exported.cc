@@ -10,6 +10,7 @@
 #include <fstream>
 #include <utility>
 
+#include "proto/jute.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/written_text.h"
@@ -29,14 +30,39 @@ constexpr const char* kDataFolder = "data";
 constexpr const char* kDataFile = "@data";
 constexpr size_t kFileNameMax = 255;
 
-Json header_json(const Exported& exported, std::string_view time) {
+Json header_json(const Subtree& subtree, std::string_view time) {
   Json json;
   json["format"] = kExportFormat;
-  json["root"] = exported.root;
-  json["zxid"] = hex_number(exported.zxid.value());
-  json["atOneZxid"] = exported.at_one_zxid;
+  json["root"] = subtree.root;
+  json["zxid"] = hex_number(subtree.zxid.value());
+  json["atOneZxid"] = subtree.at_one_zxid;
   json["time"] = time;
   return json;
+}
+
+// These znodes belong to the server, and no other server would accept them.
+bool is_left_out_of_export(const std::string& path) {
+  return path == "/zookeeper" || is_below(path, "/zookeeper");
+}
+
+std::string relative_to_root(const std::string& root, const std::string& path) {
+  return path == root ? "" : root == "/" ? path : path.substr(root.size());
+}
+
+ExportedNode exported_node(Znode& znode) {
+  return {.data = std::move(znode.data),
+          .acls = std::move(znode.acls),
+          .is_ephemeral = znode.stat.ephemeral_owner != 0,
+          .children_created = children_created(znode.stat),
+          .stat = znode.stat};
+}
+
+// The target's own disk is preferred, because TMPDIR is often in memory.
+std::string spool_directory_for(const std::string& target) {
+  std::error_code ignored;
+  if (is_standard_output(target) || fs::is_other(target, ignored)) return "";
+  if (fs::is_directory(target, ignored)) return target;
+  return fs::absolute(target, ignored).parent_path();
 }
 
 Json node_json(const std::string& relative, const ExportedNode& node) {
@@ -90,7 +116,7 @@ Result<Exported> parse(const Json& json, const std::string& name, const std::str
     return failure(ExitCode::kUsage, name + ": " + what);
   };
   if (!json.is_object() || !json.contains("format") || json["format"] != kExportFormat) {
-    return wrong("it is no export of topoctl's");
+    return wrong("not a topoctl export");
   }
   if (!json.contains("znodes") || !json["znodes"].is_array()) return wrong("\"znodes\" is missing");
   Exported exported;
@@ -102,13 +128,13 @@ Result<Exported> parse(const Json& json, const std::string& name, const std::str
   for (const Json& entry : json["znodes"]) {
     if (!entry.is_object() || !entry.contains("path") || !entry["path"].is_string() ||
         !is_relative_path(entry["path"].get<std::string>())) {
-      return wrong("a znode has no proper \"path\"");
+      return wrong("a znode has no valid \"path\"");
     }
     const std::string relative = entry["path"];
     auto node = node_in(entry, directory, relative);
     if (!node) return wrong("znode \"" + relative + "\": " + node.error().what);
     if (!exported.nodes.emplace(relative, std::move(*node)).second) {
-      return wrong("znode \"" + relative + "\" is there twice");
+      return wrong("znode \"" + relative + "\" appears twice");
     }
   }
   return exported;
@@ -133,33 +159,6 @@ Result<void> sync_file_system_of(const std::string& folder) {
   return failure(ExitCode::kFailed, folder + " cannot be written: " + std::strerror(code));
 }
 
-Result<void> write_directory(const Exported& exported, const std::string& path,
-                             std::string_view time) {
-  std::error_code error;
-  fs::create_directories(path, error);
-  if (error || !fs::is_empty(path, error)) {
-    return failure(ExitCode::kConflict, path + (error ? ": " + error.message() : " is not empty"));
-  }
-  Json json = header_json(exported, time);
-  Json list = Json::array();
-  for (const auto& [relative, node] : exported.nodes) {
-    Json entry = node_json(relative, node);
-    const fs::path folder = folder_of(path, relative);
-    fs::create_directories(folder, error);
-    if (error) return failure(ExitCode::kFailed, folder.string() + ": " + error.message());
-    if (node.data) {
-      TRY(write_part(folder / kDataFile, *node.data));
-      entry["file"] = true;
-    } else {
-      add_value(entry, "", node.data, false);
-    }
-    list.push_back(std::move(entry));
-  }
-  json["znodes"] = std::move(list);
-  TRY(sync_file_system_of(path));
-  return write_file((fs::path(path) / kExportManifest).string(), json_text(json) + "\n");
-}
-
 }  // namespace
 
 std::string path_below(const std::string& root, const std::string& relative) {
@@ -177,53 +176,101 @@ Exported exported(Subtree subtree) {
   result.zxid = subtree.zxid;
   result.at_one_zxid = subtree.at_one_zxid;
   for (Znode& znode : subtree.znodes) {
-    // What a server keeps for itself: no other one would take it.
-    if (znode.path == "/zookeeper" || is_below(znode.path, "/zookeeper")) continue;
-    std::string relative = znode.path == subtree.root ? ""
-                           : subtree.root == "/"      ? znode.path
-                                                      : znode.path.substr(subtree.root.size());
-    result.nodes.emplace(std::move(relative),
-                         ExportedNode{.data = std::move(znode.data),
-                                      .acls = std::move(znode.acls),
-                                      .is_ephemeral = znode.stat.ephemeral_owner != 0,
-                                      .children_created = children_created(znode.stat),
-                                      .stat = znode.stat});
+    if (is_left_out_of_export(znode.path)) continue;
+    result.nodes.emplace(relative_to_root(subtree.root, znode.path), exported_node(znode));
   }
   return result;
 }
 
-std::string acl_trouble(const Exported& exported) {
-  if (exported.is_backup) return "";
-  std::string first;
-  size_t count = 0;
-  for (const auto& [relative, node] : exported.nodes) {
-    const std::string trouble = node.is_ephemeral ? "" : mask_text(node.acls);
-    if (trouble.empty()) continue;
-    if (++count == 1) first = path_below(exported.root, relative) + ": " + trouble;
-  }
-  return count > 1 ? first + " (and so for " + std::to_string(count - 1) + " more znodes)" : first;
+void MaskedAcls::add(const std::string& path, const ExportedNode& node) {
+  const std::string trouble = node.is_ephemeral ? "" : mask_text(node.acls);
+  if (!trouble.empty() && ++count_ == 1) first_ = path + ": " + trouble;
 }
 
-Json to_json(const Exported& exported, bool decode, std::string_view time) {
-  Json json = header_json(exported, time);
-  Json list = Json::array();
+std::string MaskedAcls::trouble() const {
+  if (count_ <= 1) return first_;
+  return first_ + " (likewise for " + std::to_string(count_ - 1) + " more znodes)";
+}
+
+std::string acl_trouble(const Exported& exported) {
+  if (exported.is_backup) return "";
+  MaskedAcls masked_acls;
   for (const auto& [relative, node] : exported.nodes) {
-    Json entry = node_json(relative, node);
-    add_value(entry, path_below(exported.root, relative), node.data, decode);
-    list.push_back(std::move(entry));
+    masked_acls.add(path_below(exported.root, relative), node);
   }
-  json["znodes"] = std::move(list);
-  return json;
+  return masked_acls.trouble();
+}
+
+ExportWriter::ExportWriter(std::string root, Target target)
+    : root_(std::move(root)),
+      target_(std::move(target)),
+      document_(spool_directory_for(target_.path)),
+      data_files_(spool_directory_for(target_.path)) {}
+
+Result<void> ExportWriter::add(Znode znode) {
+  if (is_left_out_of_export(znode.path)) return {};
+  const std::string relative = relative_to_root(root_, znode.path);
+  const ExportedNode node = exported_node(znode);
+  ++size_;
+  masked_.add(znode.path, node);
+  Json entry = node_json(relative, node);
+  if (target_.is_directory) {
+    std::string record;
+    JuteWriter out(record);
+    out.write_string(relative);
+    out.write_buffer(bytes_of(node.data));
+    TRY(data_files_.append(record));
+  }
+  if (target_.is_directory && node.data) {
+    entry["file"] = true;
+  } else {
+    add_value(entry, znode.path, node.data, target_.decode);
+  }
+  return document_.append(znodes_.element(entry));
+}
+
+Result<void> ExportWriter::write_data_files() {
+  const std::string& path = target_.path;
+  std::error_code error;
+  fs::create_directories(path, error);
+  if (error || !fs::is_empty(path, error)) {
+    return failure(ExitCode::kConflict, path + (error ? ": " + error.message() : " is not empty"));
+  }
+  const auto write_records = [&](std::string_view records) -> Result<void> {
+    for (JuteReader in(records); !in.rest().empty();) {
+      const fs::path folder = folder_of(path, std::string(in.read_string().value_or("")));
+      fs::create_directories(folder, error);
+      if (error) return failure(ExitCode::kFailed, folder.string() + ": " + error.message());
+      if (const auto data = in.read_buffer()) TRY(write_part(folder / kDataFile, *data));
+    }
+    return {};
+  };
+  TRY(data_files_.replay(write_records));
+  return sync_file_system_of(path);
+}
+
+Result<void> ExportWriter::finish(const Subtree& subtree, std::string_view time, Output& out) {
+  const auto write_document = [&](const auto& write) -> Result<void> {
+    write(open_json_object(header_json(subtree, time), "znodes", 0));
+    TRY(document_.replay([&](std::string_view piece) -> Result<void> {
+      write(piece);
+      return {};
+    }));
+    write(znodes_.end() + close_json_object(0) + "\n");
+    return {};
+  };
+  if (is_standard_output(target_.path)) {
+    return write_document([&](std::string_view text) { out.print_json_text(text); });
+  }
+  if (target_.is_directory) TRY(write_data_files());
+  const fs::path path = target_.path;
+  return stream_file(target_.is_directory ? path / kExportManifest : path, [&](std::ostream& file) {
+    return write_document([&](std::string_view text) { file << text; });
+  });
 }
 
 Result<Exported> from_json(const Json& json, const std::string& name) {
   return parse(json, name, "");
-}
-
-Result<void> write_export(const Exported& exported, const std::string& path, bool as_directory,
-                          bool decode, std::string_view time) {
-  if (as_directory) return write_directory(exported, path, time);
-  return write_file(path, json_text(to_json(exported, decode, time)) + "\n");
 }
 
 Result<Exported> read_export(const std::string& path) {

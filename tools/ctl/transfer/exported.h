@@ -15,8 +15,10 @@
 #include <string_view>
 
 #include "tools/ctl/cli/json.h"
+#include "tools/ctl/cli/json_stream.h"
 #include "tools/ctl/cli/result.h"
 #include "tools/ctl/data/snapshot.h"
+#include "tools/ctl/transfer/spool.h"
 
 namespace topod::ctl {
 
@@ -53,13 +55,47 @@ struct Exported {
 // znodes never are.
 [[nodiscard]] std::string acl_trouble(const Exported& exported);
 
-// "decode": Vitess's records as JSON instead of their bytes.
-[[nodiscard]] Json to_json(const Exported& exported, bool decode, std::string_view time);
-[[nodiscard]] Result<Exported> from_json(const Json& json, const std::string& name);
+// Counts the znodes whose ACLs `acl_trouble` reports.
+class MaskedAcls {
+ public:
+  void add(const std::string& path, const ExportedNode& node);
+  [[nodiscard]] std::string trouble() const;
 
-// `path`: a file, "-", or (with `as_directory`) a directory that is new or empty.
-[[nodiscard]] Result<void> write_export(const Exported& exported, const std::string& path,
-                                        bool as_directory, bool decode, std::string_view time);
+ private:
+  std::string first_;
+  size_t count_ = 0;
+};
+
+// Writes an export of any size. Znodes are spooled as they arrive, so the target is not touched
+// before `finish`.
+class ExportWriter {
+ public:
+  struct Target {
+    std::string path;  // a file, "-", or a directory that is new or empty
+    bool is_directory = false;
+    bool decode = false;  // Vitess's records as JSON instead of their bytes
+  };
+  ExportWriter(std::string root, Target target);
+
+  [[nodiscard]] Result<void> add(Znode znode);
+  [[nodiscard]] size_t size() const { return size_; }
+  [[nodiscard]] std::string acl_trouble() const { return masked_.trouble(); }
+  // `out` receives the export if the target is standard output.
+  [[nodiscard]] Result<void> finish(const Subtree& subtree, std::string_view time, Output& out);
+
+ private:
+  [[nodiscard]] Result<void> write_data_files();
+
+  std::string root_;
+  Target target_;
+  Spool document_;    // the elements of "znodes"
+  Spool data_files_;  // the path and data of each znode, for a directory
+  JsonArrayStream znodes_{1};
+  MaskedAcls masked_;
+  size_t size_ = 0;
+};
+
+[[nodiscard]] Result<Exported> from_json(const Json& json, const std::string& name);
 [[nodiscard]] Result<Exported> read_export(const std::string& path);
 
 // "a/b:c" -> "a%2fb%3ac": safe as the name of a file, whatever a znode is called.

@@ -44,7 +44,7 @@ Answer answer_of(Result<std::string> found) {
 }
 
 Json outline(const Znode& znode) {
-  Json json = {{"name", name_in(znode.path)}, {"children", znode.children.size()}};
+  Json json = {{"name", name_in(znode.path)}, {"children", znode.stat.num_children}};
   if (znode.stat.version == TreeCopy::kNeverRead) json["denied"] = true;
   if (const auto type = record_type_of(znode.path)) json["kind"] = *type;
   if (znode.stat.ephemeral_owner != 0) json["owner"] = hex_number(znode.stat.ephemeral_owner);
@@ -87,9 +87,8 @@ void add_shown_value(Json& json, const std::string& path, const client::Data& da
 // From the servers themselves; if none answers, what the copy has.
 Result<Json> node_json(const TreeCopy& tree, const std::string& path) {
   const auto known = tree.find(path);
-  Json json = {{"path", path},
-               {"children", known ? known->children.size() : size_t{0}},
-               {"denied", nullptr}};
+  Json json = {
+      {"path", path}, {"children", known ? known->stat.num_children : 0}, {"denied", nullptr}};
   const auto session = tree.session();
   if (session == nullptr || !tree.is_connected()) {
     if (!known) return failure(ExitCode::kUnreachable, "no server answers");
@@ -100,6 +99,7 @@ Result<Json> node_json(const TreeCopy& tree, const std::string& path) {
   const auto node = session->get(path);
   if (node) {
     json.update(stat_part(node->stat));
+    if (!known) json["children"] = node->stat.num_children;
     add_shown_value(json, path, node->data);
     return json;
   }
@@ -137,9 +137,9 @@ std::string wanted(const Json& asked, const char* field) {
 // That it is still what the asker has seen: deleted and made again, it may have the same version.
 Result<void> must_be_same(Znodes& session, const std::string& path, const Json& asked) {
   const auto stat = TRY(session.exists(path));
-  if (!stat) return failure(ExitCode::kConflict, path + " has been deleted meanwhile");
+  if (!stat) return failure(ExitCode::kConflict, path + " was deleted in the meantime");
   if (hex_number(stat->czxid) != wanted(asked, "czxid")) {
-    return failure(ExitCode::kConflict, path + " has been deleted and made again meanwhile");
+    return failure(ExitCode::kConflict, path + " was deleted and recreated in the meantime");
   }
   return {};
 }
@@ -209,9 +209,9 @@ Result<Json> TreeQuestions::ask(const http::Request& request) const {
   if (tree == nullptr) return failure(ExitCode::kNotFound, "there is no ensemble " + ensemble);
   if (request.path == "/api/node") return node_json(*tree, path);
   Json list = Json::array();
-  for (const Znode& child : tree->children(path, kChildrenMax)) list.push_back(outline(child));
-  const auto parent = tree->find(path);
-  return Json{{"list", std::move(list)}, {"count", parent ? parent->children.size() : size_t{0}}};
+  const TreeCopy::Page page = tree->children(path, kChildrenMax);
+  for (const Znode& child : page.first) list.push_back(outline(child));
+  return Json{{"list", std::move(list)}, {"count", page.count}};
 }
 
 // In names, and in the values that are kept: those of records and locks.

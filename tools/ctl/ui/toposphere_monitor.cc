@@ -91,7 +91,7 @@ Result<std::unique_ptr<ToposphereMonitor::Ensemble>> ToposphereMonitor::open(
   made->root = root;
   made->poller =
       std::make_unique<MemberPoller>(std::move(*addresses), options->tls, [this] { wake(); });
-  made->tree = std::make_shared<TreeCopy>(std::move(*options), [this] { wake(); });
+  made->tree = std::make_shared<TreeCopy>(std::move(*options), root, [this] { wake(); });
   return made;
 }
 
@@ -149,7 +149,12 @@ void ToposphereMonitor::run() {
 }
 
 // Who looks at a part of the tree asks for it again.
-void ToposphereMonitor::put_tree(const Ensemble& one) {
+void ToposphereMonitor::put_tree(Ensemble& one) {
+  if (!one.tree->has_whole_topology() && !std::exchange(one.was_too_large, true)) {
+    context_.warn(one.name + ": " + one.root +
+                  " is too large to copy, so the page shows only part of its tablets and locks. "
+                  "Use `topoctl tablets` and `topoctl locks` to see all");
+  }
   board_.put("tree " + one.name, {{"type", "tree"},
                                   {"ensemble", one.name},
                                   {"version", one.tree_seen},

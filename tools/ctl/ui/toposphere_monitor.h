@@ -43,6 +43,7 @@ class ToposphereMonitor {
     std::string addresses;
     std::string root;  // of its topology
     std::shared_ptr<TreeCopy> tree;
+    bool was_too_large = false;  // for its copy; the user has been warned
     std::unique_ptr<MemberPoller> poller;
 
     uint64_t tree_seen = 0;  // versions that were judged
@@ -60,7 +61,7 @@ class ToposphereMonitor {
                                                        const std::string& root,
                                                        Result<client::Options> options);
   void wake();
-  void put_tree(const Ensemble& one);
+  void put_tree(Ensemble& one);
   void run();
   // True: there was something new.
   [[nodiscard]] bool look_at_global();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/cli/walk.h"
 #include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl::ui {
@@ -22,13 +23,110 @@ constexpr auto kLook = milliseconds(100);
 constexpr auto kGather = milliseconds(50);
 constexpr int64_t kReadAllMs = 10'000;  // where there are no recursive watches
 
+// The limits of a fresh copy. A copy that changes have made a quarter larger is read again.
+constexpr size_t kCopiedZnodesMax = 100'000;
+constexpr size_t kCopiedBytesMax = size_t{32} << 20;
+
 bool keeps_data(const Znode& znode) {
   return znode.stat.ephemeral_owner != 0 || record_type_of(znode.path).has_value();
 }
 
+size_t copied_bytes(const Znode& znode) {
+  return znode.path.size() + (znode.data ? znode.data->size() : 0);
+}
+
+// Returns the znodes with their Stats. A missing or unreadable one is marked by kNeverRead.
+Result<std::vector<Znode>> read_stats_of(Znodes& session, const std::vector<std::string>& paths) {
+  std::vector<client::Request> requests;
+  requests.reserve(paths.size());
+  for (const std::string& path : paths) requests.push_back(client::exists_request(path));
+  const auto replies = TRY(session.call_all(std::move(requests)));
+  std::vector<Znode> found(paths.size());
+  for (size_t i = 0; i < paths.size(); ++i) {
+    found[i].path = paths[i];
+    found[i].stat =
+        replies[i].and_then(client::stat_of).value_or(Stat{.version = TreeCopy::kNeverRead});
+  }
+  return found;
+}
+
+// Reads the data that the copy keeps, up to `room` bytes. Returns whether all of it fitted.
+Result<bool> read_kept_data(Znodes& session, std::vector<Znode>& znodes, size_t room) {
+  bool has_all = true;
+  std::vector<std::string> paths;
+  for (const Znode& znode : znodes) {
+    if (!keeps_data(znode) || znode.stat.version == TreeCopy::kNeverRead) continue;
+    const auto bytes = static_cast<size_t>(znode.stat.data_length);
+    has_all = has_all && bytes <= room;
+    if (bytes > room) continue;
+    room -= bytes;
+    paths.push_back(znode.path);
+  }
+  auto place = znodes.begin();
+  auto found = TRY(session.get_all(paths));
+  for (Znode& read : found) {
+    while (place->path != read.path) ++place;
+    place->data = std::move(read.data);
+    place->stat = read.stat;
+  }
+  return has_all;
+}
+
+Result<TreeCopy::Page> read_page(Znodes& session, const std::string& path, size_t most) {
+  Stat stat;
+  auto reply = TRY(session.call(client::children_request(path)));
+  const Listing names = TRY(Listing::parse(std::move(reply.body), stat));
+  std::vector<std::string> paths(std::min(most, names.size()));
+  for (size_t i = 0; i < paths.size(); ++i) paths[i] = join_path(path, names[i]);
+  auto first = TRY(read_stats_of(session, paths));
+  return TreeCopy::Page{std::move(first), names.size()};
+}
+
+// A new copy, read subtree by subtree within the limits.
+struct FreshCopy {
+  std::map<std::string, Znode> znodes;
+  std::set<std::string> unlisted;
+  size_t reserved_znodes = 0;
+  size_t bytes = 0;
+
+  // Skips what is copied already. Returns whether everything else fitted.
+  Result<bool> add_subtree(Znodes& session, const std::string& root) {
+    std::vector<Znode> found;
+    const auto descends = [&](const Znode& znode) {
+      if (znodes.contains(znode.path)) return false;
+      const auto count = static_cast<size_t>(znode.stat.num_children);
+      const bool fits = reserved_znodes + count <= kCopiedZnodesMax &&
+                        bytes + count * znode.path.size() <= kCopiedBytesMax;
+      if (!fits) unlisted.insert(znode.path);
+      if (fits) reserved_znodes += count;
+      return fits;
+    };
+    const auto enter = [&](Znode& znode, const WalkPosition& position) -> Result<void> {
+      if (znodes.contains(znode.path)) return {};
+      bytes += znode.path.size();
+      znode.children = position.children.names();
+      found.push_back(std::move(znode));
+      return {};
+    };
+    TRY(walk_subtree(session, root, {.descends = descends}, {.enter = enter}));
+    const size_t room = kCopiedBytesMax - std::min(bytes, kCopiedBytesMax);
+    const bool has_all_data = TRY(read_kept_data(session, found, room));
+    for (Znode& znode : found) {
+      bytes += znode.data ? znode.data->size() : 0;
+      if (!unlisted.contains(znode.path)) {
+        znode.stat.num_children = static_cast<int32_t>(znode.children.size());
+      }
+      std::string path = znode.path;
+      znodes.emplace(std::move(path), std::move(znode));
+    }
+    return has_all_data && unlisted.empty();
+  }
+};
+
 }  // namespace
 
-TreeCopy::TreeCopy(client::Options options, std::function<void()> on_change)
+TreeCopy::TreeCopy(client::Options options, std::string topology_root,
+                   std::function<void()> on_change)
     : options_([&] {
         options.call_timeout_ms = std::min(options.call_timeout_ms, kConnectMsMax);
         options.on_state = [this](client::SessionState state) {
@@ -37,6 +135,7 @@ TreeCopy::TreeCopy(client::Options options, std::function<void()> on_change)
         };
         return std::move(options);
       }()),
+      topology_root_(std::move(topology_root)),
       on_change_(std::move(on_change)),
       thread_([this] { run(); }) {}
 
@@ -89,11 +188,14 @@ std::optional<Znode> TreeCopy::find(const std::string& path) const {
   return found == znodes_.end() ? std::nullopt : std::optional(found->second);
 }
 
-std::vector<Znode> TreeCopy::children(const std::string& path, size_t most) const {
-  const std::scoped_lock guard(mutex_);
-  std::vector<Znode> found;
+TreeCopy::Page TreeCopy::children(const std::string& path, size_t most) const {
+  std::unique_lock guard(mutex_);
   const auto parent = znodes_.find(path);
-  if (parent == znodes_.end()) return found;
+  if (parent == znodes_.end() || unlisted_.contains(path)) {
+    guard.unlock();
+    return is_connected() ? read_page(*session(), path, most).value_or(Page()) : Page();
+  }
+  std::vector<Znode> found;
   for (const std::string& name : parent->second.children) {
     if (found.size() == most) break;
     const std::string child = join_path(path, name);
@@ -104,7 +206,7 @@ std::vector<Znode> TreeCopy::children(const std::string& path, size_t most) cons
     unread.path = child;
     unread.stat.version = kNeverRead;
   }
-  return found;
+  return {std::move(found), parent->second.children.size()};
 }
 
 void TreeCopy::visit(const std::function<bool(const Znode&)>& look) const {
@@ -153,22 +255,17 @@ bool TreeCopy::connect() {
 }
 
 bool TreeCopy::read_all(Znodes& session) {
-  auto all = session.walk("/", {});
-  if (!all) return false;
-  std::vector<std::string> with_data;
-  for (const Znode& znode : *all) {
-    if (keeps_data(znode)) with_data.push_back(znode.path);
-  }
-  auto data = session.get_all(with_data);
-  if (!data) return false;
+  FreshCopy copy;
+  const auto is_whole = copy.add_subtree(session, topology_root_);
+  // The topology may be missing or unreadable.
+  if (!is_whole && is_whole.error().code == ExitCode::kUnreachable) return false;
+  if (!copy.add_subtree(session, "/")) return false;
+  has_whole_topology_ = is_whole.value_or(true);
   {
     const std::scoped_lock guard(mutex_);
-    znodes_.clear();
-    for (Znode& znode : *all) {
-      std::string path = znode.path;
-      znodes_.emplace(std::move(path), std::move(znode));
-    }
-    for (Znode& znode : *data) put(std::move(znode));
+    znodes_.swap(copy.znodes);
+    unlisted_.swap(copy.unlisted);
+    bytes_ = copy.bytes;
     ++version_;
   }
   all_read_ms_ = client::monotonic_ms();
@@ -187,58 +284,73 @@ void TreeCopy::follow(Znodes& session) {
   std::this_thread::sleep_for(kGather);
   std::set<std::string> paths;
   for (; news; news = client.next_news(milliseconds(0))) {
-    if (news->path.starts_with('/')) paths.insert(news->path);
+    if (paths.size() > kCopiedZnodesMax / 4) must_read_all_ = true;
+    if (!must_read_all_ && news->path.starts_with('/')) paths.insert(affected_by(news->path));
   }
-  read_again(session, {paths.begin(), paths.end()});
+  if (!must_read_all_) read_again(session, {paths.begin(), paths.end()});
+}
+
+// Below a directory whose children are not copied, only that directory's Stat is of interest.
+std::string TreeCopy::affected_by(const std::string& path) const {
+  const std::scoped_lock guard(mutex_);
+  std::string known = path;
+  while (known != "/" && known != topology_root_ && !znodes_.contains(known)) {
+    known = std::string(parent_of(known));
+  }
+  return unlisted_.contains(known) ? known : path;
 }
 
 void TreeCopy::read_again(Znodes& session, const std::vector<std::string>& paths) {
-  auto found = session.get_all(paths);
-  if (!found) {
+  auto found = read_stats_of(session, paths);
+  if (!found || !read_kept_data(session, *found, kCopiedBytesMax / 4).value_or(false)) {
     must_read_all_ = true;
     return;
   }
-  std::set<std::string> missing(paths.begin(), paths.end());
-  for (const Znode& znode : *found) missing.erase(znode.path);
-  // Gone, or not to be read by us.
-  std::vector<std::string> gone;
-  for (const std::string& path : missing) {
-    const auto stat = session.exists(path);
-    if (stat && *stat) {
-      found->push_back({.path = path, .data = {}, .stat = **stat, .acls = {}, .children = {}});
-    } else {
-      gone.push_back(path);
-    }
-  }
   {
     const std::scoped_lock guard(mutex_);
-    for (const std::string& path : gone) remove(path);
-    for (Znode& znode : *found) put(std::move(znode));
+    for (Znode& znode : *found) {
+      if (znode.stat.version == kNeverRead) {
+        remove(znode.path);
+      } else {
+        put(std::move(znode));
+      }
+    }
+    if (znodes_.size() > kCopiedZnodesMax / 4 * 5 || bytes_ > kCopiedBytesMax / 4 * 5) {
+      must_read_all_ = true;
+    }
     ++version_;
   }
   on_change_();
 }
 
 void TreeCopy::put(Znode znode) {
-  if (!keeps_data(znode)) znode.data.reset();
   Znode& place = znodes_[znode.path];
   const bool is_new = place.path.empty();
+  bytes_ = bytes_ + copied_bytes(znode) - copied_bytes(place);
   std::vector<std::string> children = std::move(place.children);
   place = std::move(znode);
   place.children = std::move(children);
+  if (place.stat.num_children == 0) unlisted_.erase(place.path);
+  if (!unlisted_.contains(place.path)) {
+    place.stat.num_children = static_cast<int32_t>(place.children.size());
+  }
   if (!is_new || place.path == "/") return;
   const auto parent = znodes_.find(std::string(parent_of(place.path)));
-  if (parent == znodes_.end()) return;
+  if (parent == znodes_.end() || unlisted_.contains(parent->first)) return;
   const std::string name(name_in(place.path));
   auto& names = parent->second.children;
   const auto at = std::lower_bound(names.begin(), names.end(), name);
   if (at == names.end() || *at != name) names.insert(at, name);
+  parent->second.stat.num_children = static_cast<int32_t>(names.size());
 }
 
 void TreeCopy::remove(const std::string& path) {
-  znodes_.erase(path);
+  if (const auto removed = znodes_.extract(path)) bytes_ -= copied_bytes(removed.mapped());
+  unlisted_.erase(path);
   const auto parent = znodes_.find(std::string(parent_of(path)));
-  if (parent != znodes_.end()) std::erase(parent->second.children, std::string(name_in(path)));
+  if (parent == znodes_.end()) return;
+  const size_t erased = std::erase(parent->second.children, name_in(path));
+  parent->second.stat.num_children -= static_cast<int32_t>(erased);
 }
 
 }  // namespace topod::ctl::ui

@@ -1,6 +1,9 @@
 // The znodes of one ensemble as they are now: names and stats of all, data of Vitess's records and
 // of what is ephemeral, such as locks. One recursive watch on the root tells what to read again;
 // after a lost connection everything is. The copy has a thread of its own; any thread may ask.
+//
+// The copy is bounded. It takes the topology first and leaves out the children of directories that
+// no longer fit; `children` reads those from the servers when they are asked for.
 #pragma once
 
 #include <atomic>
@@ -10,6 +13,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -20,8 +24,9 @@ namespace topod::ctl::ui {
 
 class TreeCopy {
  public:
-  // `on_change` is called on other threads, and must not wait.
-  TreeCopy(client::Options options, std::function<void()> on_change);
+  // The subtree at `topology_root` is copied first. `on_change` is called on other threads and
+  // must not block.
+  TreeCopy(client::Options options, std::string topology_root, std::function<void()> on_change);
   ~TreeCopy();
   TreeCopy(const TreeCopy&) = delete;
   TreeCopy& operator=(const TreeCopy&) = delete;
@@ -38,10 +43,16 @@ class TreeCopy {
   // The root and what lies below it, in the order of their paths.
   [[nodiscard]] std::vector<Znode> below(const std::string& root) const;
   [[nodiscard]] std::optional<Znode> find(const std::string& path) const;
-  // In the order of their names, so many at most. One that we may not read has only its path, and
-  // this version.
+  // False if the subtree at `topology_root` did not fit.
+  [[nodiscard]] bool has_whole_topology() const { return has_whole_topology_; }
+
+  // A child that we may not read has only its path and this version.
   static constexpr int32_t kNeverRead = -1;
-  [[nodiscard]] std::vector<Znode> children(const std::string& path, size_t most) const;
+  struct Page {
+    std::vector<Znode> first;  // in the order of their names
+    size_t count = 0;          // of all children
+  };
+  [[nodiscard]] Page children(const std::string& path, size_t most) const;
   // Calls `look` with each until it returns false.
   void visit(const std::function<bool(const Znode&)>& look) const;
   [[nodiscard]] size_t size() const;
@@ -55,19 +66,25 @@ class TreeCopy {
   [[nodiscard]] bool read_all(Znodes& session);
   void follow(Znodes& session);
   void read_again(Znodes& session, const std::vector<std::string>& paths);
+  // Takes the lock. Returns the znode that has to be read again after an event for `path`.
+  [[nodiscard]] std::string affected_by(const std::string& path) const;
   // With the lock held.
   void put(Znode znode);
   void remove(const std::string& path);
 
   const client::Options options_;
+  const std::string topology_root_;
   const std::function<void()> on_change_;
   std::atomic<bool> is_ended_ = false;
   std::atomic<bool> is_watched_ = true;
   std::atomic<bool> must_read_all_ = true;
+  std::atomic<bool> has_whole_topology_ = true;
   int64_t all_read_ms_ = 0;  // when that was; of the thread
 
   mutable std::mutex mutex_;
-  std::map<std::string, Znode> znodes_;
+  std::map<std::string, Znode> znodes_;  // `stat.num_children` is kept current
+  std::set<std::string> unlisted_;       // directories whose children are not copied
+  size_t bytes_ = 0;                     // of paths and data
   uint64_t version_ = 0;
   std::string why_;
   std::shared_ptr<Znodes> session_;

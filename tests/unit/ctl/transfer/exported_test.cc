@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdio>
+#include <cstdlib>
 #include <string>
 
 #include "tools/ctl/data/value.h"
@@ -22,6 +24,28 @@ Exported sample_subtree() {
   return result;
 }
 
+// The text that `export` prints for the sample.
+std::string exported_text(bool decode) {
+  const Exported sample = sample_subtree();
+  ExportWriter writer(sample.root, {.path = "-", .decode = decode});
+  for (const auto& [relative, node] : sample.nodes) {
+    EXPECT_TRUE(writer.add({.path = path_below(sample.root, relative),
+                            .data = node.data,
+                            .stat = {.ephemeral_owner = node.is_ephemeral ? 1 : 0},
+                            .acls = node.acls,
+                            .children = {}}));
+  }
+  char* bytes = nullptr;
+  size_t size = 0;
+  std::FILE* file = open_memstream(&bytes, &size);
+  Output out(Format::kJson, false, file);
+  EXPECT_TRUE(writer.finish({sample.root, sample.zxid, true, {}}, "now", out));
+  std::fclose(file);
+  std::string text(bytes, size);
+  std::free(bytes);
+  return text;
+}
+
 void expect_same(const Exported& a, const Exported& b) {
   EXPECT_EQ(a.root, b.root);
   EXPECT_EQ(a.zxid, b.zxid);
@@ -36,15 +60,19 @@ void expect_same(const Exported& a, const Exported& b) {
 
 TEST(Export, IsReadAsItWasWritten) {
   for (const bool decode : {false, true}) {
-    const auto again =
-        ctl::from_json(Json::parse(to_json(sample_subtree(), decode, "now").dump()), "f");
+    const auto again = ctl::from_json(Json::parse(exported_text(decode)), "f");
     ASSERT_TRUE(again) << again.error().what;
     expect_same(sample_subtree(), *again);
   }
 }
 
+TEST(Export, HasTheLayoutOfADocumentThatIsPrintedAtOnce) {
+  const std::string text = exported_text(true);
+  EXPECT_EQ(text, json_text(Json::parse(text)) + "\n");
+}
+
 TEST(Export, ShowsRecordsDecodedIfThatIsWished) {
-  const Json json = to_json(sample_subtree(), true, "now");
+  const Json json = Json::parse(exported_text(true));
   EXPECT_EQ(json["znodes"].back()["type"], "CellInfo");
   EXPECT_EQ(json["znodes"].back()["value"], Json({{"root", "/z1"}}));
 }
@@ -54,13 +82,13 @@ TEST(Export, ThatMakesNoSenseIsRefusedWithItsZnode) {
     const auto result = ctl::from_json(Json::parse(text), "f");
     return result ? "" : result.error().what;
   };
-  EXPECT_EQ(refused("{}"), "f: it is no export of topoctl's");
+  EXPECT_EQ(refused("{}"), "f: not a topoctl export");
   EXPECT_EQ(refused(R"({"format": "topoctl export 1"})"), "f: \"znodes\" is missing");
   EXPECT_EQ(refused(R"({"format": "topoctl export 1", "znodes": [{"path": "../x"}]})"),
-            "f: a znode has no proper \"path\"");
+            "f: a znode has no valid \"path\"");
   EXPECT_EQ(refused(R"({"format": "topoctl export 1",
                         "znodes": [{"path": "/a", "encoding": "base64", "value": "!"}]})"),
-            "f: znode \"/a\": \"value\" is no base64");
+            "f: znode \"/a\": \"value\" is not valid base64");
 }
 
 TEST(Export, NamesFilesSafelyWhateverAZnodeIsCalled) {
@@ -106,7 +134,7 @@ TEST(MaskedAcl, IsTroubleUnlessItIsNotImportedOrKnownToBeSo) {
   exported.nodes["/text"].acls = masked_acls;
   EXPECT_THAT(acl_trouble(exported), testing::StartsWith("/r/text: "));
   exported.nodes["/bin"].acls = masked_acls;
-  EXPECT_THAT(acl_trouble(exported), testing::EndsWith("(and so for 1 more znodes)"));
+  EXPECT_THAT(acl_trouble(exported), testing::EndsWith("(likewise for 1 more znodes)"));
   exported.is_backup = true;
   EXPECT_EQ(acl_trouble(exported), "");
 }
