@@ -11,6 +11,7 @@
 #include "tools/bench/interruption.h"
 #include "tools/bench/options.h"
 #include "tools/bench/probe_disk.h"
+#include "tools/bench/quiet_client.h"
 #include "tools/bench/report.h"
 #include "tools/bench/run.h"
 
@@ -39,7 +40,8 @@ int report(const Options& options, const tl::expected<RunResult, std::string>& r
   return result->errors.empty() ? 0 : kFailure;
 }
 
-int report(const Options& options, const tl::expected<FirstRead, std::string>& result) {
+template <class Measured>
+int report(const Options& options, const tl::expected<Measured, std::string>& result) {
   if (!result) return complain(result.error());
   std::fputs(describe(options, *result).c_str(), stdout);
   return 0;
@@ -65,6 +67,7 @@ int run(const Options& options) {
   end_early_at_signals();
   switch (options.command) {
     case Command::kFirstRead: return report(options, wait_for_first_read(options));
+    case Command::kQuiet: return report(options, run_quiet_client(options));
     case Command::kProbeDisk: return report(options, probe_disk(options));
     case Command::kProbeLoopback: return probe_loopback(options);
     default: return report(options, run_workload(options));

@@ -24,22 +24,24 @@ constexpr std::array kCommands = {
     CommandDescription{Command::kMulti, "multi", "transactions of several setData"},
     CommandDescription{Command::kChildren, "children", "getChildren of a parent of all znodes"},
     CommandDescription{Command::kCreateDelete, "create-delete",
-                       "create and delete in turn; each counts"},
+                       "alternating create and delete; each counts as an operation"},
     CommandDescription{Command::kLocks, "locks",
                        "create a sequential ephemeral znode, getChildren, delete it"},
     CommandDescription{Command::kContendedLocks, "contended-locks",
-                       "all connections take one lock in turn; latency: how long it lay idle"},
-    CommandDescription{Command::kSessions, "sessions", "sessions opened and closed"},
+                       "all connections contend for one lock; latency is the hand-over time"},
+    CommandDescription{Command::kSessions, "sessions", "open and close sessions"},
     CommandDescription{Command::kWatches, "watches",
-                       "all connections watch one znode, one more changes it; deliveries count"},
+                       "all connections watch one znode that changes; counts delivered events"},
     CommandDescription{Command::kIdle, "idle", "connections that only ping"},
-    CommandDescription{Command::kLoad, "load", "create many znodes quickly, and leave them there"},
+    CommandDescription{Command::kLoad, "load", "create many znodes quickly, and keep them"},
     CommandDescription{Command::kFirstRead, "first-read",
-                       "try until a server answers a read, and say when it did"},
+                       "measure the time until a server answers its first read"},
+    CommandDescription{Command::kQuiet, "quiet",
+                       "one request at a time beside another load; reports the longest wait"},
     CommandDescription{Command::kProbeDisk, "probe-disk",
-                       "how often per second this disk makes a small write durable"},
+                       "measure how many small writes per second a disk can fsync"},
     CommandDescription{Command::kProbeLoopback, "probe-loopback",
-                       "a workload against a server that does nothing"},
+                       "run a workload against a no-op server, as a baseline"},
 };
 
 // Before a command's options are parsed: what is usual for it.
@@ -52,6 +54,7 @@ void set_defaults(Options& options, const CommandDescription& description) {
     case Command::kIdle: options.connections = 1'000; break;
     case Command::kProbeDisk: options.value_bytes = 4'096; break;
     case Command::kFirstRead: options.seconds = 300; break;
+    case Command::kQuiet: options.root = "/topobench-quiet"; break;
     case Command::kLoad:
       options.root = "/topobench-load";
       options.znodes = 100'000;
@@ -67,50 +70,52 @@ void set_defaults(Options& options, const CommandDescription& description) {
 }
 
 void add_server_options(CLI::App& app, Options& options) {
-  app.add_option("--servers", options.servers, "host:port, or several with commas between");
-  app.add_option("--tls-ca", options.tls.ca, "speak TLS with servers whose CA stands in this file");
-  app.add_option("--tls-cert", options.tls.certificate, "our certificate");
-  app.add_option("--tls-key", options.tls.key, "its key, if it does not stand in the same file");
+  app.add_option("--servers", options.servers, "comma-separated host:port addresses");
+  app.add_option("--tls-ca", options.tls.ca, "use TLS, and trust the CA certificates in this file");
+  app.add_option("--tls-cert", options.tls.certificate, "client certificate in PEM format");
+  app.add_option("--tls-key", options.tls.key,
+                 "private key of the client certificate, if it is in a separate file");
 }
 
 void add_load_options(CLI::App& app, Options& options) {
   add_server_options(app, options);
-  app.add_option("--connections", options.connections)->check(CLI::Range(1u, 60'000u));
-  app.add_option("--window", options.window, "operations of one connection under way at once")
+  app.add_option("--connections", options.connections, "number of client connections")
+      ->check(CLI::Range(1u, 60'000u));
+  app.add_option("--window", options.window, "outstanding operations per connection")
       ->check(CLI::Range(1u, 10'000u));
-  app.add_option("--threads", options.threads)->check(CLI::Range(1u, 256u));
+  app.add_option("--threads", options.threads, "number of generator threads")
+      ->check(CLI::Range(1u, 256u));
   app.add_option("--value-size", options.value_bytes, "bytes of data in each znode")
       ->check(CLI::Range(0u, 1'000'000u));
-  app.add_option("--znodes", options.znodes)->check(CLI::Range(uint64_t{1}, kZnodesMax));
+  app.add_option("--znodes", options.znodes, "number of znodes to work on")
+      ->check(CLI::Range(uint64_t{1}, kZnodesMax));
   app.add_option("--batch", options.batch, "operations in one multi")
       ->check(CLI::Range(1u, 1'000u));
-  app.add_option("--read-share", options.read_share, "of mixed")->check(CLI::Range(0.0, 1.0));
-  app.add_option("--rate", options.rate,
-                 "operations per second at a fixed pace (open loop), latencies from the time each "
-                 "was due; without it each answer starts the next operation (closed loop)")
+  app.add_option("--read-share", options.read_share, "fraction of reads in the mixed workload")
+      ->check(CLI::Range(0.0, 1.0));
+  app.add_option("--rate", options.rate, "operations per second (open loop); 0 runs a closed loop")
       ->check(CLI::Range(0.0, 1e8));
   if (options.command != Command::kLoad) {
-    app.add_option("--warmup", options.warmup_seconds, "seconds before measuring")
+    app.add_option("--warmup", options.warmup_seconds, "seconds to run before measuring")
         ->check(CLI::Range(0.0, 3600.0));
   }
-  app.add_option("--session-timeout", options.session_timeout_ms, "milliseconds")
+  app.add_option("--session-timeout", options.session_timeout_ms, "session timeout in milliseconds")
       ->check(CLI::Range(1, 3'600'000));
   app.add_option("--server-pid", options.server_pid,
-                 "measure the processor time of this process of the same machine, too");
-  app.add_option("--root", options.root,
-                 "the znode below which everything is done; made for that, deleted afterwards");
+                 "also measure the CPU time of this local process");
+  app.add_option("--root", options.root, "parent znode, created for the run and then deleted");
   app.add_flag("--keep", options.keep, "do not delete the znodes afterwards");
 }
 
 void add_options(CLI::App& app, Options& options) {
   app.option_defaults()->always_capture_default();
-  app.add_option("--seconds", options.seconds, "time to measure, at most")
+  app.add_option("--seconds", options.seconds, "maximum seconds to measure")
       ->check(CLI::Range(0.1, 86'400.0));
-  app.add_option("--seed", options.seed, "of values and of the order of znodes");
+  app.add_option("--seed", options.seed, "random seed for values and znode order");
   app.add_flag("--json", options.json, "print one JSON object");
   switch (options.command) {
     case Command::kProbeDisk:
-      app.add_option("directory", options.directory, "where to write");
+      app.add_option("directory", options.directory, "directory to write in");
       app.add_option("--value-size", options.value_bytes, "bytes of each write")
           ->check(CLI::Range(512u, 1'048'576u));
       break;
@@ -118,12 +123,30 @@ void add_options(CLI::App& app, Options& options) {
       add_server_options(app, options);
       app.add_option("--path", options.path, "the znode to read");
       break;
+    case Command::kQuiet:
+      add_server_options(app, options);
+      app.add_flag("--writes", options.also_writes,
+                   "write after each read, and count the entries ordered between the two");
+      app.add_option("--server-pid", options.server_pid,
+                     "also report the CPU time per read of this process's main thread");
+      app.add_option("--root", options.root, "the ephemeral znode to create, read and write");
+      break;
     case Command::kProbeLoopback:
-      app.add_option("--workload", options.probed)
+      app.add_option("--workload", options.probed, "workload to run")
           ->check(CLI::IsMember({"reads", "writes", "sessions"}));
       add_load_options(app, options);
       break;
     default: add_load_options(app, options);
+  }
+}
+
+// CLI11 would print a default as "=16" after the option's type.
+void describe_defaults(CLI::App& app) {
+  for (CLI::Option* option : app.get_options()) {
+    const std::string value = option->get_default_str();
+    if (value.empty() || option->get_expected_min() == 0) continue;
+    option->description(option->get_description() + " (default: " + value + ")");
+    option->default_str("");
   }
 }
 
@@ -151,13 +174,13 @@ std::string complaint_about(const Options& options) {
   const bool one_thread =
       options.command == Command::kWatches || options.command == Command::kContendedLocks;
   if (one_thread && options.threads > 1) {
-    return options.command_name + " are timed within one thread: --threads 1";
+    return options.command_name + " must be timed in one thread: use --threads 1";
   }
   if (options.command == Command::kLoad &&
       (kZnodesPerParent % options.batch != 0 || options.znodes % options.batch != 0)) {
     return "--batch must divide 1000 and --znodes";
   }
-  if (options.threads > options.connections) return "more --threads than --connections";
+  if (options.threads > options.connections) return "--threads cannot exceed --connections";
   if (options.root.size() < 2 || options.root.front() != '/' || options.root.back() == '/') {
     return "--root must be a path such as /topobench";
   }
@@ -170,12 +193,13 @@ tl::expected<Options, ExitEarly> parse_options(int argc, char** argv) {
   // Each command has options of its own, with its own defaults.
   std::array<Options, kCommands.size()> options;
   std::array<CLI::App*, kCommands.size()> apps{};
-  CLI::App app("Load generator for servers that speak ZooKeeper's protocol", "topobench");
+  CLI::App app("Load generator for servers that speak the ZooKeeper protocol", "topobench");
   app.require_subcommand(1);
   for (size_t i = 0; i < kCommands.size(); ++i) {
     apps[i] = app.add_subcommand(kCommands[i].name, kCommands[i].help);
     set_defaults(options[i], kCommands[i]);
     add_options(*apps[i], options[i]);
+    describe_defaults(*apps[i]);
   }
   try {
     app.parse(argc, argv);

@@ -26,6 +26,7 @@ enum class Command {
   kIdle,
   kLoad,
   kFirstRead,
+  kQuiet,
   kProbeDisk,
   kProbeLoopback,
 };
@@ -55,6 +56,7 @@ struct Options {
   std::string path = "/";           // of first-read
   std::string directory = ".";      // of probe-disk
   std::string probed = "reads";     // workload of probe-loopback
+  bool also_writes = false;         // of quiet
   bool keep = false;
   bool json = false;
 

@@ -124,4 +124,29 @@ std::string describe(const Options& options, const FirstRead& result) {
   return json.dump() + "\n";
 }
 
+std::string describe(const Options& options, const QuietResult& result) {
+  const Histogram& entries = result.entries_before_write;
+  const double cpu_us = microseconds(static_cast<double>(result.server_cpu_max));
+  nlohmann::json json = {{"workload", options.command_name},
+                         {"read_latency_us", to_json(result.read_waits)}};
+  const auto waits_line = [](const char* name, const Histogram& waits) {
+    return fmt::format("{:<11} {}, p50 {:.3f} ms, max {:.3f} ms\n", name, waits.count(),
+                       1e3 * to_seconds(waits.percentile(0.5)), 1e3 * to_seconds(waits.max()));
+  };
+  std::string text = waits_line("reads", result.read_waits);
+  if (options.also_writes) {
+    json["write_latency_us"] = to_json(result.write_waits);
+    json["entries_before_write"] = {{"p50", entries.percentile(0.5)}, {"max", entries.max()}};
+    text += waits_line("writes", result.write_waits);
+    text += fmt::format("entries     p50 {}, max {} between a read and the next write\n",
+                        entries.percentile(0.5), entries.max());
+  }
+  if (options.server_pid > 0) {
+    json["server"] = {{"cpu_us_between_reads_max", cpu_us}};
+    text += fmt::format("server      max {:.3f} ms of processor time between two reads\n",
+                        cpu_us / 1e3);
+  }
+  return options.json ? json.dump() + "\n" : text;
+}
+
 }  // namespace topod::bench

@@ -5,11 +5,13 @@
 
 #include "tools/bench/first_read.h"
 #include "tools/bench/options.h"
+#include "tools/bench/quiet_client.h"
 #include "tools/bench/run.h"
 
 namespace topod::bench {
 
 [[nodiscard]] std::string describe(const Options& options, const RunResult& result);
 [[nodiscard]] std::string describe(const Options& options, const FirstRead& result);
+[[nodiscard]] std::string describe(const Options& options, const QuietResult& result);
 
 }  // namespace topod::bench

@@ -143,11 +143,11 @@ class NetworkMember(Member):
 class NetworkEnsemble(Ensemble):
     """An ensemble whose members are reached through a `Network`, which it owns."""
 
-    def __init__(self, voters, config):
+    def __init__(self, voters, config, make_network=Network):
+        self.network = make_network(voters)
         super().__init__(voters, config=config, make_member=NetworkMember)
 
     def _make_members(self, voters, _, make_member):
-        self.network = Network(voters)
         for number in range(1, voters + 1):
             host = self.network.address(number)
             self.config[f'server.{number}'] = (f'{host}:{PEER_PORT}:{ELECTION_PORT}:participant;'

@@ -118,6 +118,10 @@ class RawConnection:
             raise Closed(f'closed with {len(self._unread)} bytes unread')
         self._unread += piece
 
+    def has_unread(self):
+        """Whether bytes have arrived that `select` on the socket no longer shows."""
+        return bool(self._unread)
+
     def receive_exactly(self, size, deadline_s=DEADLINE):
         give_up = time.monotonic() + deadline_s
         while len(self._unread) < size:

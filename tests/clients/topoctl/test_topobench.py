@@ -8,6 +8,8 @@ import signal
 import subprocess
 import time
 
+from harness import records
+from harness.awaiting import await_that
 from harness.server import topod_binary
 
 from .tool import DEADLINE, ToolCase
@@ -35,6 +37,32 @@ def is_pending(pid):
 
 
 class Topobench(ToolCase):
+
+    def test_help_gives_the_defaults_of_each_workload(self):
+        for workload, znodes in ('reads', 1_000), ('load', 100_000):
+            text = run(self.server, workload, '--help').stdout
+            self.assertIn(f'number of znodes to work on (default: {znodes})\n', text)
+            self.assertLessEqual(max(map(len, text.splitlines())), 110, text)
+
+    def test_the_quiet_client_counts_the_entries_of_others_before_its_writes(self):
+        client = self.client()
+        client.create('/beside-quiet')
+        with subprocess.Popen([binary(), 'quiet', '--servers', self.server.address, '--writes',
+                               '--server-pid', str(self.server.pid), '--seconds', '3600', '--json'],
+                              stdout=subprocess.PIPE) as quiet:
+            self.addCleanup(quiet.kill)
+            await_that(lambda: not client.exchange(records.exists('/topobench-quiet')).err,
+                       'the quiet client has begun')
+            # Deep pipelines of writes are bound to fall between one of its reads and its write.
+            while client.stat('/topobench-quiet').version < 200:
+                for xid in client.send_all([records.set_data('/beside-quiet', b'')] * 500):
+                    client.receive_reply(xid)
+            quiet.send_signal(signal.SIGINT)
+            report = json.loads(quiet.communicate(timeout=DEADLINE)[0])
+        self.assertEqual(quiet.returncode, 0)
+        self.assertGreaterEqual(report['write_latency_us']['count'], 200)
+        self.assertIn(report['entries_before_write']['max'], range(1, 1_000_000))
+        self.assertGreater(report['server']['cpu_us_between_reads_max'], 0)
 
     def test_a_root_that_somebody_else_made_is_refused_and_stays(self):
         client = self.client()

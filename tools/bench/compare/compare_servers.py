@@ -26,6 +26,7 @@ APACHE_CLASS_PATH = ':'.join(['/etc/zookeeper/conf', '/usr/share/java/zookeeper.
                               *map(str, pathlib.Path('/usr/share/java').glob('netty-*.jar'))])
 BENCHMARK_SECONDS_MAX = 1200
 PAUSE_SECONDS = 1
+TOPOD_EPOCH_SHIFT = 40  # the position of the epoch in topod's zxids
 QUIET_CORES_MAX = 0.3
 
 
@@ -99,6 +100,7 @@ class Setting:
         self.znodes = arguments.znodes
         self.directory = arguments.directory.resolve()
         self.topobench = arguments.build.resolve() / 'tools' / 'bench' / 'topobench'
+        self.topoctl = arguments.build.resolve() / 'tools' / 'ctl' / 'topoctl'
         self.topod = (arguments.topod or arguments.build / 'server' / 'topod').resolve()
         self.against = arguments.against.resolve() if arguments.against else None
         self.sides = (arguments.only,) if arguments.only else ('topod', 'baseline')

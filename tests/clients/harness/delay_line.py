@@ -1,0 +1,66 @@
+"""Carries IPv4 packets between tun devices, late or not at all. `CellNetwork` runs this program.
+
+The arguments are the open descriptors of the devices of hosts 1, 2 and so on; a host's number is
+the last byte of its address. Each line of input replaces all rules, and is confirmed by an empty
+line. It is a JSON list of [sender, receiver, delay in seconds, probability of loss]. The program
+ends with its input.
+"""
+
+import contextlib
+import heapq
+import itertools
+import json
+import os
+import random
+import select
+import sys
+import time
+
+PACKET_BYTES_MAX = 2048
+PACKETS_PER_READ = 64
+RECEIVER_BYTE = 19
+PRIORITY = -10  # A busy machine should slow the servers, not the network.
+
+
+class DelayLine:
+
+    def __init__(self, devices):
+        self._devices = dict(enumerate(devices, 1))
+        self._senders = {device: number for number, device in self._devices.items()}
+        self._rules = {}
+        self._in_transit = []
+        self._order = itertools.count()
+        self._random = random.Random(1)
+
+    def run(self):
+        while True:
+            wait = max(0, self._in_transit[0][0] - time.monotonic()) if self._in_transit else None
+            for ready in select.select([sys.stdin, *self._senders], [], [], wait)[0]:
+                if ready is not sys.stdin:
+                    self._receive(ready)
+                elif line := sys.stdin.readline():
+                    self._rules = {(rule[0], rule[1]): rule[2:] for rule in json.loads(line)}
+                    print(flush=True)
+                else:
+                    return
+            while self._in_transit and self._in_transit[0][0] <= time.monotonic():
+                _, _, device, packet = heapq.heappop(self._in_transit)
+                os.write(device, packet)
+
+    def _receive(self, device):
+        with contextlib.suppress(BlockingIOError):
+            for _ in range(PACKETS_PER_READ):
+                packet = os.read(device, PACKET_BYTES_MAX)
+                if packet[0] >> 4 != 4 or packet[RECEIVER_BYTE] not in self._devices:
+                    continue
+                receiver = packet[RECEIVER_BYTE]
+                delay, loss = self._rules.get((self._senders[device], receiver), (0, 0))
+                if self._random.random() >= loss:
+                    heapq.heappush(self._in_transit, (time.monotonic() + delay, next(self._order),
+                                                      self._devices[receiver], packet))
+
+
+if __name__ == '__main__':
+    with contextlib.suppress(PermissionError):
+        os.nice(PRIORITY)
+    DelayLine(map(int, sys.argv[1:])).run()
