@@ -7,8 +7,10 @@ import subprocess
 import tempfile
 
 from curator.test_curator import CLASS_PATH
+from harness.server import JAVA_FOLDER
 
 SOURCES = pathlib.Path(__file__).parent / 'curator'
+TLS_JARS = sorted(map(str, JAVA_FOLDER.glob('netty-*.jar')))
 
 
 @functools.cache
@@ -24,7 +26,7 @@ def compile_programs():
     _classes()
 
 
-def command(program):
+def command(program, *options):
     """To run the class of this name; its arguments follow."""
     return ['java', '-Xmx128m', '-Xshare:auto', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1',
-            '-cp', os.pathsep.join((_classes().name, CLASS_PATH)), program]
+            *options, '-cp', os.pathsep.join((_classes().name, CLASS_PATH, *TLS_JARS)), program]

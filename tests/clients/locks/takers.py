@@ -75,11 +75,11 @@ class Kazoo:
 
 
 class CuratorProgram:
-    """LockTaker.java; its locks are made by `take`."""
+    """LockTaker.java; its locks are made by `take`. `options` are for the JVM."""
 
-    def __init__(self, hosts):
-        self._process = subprocess.Popen([*java.command('LockTaker'), hosts], text=True, bufsize=1,
-                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    def __init__(self, hosts, *options):
+        self._process = subprocess.Popen([*java.command('LockTaker', *options), hosts], text=True,
+                                         bufsize=1, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self._takers = []
         self._reader = threading.Thread(target=self._read)
         self._reader.start()

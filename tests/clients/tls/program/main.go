@@ -1,5 +1,6 @@
 // Command program HOST:PORT CA CERTIFICATE KEY connects as Vitess does with its --topo-zk-tls- flags,
 // and checks what a TLS connection may spoil: many answers at once, events, and large records.
+// With a PATH as a fifth argument it holds that lock instead; see lock.go.
 package main
 
 import (
@@ -35,11 +36,15 @@ func dialer(ca, certificate, key string) zk.Dialer {
 }
 
 func main() {
-	if len(os.Args) != 5 {
+	if len(os.Args) != 5 && len(os.Args) != 6 {
 		os.Exit(2)
 	}
 	connection := tap.ConnectBy(dialer(os.Args[2], os.Args[3], os.Args[4]), os.Args[1])
 	defer connection.Close()
+	if len(os.Args) == 6 {
+		holdLock(connection, os.Args[5])
+		return
+	}
 
 	data := bytes.Repeat([]byte("0123456789"), 100000)
 	_, err := connection.Create("/go", data, 0, zk.WorldACL(zk.PermAll))
