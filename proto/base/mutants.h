@@ -97,6 +97,17 @@ namespace topod {
   X(StrangersFollowed, "a server follows leaders whose ensemble it does not know")              \
   X(FilesWin, "the voters are those of a server's file, whatever the members have agreed on")   \
   X(LevelRisesAtOnce, "members may change before all of them know what that is")                \
+  X(SyncIgnoresOffers, "the barrier of a sync leaves out what followers commit by an offer")    \
+  X(OfferBeforeFlush, "a leader counts its own disk in an offer before the fsync")              \
+  X(SyncAskerSuffices, "a follower's sync is confirmed though asker and leader are no quorum")  \
+  X(SyncBeforeApplied, "a sync is answered while committed entries wait for the next turn")     \
+  X(LeavesAlone, "a follower leaves a silent leader without a pre-vote")                        \
+  X(StaleSuspicionCounts, "a suspicion counts though its sender has not repeated it")           \
+  X(DeafLeaderStays, "a leader that hears no quorum does not step down")                        \
+  X(CandidateWithoutQuorum, "a member that hears no quorum stays a candidate")                  \
+  X(PauseIsSilence, "the time in which a member stood still counts as silence")                 \
+  X(ClockRunsWithoutQuorum, "a leader expires sessions while it hears no quorum")               \
+  X(SuccessorIgnored, "voters ignore the successor that the leader has named")                  \
   X(EtcdKeysStay, "keys outlive their lease")                                                   \
   X(EtcdComparesLate, "a transaction has written before it compares")                           \
   X(EtcdWatchSkips, "a watch that goes on elsewhere is not told what it has missed")            \

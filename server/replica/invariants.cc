@@ -102,7 +102,8 @@ std::string of_members(const Replica& replica) {
   if (zab.leading() != nullptr && zab.leading()->established() && changes > 1) {
     return "a leader has two changes of members under way";
   }
-  if (history.applied_zxid() < std::min(membership.known_committed(), history.durable_zxid())) {
+  const Zxid confirmed = std::min(membership.known_committed(), history.durable_zxid());
+  if (history.applied_zxid() < confirmed && !zab.has_backlog()) {
     return "what an entry confirms is not applied";
   }
   return {};

@@ -25,8 +25,8 @@ Replica::Replica(ReplicaConfig config, state::State state, Incarnation incarnati
       tracker_(config_),
       reaper_(config_),
       comparison_(config_, zab_),
-      clients_(config_, state_, tracker_, forwarding_, syncs_),
-      etcd_({config_, state_, zab_, tracker_, forwarding_, syncs_}) {}
+      clients_(config_, state_, tracker_, forwarding_, syncs_, leader_moves_),
+      etcd_({config_, state_, zab_, tracker_, forwarding_, syncs_, leader_moves_}) {}
 
 // ---- start ----------------------------------------------------------------------------------
 
@@ -115,6 +115,11 @@ void Replica::peer_connected(LinkId link, ServerId server, const InstanceId& ins
   zab_.peer_connected(link, server, instance, now);
 }
 
+void Replica::peer_alive(LinkId link, Moment now) {
+  now_ = now;
+  if (const auto server = zab_.server_of(link)) zab_.peer_alive(*server, now);
+}
+
 void Replica::peer_disconnected(LinkId link, Moment now) {
   now_ = now;
   const auto server = zab_.server_of(link);
@@ -127,6 +132,7 @@ bool Replica::peer_message(LinkId link, peer::Message& message, Moment now) {
   now_ = now;
   const auto server = zab_.server_of(link);
   if (!server) return true;
+  if (!message.has_notification() && !message.has_founded()) zab_.peer_alive(*server, now);
   const bool leads = zab_.leading() != nullptr;
   switch (message.kind_case()) {
     case peer::Message::kForward: return !leads || forwarded(*server, message.forward());
@@ -205,6 +211,7 @@ bool Replica::snapshot_received(LinkId link, ReceivedSnapshot snapshot, Moment n
   now_ = now;
   if (!zab_.snapshot_received(link, snapshot, now)) return false;
   received_ = std::move(snapshot.state);
+  load_received_ = std::move(snapshot.load);
   return true;
 }
 
@@ -219,7 +226,7 @@ bool Replica::is_installing(LinkId link) const {
 void Replica::follow_leader() {
   if (searches_ != zab_.searches()) {
     searches_ = zab_.searches();
-    if (serving()) leaderless_ms_ = now_.monotonic_ms();
+    if (serving()) leaderless_ms_ = suspected_ms_.value_or(now_.monotonic_ms());
     clients_.leader_lost();
     tracker_.stop();
     syncs_.leader_lost();
@@ -233,11 +240,18 @@ void Replica::follow_leader() {
   }
 }
 
+// A follower of a silent leader holds its clients no longer than one that has no leader.
+std::optional<int64_t> Replica::leaderless_since_ms() const {
+  return serving() ? zab_.suspects_since_ms() : leaderless_ms_;
+}
+
 bool Replica::misses_leader() const {
   return !serving() && now_.monotonic_ms() - leaderless_ms_ > kMissesLeaderAfterMs;
 }
 
-void Replica::become_ready() {
+void Replica::become_ready_if_due() {
+  const auto barrier = zab_.barrier();
+  if (forwarding_.is_ready() || !barrier || state_.applied < *barrier) return;
   forwarding_.begin(state_, now_);
   for (const auto& [number, connection] : clients_.syncs()) {
     const Connection& asker = *clients_.find(connection);
@@ -278,9 +292,15 @@ void Replica::install() {
   clients_.close_all(CloseReason::kSnapshotInstalled);
   etcd_.end_all(etcd::kLeaderChanged);
   forwarding_.forget();
-  state_ = std::move(*received_);
+  if (received_ == nullptr) {
+    state_ = {};
+    state_ = load_received_();
+  } else {
+    state_ = std::move(*received_);
+  }
   received_.reset();
   state_.changes.clear();
+  state_.work.set_listener(progress_listener_);
   etcd_.state_replaced();
   comparison_.state_replaced();
   write_times_.forget();
@@ -293,9 +313,9 @@ Output& Replica::output() {
   if (zab_.take_installed()) install();
   zab_.advance(now_);
   follow_leader();
-  const auto barrier = zab_.barrier();
-  if (!forwarding_.is_ready() && barrier && state_.applied >= *barrier) become_ready();
+  become_ready_if_due();
   apply_committed();
+  become_ready_if_due();
   confirm_change();
   etcd_.ask_leader();
   answer_syncs();
@@ -306,6 +326,7 @@ Output& Replica::output() {
       now_);
   // Applying entries may have made new proposals: they are sent in this turn.
   zab_.send();
+  follow_leader();  // a leader transfer ends there
   if (peer::HeartbeatReply* reply = zab_.heartbeat_reply()) {
     clients_.take_touches(
         [&](SessionId session, int32_t timeout_ms) {
@@ -326,7 +347,9 @@ void Replica::finish_turn() {
 
 void Replica::answer_syncs() {
   syncs_.answer(tracker_, now_);
-  while (const auto number = syncs_.take_ready(state_.applied)) {
+  const bool skips = MUTANT(SyncBeforeApplied) && zab_.next_committed() != nullptr;
+  const Zxid applied = skips ? zab_.history().last_zxid() : state_.applied;
+  while (const auto number = syncs_.take_ready(applied)) {
     if (!etcd_.synced(*number)) clients_.synced(*number, now_);
   }
   etcd_.answer_reads();
@@ -334,9 +357,19 @@ void Replica::answer_syncs() {
 
 // ---- applying -------------------------------------------------------------------------------
 
-// What is committed and durable here.
+// Applies what is committed and durable here, until the turn's budget is spent. An entry is never
+// split.
 void Replica::apply_committed() {
-  while (const zab::Proposal* proposal = zab_.next_committed()) apply(*proposal);
+  // Decoding and copying so many bytes of an entry takes about as long as changing a znode.
+  constexpr size_t kBytesPerUnit = 1'024;
+  while (applied_work_ < config_.apply_budget) {
+    const zab::Proposal* proposal = zab_.next_committed();
+    if (proposal == nullptr) return;
+    const uint64_t before = state_.work.total();
+    applied_work_ += 1 + proposal->bytes.size() / kBytesPerUnit;
+    apply(*proposal);
+    applied_work_ += state_.work.total() - before + effects_.events.size();
+  }
 }
 
 // In the turn in which it is applied: a client may wait for it.
@@ -348,9 +381,15 @@ void Replica::confirm_change() {
 
 void Replica::evaluate(Zxid zxid) {
   effects_.keeps_past = etcd_.is_active();
+  if (!effects_.needs_past) {
+    effects_.needs_past = [this](std::string_view key) {
+      return etcd_.watches().wants_past_of(key);
+    };
+  }
   state::evaluate(state_, zxid, parsed_, effects_);
-  CHECK_MSG(state_.feature_level <= config_.feature_level,
-            "the ensemble has gone on to a feature level that this topod does not know");
+  CHECK_MSG(
+      state_.feature_level <= config_.feature_level,
+      "the ensemble has moved to a feature level that this topod does not support: upgrade it");
 }
 
 void Replica::evaluate_expiry(Zxid zxid) {
@@ -372,6 +411,7 @@ void Replica::evaluate_expiry(Zxid zxid) {
 void Replica::apply(const zab::Proposal& proposal) {
   CHECK_MSG(parsed_.ParseFromString(proposal.bytes), "a committed entry cannot be decoded");
   const Zxid zxid = proposal.zxid;
+  const uint64_t work_before_entry = state_.work.total();
   if (parsed_.has_expire_session()) {
     evaluate_expiry(zxid);
   } else {
@@ -391,6 +431,10 @@ void Replica::apply(const zab::Proposal& proposal) {
   set_diverged(comparison_.applied(zxid, state_.digest));
   clients_.applied(parsed_, zxid, effects_, now_);
   etcd_.applied(parsed_, effects_, now_);
+  const uint64_t entry_work = state_.work.total() - work_before_entry + effects_.events.size();
+  if (heaviest_.is_exceeded_by(entry_work)) {
+    heaviest_ = HeaviestEntry::of(parsed_, entry_work, forwarding_.is_ours(parsed_.origin()));
+  }
   if (serving() && !was_serving) begin_serving();
 }
 
@@ -431,10 +475,13 @@ void Replica::audit(Zxid zxid) {
 void Replica::tick(Moment now) {
   now_ = now;
   zab_.tick(now);
+  suspected_ms_ = zab_.suspects_since_ms();
+  const int64_t hold_ms = std::max(config_.failover_hold_ms, limits::kFailoverHoldMs);
+  if (suspected_ms_ && now.monotonic_ms() - *suspected_ms_ > hold_ms) zab_.abandon_leader();
   follow_leader();
   if (forwarding_.is_ready()) write_times_.note(state_.applied, now);
   propose_due();
-  etcd_.tick(now, serving() ? std::nullopt : std::optional(leaderless_ms_));
+  etcd_.tick(now, leaderless_since_ms());
   clients_.tick_locally(now);
   if (zab_.membership().is_alone()) return;
   const int64_t leaderless_for_ms = serving() ? 0 : now.monotonic_ms() - leaderless_ms_;
@@ -443,7 +490,7 @@ void Replica::tick(Moment now) {
           !zab_.membership().is_guest(config_.self) && !zab_.bootstrap().is_given_up() &&
           leaderless_for_ms > std::max<int64_t>(kReadOnlyAfterMs, config_.tick_ms),
       now);
-  clients_.tick(now, zab_.contact_us(), serving() ? std::nullopt : std::optional(leaderless_ms_));
+  clients_.tick(now, zab_.contact_us(), leaderless_since_ms());
 }
 
 // Entries that time calls for: expired sessions, containers to be removed, new members.
@@ -451,7 +498,9 @@ void Replica::propose_due() {
   if (!forwarding_.is_ready() || !zab_.may_propose()) return;
   if (!admits(zab_.disk_space(), zab::Need::kReserve)) return;
   due_.clear();
-  tracker_.tick(state_, now_, due_);
+  // Without a quorum this server cannot hear of the clients at other members. The tracker sees the
+  // gap between its ticks, and moves the deadlines.
+  if (zab_.hears_quorum() || MUTANT(ClockRunsWithoutQuorum)) tracker_.tick(state_, now_, due_);
   reaper_.tick(state_, write_times_, now_, due_);
   // One change of members at a time: the first configuration admits data directories, too.
   if (auto first = member_changes_.first()) {

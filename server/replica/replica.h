@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -22,6 +23,8 @@
 #include "server/replica/config.h"
 #include "server/replica/etcd/clients.h"
 #include "server/replica/forwarding.h"
+#include "server/replica/heaviest_entry.h"
+#include "server/replica/leader_moves.h"
 #include "server/replica/member_changes.h"
 #include "server/replica/output.h"
 #include "server/replica/reaper.h"
@@ -39,6 +42,9 @@ namespace topod::replica {
 // A whole tree from another member, stored and checked.
 struct ReceivedSnapshot : zab::Snapshot {
   std::unique_ptr<state::State> state;
+  // Set instead of `state` if two states do not fit into memory. It is called once the old state
+  // has been freed.
+  std::function<state::State()> load = {};
 };
 
 struct ApplyStats {
@@ -76,8 +82,17 @@ class Replica {
   // So much of what was sent on this connection is not with the kernel. `client_drained` must
   // follow.
   void client_unsent(ConnectionId id, size_t bytes);
-  // To be called once per turn: clients' requests that take long go on. True: and in the next one.
-  [[nodiscard]] bool resume_long_requests(Moment now) { return clients_.resume_long_requests(now); }
+  // Call once per turn. Returns true if long requests remain.
+  [[nodiscard]] bool resume_long_requests(Moment now) {
+    applied_work_ = 0;
+    return clients_.resume_long_requests(now);
+  }
+  // Called again and again from inside long work on the state. It must not call the replica's
+  // inputs.
+  void set_progress_listener(std::function<void()> listener) {
+    progress_listener_ = std::move(listener);
+    state_.work.set_listener(progress_listener_);
+  }
   // Everything that was sent on this connection is with the kernel. Needed after `client_unsent`
   // and where `ClientOutput::holds_answers` was set.
   void client_drained(ConnectionId id, Moment now);
@@ -101,10 +116,17 @@ class Replica {
   }
   // What this server's disks have left.
   void set_disk_space(zab::DiskSpace space) { zab_.set_disk_space(space); }
+  void set_memory(const MemoryAllowance& memory) {
+    config_.memory = memory;
+    zab_.set_memory_space(memory.space);
+  }
 
   void peer_connected(LinkId link, ServerId server, const InstanceId& instance, Moment now);
   // False: protocol violation; the caller closes the link.
   [[nodiscard]] bool peer_message(LinkId link, peer::Message& message, Moment now);
+  // Bytes have arrived that make no whole message for the replica.
+  void peer_alive(LinkId link, Moment now);
+  void set_round_trip(LinkId link, int64_t us) { zab_.set_round_trip(link, us); }
   void peer_disconnected(LinkId link, Moment now);
   void history_read(LinkId link, std::vector<zab::HistoryEntry> entries, bool gone, Moment now);
   void snapshot_sent(LinkId link, Zxid zxid, bool ok, Moment now);
@@ -114,6 +136,10 @@ class Replica {
   [[nodiscard]] bool is_installing(LinkId link) const;
   // This server is about to stop: gives up leading, so that another server takes over.
   void hand_over(Moment now);
+  [[nodiscard]] zab::MoveVerdict move_leader(std::optional<ServerId> successor, Moment now) {
+    now_ = now;
+    return zab_.request_leader_move(successor, now);
+  }
 
   // ---- outputs -------------------------------------------------------------------------------
   Output& output();
@@ -134,6 +160,12 @@ class Replica {
   [[nodiscard]] const SessionTracker& tracker() const { return tracker_; }
   [[nodiscard]] const StateComparison& comparison() const { return comparison_; }
   [[nodiscard]] const ApplyStats& stats() const { return stats_; }
+  // Since the last call.
+  [[nodiscard]] HeaviestEntry take_heaviest_entry() {
+    const HeaviestEntry entry = std::exchange(heaviest_, {});
+    const HeaviestEntry txn = etcd_.take_heaviest_txn();
+    return txn.work > entry.work ? txn : entry;
+  }
   // Leading: syncs that wait for a quorum to confirm it.
   [[nodiscard]] size_t pending_syncs() const { return syncs_.pending(); }
   // Entries proposed and not applied yet, and requests not given to a leader.
@@ -147,7 +179,8 @@ class Replica {
   void note_activity(SessionId id);
 
   void follow_leader();
-  void become_ready();
+  [[nodiscard]] std::optional<int64_t> leaderless_since_ms() const;
+  void become_ready_if_due();
   void begin_serving();
   void propose_due();
   void answer_syncs();
@@ -172,14 +205,20 @@ class Replica {
   WriteTimes write_times_;
   Reaper reaper_;
   StateComparison comparison_;
+  LeaderMoves leader_moves_{config_, state_, zab_, output_.audited};
   Clients clients_;
   EtcdClients etcd_;
 
   std::unique_ptr<state::State> received_;  // a snapshot's, until it is installed
-  uint64_t searches_ = 0;                   // as of the last `follow_leader`
-  int64_t leaderless_ms_ = 0;               // since when not serving
+  std::function<state::State()> load_received_;
+  uint64_t searches_ = 0;                // as of the last `follow_leader`
+  std::optional<int64_t> suspected_ms_;  // since when, as of the last tick
+  int64_t leaderless_ms_ = 0;            // since when not serving
   Moment now_;
   ApplyStats stats_;
+  uint64_t applied_work_ = 0;  // in this turn
+  std::function<void()> progress_listener_;
+  HeaviestEntry heaviest_;
 
   entry::Entry parsed_;
   state::Effects effects_;

@@ -25,7 +25,7 @@ SessionTracker::SessionTracker(const ReplicaConfig& config)
       // Who is alone may be joined by others, if it knows how.
       report_ms_(config.members.size() < 2 && config.feature_level < zab::kConfigurationLevel
                      ? 0
-                     : 2 * config.heartbeat_ms()) {}
+                     : 2 * config.report_ms()) {}
 
 void SessionTracker::start(const state::State& state, Moment now) {
   is_active_ = true;

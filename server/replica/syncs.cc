@@ -35,10 +35,18 @@ void Syncs::ask(uint64_t number, std::span<const peer::Touch> askers,
 
 void Syncs::asked_by(ServerId server, uint64_t number, std::vector<SessionId> leases) {
   zab::Leader& leader = *zab_.leading();
-  // An established leader's `committed` covers at least its initial history. Who asks takes the
-  // answer as proof that its session lives, so none comes before an expiry that is under way.
-  asked_.push_back({server, number, leader.ask_confirmation(),
-                    std::max(leader.committed(), last_expiry_), std::move(leases)});
+  // The barrier covers the leader's initial history, and what followers may have committed and
+  // answered before the leader knows of it. The asker takes the answer as proof that its session
+  // lives, so no answer comes before an expiry that is under way.
+  const Zxid barrier = MUTANT(SyncIgnoresOffers) ? leader.committed() : leader.maybe_committed();
+  asked_[server].push_back({number, leader.ask_confirmation(server),
+                            std::max(barrier, last_expiry_), std::move(leases)});
+}
+
+size_t Syncs::pending() const {
+  size_t count = 0;
+  for (const auto& [server, syncs] : asked_) count += syncs.size();
+  return count;
 }
 
 void Syncs::leader_lost() {
@@ -49,17 +57,19 @@ void Syncs::leader_lost() {
 
 void Syncs::answer(const SessionTracker& tracker, Moment now) {
   const zab::Leader* leader = zab_.leading();
-  while (leader != nullptr && !asked_.empty() &&
-         (leader->confirmed(asked_.front().token) || MUTANT(SyncUnconfirmed))) {
-    const Sync sync = asked_.front();
-    asked_.pop_front();
-    if (sync.server == config_.self) {
-      confirmed(sync.number, sync.zxid);
-    } else if (peer::Message* message = zab_.send_to(sync.server)) {
-      peer::SyncReply& reply = *message->mutable_sync_reply();
-      reply.set_number(sync.number);
-      reply.set_zxid(sync.zxid.value());
-      for (const SessionId lease : sync.leases) reply.add_left_ms(tracker.left_ms(lease, now));
+  if (leader == nullptr) return;
+  for (auto& [server, syncs] : asked_) {
+    for (; !syncs.empty(); syncs.pop_front()) {
+      const Sync& sync = syncs.front();
+      if (!leader->confirmed(sync.token, server) && !MUTANT(SyncUnconfirmed)) break;
+      if (server == config_.self) {
+        confirmed(sync.number, sync.zxid);
+      } else if (peer::Message* message = zab_.send_to(server)) {
+        peer::SyncReply& reply = *message->mutable_sync_reply();
+        reply.set_number(sync.number);
+        reply.set_zxid(sync.zxid.value());
+        for (const SessionId lease : sync.leases) reply.add_left_ms(tracker.left_ms(lease, now));
+      }
     }
   }
 }

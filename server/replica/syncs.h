@@ -45,11 +45,10 @@ class Syncs {
   // The number of a sync of this server that can be answered.
   [[nodiscard]] std::optional<uint64_t> take_ready(Zxid applied);
   // Leading: those that wait for a quorum.
-  [[nodiscard]] size_t pending() const { return asked_.size(); }
+  [[nodiscard]] size_t pending() const;
 
  private:
   struct Sync {
-    ServerId server;  // this one, or a follower
     uint64_t number = 0;
     int64_t token = 0;
     Zxid zxid;
@@ -58,9 +57,9 @@ class Syncs {
 
   const ReplicaConfig& config_;
   zab::Zab& zab_;
-  Zxid last_expiry_;                     // proposed in this epoch
-  std::deque<Sync> asked_;               // leading
-  std::multimap<Zxid, uint64_t> ready_;  // confirmed, to be applied up to here
+  Zxid last_expiry_;                            // proposed in this epoch
+  std::map<ServerId, std::deque<Sync>> asked_;  // leading: by this server and its followers
+  std::multimap<Zxid, uint64_t> ready_;         // confirmed, to be applied up to here
 };
 
 }  // namespace topod::replica

@@ -18,11 +18,23 @@ struct BroadcastStats {
   Histogram proposal_us;  // from the proposal until a quorum has it on disk
 };
 
+// Periods in which this server could get nothing committed. Times are monotonic.
+struct OutageStats {
+  uint64_t count = 0;
+  int64_t total_ms = 0;
+  int64_t last_began_ms = 0;
+  int64_t last_ms = 0;
+};
+
 struct ElectionStats {
   uint64_t count = 0;  // times that this server began to lead or to follow
   // How long it was without a leader that takes requests, each time that it found one.
   Histogram durations_us;
   int64_t last_us = 0;
+  uint64_t suspicions = 0;  // of a silent leader
+  uint64_t evictions = 0;   // this server left a silent leader, or stepped down without a quorum
+  uint64_t transfers = 0;   // this server stepped down in favour of a successor
+  OutageStats outages;      // those that are over
 };
 
 // Measures how long proposals take until they are committed.

@@ -49,9 +49,16 @@ struct Config {
   int64_t init_limit_ms = limits::kInitLimitTicks * limits::kTickTimeMs;
   int64_t sync_limit_ms = limits::kSyncLimitTicks * limits::kTickTimeMs;
   int32_t tick_ms = limits::kTickTimeMs;
+  size_t history_window_bytes = limits::kHistoryWindowBytes;
 
-  // Between the heartbeats of a leader.
-  [[nodiscard]] int64_t heartbeat_ms() const {
+  // Between the heartbeats of this server when it leads.
+  [[nodiscard]] int64_t heartbeat_ms() const { return std::min<int64_t>(report_ms(), 100); }
+  // A little early, so that a tick that is due at the same time does not miss it.
+  [[nodiscard]] int64_t next_heartbeat_ms(int64_t last_ms) const {
+    return last_ms + heartbeat_ms() * 9 / 10;
+  }
+  // Between the heartbeats of a leader of any version. The margin of sessions rests on it.
+  [[nodiscard]] int64_t report_ms() const {
     return std::clamp<int64_t>(tick_ms / 4, limits::kHeartbeatMinMs, limits::kHeartbeatMaxMs);
   }
 };

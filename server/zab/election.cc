@@ -1,6 +1,7 @@
 #include "server/zab/election.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "proto/base/mutants.h"
@@ -21,6 +22,19 @@ void Election::look(const Credentials& mine, Part part, int64_t now_ms) {
   choose(now_ms);
 }
 
+void Election::prefer(ServerId successor, int64_t now_ms) {
+  if (MUTANT(SuccessorIgnored)) return;
+  successor_ = successor;
+  preferred_ms_ = now_ms;
+  if (looking_) choose(now_ms);
+}
+
+void Election::set_distance(uint32_t distance, int64_t now_ms) {
+  if (!looking_ || std::exchange(mine_.distance, distance) == distance) return;
+  status_changed_ = true;
+  choose(now_ms);
+}
+
 void Election::think_anew(int64_t now_ms) {
   doubts_.clear();
   voted_ms_ = now_ms;
@@ -35,7 +49,8 @@ void Election::on_notification(ServerId id, const InstanceId& instance,
   peer.vote.reset();
   if (notification.has_vote()) peer.vote = ServerId(notification.vote());
   peer.credentials = {Epoch(notification.current_epoch()), Zxid(notification.last_zxid()),
-                      !notification.no_space(), id};
+                      !notification.no_space(), notification.distance(), id};
+  peer.states_distance = notification.heartbeat_ms() != 0;
   peer.eligible = notification.eligible();
   peer.instance = instance;
   if (!looking_) return;
@@ -88,8 +103,24 @@ bool Election::is_behind(const Credentials& other) const {
          std::pair(mine_.current_epoch, mine_.last_zxid);
 }
 
-void Election::choose(int64_t now_ms) {
-  if (part_ == Part::kNone) return;
+// The successor may not have heard of the election yet, so it needs no notification of this round.
+bool Election::may_succeed(int64_t now_ms) const {
+  if (!successor_ || now_ms - preferred_ms_ > limits::kElectionPatienceMs) return false;
+  if (successor_ == self_) return is_eligible();
+  const auto peer = peers_.find(*successor_);
+  if (peer == peers_.end()) return false;
+  return peer->second.round != round_ ||
+         (peer->second.eligible && !is_behind(peer->second.credentials));
+}
+
+std::optional<ServerId> Election::best_candidate(int64_t now_ms) const {
+  // All voters must rank alike, and earlier versions know no distance.
+  const bool uses_distance =
+      std::ranges::all_of(peers_, [](const auto& one) { return one.second.states_distance; });
+  const auto rank_of = [&](const Credentials& one) {
+    return std::tuple(MUTANT(ElectionIgnoresEpoch) ? Epoch() : one.current_epoch, one.last_zxid,
+                      one.has_space, uses_distance ? -int64_t{one.distance} : 0, one.id);
+  };
   std::optional<Credentials> best;
   if (is_eligible()) best = mine_;
   for (const auto& [id, peer] : peers_) {
@@ -97,13 +128,14 @@ void Election::choose(int64_t now_ms) {
     const bool stands = peer.round == round_ || peer.leads;
     if (!stands || !peer.eligible || is_passed_over(id, now_ms)) continue;
     if (is_behind(peer.credentials)) continue;
-    const bool is_better = MUTANT(ElectionIgnoresEpoch)
-                               ? !best || std::pair(peer.credentials.last_zxid, id) >
-                                              std::pair(best->last_zxid, best->id)
-                               : !best || peer.credentials > *best;
-    if (is_better) best = peer.credentials;
+    if (!best || rank_of(peer.credentials) > rank_of(*best)) best = peer.credentials;
   }
-  const auto vote = best ? std::optional(best->id) : std::nullopt;
+  return best ? std::optional(best->id) : std::nullopt;
+}
+
+void Election::choose(int64_t now_ms) {
+  if (part_ == Part::kNone) return;
+  const auto vote = may_succeed(now_ms) ? successor_ : best_candidate(now_ms);
   if (vote == vote_) return;
   vote_ = vote;
   voted_ms_ = now_ms;

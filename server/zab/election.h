@@ -1,5 +1,6 @@
 // Phase 0: who should lead. Fast leader election: each server votes for the best that it can see,
-// by (current epoch, last zxid, space on disk, server id); the one with a quorum of votes leads.
+// by (current epoch, last zxid, space on disk, distance to a quorum, server id); the one with a
+// quorum of votes leads.
 //
 // Only liveness depends on this: discovery establishes a leader only if no member of a quorum has a
 // better history. So two simple rules suffice. A server votes only for itself and for servers that
@@ -23,8 +24,8 @@ struct Credentials {
   Epoch current_epoch;
   Zxid last_zxid;
   bool has_space = true;  // for its log: decides between equal histories
+  uint32_t distance = 0;  // as in peer::Notification
   ServerId id;
-  auto operator<=>(const Credentials&) const = default;
 };
 
 class Election {
@@ -39,7 +40,14 @@ class Election {
   enum class Part { kNone, kGuest, kVoter, kCandidate };
   // Begins a round.
   void look(const Credentials& mine, Part part, int64_t now_ms);
-  void stop() { looking_ = false; }
+  void stop() {
+    looking_ = false;
+    successor_.reset();
+  }
+  // The last leader has named its successor, which gets this server's vote for a while.
+  void prefer(ServerId successor, int64_t now_ms);
+  void set_distance(uint32_t distance, int64_t now_ms);
+  [[nodiscard]] uint32_t distance() const { return mine_.distance; }
   [[nodiscard]] bool is_eligible() const { return part_ == Part::kCandidate; }
   [[nodiscard]] bool has_space() const { return mine_.has_space; }
 
@@ -64,6 +72,7 @@ class Election {
     InstanceId instance{};
     bool eligible = false;
     bool leads = false;
+    bool states_distance = false;
   };
 
   // A candidate that this server voted for and that did not become leader is passed over for a
@@ -74,6 +83,8 @@ class Election {
   };
 
   void choose(int64_t now_ms);
+  [[nodiscard]] bool may_succeed(int64_t now_ms) const;
+  [[nodiscard]] std::optional<ServerId> best_candidate(int64_t now_ms) const;
   void think_anew(int64_t now_ms);
   [[nodiscard]] bool is_passed_over(ServerId server, int64_t now_ms) const;
   [[nodiscard]] bool is_behind(const Credentials& other) const;
@@ -89,6 +100,8 @@ class Election {
   bool status_changed_ = false;
   uint64_t round_ = 0;
   std::optional<ServerId> vote_;
+  std::optional<ServerId> successor_;
+  int64_t preferred_ms_ = 0;
   int64_t began_ms_ = 0;
   int64_t voted_ms_ = 0;
   std::map<ServerId, Doubt> doubts_;

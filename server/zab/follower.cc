@@ -24,8 +24,7 @@ Follower::Follower(const Parts& parts, ServerId leader, LinkId link, bool wants_
   }
 }
 
-bool Follower::message(peer::Message& message, Moment now) {
-  last_contact_ms_ = now.monotonic_ms();
+bool Follower::message(peer::Message& message) {
   switch (message.kind_case()) {
     case peer::Message::kNewEpoch: return new_epoch(message.new_epoch());
     case peer::Message::kTruncate: return truncate(message.truncate());
@@ -38,6 +37,7 @@ bool Follower::message(peer::Message& message, Moment now) {
     case peer::Message::kUpToDate: return up_to_date(message.up_to_date());
     case peer::Message::kCommit:
       hear_committed(Zxid(message.commit().zxid()));
+      offered_ = std::max(offered_, Zxid(message.commit().offered()));
       return matched_ || MUTANT(CommitBeforeMatch);
     case peer::Message::kHeartbeat: heartbeat(message.heartbeat()); return true;
     default: return false;
@@ -191,7 +191,7 @@ void Follower::tick(Moment now) {
   }
 }
 
-void Follower::acknowledge() {
+void Follower::acknowledge(bool holds_back) {
   if (!failed_.empty()) return;
   const Journal& journal = parts_.journal;
   if (phase_ == Phase::kEpochPending &&
@@ -219,10 +219,11 @@ void Follower::acknowledge() {
     ack.set_epoch(epoch_.value());
     ack.set_zxid(durable.value());
     acked_ = durable;
-  } else if (durable > acked_ && phase_ != Phase::kNewLeaderPending) {
+  } else if (durable > acked_ && phase_ != Phase::kNewLeaderPending && !holds_back) {
     send_to_leader().mutable_ack()->set_zxid(durable.value());
     acked_ = durable;
   }
+  if (phase_ == Phase::kUpToDate) hear_committed(std::min(offered_, acked_));
 }
 
 peer::HeartbeatReply* Follower::heartbeat_reply(Moment now) {

@@ -49,8 +49,12 @@ class Follower {
   // When this server sent the last reply that the leader has confirmed, by its own clock.
   [[nodiscard]] int64_t contact_us() const { return contact_us_; }
 
+  // When the leader last sent anything, not counting the time in which this server stood still.
+  [[nodiscard]] int64_t last_contact_ms() const { return last_contact_ms_; }
+  void set_last_contact(int64_t ms) { last_contact_ms_ = ms; }
+
   // False: protocol violation; the caller closes the link.
-  bool message(peer::Message& message, Moment now);
+  bool message(peer::Message& message);
   // False: protocol violation; the caller closes the link.
   bool snapshot_received(Snapshot snapshot);
   // A received tree whose installation is on disk: it must become the state now.
@@ -59,8 +63,8 @@ class Follower {
   [[nodiscard]] bool is_installing() const { return installing_; }
 
   void tick(Moment now);
-  // Tells the leader what has become durable here.
-  void acknowledge();
+  // Tells the leader what has become durable here. `holds_back`: new proposals have to wait.
+  void acknowledge(bool holds_back);
   // The reply to the leader's last heartbeat, to be completed and to be the last message of the
   // turn; null: none is due.
   [[nodiscard]] peer::HeartbeatReply* heartbeat_reply(Moment now);
@@ -90,6 +94,7 @@ class Follower {
   uint64_t epoch_record_ = 0;
   uint64_t new_leader_record_ = 0;
   Zxid committed_;
+  Zxid offered_;  // committed as far as it is on this server's disk
   Zxid barrier_;
   Zxid acked_;
   bool matched_ = false;  // this log is a prefix of the leader's

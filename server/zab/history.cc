@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "proto/base/check.h"
-#include "proto/limits.h"
 
 namespace topod::zab {
 
@@ -84,7 +83,7 @@ void History::note_end(Zxid zxid) {
 }
 
 void History::trim() {
-  const size_t limit = keeps_window_ ? limits::kHistoryWindowBytes : 0;
+  const size_t limit = keeps_window_ ? window_bytes_ : 0;
   while (applied_ > 0 && (limit == 0 || applied_bytes_ > limit)) {
     applied_bytes_ -= proposals_.front().bytes.size();
     window_begin_ = proposals_.front().zxid;

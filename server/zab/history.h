@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "proto/ids.h"
+#include "proto/limits.h"
 
 namespace topod::zab {
 
@@ -44,6 +45,7 @@ class History {
   void start(std::vector<EpochEnd> ends, Zxid applied, Zxid begin);
   // Whether to keep recent applied transactions for peers.
   void keep_window(bool keep) { keeps_window_ = keep; }
+  void set_window_bytes(size_t bytes) { window_bytes_ = bytes; }
   // Drops everything: a tree at this zxid replaces it.
   // This and `truncate` must not drop what was appended in the same turn: its log record still
   // refers to the bytes. Only a follower calls them, in phase kSyncing before it appends anything,
@@ -61,6 +63,10 @@ class History {
   void applied_next();
 
   [[nodiscard]] size_t unapplied() const { return proposals_.size() - applied_; }
+  // Approximate. The bytes of entries that are not applied yet are left out.
+  [[nodiscard]] size_t memory_bytes() const {
+    return applied_bytes_ + proposals_.size() * (sizeof(Proposal) + 2 * sizeof(void*));
+  }
   [[nodiscard]] Zxid last_zxid() const { return last_; }
   [[nodiscard]] Zxid durable_zxid() const {
     return durable_ == 0 ? window_begin_ : proposals_[durable_ - 1].zxid;
@@ -94,6 +100,7 @@ class History {
   size_t applied_ = 0;  // of `proposals_`, from the front
   size_t durable_ = 0;
   size_t applied_bytes_ = 0;
+  size_t window_bytes_ = limits::kHistoryWindowBytes;
   Zxid window_begin_;
   Zxid log_begin_;
   Zxid last_;

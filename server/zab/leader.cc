@@ -29,7 +29,8 @@ Leader::Leader(const Parts& parts, Zxid committed, Epoch accepted, Moment now)
       committed_(std::max(committed, parts.history.applied_zxid())),
       known_accepted_(accepted),
       began_ms_(now.monotonic_ms()),
-      reconfiguration_(parts, learners_, committed_, now.monotonic_ms()) {
+      reconfiguration_(parts, learners_, committed_, now.monotonic_ms()),
+      had_quorum_ms_(now.monotonic_ms()) {
   CHECK(parts_.membership.may_lead());
 }
 
@@ -292,19 +293,19 @@ void Leader::commit() {
   committed_ = best;
 }
 
-void Leader::advance() {
+void Leader::advance(bool holds_back) {
   if (!failed_.empty()) return;
   look_at_learners();
   if (phase_ == Phase::kGathering) choose_epoch();
   if (phase_ == Phase::kPromising) begin_synchronising();
   if (phase_ == Phase::kSynchronising) establish();
-  if (phase_ == Phase::kEstablished) commit();
+  if (phase_ == Phase::kEstablished && !holds_back) commit();
 }
 
 // ---- staying leader -------------------------------------------------------------------------
 
 void Leader::heartbeat(Moment now) {
-  next_heartbeat_ms_ = now.monotonic_ms() + parts_.config.heartbeat_ms();
+  next_heartbeat_ms_ = parts_.config.next_heartbeat_ms(now.monotonic_ms());
   confirm_ = false;
   ++token_;
   tokens_sent_.emplace_back(token_, now.monotonic_ms());
@@ -319,26 +320,67 @@ void Leader::heartbeat_reply(ServerId server, const peer::HeartbeatReply& reply,
   const auto found = learners_.find(server);
   if (found == learners_.end()) return;
   Learner& learner = found->second;
-  learner.last_contact_ms = now.monotonic_ms();
   learner.echo_us = reply.sent_us();
-  learner.is_in_sync =
+  // Heartbeats are closer together than a slow disk may need to stay in sync.
+  const bool keeps_up =
       learner.phase == Learner::Phase::kUpToDate && learner.acked >= learner.expected;
-  learner.expected = committed_;
+  if (keeps_up || now.monotonic_ms() - learner.checked_ms >= parts_.config.report_ms()) {
+    learner.is_in_sync = keeps_up;
+    learner.expected = committed_;
+    learner.checked_ms = now.monotonic_ms();
+  }
   // It confirms this leader only if it has not accepted a later epoch.
   if (Epoch(reply.epoch()) == epoch_ && reply.echo_token() <= token_) {
     learner.confirmed_token = std::max(learner.confirmed_token, reply.echo_token());
   }
 }
 
-int64_t Leader::ask_confirmation() {
-  confirm_ = true;
+void Leader::peer_alive(ServerId server, int64_t now_ms) {
+  const auto found = learners_.find(server);
+  if (found != learners_.end()) found->second.last_contact_ms = now_ms;
+}
+
+void Leader::forgive(int64_t stalled_ms, int64_t now_ms) {
+  had_quorum_ms_ = std::min(had_quorum_ms_ + stalled_ms, now_ms);
+  for (auto& [server, learner] : learners_) {
+    learner.last_contact_ms = std::min(learner.last_contact_ms + stalled_ms, now_ms);
+  }
+}
+
+int64_t Leader::ask_confirmation(std::optional<ServerId> asker) {
+  // With three voters, the asker and this server are a quorum already.
+  confirm_ = confirm_ || !asker || !confirmed(token_ + 1, asker);
   return token_ + 1;
 }
 
-bool Leader::confirmed(int64_t token) const {
+bool Leader::confirmed(int64_t token, std::optional<ServerId> asker) const {
+  if (asker && asker != parts_.config.self && MUTANT(SyncAskerSuffices)) return true;
   return established() && quorum(true, [&](const Learner& learner) {
-           return learner.phase >= Learner::Phase::kActive && learner.confirmed_token >= token;
+           return learner.phase >= Learner::Phase::kActive &&
+                  (learner.confirmed_token >= token || learner.server == asker);
          });
+}
+
+bool Leader::has_heard_quorum_since(int64_t since_ms) const {
+  return quorum(true, [&](const Learner& learner) { return learner.last_contact_ms >= since_ms; });
+}
+
+bool Leader::check_quorum(int64_t timeout_ms, int64_t now_ms) {
+  // Earlier versions are silent while they apply a long entry, so they get all of syncLimit.
+  const auto is_heard = [&](const Learner& learner) {
+    return now_ms - learner.last_contact_ms <= timeout_ms ||
+           !parts_.peers.at(learner.server).detects_failures();
+  };
+  if (!established() || quorum(true, is_heard)) had_quorum_ms_ = now_ms;
+  if (now_ms - had_quorum_ms_ <= timeout_ms || !failed_.empty() || MUTANT(DeafLeaderStays)) {
+    return false;
+  }
+  // If they still hear this server, they must not wait for it or vote for it.
+  for (const auto& [server, learner] : learners_) {
+    if (!is_heard(learner)) parts_.output.peers_closed.push_back({learner.link, "it is silent"});
+  }
+  failed_ = "no quorum responds";
+  return true;
 }
 
 void Leader::note_contact() {

@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -50,6 +51,9 @@ class Leader {
   [[nodiscard]] const std::string& failed() const { return failed_; }
   [[nodiscard]] Epoch epoch() const { return epoch_; }
   [[nodiscard]] Zxid committed() const { return committed_; }
+  // No server has applied more than this. It exceeds `committed` where a follower has been offered
+  // to commit by its own fsync.
+  [[nodiscard]] Zxid maybe_committed() const { return std::max(committed_, offered_); }
   [[nodiscard]] const Learners& learners() const { return learners_; }
   [[nodiscard]] int64_t began_ms() const { return began_ms_; }
   struct ProposalBytes {
@@ -66,6 +70,9 @@ class Leader {
   bool ack_new_leader(ServerId server, const peer::AckNewLeader& ack);
   bool ack(ServerId server, Zxid zxid);
   void heartbeat_reply(ServerId server, const peer::HeartbeatReply& reply, Moment now);
+  void peer_alive(ServerId server, int64_t now_ms);
+  // This server has stood still for so long, which is no silence of the learners.
+  void forgive(int64_t stalled_ms, int64_t now_ms);
   void peer_gone(ServerId server);
   void history_read(ServerId server, std::vector<HistoryEntry>& entries, bool gone);
   void snapshot_sent(ServerId server, Zxid zxid, bool ok);
@@ -79,8 +86,13 @@ class Leader {
 
   // Sends a heartbeat at the end of this turn and returns its token. Once a quorum has answered
   // it or a later one (`confirmed`), this server was still the leader after this call.
-  int64_t ask_confirmation();
-  [[nodiscard]] bool confirmed(int64_t token) const;
+  // The sync request of a learner, `asker`, is itself that learner's confirmation.
+  int64_t ask_confirmation(std::optional<ServerId> asker = {});
+  [[nodiscard]] bool confirmed(int64_t token, std::optional<ServerId> asker = {}) const;
+  [[nodiscard]] bool has_heard_quorum_since(int64_t since_ms) const;
+  // Steps down if it has heard no quorum for twice this time, and then returns true. That is later
+  // than its followers would leave, because only they can elect another leader.
+  [[nodiscard]] bool check_quorum(int64_t timeout_ms, int64_t now_ms);
   // When the last heartbeat that a quorum has answered was sent, as of the last tick; 0: none.
   [[nodiscard]] int64_t contact_ms() const { return contact_ms_; }
   // Heartbeats that no quorum had answered at the last tick.
@@ -92,9 +104,9 @@ class Leader {
   [[nodiscard]] bool lacks_disk_space(const Peers& peers, bool has_space, Moment now) const;
 
   // The end of a turn. `advance`: what has become durable, promised and acknowledged takes effect.
-  // `send`: sends what is due.
-  void advance();
-  void send(Moment now);
+  // `send`: sends what is due. `holds_back`: nothing more is committed for now.
+  void advance(bool holds_back);
+  void send(bool holds_back, Moment now);
 
  private:
   void choose_epoch();
@@ -114,6 +126,7 @@ class Leader {
   bool stream(Learner& learner);
   void send_proposals(Learner& learner, size_t from);
   void send_commits();
+  void offer_commit(Learner& learner);
   void heartbeat(Moment now);
   void note_contact();
   peer::Message& send_to(LinkId link) { return parts_.output.send_to(link); }
@@ -140,6 +153,7 @@ class Leader {
   uint64_t epoch_record_ = 0;
   uint64_t current_epoch_record_ = 0;
   Zxid committed_;
+  Zxid offered_;
   Epoch known_accepted_;
   Zxid initial_end_;
   int64_t counter_ = 0;  // of the last zxid proposed in this epoch
@@ -150,6 +164,7 @@ class Leader {
   int64_t token_ = 0;
   std::deque<std::pair<int64_t, int64_t>> tokens_sent_;  // not confirmed yet; with their times
   int64_t contact_ms_ = 0;
+  int64_t had_quorum_ms_ = 0;  // the last `check_quorum` that found one
   bool confirm_ = false;
   int64_t next_heartbeat_ms_ = 0;
 };

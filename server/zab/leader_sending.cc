@@ -26,7 +26,7 @@ bool Leader::window_is_full(const Learner& learner) const {
   return !learner.buffers && learner.unacked_bytes >= limits::kPeerWindowBytes;
 }
 
-void Leader::send(Moment now) {
+void Leader::send(bool holds_back, Moment now) {
   if (!failed_.empty()) return;
   for (auto& [server, learner] : learners_) {
     if (learner.phase < Learner::Phase::kSyncing || learner.snapshotting) continue;
@@ -42,6 +42,9 @@ void Leader::send(Moment now) {
     if (established()) bring_up_to_date(learner);
   }
   send_commits();
+  for (auto& [server, learner] : learners_) {
+    if (!holds_back) offer_commit(learner);
+  }
   if (confirm_ || now.monotonic_ms() >= next_heartbeat_ms_) heartbeat(now);
 }
 
@@ -140,6 +143,34 @@ void Leader::snapshot_sent(ServerId server, Zxid zxid, bool ok) {
   found->second.snapshotting = false;
   found->second.buffers = true;
   found->second.cursor = zxid;
+}
+
+// Tells a distant follower how far its own fsync completes a quorum, which saves it the round trip
+// for the commit. A quorum then has those entries on disk in this epoch, before any later promise.
+void Leader::offer_commit(Learner& learner) {
+  // On a fast network the message costs more than it saves.
+  constexpr int64_t kDistantUs = 2'000;
+  if (learner.phase != Learner::Phase::kUpToDate || !learner.votes) return;
+  const Zxid known = std::max(committed_, learner.offered);
+  if (learner.cursor <= known || !parts_.membership.is_settled()) return;
+  const Peer& peer = parts_.peers.at(learner.server);
+  if (peer.round_trip_us <= kDistantUs || !peer.detects_failures()) return;
+  const Zxid mine =
+      MUTANT(OfferBeforeFlush) ? parts_.history.last_zxid() : parts_.history.durable_zxid();
+  Zxid best = known;
+  const auto consider = [&](Zxid candidate) {
+    const Zxid zxid = std::min(candidate, learner.cursor);
+    const auto has_it = [&](const Learner& one) {
+      return &one == &learner || (one.phase >= Learner::Phase::kActive && one.acked >= zxid);
+    };
+    if (zxid > best && quorum(mine >= zxid, has_it)) best = zxid;
+  };
+  consider(mine);
+  for (const auto& [server, other] : learners_) consider(other.acked);
+  if (best == known) return;
+  learner.offered = best;
+  offered_ = std::max(offered_, best);
+  send_to(learner.link).mutable_commit()->set_offered(best.value());
 }
 
 void Leader::send_commits() {

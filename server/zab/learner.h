@@ -48,6 +48,7 @@ struct Learner {
   Zxid catch_up_to;      // up to date once it has acknowledged this
   Zxid barrier;          // last zxid appended when its link was accepted
   Zxid sent_commit;      // the last commit that it was told of
+  Zxid offered;          // it may commit up to here by its own fsync
   Zxid read_through;     // up to here the log is read for it
   bool reading = false;  // history is being read from the log for it
   bool snapshotting = false;
@@ -70,12 +71,13 @@ struct Learner {
   };
   Progress progress;
   int64_t progress_ms = 0;      // when it last changed
-  int64_t last_contact_ms = 0;  // when it last replied
+  int64_t last_contact_ms = 0;  // when it last sent anything but its status
   int64_t echo_us = 0;          // `sent_us` of its last reply, by its own clock
   int64_t confirmed_token = 0;  // of the last heartbeat that it has answered
-  // It keeps up: by its last reply it had on its disk what was committed at the one before.
+  // It keeps up: at the last check it had on its disk what was committed at the one before.
   bool is_in_sync = false;
-  Zxid expected;  // by the next reply
+  Zxid expected;  // at the next check
+  int64_t checked_ms = 0;
 
   // Synchronisation may take long as long as it makes progress. True: it takes a snapshot, which
   // has a time limit of its own, and then reads what it was sent, the longer the more there is.

@@ -7,6 +7,7 @@
 #include "server/zab/journal.h"
 #include "server/zab/membership.h"
 #include "server/zab/output.h"
+#include "server/zab/peers.h"
 
 namespace topod::zab {
 
@@ -15,6 +16,7 @@ struct Parts {
   Membership& membership;
   Journal& journal;
   History& history;
+  const Peers& peers;
   Output& output;
   BroadcastStats& stats;
 };

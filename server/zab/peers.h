@@ -16,9 +16,14 @@ struct Peer {
   InstanceId instance{};
   Zxid applied;  // up to here, as it said with its view of the ensemble: so it is committed
   peer::Notification notification;
+  int64_t notified_ms = 0;    // when that arrived
+  int64_t round_trip_us = 0;  // 0: unknown
   // Of an ensemble that this server's has succeeded. Nothing of it is heard; but the link stays
   // until it has read that, and closes it.
   bool is_given_up = false;
+
+  // False for earlier versions, which rely on syncLimit alone.
+  [[nodiscard]] bool detects_failures() const { return notification.heartbeat_ms() != 0; }
 };
 
 using Peers = std::map<ServerId, Peer>;

@@ -20,7 +20,9 @@ Zab::Zab(const Config& config, Output& output)
       journal_(output),
       membership_(config, journal_),
       bootstrap_(config, journal_, membership_),
-      election_(config.self, config.instance, membership_.in_force()) {}
+      election_(config.self, config.instance, membership_.in_force()) {
+  history_.set_window_bytes(config.history_window_bytes);
+}
 
 // ---- start -----------------------------------------------------------------------------------
 
@@ -68,7 +70,9 @@ void Zab::durable(uint64_t record_number, Moment now) {
   journal_.durable(record_number);
   history_.durable(record_number);
   bootstrap_.durable(record_number);
+  const bool was_slow = flushes_.is_slow();
   flushes_.durable(journal_.all_durable(), now.monotonic_ms());
+  status_changed_ |= was_slow != flushes_.is_slow();
 }
 
 void Zab::note_committed() {
@@ -100,6 +104,8 @@ void Zab::set_applied_membership(AppliedMembership applied_membership) {
   bootstrap_.on_membership_applied(
       membership_.set_applied_membership(std::move(applied_membership)));
   if (!membership_.is_alone()) history_.keep_window(true);
+  // A follower that has just become a voter must report that it can take the leadership over.
+  status_changed_ = true;
   // At once: until the log says it, a restart also asks those whom a change has replaced.
   log_watermark_ = true;
   membership_.confirmed(journal_.next_number());
@@ -125,8 +131,9 @@ void Zab::state_replaced(AppliedMembership applied_membership) {
 
 void Zab::send() {
   if (leader_) {
-    leader_->advance();
-    leader_->send(now_);
+    leader_->advance(holds_back_);
+    leader_->send(holds_back_, now_);
+    if (transfer_) finish_transfer();
   }
   if (output_.append.empty() && !log_watermark_) return;
   // A restart replays up to the logged watermark. Alone, the whole log is committed.
@@ -168,9 +175,35 @@ void Zab::look_at_disks() {
     status_changed_ |= lacks != quorum_lacks_space_;
   } else if (follower_ && follower_->up_to_date()) {
     const auto peer = peers_.find(follower_->leader());
-    lacks = peer != peers_.end() && peer->second.notification.quorum_lacks_space();
+    lacks = peer != peers_.end() && peer->second.notification.quorum_lacks_space() &&
+            !peer->second.notification.lacks_only_memory();
   }
   quorum_lacks_space_ = lacks;
+}
+
+// ---- memory ------------------------------------------------------------------------------------
+
+void Zab::set_memory_space(MemorySpace space) {
+  status_changed_ |= space != memory_space_;
+  memory_space_ = space;
+}
+
+// The leader takes the worst state that a linked voter reports, and its followers take the
+// leader's.
+void Zab::look_at_memory() {
+  uint32_t worst = 0;
+  for (const auto& [server, peer] : peers_) {
+    const peer::Notification& told = peer.notification;
+    if (told.memory_space() <= worst) continue;
+    const bool counts =
+        leader_ ? told.role() != peer::Notification::LEADING && membership_.is_voter(server)
+                : follower_ && follower_->leader() == server;
+    if (counts) worst = told.memory_space();
+  }
+  const auto space =
+      static_cast<MemorySpace>(std::min(worst, static_cast<uint32_t>(MemorySpace::kNone)));
+  status_changed_ |= leader_ && space != voters_memory_space_;
+  voters_memory_space_ = space;
 }
 
 }  // namespace topod::zab

@@ -23,12 +23,14 @@
 #include "server/zab/config.h"
 #include "server/zab/disk_space.h"
 #include "server/zab/election.h"
+#include "server/zab/failure_detector.h"
 #include "server/zab/flush_stall_detector.h"
 #include "server/zab/follower.h"
 #include "server/zab/history.h"
 #include "server/zab/journal.h"
 #include "server/zab/leader.h"
 #include "server/zab/membership.h"
+#include "server/zab/memory_space.h"
 #include "server/zab/output.h"
 #include "server/zab/parts.h"
 #include "server/zab/peers.h"
@@ -36,6 +38,14 @@
 namespace topod::zab {
 
 enum class Role { kLooking, kFollowing, kLeading };
+
+// Whether a request for a leader transfer is being tried.
+enum class MoveVerdict : uint8_t {
+  kAccepted,
+  kNoLeader,
+  kOldLeader,    // the leader is an earlier version
+  kNoSuccessor,  // the named server does not vote, or there is no other voter
+};
 
 class Zab {
  public:
@@ -53,16 +63,26 @@ class Zab {
   void tick(Moment now);
   // What this server's disks have left.
   void set_disk_space(DiskSpace space);
+  // What this server's memory has left.
+  void set_memory_space(MemorySpace space);
   void peer_connected(LinkId link, ServerId server, const InstanceId& instance, Moment now);
   // False: protocol violation; the caller closes the link.
   [[nodiscard]] bool peer_message(ServerId server, peer::Message& message, Moment now);
+  // Something other than its status has arrived from the peer, perhaps only part of a message.
+  void peer_alive(ServerId server, Moment now);
+  void set_round_trip(LinkId link, int64_t round_trip_us);
   void peer_disconnected(ServerId server, Moment now);
   void history_read(LinkId link, std::vector<HistoryEntry> entries, bool gone, Moment now);
   void snapshot_sent(LinkId link, Zxid zxid, bool ok, Moment now);
   // False: it is no longer wanted.
   [[nodiscard]] bool snapshot_received(LinkId link, Snapshot snapshot, Moment now);
-  // This server is about to stop: gives up leading, so that another server takes over.
+  // This server is about to stop: it transfers its leadership and is no candidate any more.
   void hand_over(Moment now);
+  // Asks the leader, perhaps this server, to step down in favour of this voter or else the nearest
+  // one. The leader gives up after a second if the successor cannot take over.
+  [[nodiscard]] MoveVerdict request_leader_move(std::optional<ServerId> successor, Moment now);
+  // The leader has been suspected for so long that this server's clients had better go elsewhere.
+  void abandon_leader();
   // The state differs from that of the majority. The log is still good for voting, but the state
   // must not be served, not even after a restart: this server waits for a snapshot.
   void set_diverged(std::string why, Moment now);
@@ -74,6 +94,9 @@ class Zab {
   // The next entry that is committed and on this server's disk; null: none. `applied` follows.
   [[nodiscard]] const Proposal* next_committed() const;
   void applied(uint64_t digest);
+  // Committed entries were left for the next turn, so one must follow. Until they are applied,
+  // nothing more is acknowledged or committed, which bounds their number.
+  [[nodiscard]] bool has_backlog() const { return holds_back_ || next_committed() != nullptr; }
   // The last entry has changed more of this than `applied` tells.
   void set_applied_membership(AppliedMembership applied_membership);
   // Appends entries that the members' state calls for: admissions, a higher feature level.
@@ -112,10 +135,21 @@ class Zab {
   // When a leader with a quorum (perhaps this server) last heard from this server.
   [[nodiscard]] int64_t contact_us() const { return contact_us_; }
 
+  [[nodiscard]] std::optional<int64_t> suspects_since_ms() const {
+    return detector_.suspects_since_ms();
+  }
+  // Since then this server could get nothing committed.
+  [[nodiscard]] std::optional<int64_t> outage_since_ms() const { return outage_since_ms_; }
+  // This server leads, and has heard from a quorum just now.
+  [[nodiscard]] bool hears_quorum() const;
+  // The others have a leader and a quorum without this server, or could not have one anyway.
+  [[nodiscard]] bool may_stop() const;
+
   // ---- peers -----------------------------------------------------------------------------------
   [[nodiscard]] std::optional<ServerId> server_of(LinkId link) const {
     return zab::server_of(peers_, link);
   }
+  [[nodiscard]] const Peers& peers() const { return peers_; }
   [[nodiscard]] bool is_linked(ServerId server) const { return peers_.contains(server); }
   // A new message to be filled in; null: there is no link.
   [[nodiscard]] peer::Message* send_to(ServerId server);
@@ -144,12 +178,17 @@ class Zab {
         follower_ && follower_->up_to_date() && disk_space_ == DiskSpace::kReserve;
     return hands_on ? DiskSpace::kEnough : disk_space_;
   }
+  // Every member holds all data, so the voter with the least memory decides for all.
+  [[nodiscard]] MemorySpace memory_space() const {
+    return std::max(memory_space_, voters_memory_space_);
+  }
   [[nodiscard]] const ElectionStats& elections() const { return elections_; }
   [[nodiscard]] const BroadcastStats& broadcast() const { return stats_; }
 
  private:
   // zab.cc: entries and disks
   void look_at_disks();
+  void look_at_memory();
   void note_committed();
   [[nodiscard]] bool is_stalled() const;
   [[nodiscard]] bool has_space() const { return disk_space_ == DiskSpace::kEnough; }
@@ -165,6 +204,21 @@ class Zab {
   void tick_leader();
   [[nodiscard]] std::string why_resign() const;
   [[nodiscard]] Parts parts();
+
+  // zab_failover.cc
+  void detect_failures();
+  void update_suspicion();
+  [[nodiscard]] std::string why_evict() const;
+  void leave_leader(std::string why);
+  void update_candidacy();
+  [[nodiscard]] uint32_t distance() const;
+  [[nodiscard]] bool can_succeed(const Learner& learner) const;
+  [[nodiscard]] std::optional<ServerId> nearest_successor() const;
+  void begin_transfer(std::optional<ServerId> successor, std::string why);
+  void finish_transfer();
+  void leave_slow_disk();
+  void begin_outage();
+  void end_outage();
 
   // zab_peers.cc
   [[nodiscard]] bool is_closing(LinkId link) const;
@@ -186,6 +240,17 @@ class Zab {
   std::unique_ptr<Follower> follower_;  // while following
   uint64_t followed_round_ = 0;         // of the election that its leader has won
   Peers peers_;
+  FailureDetector detector_{config_, membership_.in_force(), peers_};
+  bool lacks_pre_votes_ = false;  // while looking: this server votes, but is no candidate
+  struct Transfer {
+    std::optional<ServerId> successor;  // none: the nearest
+    std::string why;
+    int64_t deadline_ms = 0;
+  };
+  std::optional<Transfer> transfer_;   // while leading
+  std::optional<ServerId> successor_;  // named in the notification after a transfer
+  std::optional<int64_t> outage_since_ms_;
+  bool holds_back_ = false;  // this turn began with entries that were left to apply
   bool was_established_ = false;
   Zxid ready_at_;  // leading: the barrier
   // The highest epoch accepted by any server that wanted to follow this one. If this server stops
@@ -202,6 +267,8 @@ class Zab {
   FlushStallDetector flushes_;
   DiskSpace disk_space_ = DiskSpace::kEnough;
   bool quorum_lacks_space_ = false;  // as the leader, perhaps this server, has found
+  MemorySpace memory_space_ = MemorySpace::kEnough;
+  MemorySpace voters_memory_space_ = MemorySpace::kEnough;  // the worst that the leader knows
 
   Moment now_;
   uint64_t searches_ = 0;

@@ -48,6 +48,7 @@ bool Zab::peer_message(ServerId server, peer::Message& message, Moment now) {
   switch (message.kind_case()) {
     case peer::Message::kFounded: on_peer_status(server, message.founded()); return true;
     case peer::Message::kNotification: on_notification(server, message.notification()); return true;
+    case peer::Message::kBusy: return true;
     case peer::Message::kNewEpoch:
     case peer::Message::kTruncate:
     case peer::Message::kSnapshotBegin:
@@ -58,7 +59,7 @@ bool Zab::peer_message(ServerId server, peer::Message& message, Moment now) {
     case peer::Message::kHeartbeat:
       // Late message from a leader we no longer follow; its link is being closed.
       if (!follower_ || follower_->link() != peers_.at(server).link) return true;
-      return follower_->message(message, now);
+      return follower_->message(message);
     default: break;
   }
   if (!leader_) return true;  // to a leader that this server is no longer
@@ -68,6 +69,14 @@ bool Zab::peer_message(ServerId server, peer::Message& message, Moment now) {
     case peer::Message::kAckNewLeader:
       return leader_->ack_new_leader(server, message.ack_new_leader());
     case peer::Message::kAck: return leader_->ack(server, Zxid(message.ack().zxid()));
+    case peer::Message::kMoveLeader: {
+      const peer::MoveLeader& request = message.move_leader();
+      if (!leader_->accepts_from(server)) return true;
+      static_cast<void>(request_leader_move(
+          request.has_successor() ? std::optional(ServerId(request.successor())) : std::nullopt,
+          now));
+      return true;
+    }
     case peer::Message::kHeartbeatReply:
       leader_->heartbeat_reply(server, message.heartbeat_reply(), now);
       return true;
@@ -112,6 +121,7 @@ void Zab::on_peer_status(ServerId server, const peer::Founded& peer_status) {
 void Zab::on_notification(ServerId server, const peer::Notification& notification) {
   Peer& peer = peers_.at(server);
   peer.notification = notification;
+  peer.notified_ms = now_.monotonic_ms();
   election_.on_notification(server, peer.instance, notification, now_.monotonic_ms());
 }
 
@@ -143,11 +153,22 @@ void Zab::notify(LinkId link) {
   notification.set_current_epoch(journal_.promises().current_epoch.value());
   notification.set_last_zxid(history_.last_zxid().value());
   notification.set_eligible(is_eligible());
+  notification.set_heartbeat_ms(static_cast<uint32_t>(config_.heartbeat_ms()));
+  notification.set_suspects_leader(suspects_since_ms().has_value());
+  notification.set_has_slow_disk(flushes_.is_slow());
+  if (role_ == Role::kLooking) {
+    notification.set_has_pre_votes(detector_.has_pre_votes(now_.monotonic_ms()));
+    notification.set_distance(election_.distance());
+    if (successor_) notification.set_successor(successor_->value());
+  }
   notification.set_no_space(!has_space());
+  notification.set_memory_space(static_cast<uint32_t>(leader_ ? memory_space() : memory_space_));
   if (leader_) {
     notification.set_established(leader_->established());
     notification.set_leader_epoch(leader_->epoch().value());
-    notification.set_quorum_lacks_space(quorum_lacks_space_);
+    const bool lacks_memory = memory_space() != MemorySpace::kEnough;
+    notification.set_quorum_lacks_space(quorum_lacks_space_ || lacks_memory);
+    notification.set_lacks_only_memory(lacks_memory && !quorum_lacks_space_);
   }
 }
 

@@ -12,7 +12,7 @@ namespace {
 constexpr int kRoleChangesMax = 8;
 }  // namespace
 
-Parts Zab::parts() { return {config_, membership_, journal_, history_, output_, stats_}; }
+Parts Zab::parts() { return {config_, membership_, journal_, history_, peers_, output_, stats_}; }
 
 std::optional<ServerId> Zab::leader() const {
   if (leader_ && leader_->established()) return config_.self;
@@ -29,10 +29,15 @@ std::optional<Zxid> Zab::barrier() const {
 void Zab::note_ready() {
   elections_.last_us = now_.monotonic_us - looking_since_us_;
   elections_.durations_us.add(elections_.last_us);
+  end_outage();
+  // The notification now has the new epoch, for which a stopping peer waits.
+  status_changed_ = true;
 }
 
 void Zab::advance(Moment now) {
   now_ = now;
+  holds_back_ = next_committed() != nullptr;
+  update_candidacy();
   if (bootstrap_.take_status_changed()) {
     for (const auto& [server, peer] : peers_) {
       *output_.send_to(peer.link).mutable_founded() = bootstrap_.status_message();
@@ -41,11 +46,12 @@ void Zab::advance(Moment now) {
   }
   for (int changes = 0; changes < kRoleChangesMax && change_role(); ++changes) {
   }
+  look_at_memory();
   if (election_.take_status_changed() || status_changed_) {
     status_changed_ = false;
     notify_all();
   }
-  if (follower_) follower_->acknowledge();
+  if (follower_) follower_->acknowledge(holds_back_);
   note_committed();
 }
 
@@ -80,13 +86,21 @@ bool Zab::change_role() {
         return true;
       }
       if (has_ended(peer->second.notification)) {
+        const peer::Notification& last = peer->second.notification;
+        if (last.has_successor()) election_.prefer(ServerId(last.successor()), now_.monotonic_ms());
         look(name_of(follower_->leader()) + " leads no more");
+        return true;
+      }
+      if (std::string why = why_evict(); !why.empty()) {
+        detector_.note_eviction(now_.monotonic_ms());
+        ++elections_.evictions;
+        leave_leader(std::move(why));
         return true;
       }
       return false;
     }
     case Role::kLeading: {
-      leader_->advance();
+      leader_->advance(holds_back_);
       // Who voted for this server has found a better one meanwhile, and that has a quorum.
       const bool has_rival = leader_->epoch() == Epoch() && whom_to_follow();
       if (has_rival || !leader_->failed().empty()) {
@@ -114,7 +128,7 @@ bool Zab::is_eligible() const {
   // Without log space, records that wait do not become durable, nor would a promise behind them.
   const bool can_promise =
       !is_stalled() && (disk_space_ != DiskSpace::kNone || journal_.all_durable());
-  return membership_.may_lead() && !stopping_ && !diverged_ && can_promise;
+  return membership_.may_lead() && !stopping_ && !diverged_ && can_promise && !lacks_pre_votes_;
 }
 
 bool Zab::is_closing(LinkId link) const {
@@ -137,6 +151,10 @@ std::optional<ServerId> Zab::whom_to_follow() const {
 
 void Zab::look(std::string why) {
   if (role_ != Role::kLooking) looking_since_us_ = now_.monotonic_us;
+  if (leader()) begin_outage();
+  static_cast<void>(detector_.set_suspects(false, now_.monotonic_ms()));
+  transfer_.reset();
+  successor_.reset();
   ++searches_;
   last_change_ = std::move(why);
   role_ = Role::kLooking;
@@ -150,11 +168,12 @@ void Zab::look(std::string why) {
                               : has_left                ? Election::Part::kGuest
                                                         : Election::Part::kVoter;
   const Zxid last = has_left ? membership_.version() : history_.last_zxid();
-  election_.look({journal_.promises().current_epoch, last, has_space(), config_.self}, part,
-                 now_.monotonic_ms());
+  election_.look({journal_.promises().current_epoch, last, has_space(), distance(), config_.self},
+                 part, now_.monotonic_ms());
 }
 
 void Zab::begin_leading() {
+  successor_.reset();
   election_.stop();
   role_ = Role::kLeading;
   ++elections_.count;
@@ -163,6 +182,8 @@ void Zab::begin_leading() {
 }
 
 void Zab::follow(ServerId server) {
+  lacks_pre_votes_ = false;
+  successor_.reset();
   election_.stop();
   role_ = Role::kFollowing;
   ++elections_.count;
@@ -170,13 +191,6 @@ void Zab::follow(ServerId server) {
   const Peer& leader = peers_.at(server);
   followed_round_ = leader.notification.round();
   follower_ = std::make_unique<Follower>(parts(), server, leader.link, diverged_, now_);
-}
-
-void Zab::hand_over(Moment now) {
-  now_ = now;
-  stopping_ = true;
-  if (role_ != Role::kFollowing) look("this server is about to stop");
-  status_changed_ = true;
 }
 
 void Zab::set_diverged(std::string why, Moment now) {
@@ -194,6 +208,7 @@ void Zab::tick(Moment now) {
   flushes_.tick(now.monotonic_ms());
   bootstrap_.tick(now.monotonic_ms());
   election_.tick(now.monotonic_ms());
+  detect_failures();
   if (follower_) follower_->tick(now);
   if (leader_) tick_leader();
   look_at_disks();
@@ -214,7 +229,8 @@ void Zab::tick(Moment now) {
 void Zab::tick_leader() {
   leader_->tick(now_);
   if (!leader_->failed().empty()) return;
-  if (std::string why = why_resign(); !why.empty()) look(std::move(why));
+  if (std::string why = why_resign(); !why.empty()) return look(std::move(why));
+  leave_slow_disk();
 }
 
 // Why another server should lead: this one's disk hangs or is full, and another can do better.

@@ -43,6 +43,8 @@ class Client final : public StreamHandler {
     return !pending_.empty() || phase_ == Phase::kConnecting;
   }
   [[nodiscard]] SessionId session() const { return session_; }
+  // It takes its session along when its connection breaks.
+  [[nodiscard]] bool keeps_session() const { return !is_tourist_; }
   [[nodiscard]] Place place() const { return place_; }
   // Of its session, as granted.
   [[nodiscard]] int64_t timeout_us() const { return timeout_us_; }

@@ -13,7 +13,7 @@ struct Family {
   const char* name;
   bool FaultMenu::*flag;
 };
-constexpr std::array<Family, 32> kFamilies = {{
+constexpr std::array<Family, 38> kFamilies = {{
     {"crashes", &FaultMenu::crashes},
     {"power-cuts", &FaultMenu::power_cuts},
     {"blackouts", &FaultMenu::blackouts},
@@ -46,6 +46,12 @@ constexpr std::array<Family, 32> kFamilies = {{
     {"late-returns", &FaultMenu::late_returns},
     {"changes", &FaultMenu::changes},
     {"copies", &FaultMenu::copies},
+    {"distances", &FaultMenu::distances},
+    {"stars", &FaultMenu::stars},
+    {"all-pauses", &FaultMenu::all_pauses},
+    {"leader-moves", &FaultMenu::leader_moves},
+    {"old-members", &FaultMenu::old_members},
+    {"failovers", &FaultMenu::failovers},
 }};
 
 // Per mille: that a family is on.
@@ -53,6 +59,7 @@ constexpr uint64_t kOnInMost = 400;
 constexpr uint64_t kOnInFew = 80;
 constexpr uint64_t kChanges = 400;
 constexpr uint64_t kCopies = 150;
+constexpr uint64_t kFailovers = 400;
 
 }  // namespace
 
@@ -63,8 +70,9 @@ FaultMenu FaultMenu::draw(Random& random) {
   const uint64_t die = random.below(12);
   const uint64_t on = die == 0 ? 0 : die <= 4 ? kOnInFew : kOnInMost;
   for (const Family& family : kFamilies) {
-    const bool is_drawn_aside =
-        family.flag == &FaultMenu::changes || family.flag == &FaultMenu::copies;
+    const bool is_drawn_aside = family.flag == &FaultMenu::changes ||
+                                family.flag == &FaultMenu::copies ||
+                                family.flag == &FaultMenu::failovers;
     if (!is_drawn_aside) menu.*family.flag = random.chance(on);
   }
   menu.pause_mean_us = random.chance(300) ? random.between(300, 1'000) * kMillisecond
@@ -73,6 +81,7 @@ FaultMenu FaultMenu::draw(Random& random) {
   Random aside(Random(random).next());
   menu.changes = aside.chance(kChanges);
   menu.copies = !menu.is_empty() && aside.chance(kCopies);
+  menu.failovers = !menu.is_empty() && aside.chance(kFailovers);
   return menu;
 }
 

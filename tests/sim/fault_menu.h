@@ -43,6 +43,12 @@ struct FaultMenu {
   bool late_returns = false;            // of clients whose sessions are about to expire
   bool changes = false;                 // of members: machines come and go
   bool copies = false;                  // of a member's machine, once the world has healed
+  bool distances = false;               // the members stand in three cells
+  bool stars = false;                   // only the links of one member work
+  bool all_pauses = false;              // of all members at once
+  bool leader_moves = false;            // by an operator
+  bool old_members = false;             // some do not detect failures, as earlier versions
+  bool failovers = false;               // one fault with known bounds, once the world has healed
   int64_t pause_mean_us = 5 * kSecond;  // between two strikes of one family
 
   [[nodiscard]] static FaultMenu draw(Random& random);

@@ -7,11 +7,14 @@
 namespace topod::sim {
 
 void Faults::begin() {
-  const std::array<std::pair<bool, Strike>, 17> strikes = {{
+  const std::array<std::pair<bool, Strike>, 20> strikes = {{
       {menu_.crashes, &Faults::crash},
       {menu_.power_cuts, &Faults::cut_power},
       {menu_.blackouts, &Faults::black_out},
       {menu_.pauses, &Faults::pause},
+      {menu_.all_pauses, &Faults::pause_all},
+      {menu_.leader_moves, &Faults::move_leader},
+      {menu_.stars, &Faults::cut_star},
       {menu_.partitions, &Faults::partition},
       {menu_.one_way_cuts, &Faults::cut_one_way},
       {menu_.client_cuts, &Faults::cut_clients},
@@ -32,7 +35,9 @@ void Faults::begin() {
   // Up to 5 % fast or slow.
   for (const auto& member : members()) {
     if (menu_.drifts) member->set_drift(random().between(-50'000, 50'000));
+    if (menu_.old_members) member->pass_for_old(random().chance(400));
   }
+  if (menu_.distances) place_in_cells();
   ambushes_.begin();
 }
 
@@ -98,6 +103,20 @@ void Faults::pause() {
                   [&member] { member.resume(); });
 }
 
+void Faults::pause_all() {
+  const int64_t for_us = random().between(100 * kMillisecond, 3 * kSecond);
+  for (const auto& member : members()) {
+    member->pause();
+    mischief_.later(for_us, for_us + 50 * kMillisecond, [one = member.get()] { one->resume(); });
+  }
+}
+
+void Faults::move_leader() {
+  const auto successor =
+      random().chance(700) ? std::optional(mischief_.some_member().id()) : std::nullopt;
+  mischief_.some_member().move_leader(successor);
+}
+
 void Faults::slow_disk() {
   Member& member = mischief_.some_member();
   const int64_t slowest_us = random().chance(200) ? 5 * kSecond : 200 * kMillisecond;
@@ -160,6 +179,23 @@ void Faults::rot() {
 }
 
 // ---- the network ---------------------------------------------------------------------------
+
+// Round trips of 20, 40 and 70 ms between three cells.
+void Faults::place_in_cells() {
+  constexpr int64_t kRoundTripsMs[3][3] = {{0, 20, 70}, {20, 0, 40}, {70, 40, 0}};
+  const size_t first = random().index(3);
+  for (size_t a = 0; a < members().size(); ++a) {
+    for (size_t b = 0; b < a; ++b) {
+      const int64_t ms = kRoundTripsMs[(first + a) % 3][(first + b) % 3];
+      mischief_.network().set_round_trip(members()[a]->place(), members()[b]->place(),
+                                         ms * kMillisecond);
+    }
+  }
+}
+
+void Faults::cut_star() {
+  mischief_.cut_for_a_while(mischief_.cuts_but_for(mischief_.some_member()));
+}
 
 // One alone, halves, a bridge of one that reaches both halves, or a ring.
 void Faults::partition() {

@@ -31,6 +31,10 @@ class Faults {
   void cut_power();
   void black_out();
   void pause();
+  void pause_all();
+  void move_leader();
+  void cut_star();
+  void place_in_cells();
   void partition();
   void cut_one_way();
   void cut_clients();

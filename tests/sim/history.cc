@@ -91,6 +91,7 @@ void History::append(Zxid zxid, std::string_view bytes) {
   world_.note("commit", zxid, static_cast<int>(parsed_.kind_case()),
               static_cast<int>(effects_.error));
   if (parsed_.has_expire_session()) {
+    expired_.insert(effects_.closed_session);
     world_.note("expiry", SessionId(parsed_.expire_session().session()),
                 effects_.closed_session != SessionId{});
   }
@@ -169,6 +170,11 @@ void History::serves(ServerId member, EnsembleId ensemble) {
 SessionId History::known_as(SessionId id) const {
   const auto found = upgraded_.find(id);
   return found == upgraded_.end() ? id : found->second;
+}
+
+uint64_t History::expiries_of(const std::vector<SessionId>& sessions) const {
+  return static_cast<uint64_t>(
+      std::ranges::count_if(sessions, [&](SessionId id) { return expired_.contains(id); }));
 }
 
 void History::heard(SessionId session, ServerId member) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -59,6 +60,8 @@ class History {
   void has_local(SessionId id, const state::Secret& secret) { local_ids_[secret] = id; }
   // What its client calls a session of the ensemble.
   [[nodiscard]] SessionId known_as(SessionId id) const;
+  // How many of these sessions have expired.
+  [[nodiscard]] uint64_t expiries_of(const std::vector<SessionId>& sessions) const;
   // Whether every member can be expected to hear from all of its clients.
   void set_calm(bool calm) { calm_ = calm; }
 
@@ -122,6 +125,7 @@ class History {
   std::map<SessionId, SessionPast> sessions_;
   std::map<state::Secret, SessionId> local_ids_;
   std::map<SessionId, SessionId> upgraded_;
+  std::set<SessionId> expired_;
   std::map<Epoch, ServerId> leaders_;
   EnsembleId ensemble_;
   Zxid acknowledged_;

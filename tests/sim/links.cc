@@ -41,6 +41,28 @@ std::string Links::introduction(bool is_probe) const {
   return bytes;
 }
 
+std::string Links::as_this_version_has_it(std::string_view message) const {
+  std::string bytes(message);
+  peer::Message parsed;
+  if (is_old_ == nullptr || !*is_old_ || !parsed.ParseFromString(bytes) ||
+      !parsed.has_notification()) {
+    return bytes;
+  }
+  peer::Notification& notification = *parsed.mutable_notification();
+  notification.clear_heartbeat_ms();
+  notification.clear_suspects_leader();
+  notification.clear_has_pre_votes();
+  notification.clear_distance();
+  notification.clear_successor();
+  notification.clear_has_slow_disk();
+  return parsed.SerializeAsString();
+}
+
+int64_t Links::round_trip_us(LinkId link) const {
+  const StreamId stream = stream_of(link);
+  return stream == 0 ? 0 : network_.round_trip_us(self_, links_.at(stream).peer);
+}
+
 void Links::tick() {
   ping();
   dial();
@@ -105,7 +127,7 @@ bool Links::received(StreamId stream, const std::string& bytes) {
       message.ParseFromString(bytes);
       world_.note("message", link.peer, self_, message.ShortDebugString().substr(0, 160));
     }
-    if (!handler_->peer_frame(link.id, bytes)) {
+    if (!handler_->peer_frame(link.id, as_this_version_has_it(bytes))) {
       world_.note("nonsense from a peer", self_, link.peer);
       end(stream);
     }
@@ -211,7 +233,7 @@ void Links::send(LinkId link, std::string_view message) {
   const StreamId stream = stream_of(link);
   if (stream == 0) return;
   links_.at(stream).sent_us = clock_();
-  network_.send(stream, self_, std::string(message));
+  network_.send(stream, self_, as_this_version_has_it(message));
   if (network_.held_bytes(stream, self_) > limits::kPeerQueueBytes) close(link, "queue is full");
 }
 

@@ -47,6 +47,8 @@ class Links final : public loop::PeerNet {
     judges_copies_ = &is_on;
     called_a_copy_ = std::move(called_a_copy);
   }
+  // While `is_old` holds, notifications travel as from and to an earlier version.
+  void pass_for_old(const bool& is_old) { is_old_ = &is_old; }
   // Looks after the links that are missing; to be called now and then.
   void tick();
 
@@ -60,6 +62,7 @@ class Links final : public loop::PeerNet {
   void send(LinkId link, std::string_view message) override;
   void close(LinkId link, std::string_view reason) override;
   [[nodiscard]] size_t queued_bytes(LinkId link) const override;
+  [[nodiscard]] int64_t round_trip_us(LinkId link) const override;
 
  private:
   enum class Phase : uint8_t { kDialled, kAccepted, kProbing, kUp };
@@ -73,6 +76,7 @@ class Links final : public loop::PeerNet {
     Introduction other = {};
   };
 
+  [[nodiscard]] std::string as_this_version_has_it(std::string_view message) const;
   void ping();
   void dial();
   void come_up(StreamId stream, Link& link);
@@ -96,6 +100,7 @@ class Links final : public loop::PeerNet {
   std::map<StreamId, Link> links_;
   std::map<Place, int64_t> next_dial_us_;
   uint64_t last_link_ = 0;
+  const bool* is_old_ = nullptr;
   const bool* judges_copies_ = nullptr;
   std::function<void()> called_a_copy_;
   std::map<Place, net::PeerCopies> copies_;

@@ -159,6 +159,13 @@ void Member::resume() {
   schedule_turn();
 }
 
+void Member::move_leader(std::optional<ServerId> successor) {
+  if (process_ == nullptr) return;
+  world_.note("moves the leader", id_, successor.value_or(id_));
+  deliver(
+      [this, successor] { static_cast<void>(process_->replica.move_leader(successor, now())); });
+}
+
 void Member::fill_disk() {
   if (std::exchange(is_full_, true)) return;
   world_.note("disk is full", id_);

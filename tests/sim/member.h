@@ -58,6 +58,8 @@ struct Ensemble {
   size_t segment_bytes = size_t{256} * 1024;
   size_t retain_bytes = size_t{1} * 1024 * 1024;
   size_t batch_records = 256;  // the most in one flush
+  std::optional<uint64_t> apply_budget;
+  state::IndexOptions index;  // the reference state keeps the defaults
   bool read_only_service = false;
   bool local_sessions = false;
   bool checks_every_turn = false;
@@ -93,6 +95,10 @@ class Member final : public StreamHandler, private system::Clock, private system
   void crash(Stop kind);
   void pause();
   void resume();
+  // As an operator asks for it at this member.
+  void move_leader(std::optional<ServerId> successor);
+  // Its notifications lack the fields for failure detection, and it sees none of the others'.
+  void pass_for_old(bool is_old) { is_old_ = is_old; }
   // The disk is replaced by an empty one; it must not be running.
   void wipe();
   // A bit of its log flips, or a sector cannot be read any more. A start that meets the damage
@@ -214,6 +220,7 @@ class Member final : public StreamHandler, private system::Clock, private system
   bool knows_members_ = false;   // they have a configuration
   bool is_foreign_ = false;      // they are those of another ensemble
   bool is_full_ = false;
+  bool is_old_ = false;
   bool has_ended_as_copy_ = false;
   int64_t wall_offset_ms_ = 0;
   int64_t drift_per_million_ = 0;

@@ -30,11 +30,19 @@ replica::ReplicaConfig Member::replica_config(const recovery::OpenedData& data) 
   replica::ReplicaConfig config = recovery::replica_config(config_, data.identity);
   config.can_be_called = true;  // there are no strangers here, and so no secret
   config.feature_level = feature_level_;
+  config.apply_budget = ensemble_.apply_budget.value_or(config.apply_budget);
   if (feature_level_ >= state::kConfigurationLevel) {
     config.newly_listed = recovery::newly_listed(config_, data).value();
   }
   return config;
 }
+
+namespace {
+state::State with_index(state::State state, const state::IndexOptions& options) {
+  state.tree.set_index_options(options);
+  return state;
+}
+}  // namespace
 
 Member::Process::Process(Member& member, replica::ReplicaConfig config, recovery::OpenedData opened)
     : data(std::move(opened)),
@@ -48,7 +56,7 @@ Member::Process::Process(Member& member, replica::ReplicaConfig config, recovery
            .server = static_cast<Place>(member.id_.value())},
           5 * member.ensemble_.tick_ms * kMillisecond, [&member] { return member.monotonic_us(); },
           deliver),
-      replica(std::move(config), std::move(*data.state),
+      replica(std::move(config), with_index(std::move(*data.state), member.ensemble_.index),
               Incarnation(member.world_.random().next())),
       tree(io, std::move(*data.store), data.generation, member.config_, data.identity,
            {.log_trimmable = [this](storage::LogPosition keep) { log.trim(keep); },
@@ -70,6 +78,7 @@ Member::Process::Process(Member& member, replica::ReplicaConfig config, recovery
       generation(data.generation) {
   event_loop.set_etcd(etcd_sockets);
   links.judge_copies(member.ensemble_.has_copies, [&member] { member.end_as_copy(); });
+  links.pass_for_old(member.is_old_);
 }
 
 LogStore::Events Member::log_events() {

@@ -54,6 +54,18 @@ void Mischief::slow_disk_for_a_while(Member& member, const DiskSpeed& speed, int
   later(least_us, most_us, [&member] { member.disk_speed() = {}; });
 }
 
+Cuts Mischief::cuts_but_for(const Member& hub) const {
+  Cuts cuts;
+  for (const auto& from : members_) {
+    for (const auto& to : members_) {
+      if (from != to && from.get() != &hub && to.get() != &hub) {
+        cuts.emplace_back(from->place(), to->place());
+      }
+    }
+  }
+  return cuts;
+}
+
 Cuts Mischief::cuts_around(const Member& member, bool both_ways) const {
   Cuts cuts;
   for (const auto& other : members_) {

@@ -56,6 +56,8 @@ class Mischief {
                              int64_t most_us);
   // From a member to all others, or both ways.
   [[nodiscard]] Cuts cuts_around(const Member& member, bool both_ways) const;
+  // Between all members but this one.
+  [[nodiscard]] Cuts cuts_but_for(const Member& hub) const;
 
   // Whoever changes the members is to do so now, if there is one who has nothing else to do.
   void call_operator() {

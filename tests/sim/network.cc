@@ -44,6 +44,7 @@ void Network::transmit(StreamId id, Stream& stream, int side, bool is_end, std::
     return;
   }
   const int64_t travel_us = world_.random().skewed(speed_.delay_min_us, speed_.delay_max_us) +
+                            round_trip_us(stream.ends[0], stream.ends[1]) / 2 +
                             static_cast<int64_t>(bytes.size()) * 1'000 / speed_.bytes_per_ms;
   direction.last_arrival_us = std::max(direction.last_arrival_us, world_.now_us() + travel_us);
   world_.at(direction.last_arrival_us,

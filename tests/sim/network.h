@@ -5,8 +5,10 @@
 // them. One thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -68,6 +70,14 @@ class Network {
   void heal_all();
   [[nodiscard]] bool is_cut(Place from, Place to) const { return cuts_.contains({from, to}); }
   void set_speed(const NetworkSpeed& speed) { speed_ = speed; }
+  // Half of it is added to the delay in each direction.
+  void set_round_trip(Place one, Place other, int64_t us) {
+    round_trips_us_[std::minmax(one, other)] = us;
+  }
+  [[nodiscard]] int64_t round_trip_us(Place one, Place other) const {
+    const auto found = round_trips_us_.find(std::minmax(one, other));
+    return found == round_trips_us_.end() ? 0 : found->second;
+  }
 
  private:
   struct Direction {
@@ -94,6 +104,7 @@ class Network {
   std::unordered_map<StreamId, Stream> streams_;  // looked up, never iterated but sorted
   StreamId last_stream_ = 0;
   std::set<std::pair<Place, Place>> cuts_;
+  std::map<std::pair<Place, Place>, int64_t> round_trips_us_;
 };
 
 }  // namespace topod::sim

@@ -37,7 +37,7 @@ class Member::Sockets final : public loop::ClientNet {
   void close_after_sending(ConnectionId id) override;
   void resume_reading(ConnectionId id) override;
   [[nodiscard]] size_t socket_count() const override { return sockets_.size(); }
-  [[nodiscard]] std::vector<loop::ClientSocket> sockets() const override { return {}; }
+  [[nodiscard]] loop::ClientSocket describe(ConnectionId) const override { return {}; }
   [[nodiscard]] const loop::ClientPortStats& port_stats() const override { return stats_; }
 
  private:

@@ -13,6 +13,7 @@
 #include "tests/sim/epilogues.h"
 #include "tests/sim/etcd_client.h"
 #include "tests/sim/etcd_lock_client.h"
+#include "tests/sim/failovers.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
 #include "tests/sim/lock_client.h"
@@ -77,10 +78,20 @@ struct Shape {
     if (random.chance(300)) retain_bytes = segment_bytes = kShortLogBytes;
     if (random.chance(300)) batch_records = 1 + random.index(8);
     read_only_service = random.chance(400);
+    // Down to one entry in a turn.
+    if (random.chance(400)) apply_budget = 1 + random.below(random.chance(500) ? 1 : 50);
+    // Down to directories of two names, and a block for each.
+    if (random.chance(500)) {
+      index = {static_cast<uint32_t>(random.between(2, 8)),
+               static_cast<uint32_t>(random.between(1, 64))};
+    }
     draw_voters(random);
     faults = FaultMenu::draw(random);
     for (const std::string& family : options.always) faults.turn_on(family);
     faults.changes &= !options.locks;
+    // A world has one ending, and the one that was asked for comes first.
+    if (faults.copies && std::ranges::count(options.always, "failovers") == 0)
+      faults.failovers = false;
     if (faults.changes && options.members == 0 && random.chance(kBeginsAlone)) {
       members = 1;
       observers = 0;
@@ -121,6 +132,8 @@ struct Shape {
   size_t segment_bytes = size_t{256} * 1024;
   size_t retain_bytes = size_t{1} * 1024 * 1024;
   size_t batch_records = 256;
+  std::optional<uint64_t> apply_budget;
+  state::IndexOptions index;
   bool read_only_service = false;
   bool has_key = false;
   bool has_no_lines = false;
@@ -145,6 +158,8 @@ class Simulation {
     ensemble_.retain_bytes = shape_.retain_bytes;
     ensemble_.batch_records = shape_.batch_records;
     ensemble_.read_only_service = shape_.read_only_service;
+    ensemble_.apply_budget = shape_.apply_budget;
+    ensemble_.index = shape_.index;
     ensemble_.local_sessions = options.local_sessions;
     if (seed % kInvariantsAlwaysEvery == 0) ensemble_.checks_every_turn = true;
     ensemble_.changes = shape_.faults.changes;
@@ -231,6 +246,7 @@ class Simulation {
     compare_stored_trees();
     survive_blackout(faults);
     if (world_.violation() || members_may_be_changing()) return;
+    if (shape_.faults.failovers && epilogue_.empty()) return Failovers(mischief_, history_).play();
     if (shape_.faults.copies && epilogue_.empty()) return Copies(mischief_, ensemble_).play();
     if (operators_.empty() || !has_configuration()) return;
     Operator rival(mischief_, history_, durable_logs_, kFirstEtcdClient - 1, servers_,

@@ -26,8 +26,9 @@ void PeerDialer::set_addresses(std::vector<HostPort> addresses) {
   addresses_ = std::move(addresses);
 }
 
-void PeerDialer::dial() {
+void PeerDialer::dial(int64_t connect_ms) {
   CHECK(!busy_);
+  connect_ms_ = connect_ms;
   busy_ = true;
   why_ = "no address is configured";
   address_ = 0;
@@ -138,7 +139,7 @@ void PeerDialer::connect() {
       events_.connected(std::move(socket_), address);
     }
   });
-  time_out_after_ms(kPeerConnectMs, [failed] { failed("no answer"); });
+  time_out_after_ms(connect_ms_, [failed] { failed("no answer"); });
 }
 
 asio::error_code PeerDialer::open_socket(const tcp::endpoint& endpoint) {

@@ -17,6 +17,7 @@
 #include <asio/steady_timer.hpp>
 
 #include "proto/base/address.h"
+#include "server/net/peer/options.h"
 
 namespace topod::net {
 
@@ -35,8 +36,8 @@ class PeerDialer {
 
   // From now on, for a member that has moved. An attempt that is under way ends.
   void set_addresses(std::vector<HostPort> addresses);
-  // Begins with the first address. Only while idle.
-  void dial();
+  // Begins with the first address. Only while idle. Each connect may take `connect_ms`.
+  void dial(int64_t connect_ms = kPeerConnectMs);
   // The last connection was not usable, for this reason: tries the next one.
   void next(const std::string& why);
   // Nothing more is reported until the next `dial`.
@@ -71,6 +72,7 @@ class PeerDialer {
   Events events_;
 
   bool busy_ = false;
+  int64_t connect_ms_ = kPeerConnectMs;
   uint64_t step_ = 0;    // handlers of earlier steps are ignored
   size_t address_ = 0;   // being tried, one past the last when all have been
   Endpoints endpoints_;  // of that address

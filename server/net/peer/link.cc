@@ -1,5 +1,10 @@
 #include "server/net/peer/link.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include <array>
 #include <utility>
 
 #include <asio/buffer.hpp>
@@ -103,6 +108,7 @@ void PeerLink::received(PeerWire::Status status) {
   }
   process_frames();
   if (closed_) return;
+  if (open_) owner_.link_read(*this, wire_.has_partial_frame());
   switch (status) {
     case PeerWire::Status::kOpen: read(); break;
     case PeerWire::Status::kClosed: fail("closed by the other end"); break;
@@ -217,6 +223,17 @@ void PeerLink::flush() {
     bytes_sent_ += bytes;
     spoke_ms_ = owner_.link_clock_ms();
   }
+}
+
+int64_t PeerLink::round_trip_us() {
+  // The kernel's struct tcp_info up to tcpi_min_rtt, which glibc's declaration lacks.
+  constexpr size_t kMinRttOffset = 148;
+  std::array<uint32_t, kMinRttOffset / sizeof(uint32_t) + 1> info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, info.data(), &size) != 0) {
+    return 0;
+  }
+  return info.back() == UINT32_MAX ? 0 : info.back();
 }
 
 void PeerLink::wait_writable() {

@@ -43,6 +43,8 @@ class PeerLinkOwner {
   virtual void link_open(PeerLink& link) = 0;
   // False: the link is to be closed.
   virtual bool link_frame(PeerLink& link, std::string_view payload) = 0;
+  // Bytes have arrived on an open link, and their whole frames have been handed over.
+  virtual void link_read(PeerLink&, bool /*has_partial_frame*/) {}
   // Broken, refused or invalid; already closed. Not called after `close`.
   virtual void link_failed(PeerLink& link, std::string_view reason) = 0;
   [[nodiscard]] virtual int64_t link_clock_ms() const = 0;
@@ -93,6 +95,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     heard_ms_ = std::min(heard_ms_ + milliseconds, now_ms);
   }
   [[nodiscard]] size_t queued_bytes() const { return wire_.queued_bytes(); }
+  // The shortest of the last minutes, as the kernel has measured it. 0: unknown.
+  [[nodiscard]] int64_t round_trip_us();
   [[nodiscard]] uint64_t bytes_received() const { return bytes_received_; }
   [[nodiscard]] uint64_t bytes_sent() const { return bytes_sent_; }
 

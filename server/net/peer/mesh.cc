@@ -22,6 +22,10 @@ namespace {
 constexpr int64_t kSweepsPerPing = 3;
 // Tolerates a few late pings before a link counts as silent.
 constexpr int64_t kPingsPerSilence = 5;
+// Between attempts to connect to a member that is down or cut off.
+constexpr int64_t kRedialMs = 250;
+// One of so many attempts gets the full timeout, in case the route has become slower.
+constexpr int kAttemptsPerSlowConnect = 16;
 
 std::string name_of(ServerId id) { return "server " + std::to_string(id.value()); }
 
@@ -160,8 +164,16 @@ void PeerMesh::set_ensemble(EnsembleId ensemble, bool founded) {
 
 void PeerMesh::dial(Member& member) {
   if (stopped_ || handler_ == nullptr || member.config.addresses.empty()) return;
-  if (member.config.has_left || member.link || member.greeting || member.dialer.is_busy()) return;
-  member.dialer.dial();
+  if (member.config.has_left || member.greeting || member.dialer.is_busy()) return;
+  if (member.link && !member.is_redialing) return;
+  member.dialed_ms = link_clock_ms();
+  member.was_refused = false;
+  // The kernel repeats a lost SYN only after a second, so a short timeout finds a repair sooner.
+  const int64_t round_trip_ms = member.stats.round_trip_us / 1000;
+  const bool is_quick =
+      member.stats.links > 0 && (member.attempts + 1) % kAttemptsPerSlowConnect != 0;
+  member.dialer.dial(is_quick ? std::clamp(3 * round_trip_ms, kRedialMs, kPeerConnectMs)
+                              : kPeerConnectMs);
 }
 
 void PeerMesh::dialed(Member& member, tcp::socket socket, const std::string& address) {
@@ -182,11 +194,14 @@ void PeerMesh::dial_failed(Member& member, const std::string& why) {
 
 // Doubled each time, then a random value of its upper half, so that members do not retry in step.
 void PeerMesh::retry(Member& member) {
-  if (stopped_ || member.link || member.config.addresses.empty()) return;
+  if (stopped_ || (member.link && !member.is_redialing) || member.config.addresses.empty()) return;
+  const int64_t max_ms =
+      member.was_refused ? options_.retry_max_ms : std::min(options_.retry_max_ms, kRedialMs);
   int64_t delay_ms = options_.retry_min_ms;
-  for (int i = 0; i < member.attempts && delay_ms < options_.retry_max_ms; ++i) delay_ms *= 2;
-  delay_ms = std::min(delay_ms, options_.retry_max_ms);
+  for (int i = 0; i < member.attempts && delay_ms < max_ms; ++i) delay_ms *= 2;
+  delay_ms = std::min(delay_ms, max_ms);
   delay_ms -= static_cast<int64_t>(entropy_.number() % static_cast<uint64_t>(delay_ms / 2 + 1));
+  if (!member.was_refused) delay_ms -= std::min(delay_ms, link_clock_ms() - member.dialed_ms);
   ++member.attempts;
   member.retry_timer.expires_after(milliseconds(delay_ms));
   member.retry_timer.async_wait([this, &member](const asio::error_code& error) {
@@ -195,6 +210,7 @@ void PeerMesh::retry(Member& member) {
 }
 
 void PeerMesh::stop_dialing(Member& member) {
+  member.is_redialing = false;
   member.retry_timer.cancel();
   member.dialer.cancel();
   member.copies.end_probe(std::nullopt, std::nullopt);
@@ -252,6 +268,7 @@ void PeerMesh::link_open(PeerLink& link) {
   member.last_link = link.handshake().link_name();
   member.told_unreachable = false;
   member.stats.since_ms = opened->began_ms();
+  member.stats.round_trip_us = opened->round_trip_us();
   ++member.stats.links;
   const bool dialed = link.side() == PeerHandshake::Side::kDialer;
   system::log(system::Event::kLinkMade, system::LogLevel::kInfo, "peer", "linked",
@@ -269,6 +286,13 @@ bool PeerMesh::link_frame(PeerLink& link, std::string_view payload) {
   return handler_->peer_frame(link.id(), payload);
 }
 
+void PeerMesh::link_read(PeerLink& link, bool has_partial_frame) {
+  Member* const member = find(link.id());
+  if (member == nullptr) return;
+  if (member->is_redialing) stop_dialing(*member);
+  if (has_partial_frame) handler_->peer_alive(link.id());
+}
+
 void PeerMesh::link_failed(PeerLink& link, std::string_view reason) {
   const LinkPointer failed = link.shared_from_this();
   const auto dialed = std::find_if(members_.begin(), members_.end(),
@@ -282,6 +306,7 @@ void PeerMesh::link_failed(PeerLink& link, std::string_view reason) {
     } else if (member->greeting == failed) {
       note_probed(*member, link);
       member->greeting.reset();
+      member->was_refused = true;
       member->dialer.next(link.address() + ": " + std::string(reason));
     }
   }
@@ -307,7 +332,9 @@ void PeerMesh::lose(Member& member, std::string_view reason) {
   system::log(system::Event::kLinkLost, system::LogLevel::kInfo, "peer", "link lost",
               {{"peer", name_of(member.config.id)}, {"address", link->address()}, {"why", reason}},
               {{"member", member.config.id.value()}});
+  member.is_redialing = false;
   if (now - link->began_ms() < kPeerWorkedMs) {
+    member.was_refused = true;
     retry(member);
     return;
   }
@@ -371,6 +398,11 @@ size_t PeerMesh::queued_bytes(LinkId id) const {
   return member == nullptr ? 0 : member->link->queued_bytes();
 }
 
+int64_t PeerMesh::round_trip_us(LinkId id) const {
+  const Member* member = find(id);
+  return member == nullptr ? 0 : member->link->round_trip_us();
+}
+
 std::vector<loop::PeerStats> PeerMesh::peers() const {
   std::vector<loop::PeerStats> all;
   for (const auto& member : members_) {
@@ -384,6 +416,7 @@ std::vector<loop::PeerStats> PeerMesh::peers() const {
       stats.bytes_received += link.bytes_received();
       stats.bytes_sent += link.bytes_sent();
       stats.queued_bytes = link.queued_bytes();
+      stats.round_trip_us = member->link->round_trip_us();
     } else if (member->greeting) {
       stats.state = loop::PeerState::kGreeting;
     } else if (member->dialer.is_busy()) {
@@ -426,7 +459,15 @@ void PeerMesh::look_after(Member& member, int64_t now_ms) {
   if (now_ms - member.link->heard_ms() > options_.silence_max_ms) {
     lose(member, "nothing was heard for " + std::to_string(options_.silence_max_ms) + " ms");
     report_lost(member);
-  } else if (now_ms - member.link->spoke_ms() >= ping_ms_ && member.link->queued_bytes() == 0) {
+    return;
+  }
+  if (now_ms - member.link->heard_ms() > kPeerAnswersMs && !member.is_redialing &&
+      !member.copies.is_probing()) {
+    member.is_redialing = true;
+    member.attempts = 0;
+    dial(member);
+  }
+  if (now_ms - member.link->spoke_ms() >= ping_ms_ && member.link->queued_bytes() == 0) {
     member.link->send({});
     member.link->flush();
   }

@@ -10,8 +10,10 @@
 // silent, and only from the same data directory; so a second process with the same myid cannot
 // disturb the first. If the second came while the first was away, the directory that votes gets
 // its link back. A second process on a copy of the same directory is told so, if that can be shown
-// (peer_copies.h). Idle links are pinged, and silent ones closed. After a change of whom to trust,
-// links whose certificate no longer holds are made anew, one at a time.
+// (peer_copies.h). Idle links are pinged. After a second of silence a new connection is dialed
+// beside the link, because TCP's back-off keeps the old one mute for seconds after a repair; after
+// syncLimit the link is closed. After a change of whom to trust, links whose certificate no longer
+// holds are made anew, one at a time.
 //
 // Errors of one connection end only that connection. Handlers may be queued after `stop`; the
 // object must live until the loop has run them or is gone.
@@ -81,12 +83,12 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   [[nodiscard]] std::optional<tls::Expiry> keys_expiry() const { return keys_.expiry(); }
   // The bound ports of the configured addresses, in their order.
   [[nodiscard]] std::vector<uint16_t> ports() const;
-  // Writes what was sent in this turn, without waiting for the next one.
-  void flush();
 
+  void flush() override;
   void send(LinkId link, std::string_view message) override;
   void close(LinkId link, std::string_view reason) override;
   [[nodiscard]] size_t queued_bytes(LinkId link) const override;
+  [[nodiscard]] int64_t round_trip_us(LinkId link) const override;
 
   [[nodiscard]] std::vector<loop::PeerStats> peers() const override;
   [[nodiscard]] const loop::RefusalStats& refusals() const override { return refusals_.stats(); }
@@ -108,6 +110,9 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
     std::optional<uint64_t> probed;  // the run that has answered at its first address
     uint64_t last_link = 0;
     int attempts = 0;  // that failed since the last link that worked
+    int64_t dialed_ms = 0;
+    bool is_redialing = false;  // beside a silent link
+    bool was_refused = false;   // the last attempt got as far as the handshake
     bool told_unreachable = false;
     loop::PeerStats stats;  // of links that are gone
   };
@@ -133,6 +138,7 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   void link_verified(PeerLink& link) override;
   void link_open(PeerLink& link) override;
   bool link_frame(PeerLink& link, std::string_view payload) override;
+  void link_read(PeerLink& link, bool has_partial_frame) override;
   void link_failed(PeerLink& link, std::string_view reason) override;
   [[nodiscard]] int64_t link_clock_ms() const override;
   [[nodiscard]] Refusal judge(const PeerLink& link, Member& member);

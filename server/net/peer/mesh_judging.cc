@@ -22,6 +22,7 @@ Refusal PeerMesh::judge(const PeerLink& link, Member& member) {
   if (takes_over) return Refusal::kNone;
   if (linked.run != peer.run) {
     if (linked.instance != peer.instance) return Refusal::kSecondProcess;
+    if (member.is_redialing) stop_dialing(member);
     const PeerCopies::Verdict verdict = member.copies.suspect(peer.run, link_clock_ms());
     if (member.copies.begin_probe()) {
       member.probed.reset();
