@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "server/admin/listings.h"
 #include "server/admin/text.h"
 #include "server/config/version.h"
 
@@ -18,39 +19,10 @@ struct Command {
   std::optional<Word> word;
   bool needs_serving;
   void (*add)(const AdminSource& source, Json& json);
+  LongText (*list)(const AdminSource& source) = nullptr;  // further fields, of any size
 };
 
 namespace {
-
-Json connections_of(const AdminSource& source, bool brief) {
-  Json list = Json::array();
-  for (const ConnectionInfo& connection : source.connections()) {
-    const replica::ConnectionStats& stats = connection.stats;
-    Json one;
-    one["remote_socket_address"] = connection.peer;
-    one["interest_ops"] = connection.interest_bits;
-    one["outstanding_requests"] = connection.queued;
-    one["packets_received"] = stats.received;
-    one["packets_sent"] = stats.sent;
-    if (connection.session != SessionId{} && !brief) {
-      const LatencyMs latency = in_ms(stats.latency);
-      one["session_id"] = connection.session.value();
-      if (connection.owner != SessionId{}) one["ephemeral_owner"] = connection.owner.value();
-      one["last_operation"] = short_name_of(stats.last_op);
-      one["established"] = stats.established_wall_ms;
-      one["session_timeout"] = connection.timeout_ms;
-      one["last_cxid"] = stats.last_xid;
-      one["last_zxid"] = stats.last_zxid;
-      one["last_response_time"] = stats.last_response_ms;
-      one["last_latency"] = stats.last_latency_us / 1000;
-      one["min_latency"] = latency.min;
-      one["avg_latency"] = static_cast<int64_t>(latency.average);
-      one["max_latency"] = latency.max;
-    }
-    list.push_back(std::move(one));
-  }
-  return list;
-}
 
 void add_configuration(const AdminSource& source, Json& json) {
   const Settings settings = source.settings();
@@ -76,31 +48,10 @@ void add_configuration(const AdminSource& source, Json& json) {
   json["peer_type"] = self->role == state::MemberRole::kObserver ? 1 : 0;
 }
 
-void add_connections(const AdminSource& source, Json& json) {
-  json["connections"] = connections_of(source, false);
-  json["secure_connections"] = Json::array();
-}
-
 void add_dirs(const AdminSource& source, Json& json) {
   const DirectorySizes sizes = source.directory_sizes();
   json["datadir_size"] = sizes.data_bytes;
   json["logdir_size"] = sizes.log_bytes;
-}
-
-void add_dump(const AdminSource& source, Json& json) {
-  Json& expiry = json["expiry_time_to_session_ids"] = Json::object();
-  const SessionsDump dump = source.sessions();
-  const auto add = [&](const std::map<int64_t, std::vector<SessionId>>& expiring_at_ms) {
-    for (const auto& [at_ms, sessions] : expiring_at_ms) {
-      Json& ids = expiry[std::to_string(at_ms)];
-      if (ids.is_null()) ids = Json::array();
-      for (const SessionId id : sessions) ids.push_back(id.value());
-    }
-  };
-  add(dump.expiring_at_ms);
-  if (dump.local_expiring_at_ms) add(*dump.local_expiring_at_ms);
-  Json& paths = json["session_id_to_ephemeral_paths"] = Json::object();
-  for (const auto& [id, owned] : source.ephemerals()) paths[std::to_string(id.value())] = owned;
 }
 
 void add_environment(const AdminSource& source, Json& json) {
@@ -209,12 +160,6 @@ void add_server_stats(const AdminSource& source, Json& json) {
   json["node_count"] = stats.znodes;
 }
 
-void add_stats(const AdminSource& source, Json& json) {
-  add_server_stats(source, json);
-  json["connections"] = connections_of(source, true);
-  json["secure_connections"] = Json::array();
-}
-
 std::string client_address_of(const config::Config& config, const state::ConfiguredMember& member) {
   return member.client && !config.hides_client_addresses ? to_string(*member.client) : "";
 }
@@ -239,23 +184,6 @@ void add_voting_view(const AdminSource& source, Json& json) {
         {"election_addresses", addresses_of(member, &state::PeerAddress::election_port)},
         {"client_address", client_address_of(settings.config, member)},
         {"learner_type", "participant"}};
-  }
-}
-
-void add_watches(const AdminSource& source, Json& json) {
-  std::map<SessionId, std::vector<std::string>> by_session;
-  for (const auto& [path, sessions] : source.watches_by_path()) {
-    for (const SessionId id : sessions) by_session[id].push_back(path);
-  }
-  Json& watches = json["session_id_to_watched_paths"] = Json::object();
-  for (const auto& [id, paths] : by_session) watches[std::to_string(id.value())] = paths;
-}
-
-void add_watches_by_path(const AdminSource& source, Json& json) {
-  Json& watches = json["path_to_session_ids"] = Json::object();
-  for (const auto& [path, sessions] : source.watches_by_path()) {
-    Json& ids = watches[path] = Json::array();
-    for (const SessionId id : sessions) ids.push_back(id.value());
   }
 }
 
@@ -291,9 +219,9 @@ void add_zab_state(const AdminSource& source, Json& json) {
 
 constexpr Command kCommands[] = {
     {"configuration", "conf", Word::kConf, true, add_configuration},
-    {"connections", "cons", Word::kCons, true, add_connections},
+    {"connections", "cons", Word::kCons, true, add_nothing, connections_json},
     {"dirs", "", Word::kDirs, true, add_dirs},
-    {"dump", "", Word::kDump, true, add_dump},
+    {"dump", "", Word::kDump, true, add_nothing, dump_json},
     {"environment", "envi", Word::kEnvi, false, add_environment},
     {"get_trace_mask", "gtmk", Word::kGtmk, false, add_trace_mask},
     {"hash", "", Word::kHash, true, add_hash},
@@ -304,19 +232,30 @@ constexpr Command kCommands[] = {
     {"observers", "obsr", std::nullopt, true, add_observers},
     {"ruok", "", std::nullopt, true, add_nothing},
     {"server_stats", "srvr", Word::kSrvr, true, add_server_stats},
-    {"stats", "stat", Word::kStat, true, add_stats},
+    {"stats", "stat", Word::kStat, true, add_server_stats, brief_connections_json},
     {"voting_view", "", std::nullopt, true, add_voting_view},
     {"watch_summary", "wchs", Word::kWchs, true, add_watch_summary},
-    {"watches", "wchc", Word::kWchc, true, add_watches},
-    {"watches_by_path", "wchp", Word::kWchp, true, add_watches_by_path},
+    {"watches", "wchc", Word::kWchc, true, add_nothing, watches_json},
+    {"watches_by_path", "wchp", Word::kWchp, true, add_nothing, watches_by_path_json},
     {"zabstate", "", std::nullopt, false, add_zab_state},
 };
+
+// Paths are whatever clients have named them.
+std::string indented(const Json& json) {
+  return json.dump(2, ' ', false, Json::error_handler_t::replace);
+}
 
 std::string finished(Json json, std::string_view command, const char* error) {
   json["command"] = command;
   json["error"] = error == nullptr ? Json(nullptr) : Json(error);
-  // Paths are whatever clients have named them.
-  return json.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
+  return indented(json) + "\n";
+}
+
+// An object that is left open for more fields.
+std::string unfinished(const Json& json) {
+  if (json.empty()) return "{\n";
+  const std::string text = indented(json);
+  return text.substr(0, text.rfind('\n')) + ",\n";
 }
 
 }  // namespace
@@ -336,14 +275,23 @@ bool is_allowed(const Command& command, const Whitelist& words) {
   return !command.word || words.allows(*command.word);
 }
 
-std::string run(const Command& command, const AdminSource& source) {
+LongText run(const Command& command, const AdminSource& source) {
   Json json = Json::object();
+  const char* error = nullptr;
   if (command.needs_serving && !serves_clients(source.stats())) {
-    return finished(json, command.name,
-                    "This ZooKeeper instance is not currently serving requests");
+    error = "This ZooKeeper instance is not currently serving requests";
+  } else {
+    command.add(source, json);
   }
-  command.add(source, json);
-  return finished(std::move(json), command.name, nullptr);
+  if (error != nullptr || command.list == nullptr) {
+    const std::string text = finished(std::move(json), command.name, error);
+    co_yield text;
+    co_return;
+  }
+  co_yield unfinished(json);
+  co_yield command.list(source);
+  const std::string last_fields = finished(Json::object(), command.name, nullptr);
+  co_yield last_fields.substr(last_fields.find('\n') + 1);
 }
 
 std::string unknown_command(std::string_view name) {

@@ -1,6 +1,6 @@
 // The reading commands of ZooKeeper's AdminServer as JSON: the command's fields, then "command" and
 // "error". Commands that change something or would show secrets of the configuration do not exist.
-// Pure; `run` is called where its source may be used.
+// Pure; the text of `run` is produced where its source may be used.
 #pragma once
 
 #include <optional>
@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "server/admin/four_letter.h"
+#include "server/admin/long_text.h"
 #include "server/admin/view.h"
 
 namespace topod::admin {
@@ -18,7 +19,7 @@ struct Command;
 [[nodiscard]] const Command* find_command(std::string_view name);
 // A command with a four-letter word is allowed if the word is.
 [[nodiscard]] bool is_allowed(const Command& command, const Whitelist& words);
-[[nodiscard]] std::string run(const Command& command, const AdminSource& source);
+[[nodiscard]] LongText run(const Command& command, const AdminSource& source);
 
 [[nodiscard]] std::string unknown_command(std::string_view name);
 [[nodiscard]] std::string disallowed_command(const Command& command);

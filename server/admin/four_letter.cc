@@ -4,6 +4,7 @@
 
 #include "proto/base/text.h"
 #include "proto/jute.h"
+#include "server/admin/listings.h"
 #include "server/admin/text.h"
 #include "server/config/version.h"
 
@@ -40,15 +41,20 @@ std::string not_serving_text(Word word, const Stats& stats) {
   return text + "Zxid: " + hex(stats.newest.value()) + "\n" + status_text(stats);
 }
 
-std::string text_of(Word word, const Stats& stats, const AdminSource& source) {
+// Of a listing this returns the first piece, and sets `rest`.
+std::string text_of(Word word, const Stats& stats, const AdminSource& source, MoreText& rest) {
   const std::string_view version = config::protocol_version();
+  const auto start = [&rest](LongText listing) {
+    std::string text;
+    rest = std::move(listing).start(text);
+    return text;
+  };
   switch (word) {
     case Word::kConf: return conf_text(source.settings(), source.directory_sizes());
-    case Word::kCons: return cons_text(source.connections());
+    case Word::kCons: return start(cons_text(source));
     case Word::kCrst: return "Connection stats reset.\n";
     case Word::kDirs: return dirs_text(source.directory_sizes());
-    case Word::kDump:
-      return dump_text(source.sessions(), source.ephemerals(), source.connection_expiry());
+    case Word::kDump: return start(dump_text(source));
     case Word::kEnvi: return envi_text(version, source.environment());
     case Word::kGtmk: return std::to_string(source.trace_mask());
     case Word::kHash: return hash_text(source.digest_log());
@@ -58,11 +64,11 @@ std::string text_of(Word word, const Stats& stats, const AdminSource& source) {
     case Word::kRuok: return "imok";
     case Word::kSrst: return "Server stats reset.\n";
     case Word::kSrvr: return srvr_text(version, stats) + status_text(stats);
-    case Word::kStat: return stat_text(version, stats, source.connections()) + status_text(stats);
+    case Word::kStat: return start(stat_text(version, source));
     case Word::kPast:
     case Word::kStmk: return {};  // they have an argument
-    case Word::kWchc: return wchc_text(source.watches_by_path());
-    case Word::kWchp: return wchp_text(source.watches_by_path());
+    case Word::kWchc: return start(wchc_text(source));
+    case Word::kWchp: return start(wchp_text(source));
     case Word::kWchs: return wchs_text(source.watch_summary());
   }
   return {};
@@ -121,7 +127,9 @@ Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
   if (word == Word::kPast) return {past_text(argument, source)};
   const Stats stats = source.stats();
   if (needs_serving(word) && !serves_clients(stats)) return {not_serving_text(word, stats)};
-  return {text_of(word, stats, source), request_of(word)};
+  Answer result{{}, request_of(word)};
+  result.text = text_of(word, stats, source, result.rest);
+  return result;
 }
 
 }  // namespace topod::admin

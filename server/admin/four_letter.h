@@ -1,5 +1,6 @@
 // ZooKeeper's four-letter words: the first four bytes of a connection ask a question, the server
-// answers with text and closes. The answer must be written at once: kazoo reads it with one recv.
+// answers with text and closes. A short answer must be written at once: kazoo reads it with one
+// recv.
 //
 // Pure formatting: the values come from an AdminSource, and changes that a word asks for are
 // returned to the caller. Used by the loop's thread.
@@ -13,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/admin/long_text.h"
 #include "server/admin/view.h"
 
 namespace topod::admin {
@@ -79,6 +81,7 @@ struct Answer {
   std::string text;
   Request request = Request::kNothing;
   int64_t trace_mask = 0;
+  MoreText rest = {};  // of a long listing; it reads the source again
 };
 
 // `argument` is what has come with the word: at least argument_bytes(word) bytes, or the answer is

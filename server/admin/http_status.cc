@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view kCommandsPath = "/commands";
 constexpr std::streamsize kRecordPieceBytes = 256 * 1024;
+constexpr int kNoContent = 204;
 constexpr const char* kJson = "application/json; charset=utf-8";
 
 http::Answer unavailable(LoopSilence silence) {
@@ -20,7 +21,7 @@ http::Answer unavailable(LoopSilence silence) {
     case LoopSilence::kStopping: return {.status = 503, .body = "stopping\n"};
     case LoopSilence::kNoAnswer: break;
   }
-  return {.status = 503, .body = "the event loop does not answer\n"};
+  return {.status = 503, .body = "the event loop is not responding\n"};
 }
 
 http::Answer readiness(const AdminSource& source) {
@@ -34,9 +35,13 @@ http::Answer readiness(const AdminSource& source) {
     case zab::DiskSpace::kEnough: break;
     // Clients must be able to come, or nobody could delete anything.
     case zab::DiskSpace::kReserve:
-      return {.body = "ready, but no disk space: writes are refused but for deletes\n"};
+      return {.body = "ready, but no disk space: all writes except deletes are refused\n"};
     case zab::DiskSpace::kNone:
       return {.status = 503, .body = "no disk space: writes and new sessions are refused\n"};
+  }
+  // A full memory affects all members alike, and clients must be able to connect and delete.
+  if (stats.memory.space != zab::MemorySpace::kEnough) {
+    return {.body = "ready, but a memory limit is reached: writes that add data are refused\n"};
   }
   return {.body = "ready\n"};
 }
@@ -53,7 +58,7 @@ http::Answer HttpStatus::answer(std::string_view path) const {
   if (path.starts_with(kCommandsPath) && path[kCommandsPath.size()] == '/') {
     return command(path.substr(kCommandsPath.size() + 1));
   }
-  return {.status = 404, .body = "served are /healthz, /readyz, /commands and /record\n"};
+  return {.status = 404, .body = "not found: try /healthz, /readyz, /commands or /record\n"};
 }
 
 http::Answer HttpStatus::healthz() const {
@@ -94,10 +99,44 @@ http::Answer HttpStatus::command(std::string_view name) const {
   // As ZooKeeper: what went wrong stands in the answer.
   if (known == nullptr) return {.type = kJson, .body = unknown_command(name)};
   if (!is_allowed(*known, words_)) return {.type = kJson, .body = disallowed_command(*known)};
-  auto answer = loop_([known](const AdminSource& source) {
-    return http::Answer{.type = kJson, .body = run(*known, source)};
+  auto answer = loop_([this, known](const AdminSource& source) {
+    http::Answer first{.type = kJson};
+    if (MoreText rest = run(*known, source).start(first.body)) {
+      first.more = pieces_of(std::move(rest));
+    }
+    return first;
   });
   return answer ? std::move(*answer) : unavailable(answer.error());
+}
+
+// Asks the loop for one piece at a time. A piece whose request has timed out may have been produced
+// all the same, so the loop keeps the last one until the next number is asked for.
+std::function<std::optional<std::string>()> HttpStatus::pieces_of(MoreText rest) const {
+  struct Listing {
+    MoreText rest;  // these three belong to the loop
+    uint64_t produced = 0;
+    std::string last = {};
+    uint64_t taken = 0;
+  };
+  return [this, listing = std::make_shared<Listing>(Listing{std::move(rest)})] {
+    auto piece = loop_([listing, number = listing->taken + 1](const AdminSource&) {
+      if (listing->produced < number) {
+        if (!listing->rest) return http::Answer{.status = kNoContent};
+        listing->produced = number;
+        listing->last.clear();
+        if (!listing->rest(listing->last)) listing->rest = nullptr;
+      }
+      return http::Answer{.body = listing->last};
+    });
+    std::optional<std::string> text;
+    if (piece && piece->status != kNoContent) {
+      ++listing->taken;
+      text = std::move(piece->body);
+    } else if (!piece && piece.error() == LoopSilence::kNoAnswer) {
+      text = "";  // the connection asks again
+    }
+    return text;
+  };
 }
 
 }  // namespace topod::admin

@@ -42,6 +42,7 @@ class HttpStatus {
   [[nodiscard]] http::Answer readyz() const;
   [[nodiscard]] http::Answer command(std::string_view name) const;
   [[nodiscard]] http::Answer record() const;
+  [[nodiscard]] std::function<std::optional<std::string>()> pieces_of(MoreText rest) const;
 
   Whitelist words_;
   Loop loop_;

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <set>
 
+#include "server/admin/listings.h"
 #include "server/admin/members_in_file.h"
 #include "server/admin/text.h"
 #include "server/config/config_node.h"
@@ -220,26 +221,29 @@ std::string status_text(const Stats& stats) {
   return text + refused;
 }
 
-std::string stat_text(std::string_view version, const Stats& stats,
-                      const std::vector<ConnectionInfo>& connections) {
-  std::string text = version_line(version, stats) + "Clients:\n";
-  for (const ConnectionInfo& connection : connections) {
-    append_brief(text, connection);
-    text += ")\n";
+LongText stat_text(std::string_view version, const AdminSource& source) {
+  const Stats stats = source.stats();
+  co_yield version_line(version, stats) + "Clients:\n";
+  state::Cursor cursor;
+  while (const auto connection = source.next_connection(cursor)) {
+    std::string line;
+    append_brief(line, *connection);
+    co_yield line + ")\n";
   }
-  text += "\n";
+  std::string text = "\n";
   append_stats(text, stats);
-  return text;
+  co_yield text + status_text(stats);
 }
 
-std::string cons_text(const std::vector<ConnectionInfo>& connections) {
-  std::string text;
-  for (const ConnectionInfo& connection : connections) {
-    append_brief(text, connection);
-    if (connection.session != SessionId{}) append_session(text, connection);
-    text += ")\n";
+LongText cons_text(const AdminSource& source) {
+  state::Cursor cursor;
+  while (const auto connection = source.next_connection(cursor)) {
+    std::string line;
+    append_brief(line, *connection);
+    if (connection->session != SessionId{}) append_session(line, *connection);
+    co_yield line + ")\n";
   }
-  return text + "\n";
+  co_yield "\n";
 }
 
 std::string conf_text(const Settings& settings, const DirectorySizes& sizes) {

@@ -5,38 +5,62 @@
 #include <iterator>
 
 #include "proto/base/escape.h"
+#include "server/admin/listings.h"
 #include "server/admin/text.h"
 
 namespace topod::admin {
 
 namespace {
 
+// The difference between the clocks, taken once so that equal deadlines stay equal.
+int64_t wall_offset_ms(const AdminSource& source) {
+  const Moment now = source.stats().now;
+  return now.wall_ms - now.monotonic_ms();
+}
+
+std::string entry_text(SessionId session) { return hex(session.value()); }
+const std::string& entry_text(const std::string& text) { return text; }
+
 // "<name> Sets (<buckets>)/(<entries>):", then each bucket with its entries.
-template <class Entry, class AppendEntry>
-void append_buckets(std::string& text, std::string_view name,
-                    const std::map<int64_t, std::vector<Entry>>& buckets, AppendEntry append) {
+template <class Entry>
+LongText buckets_text(std::string_view name, const std::map<int64_t, std::vector<Entry>>& buckets) {
   size_t entries = 0;
-  for (const auto& [at_ms, bucket] : buckets) entries += bucket.size();
-  fmt::format_to(std::back_inserter(text), "{} Sets ({})/({}):\n", name, buckets.size(), entries);
-  for (const auto& [at_ms, bucket] : buckets) {
-    fmt::format_to(std::back_inserter(text), "{} expire at {}:\n", bucket.size(), date_text(at_ms));
-    for (const Entry& entry : bucket) append(entry);
+  for (const auto& bucket : buckets) {
+    entries += bucket.second.size();
+    co_yield "";
+  }
+  co_yield fmt::format("{} Sets ({})/({}):\n", name, buckets.size(), entries);
+  for (const auto& bucket : buckets) {
+    co_yield fmt::format("{} expire at {}:\n", bucket.second.size(), date_text(bucket.first));
+    for (const Entry& entry : bucket.second) co_yield "\t" + entry_text(entry) + "\n";
   }
 }
 
-void append_sessions(std::string& text, const SessionsDump& sessions) {
-  const auto append_id = [&](SessionId id) { text += "\t" + hex(id.value()) + "\n"; };
-  const bool has_local = sessions.local_expiring_at_ms.has_value();
-  if (has_local) append_buckets(text, "Local Session", *sessions.local_expiring_at_ms, append_id);
-  if (sessions.expires_here) {
-    append_buckets(text, has_local ? "Global Session" : "Session", sessions.expiring_at_ms,
-                   append_id);
-    return;
+LongText sessions_text(const SessionsDump& dump) {
+  if (dump.tables.has_local) co_yield buckets_text("Local Session", dump.local_expiring_at_ms);
+  if (dump.tables.expires_here) {
+    const std::string_view name = dump.tables.has_local ? "Global Session" : "Session";
+    co_yield buckets_text(name, dump.expiring_at_ms);
+    co_return;
   }
-  fmt::format_to(std::back_inserter(text), "Global Sessions({}):\n", sessions.timeouts_ms.size());
-  for (const auto& [id, timeout_ms] : sessions.timeouts_ms) {
-    fmt::format_to(std::back_inserter(text), "{}\t{}ms\n", hex(id.value()), timeout_ms);
+  co_yield fmt::format("Global Sessions({}):\n", dump.timeouts_ms.size());
+  for (const auto& [id, timeout_ms] : dump.timeouts_ms) {
+    co_yield fmt::format("{}\t{}ms\n", hex(id.value()), timeout_ms);
   }
+}
+
+LongText connection_expiry_text(const AdminSource& source) {
+  const int64_t offset_ms = wall_offset_ms(source);
+  std::map<int64_t, std::vector<std::string>> expiring_at_ms;
+  state::Cursor cursor;
+  while (const auto connection = source.next_connection(cursor)) {
+    if (connection->deadline_ms) {
+      expiring_at_ms[*connection->deadline_ms + offset_ms].push_back(
+          fmt::format("ip: /{} sessionId: {}", connection->peer, hex(connection->session.value())));
+    }
+    co_yield "";
+  }
+  co_yield buckets_text("Connections", expiring_at_ms);
 }
 
 // A client can watch any string, even one that is not a valid path. A line feed in it would forge
@@ -58,24 +82,50 @@ std::string date_text(int64_t at_ms) {
   return text;
 }
 
-std::string dump_text(const SessionsDump& sessions,
-                      const std::map<SessionId, std::vector<std::string>>& ephemerals,
-                      const ConnectionsDump& connections) {
-  std::string text = "SessionTracker dump:\n";
-  append_sessions(text, sessions);
-  fmt::format_to(std::back_inserter(text),
-                 "ephemeral nodes dump:\nSessions with Ephemerals ({}):\n", ephemerals.size());
-  for (const auto& [session, paths] : ephemerals) {
-    text += hex(session.value()) + ":\n";
-    for (const std::string& path : paths) text += "\t" + path + "\n";
+LongText gather_sessions(const AdminSource& source, SessionsDump& dump) {
+  const int64_t offset_ms = wall_offset_ms(source);
+  dump.tables = source.session_tables();
+  state::Cursor local;
+  while (const auto session = source.next_local_session(local)) {
+    dump.local_expiring_at_ms[session->deadline_ms.value_or(0) + offset_ms].push_back(session->id);
+    co_yield "";
   }
-  text += "Connections dump:\n";
-  append_buckets(text, "Connections", connections.expiring_at_ms,
-                 [&](const ConnectionsDump::Entry& entry) {
-                   fmt::format_to(std::back_inserter(text), "\tip: /{} sessionId: {}\n", entry.peer,
-                                  hex(entry.session.value()));
-                 });
-  return text;
+  state::Cursor global;
+  while (const auto session = source.next_session(global)) {
+    if (!dump.tables.expires_here) {
+      dump.timeouts_ms.emplace_back(session->id, session->timeout_ms);
+    } else if (session->deadline_ms) {
+      dump.expiring_at_ms[*session->deadline_ms + offset_ms].push_back(session->id);
+    }
+    if (session->has_ephemerals) dump.with_ephemerals.push_back(session->id);
+    co_yield "";
+  }
+}
+
+LongText gather_watchers(const AdminSource& source, Watchers& watchers) {
+  state::Cursor cursor;
+  while (const auto connection = source.next_connection(cursor)) {
+    if (connection->has_watches) watchers[connection->session].push_back(connection->id);
+    co_yield "";
+  }
+}
+
+LongText dump_text(const AdminSource& source) {
+  SessionsDump dump;
+  co_yield gather_sessions(source, dump);
+  co_yield "SessionTracker dump:\n";
+  co_yield sessions_text(dump);
+  co_yield fmt::format("ephemeral nodes dump:\nSessions with Ephemerals ({}):\n",
+                       dump.with_ephemerals.size());
+  for (const SessionId session : dump.with_ephemerals) {
+    co_yield hex(session.value()) + ":\n";
+    for (state::Cursor cursor; !cursor.is_at_end;) {
+      const std::vector<std::string> piece = source.ephemerals(session, cursor);
+      for (const std::string& path : piece) co_yield "\t" + path + "\n";
+    }
+  }
+  co_yield "Connections dump:\n";
+  co_yield connection_expiry_text(source);
 }
 
 std::string wchs_text(const state::Watches::Summary& summary) {
@@ -83,27 +133,32 @@ std::string wchs_text(const state::Watches::Summary& summary) {
                      summary.paths, summary.pairs);
 }
 
-std::string wchc_text(const std::map<std::string, std::set<SessionId>>& by_path) {
-  std::map<SessionId, std::vector<std::string_view>> by_session;
-  for (const auto& [path, sessions] : by_path) {
-    for (const SessionId session : sessions) by_session[session].push_back(path);
+LongText wchc_text(const AdminSource& source) {
+  Watchers watchers;
+  co_yield gather_watchers(source, watchers);
+  for (const auto& [session, connections] : watchers) {
+    co_yield hex(session.value()) + "\n";
+    for (const ConnectionId connection : connections) {
+      for (state::Cursor cursor; !cursor.is_at_end;) {
+        const std::vector<std::string> piece = source.watched_paths(connection, cursor);
+        for (const std::string& path : piece) co_yield "\t" + watched_path_text(path) + "\n";
+        co_yield cursor;
+      }
+    }
   }
-  std::string text;
-  for (const auto& [session, paths] : by_session) {
-    text += hex(session.value()) + "\n";
-    for (const std::string_view path : paths)
-      text.append("\t").append(watched_path_text(path)).append("\n");
-  }
-  return text + "\n";
+  co_yield "\n";
 }
 
-std::string wchp_text(const std::map<std::string, std::set<SessionId>>& by_path) {
-  std::string text;
-  for (const auto& [path, sessions] : by_path) {
-    text += watched_path_text(path) + "\n";
-    for (const SessionId session : sessions) text += "\t" + hex(session.value()) + "\n";
+LongText wchp_text(const AdminSource& source) {
+  for (state::Cursor cursor; !cursor.is_at_end;) {
+    const auto piece = source.watches_by_path(cursor);
+    for (const auto& [path, sessions] : piece) {
+      co_yield watched_path_text(path) + "\n";
+      for (const SessionId session : sessions) co_yield "\t" + hex(session.value()) + "\n";
+    }
+    co_yield cursor;
   }
-  return text + "\n";
+  co_yield "\n";
 }
 
 std::string hash_text(const std::vector<DigestEntry>& entries) {

@@ -1,10 +1,8 @@
 // The texts of the four-letter words, one function each; see four_letter.h. Their formats are those
-// that monitoring scripts parse. Pure.
+// that monitoring scripts parse. The commands that list a table are in listings.h. Pure.
 #pragma once
 
-#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,20 +19,12 @@ namespace topod::admin {
 // How a member stands with the others, one line for each fact; nothing without an ensemble. Follows
 // srvr's and stat's text.
 [[nodiscard]] std::string status_text(const Stats& stats);
-[[nodiscard]] std::string stat_text(std::string_view version, const Stats& stats,
-                                    const std::vector<ConnectionInfo>& connections);
-[[nodiscard]] std::string cons_text(const std::vector<ConnectionInfo>& connections);
 [[nodiscard]] std::string conf_text(const Settings& settings, const DirectorySizes& sizes);
 [[nodiscard]] std::string dirs_text(const DirectorySizes& sizes);
 [[nodiscard]] std::string envi_text(std::string_view version, const Environment& environment);
 
 // ---- server/admin/session_text.cc -----------------------------------------------------------
-[[nodiscard]] std::string dump_text(const SessionsDump& sessions,
-                                    const std::map<SessionId, std::vector<std::string>>& ephemerals,
-                                    const ConnectionsDump& connections);
 [[nodiscard]] std::string wchs_text(const state::Watches::Summary& summary);
-[[nodiscard]] std::string wchc_text(const std::map<std::string, std::set<SessionId>>& by_path);
-[[nodiscard]] std::string wchp_text(const std::map<std::string, std::set<SessionId>>& by_path);
 [[nodiscard]] std::string hash_text(const std::vector<DigestEntry>& entries);
 
 // ---- server/admin/mntr_stats.cc -----------------------------------------------------------

@@ -20,6 +20,7 @@
 #include "server/config/config.h"
 #include "server/replica/connection.h"
 #include "server/state/configuration.h"
+#include "server/state/cursor.h"
 #include "server/state/watches.h"
 #include "server/system/disk.h"
 
@@ -34,24 +35,21 @@ struct ConnectionInfo {
   SessionId owner = {};
   int32_t timeout_ms = 0;
   replica::ConnectionStats stats;
+  ConnectionId id = {};
+  std::optional<int64_t> deadline_ms = {};  // monotonic; clients of etcd's API have none
+  bool has_watches = false;                 // that wchc lists
 };
 
-struct SessionsDump {
-  // Of a server that expires sessions itself.
-  std::map<int64_t, std::vector<SessionId>> expiring_at_ms;
-  // Other servers know only the timeouts.
-  std::vector<std::pair<SessionId, int64_t>> timeouts_ms;
-  bool expires_here = true;
-  // Those that only this server knows, if it may have any.
-  std::optional<std::map<int64_t, std::vector<SessionId>>> local_expiring_at_ms;
+struct SessionInfo {
+  SessionId id;
+  int64_t timeout_ms = 0;
+  std::optional<int64_t> deadline_ms = {};  // monotonic; known only where the session is expired
+  bool has_ephemerals = false;
 };
 
-struct ConnectionsDump {
-  struct Entry {
-    std::string peer;
-    SessionId session;
-  };
-  std::map<int64_t, std::vector<Entry>> expiring_at_ms;
+struct SessionTables {
+  bool expires_here = true;  // this server expires the sessions of the ensemble
+  bool has_local = false;    // it may have sessions that no other server knows
 };
 
 struct DigestEntry {
@@ -124,15 +122,23 @@ class AdminSource {
   [[nodiscard]] virtual MachineStats machine_stats() const = 0;
   [[nodiscard]] virtual std::vector<NamespaceQuota> quotas() const = 0;
   [[nodiscard]] virtual int64_t trace_mask() const = 0;
-  [[nodiscard]] virtual std::vector<ConnectionInfo> connections() const = 0;
   [[nodiscard]] virtual Settings settings() const = 0;
   [[nodiscard]] virtual DirectorySizes directory_sizes() const = 0;
   [[nodiscard]] virtual Environment environment() const = 0;
-  [[nodiscard]] virtual SessionsDump sessions() const = 0;
-  [[nodiscard]] virtual ConnectionsDump connection_expiry() const = 0;
-  [[nodiscard]] virtual std::map<SessionId, std::vector<std::string>> ephemerals() const = 0;
+  [[nodiscard]] virtual SessionTables session_tables() const = 0;
   [[nodiscard]] virtual state::Watches::Summary watch_summary() const = 0;
-  [[nodiscard]] virtual std::map<std::string, std::set<SessionId>> watches_by_path() const = 0;
+
+  // Tables of any size are read by a cursor. These return the next row; nothing at the end.
+  [[nodiscard]] virtual std::optional<ConnectionInfo> next_connection(state::Cursor&) const = 0;
+  [[nodiscard]] virtual std::optional<SessionInfo> next_session(state::Cursor&) const = 0;
+  [[nodiscard]] virtual std::optional<SessionInfo> next_local_session(state::Cursor&) const = 0;
+  // These return the next piece, which may be empty, until the cursor is at the end.
+  [[nodiscard]] virtual std::vector<std::string> ephemerals(SessionId, state::Cursor&) const = 0;
+  [[nodiscard]] virtual std::vector<std::string> watched_paths(ConnectionId,
+                                                               state::Cursor&) const = 0;
+  [[nodiscard]] virtual std::map<std::string, std::set<SessionId>> watches_by_path(
+      state::Cursor&) const = 0;
+
   // Oldest first; those that the server remembers.
   [[nodiscard]] virtual std::vector<DigestEntry> digest_log() const = 0;
   // Lines of the record. A negative time is so long before now.

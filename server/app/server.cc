@@ -1,5 +1,8 @@
 #include "server/app/server.h"
 
+#include <malloc.h>
+#include <openssl/crypto.h>
+
 #include <algorithm>
 #include <chrono>
 #include <csignal>
@@ -12,6 +15,7 @@
 #include "proto/base/local_socket.h"
 #include "server/app/options.h"
 #include "server/config/changes.h"
+#include "server/config/memory_cap.h"
 #include "server/config/operator_key.h"
 #include "server/config/text_file.h"
 #include "server/config/version.h"
@@ -32,14 +36,16 @@ using std::chrono::milliseconds;
 
 constexpr int64_t kTickMsMin = 10;
 constexpr int64_t kTickMsMax = 100;
+// A member of an ensemble must notice a silent leader soon.
+constexpr int64_t kMemberTickMsMax = 50;
 // After this time a stop no longer waits for clients that do not read their replies.
 constexpr auto kStopMax = milliseconds(5'000);
 constexpr auto kRecordMax = milliseconds(1'000);
 
 // The disk's content is unknown after an error; the next start reads it again.
 [[noreturn]] void die(const char* part, const std::string& why) {
-  system::log(system::Event::kFatal, system::LogLevel::kError, part,
-              "fatal error, the process ends", {{"why", why}});
+  system::log(system::Event::kFatal, system::LogLevel::kError, part, "fatal error, exiting",
+              {{"why", why}});
   std::abort();
 }
 
@@ -61,6 +67,8 @@ Server::~Server() {
 
 Result<> Server::start() {
   open_files_max_ = net::raise_open_file_limit();
+  // Otherwise the first hash would read OpenSSL's configuration files on the event loop.
+  OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, nullptr);
   TRY(listen());
   if (config_.audits) {
     audit_log_ =
@@ -120,9 +128,13 @@ Result<> Server::load(recovery::OpenedData& data) {
       loop::TreeAdapter::Events{
           .log_trimmable = [this](storage::LogPosition keep) { log_->trim(keep); },
           .fatal = [](const std::string& why) { die("store", why); }});
+  memory_monitor_.set_cap(config_);
   const auto replayed = TRY(recovery::replay_log(
-      data, *replica_, [this](const state::State& state, const state::Changes& changes) {
+      data, *replica_, [&](const state::State& state, const state::Changes& changes) {
         tree_->collect(state, changes);
+        look_at_memory(clock_.now().monotonic_ms());
+        tree_->checkpoint_replayed(state, data.promises,
+                                   data.replay_from.value_or(storage::LogPosition{}));
       }));
   loaded_ = {data.load_ms, replayed.milliseconds, replayed.transactions};
   log_summary(data, replayed);
@@ -133,9 +145,9 @@ Result<> Server::load(recovery::OpenedData& data) {
                           (is_blank && config::members_may_change(config_));
   if (has_others || data.is_alone) return {};
   return failure(config_.data_dir +
-                 " holds the data of a member of an ensemble, and the configuration "
-                 "names no other server: give it the server lines of the ensemble, or make "
-                 "a data directory of its own with topoctl backup and restore");
+                 " holds the data of an ensemble member, but the configuration lists no other "
+                 "server: add the ensemble's server.N entries, or create a standalone data "
+                 "directory with topoctl backup and restore");
 }
 
 Result<> Server::prepare_logins() {
@@ -181,7 +193,8 @@ void Server::serve_operator() {
   if (config_.peer_secret_file.empty() && config_.client_tls.authority_file.empty()) return;
   const auto served = listener_->serve_operator(config_.data_dir + "/" + kOperatorSocketName);
   if (served) return;
-  system::log_warn("start", "there is no socket for topoctl, and nobody can join here",
+  system::log_warn("start",
+                   "cannot open the socket for topoctl, so no server can join through this one",
                    {{"why", served.error().what}});
 }
 
@@ -192,12 +205,11 @@ void Server::warn_of_what_keeps_it_from_voting() const {
                      "empty. Mount its disk, or restore a backup",
                      {{"dataDir", config_.data_dir}});
   } else if (replica_->zab().bootstrap().seeks_lost_data()) {
-    system::log_warn(
-        "start",
-        "this server has lost its data and needs a member that still has them. If none "
-        "has, nobody serves until the ensemble is restored, see topoctl restore "
-        "--help; what was put aside is in damaged-<n>",
-        {{"dataDir", config_.data_dir}});
+    system::log_warn("start",
+                     "this server has lost its data and is waiting for a member that still has it. "
+                     "If none does, the ensemble stays down until it is restored: see topoctl "
+                     "restore --help. The old files are in damaged-<n>",
+                     {{"dataDir", config_.data_dir}});
   }
 }
 
@@ -222,8 +234,12 @@ void Server::wire_components(recovery::OpenedData data) {
       *log_, *tree_,
       loop::DiskMonitor::Facts{.share_a_disk = config::mark_of(config_.data_dir).device ==
                                                config::mark_of(data.log_dir).device,
-                               .replayed_from = data.replay_from.value_or(storage::LogPosition{}),
-                               .lasting_file = std::filesystem::exists(identity) ? identity : ""});
+                               .replayed_from = data.replay_from.value_or(storage::LogPosition{})});
+  housekeeper_.emplace(
+      system::SampledPaths{.data_dir = config_.data_dir,
+                           .tree_dir = tree_->path(),
+                           .log_dir = data.log_dir,
+                           .identity_file = std::filesystem::exists(identity) ? identity : ""});
   loop_.emplace(loop_limits(config_), *replica_, *listener_, *log_, *tree_, clock_, entropy_);
   administration_.emplace(
       config_,
@@ -237,6 +253,8 @@ void Server::wire_components(recovery::OpenedData data) {
                                      .start = loaded_},
       *replica_, *listener_, *log_, *tree_, clock_);
   ensemble_log_.emplace(*replica_, *administration_, service_manager_);
+  administration_->set_memory(memory_monitor_.stats());
+  administration_->set_housekeeper(*housekeeper_);
   administration_->set_certificates(credentials_.stats());
   loop_->set_administrator(*administration_);
   // Before etcd's clients can write, they are served only where they are asked for.
@@ -264,6 +282,7 @@ void Server::serve_monitoring() {
                                                    administration_->free_bytes()};
                                              }});
   administration_->set_recorder(*recorder_);
+  slow_turns_.emplace(*replica_, system::thread_cpu_us);
   monitoring_.serve({*administration_, *loop_, *tree_, *meters_, *recorder_});
 }
 
@@ -282,7 +301,8 @@ void Server::log_summary(const recovery::OpenedData& data,
                {"replayMs", replayed.milliseconds},
                {"tornTail", scan.verdict == storage::LogVerdict::kTornTail},
                {"zxid", system::hex(replica_->state().applied.value())},
-               {"openFilesMax", open_files_max_}},
+               {"openFilesMax", open_files_max_},
+               {"memoryCapBytes", memory_monitor_.stats().cap.bytes}},
               {{"server", config_.server_id.value()}});
 }
 
@@ -319,14 +339,22 @@ void Server::turn() {
   tree_->set_position(log_->restart_position(replica_->state().applied));
   const Moment now = clock_.now();
   recorder_->turn_took(now.monotonic_us - began_us);
+  slow_turns_->turn_ended(began_us, now.monotonic_us, loop_->take_slowest_request(),
+                          replica_->take_heaviest_entry());
   const int64_t now_ms = now.monotonic_ms();
+  look_at_memory(now_ms);
   tree_->checkpoint_if_due(*replica_, now_ms);
   replica_->set_disk_space(disk_monitor_->look(now_ms));
 }
 
+void Server::look_at_memory(int64_t now_ms) {
+  tree_->set_memory_limit(
+      memory_monitor_.look(*replica_, listener_->port_stats(), tree_->memory_bytes(), now_ms));
+}
+
 int Server::run() {
-  // Also for a member without a quorum: on the first start the others may come much later.
-  service_manager_.tell("READY=1");
+  const int64_t now_ms = clock_.now().monotonic_ms();
+  if (!stopping_) readiness_.emplace(config_, *replica_, service_manager_, now_ms);
   while (!stopped()) turn();
   finish();
   record_.flush(kRecordMax);
@@ -336,20 +364,27 @@ int Server::run() {
 }
 
 void Server::schedule_tick() {
-  const int64_t period_ms = std::clamp<int64_t>(config_.tick_time_ms / 4, kTickMsMin, kTickMsMax);
+  const int64_t period_ms = std::clamp<int64_t>(config_.tick_time_ms / 4, kTickMsMin,
+                                                is_alone() ? kTickMsMax : kMemberTickMsMax);
   tick_timer_.expires_after(milliseconds(period_ms));
   tick_timer_.async_wait([this](const asio::error_code& error) {
     if (error) return;
     loop_->tick();
     if (logins_) logins_->tick(clock_.now().monotonic_ms());
     links_.tick(*replica_);
-    recorder_->tick(clock_.now(), replica_->serving());
-    ensemble_log_->tick();
+    const bool commits = replica_->serving() && !replica_->zab().outage_since_ms();
+    recorder_->tick(clock_.now(), commits, system::thread_cpu_us());
+    ensemble_log_->tick(clock_.now().monotonic_ms());
+    if (readiness_ && !stopping_) readiness_->tick(clock_.now().monotonic_ms());
     note_listed();
     credentials_.tick(clock_.now().wall_ms);
     quota_warning_.tick(replica_->state(), clock_.now().monotonic_ms());
     const loop::ClientPortStats& port = listener_->port_stats();
-    heap_trimmer_.tick(replica_->state().tree, port.secure_connections + port.shaking_hands);
+    if (heap_trimmer_.tick(replica_->state().tree, port.secure_connections + port.shaking_hands)) {
+      housekeeper_->post([] { malloc_trim(0); });
+    }
+    housekeeper_->set_tree_dir(tree_->path());
+    disk_monitor_->set_missing_file(housekeeper_->sample().missing_file);
     schedule_tick();
   });
 }
@@ -358,10 +393,12 @@ void Server::schedule_tick() {
 void Server::note_listed() {
   if (!awaits_listed_ || replica_->member_changes().awaits_listed()) return;
   awaits_listed_ = false;
-  if (const auto noted = recovery::note_listed(config_); !noted) {
-    system::log_warn("ensemble", "cannot note that the servers of the file have joined",
+  housekeeper_->post([config = config_] {
+    const auto noted = recovery::note_listed(config);
+    if (noted) return;
+    system::log_warn("ensemble", "cannot record that the configured servers have joined",
                      {{"why", noted.error().text()}});
-  }
+  });
 }
 
 void Server::await_signal() {
@@ -372,8 +409,7 @@ void Server::await_signal() {
       begin_stop(signal);
       return;
     }
-    system::log_info("config",
-                     "asked to read the configuration and the files of keys and users again");
+    system::log_info("config", "reloading the configuration, key and user files");
     config_reader_.ask();
     credentials_.reload();
     if (logins_) logins_->refresh();
@@ -386,7 +422,8 @@ void Server::take_config(const config::LoadResult& result) {
     for (const config::ConfigError& error : result.error()) {
       system::log_error("config", config::to_string(error));
     }
-    system::log_error("config", "nothing has changed, for the configuration has errors");
+    system::log_error("config",
+                      "reload failed: the configuration has errors, so nothing was changed");
     return;
   }
   for (const config::ConfigRemark& remark : result->remarks) {
@@ -397,16 +434,19 @@ void Server::take_config(const config::LoadResult& result) {
   if (config::members_may_change(config_)) {
     replica_->set_operator_keys(config::operator_keys(result->config));
   }
+  config_.system_memory = result->config.system_memory;
+  config::fit_limits_to_memory(config_);
+  memory_monitor_.set_cap(config_);
   listener_->set_limits(client_options(config_, open_files_max_));
   loop_->set_limits(loop_limits(config_));
   administration_->words_changed();
   monitoring_.words_changed();
   // What has changed is told by the level that tells more.
   system::set_log_level(std::min(level, config_.log_level));
-  system::log(system::Event::kConfigRead, system::LogLevel::kInfo, "config", "read again",
-              {{"changed", config::listed(changes.taken)}});
+  system::log(system::Event::kConfigRead, system::LogLevel::kInfo, "config",
+              "configuration reloaded", {{"changed", config::listed(changes.taken)}});
   if (!changes.need_restart.empty()) {
-    system::log_warn("config", "some changed keys have no effect before the next start",
+    system::log_warn("config", "some changed settings take effect only after a restart",
                      {{"keys", config::listed(changes.need_restart)}});
   }
   system::set_log_level(config_.log_level);
@@ -414,7 +454,7 @@ void Server::take_config(const config::LoadResult& result) {
 
 void Server::begin_stop(int signal) {
   system::log(system::Event::kStop, system::LogLevel::kInfo, "stop",
-              "asked to stop: answering what was read", {{"signal", signal}});
+              "shutting down: finishing the requests already received", {{"signal", signal}});
   stopping_ = true;
   administration_->set_stopping();
   service_manager_.tell("STOPPING=1");
@@ -428,9 +468,10 @@ void Server::begin_stop(int signal) {
 }
 
 bool Server::stopped() const {
-  const bool idle = is_alone() ? loop_->idle()
-                               : replica_->clients().outstanding_total() == 0 &&
-                                     replica_->etcd().outstanding() == 0;
+  const bool idle = is_alone()
+                        ? loop_->idle()
+                        : replica_->clients().outstanding_total() == 0 &&
+                              replica_->etcd().outstanding() == 0 && replica_->zab().may_stop();
   return stopping_ && (stop_overdue_ || (idle && listener_->all_sent()));
 }
 
@@ -445,6 +486,7 @@ void Server::finish() {
   links_.stop();
   monitoring_.stop();
   credentials_.stop();
+  housekeeper_->stop();
   log_->stop();
   tree_->stop(*replica_);
   if (audit_log_) audit_log_->note_server("serverStop", clock_.now().wall_ms);

@@ -18,17 +18,21 @@
 #include "server/app/ensemble_log.h"
 #include "server/app/member_links.h"
 #include "server/app/monitoring.h"
+#include "server/app/readiness.h"
 #include "server/audit/audit_log.h"
 #include "server/config/config.h"
 #include "server/loop/disk_monitor.h"
 #include "server/loop/event_loop.h"
 #include "server/loop/heap_trimmer.h"
+#include "server/loop/housekeeper.h"
 #include "server/loop/log_adapter.h"
 #include "server/loop/login_adapter.h"
+#include "server/loop/memory_monitor.h"
 #include "server/loop/tree_adapter.h"
 #include "server/monitor/administration.h"
 #include "server/monitor/quota_warning.h"
 #include "server/monitor/recorder.h"
+#include "server/monitor/slow_turns.h"
 #include "server/net/client/listener.h"
 #include "server/recovery/replay.h"
 #include "server/recovery/startup.h"
@@ -65,6 +69,7 @@ class Server {
   void warn_of_what_keeps_it_from_voting() const;
   void serve_monitoring();
   void turn();
+  void look_at_memory(int64_t now_ms);
   void schedule_tick();
   void await_signal();
   void take_config(const config::LoadResult& result);
@@ -93,12 +98,16 @@ class Server {
   std::unique_ptr<loop::LogAdapter> log_;
   std::unique_ptr<loop::TreeAdapter> tree_;
   std::optional<loop::DiskMonitor> disk_monitor_;
+  std::optional<loop::Housekeeper> housekeeper_;
+  loop::MemoryMonitor memory_monitor_;
   std::unique_ptr<loop::LoginAdapter> logins_;  // null: everybody is believed
   std::optional<loop::EventLoop> loop_;
   std::optional<monitor::Administration> administration_;
   std::optional<monitor::Meters> meters_;
   std::optional<monitor::Recorder> recorder_;
+  std::optional<monitor::SlowTurns> slow_turns_;
   std::optional<EnsembleLog> ensemble_log_;
+  std::optional<Readiness> readiness_;  // from `run` on
   MemberLinks links_{io_, config_, entropy_};
   std::unique_ptr<audit::AuditLog> audit_log_;
 

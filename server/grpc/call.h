@@ -32,6 +32,10 @@ struct Call {
   bool is_answered = false;                // the answer's headers are on their way
   bool is_idle = false;                    // HTTP/2 waits to be told that there is more to send
 
+  // Of the request, while it is incomplete.
+  [[nodiscard]] size_t gathered_bytes() const {
+    return reader.gathered_bytes() + (request ? request->size() : 0);
+  }
   // Somebody works on an answer, and nobody would take it if the call were gone.
   [[nodiscard]] bool is_awaited() const { return is_given && !end; }
 };

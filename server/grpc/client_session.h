@@ -18,10 +18,15 @@ namespace topod::grpc {
 inline constexpr std::string_view kHttp2 = "PRI ";
 inline constexpr std::array<std::string_view, 3> kHttp1{"GET ", "HEAD", "POST"};
 
+// Concurrent calls of one gRPC connection. etcd has no limit, and its clients keep one stream open
+// for each context that watches. An idle stream takes less than 1 KiB.
+inline constexpr uint32_t kCallsPerConnectionMax = 50'000;
+
 struct SessionLimits {
   size_t message_bytes_max = limits::kMaxFrameBytes;
   // Answers that are not with the socket yet, beyond which no more is asked of the service.
   size_t unsent_pause_bytes = limits::kUnsentPauseBytes;
+  uint32_t calls_max = kCallsPerConnectionMax;
 };
 
 // Whom a session tells of calls, from within `receive`, `resume` and `step`.
@@ -37,6 +42,8 @@ class Service {
   // For stats: a call has got its status. No method: it is none that is served. The only one that
   // is also called from within `answer` and `go_away`.
   virtual void finished(std::optional<replica::EtcdMethod> /*method*/, int32_t /*code*/) {}
+  // The client has as many calls as it may. HTTP/2 makes it hold back the next until one ends.
+  virtual void calls_limit_reached() {}
 };
 
 class ClientSession {
@@ -49,6 +56,8 @@ class ClientSession {
   // To be called after `receive` and `write`: tells of calls that nobody waits for any more, and
   // gives messages that have waited for room. True: the service has been told something.
   virtual bool step() = 0;
+  // The work of `step` since the last call, in bytes that would take as long to send.
+  [[nodiscard]] virtual size_t take_work_bytes() { return 0; }
   // The service takes messages again.
   virtual void resume() = 0;
   // Does nothing for a call that is over. Nothing follows an end.

@@ -16,11 +16,13 @@ void move_up_to(size_t size, std::string& gathered, std::string_view& bytes) {
 
 }  // namespace
 
+void MessageReader::clear() {
+  is_given_ = false;
+  std::string().swap(gathered_);  // an assignment would keep the capacity
+}
+
 MessageReader::Verdict MessageReader::next(std::string_view& bytes, std::string_view& message) {
-  if (is_given_) {
-    is_given_ = false;
-    gathered_ = {};
-  }
+  if (is_given_) clear();
   // Mostly a message comes in one piece and is not copied.
   if (!gathered_.empty() || bytes.size() < kPrefixBytes) {
     move_up_to(std::max(kPrefixBytes, gathered_.size()), gathered_, bytes);

@@ -27,6 +27,8 @@ class MessageReader {
   // Takes bytes from the front, as many as the next message needs. A message lives until the next
   // call, and as long as the bytes that it came in.
   Verdict next(std::string_view& bytes, std::string_view& message);
+  // Frees what was gathered.
+  void clear();
   // Of a message whose end has not come.
   [[nodiscard]] size_t gathered_bytes() const { return is_given_ ? 0 : gathered_.size(); }
 

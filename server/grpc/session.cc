@@ -15,7 +15,6 @@ using replica::EtcdStatus;
 
 namespace {
 
-constexpr uint32_t kCallsMax = 1'000;  // of one connection at a time
 // What a client may send before any of it is taken.
 constexpr uint32_t kWindowBytes = 1024 * 1024;
 constexpr uint32_t kHeaderBytesMax = 16 * 1024;
@@ -61,7 +60,7 @@ bool is_grpc_type(std::string_view type) {
 struct Trailers {
   explicit Trailers(const EtcdStatus& status)
       : code(std::to_string(status.code)),
-        text(percent_encoded(std::string_view(status.text).substr(0, kStatusBytesMax))),
+        text(percent_encoded(status.text)),
         headers{header("grpc-status", code), header("grpc-message", text)} {}
   Trailers(const Trailers&) = delete;
   Trailers& operator=(const Trailers&) = delete;
@@ -147,7 +146,7 @@ Session::Session(Service& service, const SessionLimits& limits)
   CHECK(made == 0);
   http_.reset(http);
   const std::array<nghttp2_settings_entry, 3> settings{{
-      {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kCallsMax},
+      {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, limits_.calls_max},
       {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kWindowBytes},
       {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, kHeaderBytesMax},
   }};
@@ -197,14 +196,15 @@ void Session::received_frame(const nghttp2_frame& frame) {
 }
 
 void Session::begin_call(int32_t stream, Call& call) {
+  if (calls_.size() == limits_.calls_max) service_.calls_limit_reached();
+  const std::string path = std::move(call.path);  // frees it
   if (!call.is_post || !call.is_grpc) {
     call.end = EtcdStatus{};
     const nghttp2_nv status = fixed_header(":status", "415");
     nghttp2_submit_response(http_.get(), stream, &status, 1, nullptr);
     return;
   }
-  const auto method = method_of(call.path);
-  call.path = {};
+  const auto method = method_of(path);
   if (method) {
     call.method = *method;
   } else {
@@ -216,11 +216,17 @@ void Session::received_data(int32_t stream, std::string_view bytes) {
   credit(stream, bytes.size());
   Call* call = find(stream);
   if (call == nullptr || call->end) return;
-  gathered_bytes_ -= call->reader.gathered_bytes();
+  gathered_bytes_ -= call->gathered_bytes();
   read_messages(stream, *call, bytes);
-  gathered_bytes_ += call->reader.gathered_bytes();
-  if (gathered_bytes_ <= kGatheredMessagesMax * limits_.message_bytes_max || call->end) return;
-  give_up(stream, *call, etcd::kTooManyRequests);
+  const size_t bytes_max = kGatheredMessagesMax * limits_.message_bytes_max;
+  if (!call->end && gathered_bytes_ + call->gathered_bytes() > bytes_max) {
+    give_up(stream, *call, etcd::kTooManyRequests);
+  }
+  if (call->end) {
+    call->reader.clear();
+    call->request.reset();
+  }
+  gathered_bytes_ += call->gathered_bytes();
 }
 
 void Session::read_messages(int32_t stream, Call& call, std::string_view bytes) {
@@ -250,6 +256,7 @@ void Session::take_message(int32_t stream, Call& call, std::string_view message)
 }
 
 void Session::client_ended(int32_t stream, Call& call) {
+  if (call.request) gathered_bytes_ -= call.request->size();
   if (!is_streaming(*call.method) && !call.request) {
     end(stream, call, kNotOneMessage.status());
   } else if (may_give()) {
@@ -412,6 +419,8 @@ void Session::end(int32_t stream, Call& call, EtcdStatus status) {
     status = etcd::kNoLeader.status();
   }
   service_.finished(call.method, status.code);
+  status.text = status.text.substr(0, kStatusBytesMax);
+  status.text.shrink_to_fit();
   call.end = std::move(status);
   if (call.is_answered || !call.unsent.empty()) {
     send_messages(stream, call);
@@ -448,7 +457,7 @@ void Session::sent_frame(const nghttp2_frame& frame) {
 void Session::closed_stream(int32_t stream) {
   Call* call = find(stream);
   if (call == nullptr) return;
-  gathered_bytes_ -= call->reader.gathered_bytes();
+  gathered_bytes_ -= call->gathered_bytes();
   change_unsent(*call, [](MessageQueue& unsent) { unsent = {}; });
   if (call->is_awaited()) given_up_.push_back(stream);
   calls_.erase(stream);

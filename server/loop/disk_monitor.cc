@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "server/system/logging.h"
-#include "storage/file.h"
 
 namespace topod::loop {
 
@@ -16,22 +15,21 @@ constexpr int64_t kShortMs = 1'000;
 constexpr int64_t kFreeAgainMs = 500;
 // So long after the log was told to give way, the tree has found space or there is none.
 constexpr int64_t kFreedMs = 1'000;
-constexpr int64_t kLookAgainMs = 1'000;
 
 void tell(zab::DiskSpace space) {
   switch (space) {
     case zab::DiskSpace::kEnough:
       return system::log(system::Event::kDiskSpace, system::LogLevel::kInfo, "disk",
-                         "there is space on the disk again");
+                         "disk space is available again");
     case zab::DiskSpace::kReserve:
       return system::log(
           system::Event::kDiskFull, system::LogLevel::kError, "disk",
-          "no space on the disk: unless another member leads and has some, writes are refused but "
-          "for deletes. Reads and sessions go on. Delete data, or make space");
+          "the disk is full: all writes except deletes are refused, unless the leader is another "
+          "member that has space. Reads and sessions continue. Free disk space or delete znodes");
     case zab::DiskSpace::kNone:
       return system::log(system::Event::kDiskFull, system::LogLevel::kError, "disk",
-                         "no space on the disk, and the reserve is used up: all writes and new "
-                         "sessions are refused, reads go on. Make space");
+                         "the disk is full and the reserve is used up: all writes and new sessions "
+                         "are refused; reads continue. Free disk space");
   }
 }
 
@@ -41,7 +39,6 @@ zab::DiskSpace DiskMonitor::look(int64_t now_ms) {
   const SpaceBudget tree = tree_.budget();
   if (!tree.is_full) tree_had_space_ms_ = now_ms;
   free_log(tree.is_full, now_ms);
-  look_for_data(now_ms);
   // Sessions go on: somebody has to come and save what is in memory.
   const zab::DiskSpace space = are_data_gone_
                                    ? std::max(found(tree, now_ms), zab::DiskSpace::kReserve)
@@ -70,17 +67,14 @@ void DiskMonitor::free_log(bool is_tree_full, int64_t now_ms) {
   }
 }
 
-void DiskMonitor::look_for_data(int64_t now_ms) {
-  if (are_data_gone_ || facts_.lasting_file.empty() || now_ms - looked_ms_ < kLookAgainMs) return;
-  looked_ms_ = now_ms;
-  const auto exists = storage::posix_file_system().exists(facts_.lasting_file);
-  are_data_gone_ = exists && !*exists;
-  if (!are_data_gone_) return;
+void DiskMonitor::set_missing_file(const std::string& path) {
+  if (are_data_gone_ || path.empty()) return;
+  are_data_gone_ = true;
   system::log(system::Event::kDamage, system::LogLevel::kError, "disk",
-              "the data directory was removed under this server: what it holds is in memory "
-              "alone, until it stops or its log needs another file. Writes are refused but "
-              "for deletes. Save the data now, with topoctl export",
-              {{"missing", facts_.lasting_file}});
+              "the data directory was removed while the server was running: the data exists only "
+              "in memory, until the server stops or needs a new log file. All writes except "
+              "deletes are refused. Save the data now with topoctl export",
+              {{"missing", path}});
 }
 
 zab::DiskSpace DiskMonitor::found(const SpaceBudget& tree, int64_t now_ms) const {

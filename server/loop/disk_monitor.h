@@ -23,17 +23,17 @@ class DiskMonitor {
   struct Facts {
     bool share_a_disk = false;           // log and tree
     storage::LogPosition replayed_from;  // at the start
-    std::string lasting_file;  // is there as long as the data are; empty: nobody looks for it
   };
   DiskMonitor(LogAdapter& log, TreeAdapter& tree, const Facts& facts)
       : log_(log), tree_(tree), facts_(facts) {}
 
   // To be called in every turn.
   [[nodiscard]] zab::DiskSpace look(int64_t now_ms);
+  // This file of the data directory has been deleted; empty: none has.
+  void set_missing_file(const std::string& path);
 
  private:
   void free_log(bool is_tree_full, int64_t now_ms);
-  void look_for_data(int64_t now_ms);
   [[nodiscard]] zab::DiskSpace found(const SpaceBudget& tree, int64_t now_ms) const;
 
   LogAdapter& log_;
@@ -44,7 +44,6 @@ class DiskMonitor {
   int64_t tree_had_space_ms_ = 0;  // the last time
   storage::LogPosition kept_;      // of the log, from here on
   int64_t freed_ms_ = 0;
-  int64_t looked_ms_ = 0;  // for the data
   bool are_data_gone_ = false;
 };
 

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "proto/base/address.h"
+#include "proto/jute.h"
 #include "proto/limits.h"
+#include "proto/records.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
 
@@ -14,6 +16,9 @@ namespace {
 // Resumed connections may have requests that were read before, and closed links change roles; at
 // most so many rounds of that are handled in one turn.
 constexpr int kResumeRoundsMax = 4;
+// A turn that takes longer is not reported as busy any more, so the peers replace this server.
+constexpr int64_t kBusyMaxMs = 15'000;
+constexpr int64_t kMeasurePeersMs = 1'000;
 
 std::string peer_text(std::string_view address, uint16_t port) {
   return to_string(HostPort{std::string(address), port});
@@ -28,7 +33,9 @@ EventLoop::EventLoop(LoopLimits limits, replica::Replica& replica, ClientNet& ne
       log_(log),
       tree_(tree),
       clock_(clock),
-      entropy_(entropy) {}
+      entropy_(entropy) {
+  replica_.set_progress_listener([this] { tell_peers_busy(); });
+}
 
 Moment EventLoop::now() {
   if (!turn_began_) turn_began_ = clock_.now();
@@ -47,6 +54,7 @@ void EventLoop::client_proved(ConnectionId id, std::vector<state::AuthId> ids) {
 }
 
 bool EventLoop::client_frame(ConnectionId id, std::string_view frame) {
+  const int64_t began_ms = system::coarse_ms();
   if (unobserved_frames_ > 0 || observer_ == nullptr) {
     --unobserved_frames_;
     replica_.frame(id, frame, now());
@@ -56,6 +64,12 @@ bool EventLoop::client_frame(ConnectionId id, std::string_view frame) {
     replica_.frame(id, frame, now());
     unobserved_frames_ = observer_->client_frame(
         frame, stats.sent == sent ? 0 : stats.last_reply_bytes, now().monotonic_ms());
+  }
+  if (const int64_t ms = system::coarse_ms() - began_ms; ms > slowest_.ms) {
+    JuteReader reader(frame);
+    RequestHeader header;
+    header.read(reader);
+    slowest_ = {ms, id, header.op};
   }
   if (may_read(id)) return true;
   paused_.push_back(id);
@@ -90,7 +104,7 @@ replica::Outstanding EventLoop::outstanding() const {
 bool EventLoop::may_take_more() const {
   const replica::Outstanding all = outstanding();
   return all.requests < limits_.max_outstanding_total &&
-         all.bytes + log_.queued_bytes() < limits_.max_outstanding_bytes;
+         std::max(all.bytes, log_.queued_bytes()) < limits_.max_outstanding_bytes;
 }
 
 bool EventLoop::may_write() const {
@@ -158,15 +172,20 @@ void EventLoop::etcd_proved(ConnectionId id, std::vector<state::AuthId> ids) {
 
 bool EventLoop::etcd_message(replica::EtcdStream stream, replica::EtcdMethod method,
                              std::string_view message) {
+  const int64_t began_ms = system::coarse_ms();
   etcd().message(stream, method, message, now());
-  if (may_read_etcd()) return true;
+  if (const int64_t ms = system::coarse_ms() - began_ms; ms > slowest_.ms) {
+    slowest_ = {ms, stream.connection, replica::Usage::kEtcdOps + static_cast<int32_t>(method)};
+  }
+  if (may_read_etcd(stream.connection)) return true;
   paused_etcd_.push_back(stream.connection);
   return false;
 }
 
-// One connection carries all calls of a client, so they all wait where a write has to.
-bool EventLoop::may_read_etcd() const {
-  return replica_.etcd().outstanding() == 0 || (may_write() && may_take_more());
+// One connection carries all calls of a client, so they all wait where a write has to. One write in
+// flight is always allowed, so that no connection starves.
+bool EventLoop::may_read_etcd(ConnectionId id) const {
+  return replica_.etcd().outstanding_of(id) == 0 || (may_write() && may_take_more());
 }
 
 void EventLoop::etcd_ended(replica::EtcdStream stream) { etcd().ended(stream); }
@@ -184,7 +203,7 @@ void EventLoop::etcd_closed(ConnectionId id) {
 
 void EventLoop::login_answered(replica::LoginAnswer answer) {
   if (!answer.refusal.empty()) {
-    log_about(answer.connection, system::LogLevel::kWarn, "refused a login by SASL",
+    log_about(answer.connection, system::LogLevel::kWarn, "refused a SASL login",
               {"reason", answer.refusal});
   }
   replica_.login_answered(std::move(answer), now());
@@ -192,6 +211,28 @@ void EventLoop::login_answered(replica::LoginAnswer answer) {
 
 void EventLoop::peer_connected(LinkId link, const PeerIdentity& peer) {
   replica_.peer_connected(link, peer.server, peer.instance, now());
+  replica_.set_round_trip(link, peers_->round_trip_us(link));
+}
+
+void EventLoop::peer_alive(LinkId link) { replica_.peer_alive(link, now()); }
+
+// Runs inside long work on the state, and touches none of it. A server that is stuck in a call does
+// not get here, and falls silent.
+void EventLoop::tell_peers_busy() {
+  if (peers_ == nullptr || !turn_began_) return;
+  const int64_t began_ms = turn_began_->monotonic_ms();
+  const int64_t now_ms = clock_.now().monotonic_ms();
+  const bool is_due =
+      now_ms - std::max(began_ms, told_busy_ms_) >= zab::FailureDetector::kSilenceMs / 4;
+  if (!is_due || now_ms - began_ms > kBusyMaxMs) return;
+  told_busy_ms_ = now_ms;
+  peer::Message busy;
+  busy.mutable_busy();
+  const std::string bytes = busy.SerializeAsString();
+  for (const auto& [server, peer] : replica_.zab().peers()) {
+    if (peer.detects_failures()) peers_->send(peer.link, bytes);
+  }
+  peers_->flush();
 }
 
 bool EventLoop::has_admitted(ServerId server, const InstanceId& instance) const {
@@ -206,7 +247,9 @@ bool EventLoop::peer_frame(LinkId link, std::string_view bytes) {
       return replica_.peer_message(link, received_, now()) && snapshots_->receive(link, received_);
     case peer::Message::kSnapshotChunk:
     case peer::Message::kSnapshotEnd:
-    case peer::Message::kSnapshotProgress: return snapshots_->receive(link, received_);
+    case peer::Message::kSnapshotProgress:
+      peer_alive(link);
+      return snapshots_->receive(link, received_);
     default: return replica_.peer_message(link, received_, now());
   }
 }
@@ -234,6 +277,12 @@ void EventLoop::snapshot_received(LinkId link, replica::ReceivedSnapshot snapsho
 void EventLoop::log_durable(uint64_t record_number) { replica_.durable(record_number, now()); }
 
 void EventLoop::tick() {
+  if (now().monotonic_ms() - measured_peers_ms_ >= kMeasurePeersMs) {
+    measured_peers_ms_ = now().monotonic_ms();
+    for (const auto& [server, peer] : replica_.zab().peers()) {
+      replica_.set_round_trip(peer.link, peers_->round_trip_us(peer.link));
+    }
+  }
   replica_.tick(now());
   client_log_.tick(now().monotonic_ms());
 }
@@ -249,6 +298,7 @@ bool EventLoop::end_turn() {
   }
   // Short answers have gone out before any long one.
   goes_on |= net_.resume_sending();
+  goes_on |= replica_.zab().has_backlog();
   turn_began_.reset();
   return goes_on || !is_settled_ || !drained_.empty() || replica_.etcd().has_more_reads() ||
          std::any_of(paused_.begin(), paused_.end(), [&](ConnectionId id) { return may_read(id); });
@@ -382,8 +432,18 @@ void EventLoop::resume_paused() {
   }
   // Before those that have had their turn now and are paused again.
   paused_.insert(paused_.begin(), waiting.begin(), waiting.end());
-  if (paused_etcd_.empty() || !may_read_etcd()) return;
-  for (const ConnectionId id : std::exchange(paused_etcd_, {})) etcd_->resume_etcd(id);
+  if (paused_etcd_.empty()) return;
+  // A full memory still admits writes that replace a value, and their changes must not pile up.
+  if (replica_.zab().memory_space() != zab::MemorySpace::kEnough && !may_write()) return;
+  waiting.clear();
+  for (const ConnectionId id : std::exchange(paused_etcd_, {})) {
+    if (may_read_etcd(id)) {
+      etcd_->resume_etcd(id);
+    } else {
+      waiting.push_back(id);
+    }
+  }
+  paused_etcd_.insert(paused_etcd_.begin(), waiting.begin(), waiting.end());
 }
 
 bool EventLoop::idle() const {

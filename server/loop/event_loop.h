@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "proto/ids.h"
@@ -18,6 +19,7 @@
 #include "proto/peer.pb.h"
 #include "server/loop/etcd_interfaces.h"
 #include "server/loop/interfaces.h"
+#include "server/loop/slowest_request.h"
 #include "server/replica/replica.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
@@ -83,6 +85,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   void login_answered(replica::LoginAnswer answer);
   void peer_connected(LinkId link, const PeerIdentity& peer) override;
   bool peer_frame(LinkId link, std::string_view bytes) override;
+  void peer_alive(LinkId link) override;
   void peer_disconnected(LinkId link) override;
   [[nodiscard]] bool has_admitted(ServerId server, const InstanceId& instance) const override;
   void history_read(LinkId link, std::vector<zab::HistoryEntry> entries, bool gone);
@@ -98,6 +101,8 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   // Everything that was read has been logged, applied and answered.
   [[nodiscard]] bool idle() const;
   [[nodiscard]] Moment now();
+  // Since the last call.
+  [[nodiscard]] SlowestRequest take_slowest_request() { return std::exchange(slowest_, {}); }
   // Number of refused connections by the limit that refused them.
   [[nodiscard]] const std::map<std::string, uint64_t, std::less<>>& rejections() const {
     return rejections_;
@@ -106,6 +111,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
  private:
   [[nodiscard]] replica::EtcdClients& etcd();
   void flush_output();
+  void tell_peers_busy();
   void audit(replica::Output& output);
   void flush_peer_output(replica::Output& output);
   void send_to_clients(replica::Output& output);
@@ -120,7 +126,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   // Requests that wait for the log, of all clients, whatever they speak.
   [[nodiscard]] replica::Outstanding outstanding() const;
   [[nodiscard]] bool may_take_more() const;
-  [[nodiscard]] bool may_read_etcd() const;
+  [[nodiscard]] bool may_read_etcd(ConnectionId id) const;
 
   LoopLimits limits_;
   replica::Replica& replica_;
@@ -140,6 +146,9 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   int64_t unobserved_frames_ = 0;  // until it wants to see the next
   peer::Message received_;         // reused to keep its memory
   std::string sent_;
+  int64_t told_busy_ms_ = 0;
+  int64_t measured_peers_ms_ = 0;
+  SlowestRequest slowest_;  // only for the log
 
   std::optional<Moment> turn_began_;  // the clock is read once per turn
   std::vector<ConnectionId> paused_;

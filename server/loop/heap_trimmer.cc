@@ -1,7 +1,5 @@
 #include "server/loop/heap_trimmer.h"
 
-#include <malloc.h>
-
 #include <algorithm>
 
 namespace topod::loop {
@@ -17,7 +15,6 @@ bool HeapTrimmer::tick(const state::Tree& tree, size_t secure_connections) {
   greatest_bytes_ = std::max(greatest_bytes_, bytes);
   if (greatest_bytes_ - bytes < kBytes) return false;
   greatest_bytes_ = bytes;
-  malloc_trim(0);
   return true;
 }
 

@@ -1,6 +1,6 @@
-// Gives memory back to the system when much of the tree has been deleted, or many clients with TLS
-// have left: malloc would keep the holes that they leave in the heap. After large checkpoints the
-// store thread does the same, but znodes that are deleted slowly cause none. Loop thread only.
+// Decides when to give memory back to the system: after much of the tree has been deleted, or many
+// TLS clients have left. malloc would keep the holes that they leave in the heap. The store thread
+// trims after large checkpoints, but znodes that are deleted slowly cause none. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -11,11 +11,11 @@ namespace topod::loop {
 
 class HeapTrimmer {
  public:
-  // Worth a pause of some milliseconds, and a small part of what deleting so much takes.
+  // Trimming takes a small part of the time that deleting this much takes.
   static constexpr uint64_t kBytes = uint64_t{16} * 1024 * 1024;
 
-  // To be called now and then. Whether there was much to give back.
-  bool tick(const state::Tree& tree, size_t secure_connections = 0);
+  // To be called now and then. True: the caller should have another thread call malloc_trim.
+  [[nodiscard]] bool tick(const state::Tree& tree, size_t secure_connections = 0);
 
  private:
   uint64_t greatest_bytes_ = 0;  // in use, since the last time

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -24,7 +25,9 @@ namespace topod::loop {
 struct WordAnswer {
   enum class Kind { kNoWord, kNeedsArgument, kAnswer };
   Kind kind = Kind::kNoWord;
-  std::string text;  // the whole answer; may be empty
+  std::string text;  // may be empty
+  // Set if the answer goes on. Each call appends one turn's piece. False: that was the last one.
+  std::function<bool(std::string& out)> rest = {};
 };
 
 // Called by the client port.
@@ -102,6 +105,8 @@ struct ClientPortStats {
   uint64_t slow_readers_closed = 0;
   uint64_t delayed_requests = 0;  // their addresses had asked for too much
   size_t unsent_bytes = 0;        // now
+  size_t own_unsent_bytes = 0;    // now, without bodies that connections share
+  size_t read_buffer_bytes = 0;   // now
   size_t secure_connections = 0;  // now, with TLS
   size_t shaking_hands = 0;       // now, for TLS
   uint64_t handshakes = 0;        // that succeeded
@@ -126,8 +131,8 @@ class ClientNet {
   virtual void resume_reading(ConnectionId id) = 0;
 
   [[nodiscard]] virtual size_t socket_count() const = 0;
-  // In ascending order of id.
-  [[nodiscard]] virtual std::vector<ClientSocket> sockets() const = 0;
+  // Empty if the connection has closed.
+  [[nodiscard]] virtual ClientSocket describe(ConnectionId id) const = 0;
   [[nodiscard]] virtual const ClientPortStats& port_stats() const = 0;
 };
 
@@ -239,6 +244,8 @@ class PeerHandler {
   // A serialised peer::Message; the bytes are gone after the call. False: it makes no sense, the
   // link is to be closed.
   virtual bool peer_frame(LinkId link, std::string_view bytes) = 0;
+  // Part of a message has arrived.
+  virtual void peer_alive(LinkId) {}
   // Exactly once per connected link, whoever closed it.
   virtual void peer_disconnected(LinkId link) = 0;
   // Whether this is the data directory that votes for that server.
@@ -254,6 +261,10 @@ class PeerNet {
   virtual void close(LinkId link, std::string_view reason) = 0;
   // Queued and not yet with the kernel.
   [[nodiscard]] virtual size_t queued_bytes(LinkId link) const = 0;
+  // Writes what was sent, without waiting for the end of the turn.
+  virtual void flush() {}
+  // Of the network alone, without queues. 0: unknown.
+  [[nodiscard]] virtual int64_t round_trip_us(LinkId) const { return 0; }
 };
 
 // Sends and receives whole trees. Disk work happens on another thread; results come back through

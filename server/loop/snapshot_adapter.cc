@@ -9,7 +9,9 @@ namespace topod::loop {
 
 SnapshotAdapter::SnapshotAdapter(asio::io_context& io, PeerNet& net, TreeAdapter& tree,
                                  LogAdapter& log, const config::Config& config, Events events)
-    : sender_(io, net,
+    : net_(net),
+      tree_(tree),
+      sender_(io, net,
               {.store = [&tree] { return tree.store(); },
                .hold_log = [&log](LinkId link, storage::LogPosition from) { log.hold(link, from); },
                .end_hold = [&log](LinkId link) { log.end_hold(link); },
@@ -29,7 +31,14 @@ SnapshotAdapter::SnapshotAdapter(asio::io_context& io, PeerNet& net, TreeAdapter
                  net.send(link, message.SerializeAsString());
                },
            .received = std::move(events.received),
-           .broken = [&net](LinkId link, const std::string& why) { net.close(link, why); }}) {}
+           .broken = [&net](LinkId link, const std::string& why) { net.close(link, why); },
+           .memory = std::move(events.memory)}) {}
+
+void SnapshotAdapter::send(LinkId link) {
+  // The peer reconnects and asks again.
+  if (tree_.is_replacing()) return net_.close(link, "the on-disk database is being replaced");
+  sender_.send(link);
+}
 
 bool SnapshotAdapter::receive(LinkId link, const peer::Message& part) {
   switch (part.kind_case()) {

@@ -22,19 +22,22 @@ class SnapshotAdapter final : public SnapshotStore {
   struct Events {
     std::function<void(LinkId, Zxid, bool ok)> sent;
     std::function<void(LinkId, replica::ReceivedSnapshot)> received;
+    std::function<MemoryStats()> memory;
   };
 
   // `net`, `tree` and `log` must outlive it.
   SnapshotAdapter(asio::io_context& io, PeerNet& net, TreeAdapter& tree, LogAdapter& log,
                   const config::Config& config, Events events);
 
-  void send(LinkId link) override { sender_.send(link); }
+  void send(LinkId link) override;
   bool receive(LinkId link, const peer::Message& part) override;
   void cancel(LinkId link) override;
   // To be called before the tree is stopped.
   void stop();
 
  private:
+  PeerNet& net_;
+  const TreeAdapter& tree_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
 };

@@ -22,6 +22,8 @@ constexpr int64_t kReplaceAgainMs = 10'000;
 constexpr int64_t kReplaceAgainWritableMs = 3'600'000;
 // Between attempts to write a checkpoint for which there was no space.
 constexpr int64_t kWriteAgainMs = 1'000;
+// LMDB copies each page that a checkpoint changes into memory, at worst one page for each entry.
+constexpr size_t kDirtyPageBytes = 4'096;
 
 // Of a new file with this tree, generously: pages may be half empty. The file in use may be far
 // longer, for it does not shrink.
@@ -56,8 +58,26 @@ TreeAdapter::TreeAdapter(asio::io_context& io, storage::Store store, uint64_t ge
   start(std::move(store));
 }
 
-TreeAdapter::~TreeAdapter() {
-  if (retiring_.joinable()) retiring_.join();
+void TreeAdapter::run_job(Job job) {
+  if (!has_threads_) return job()();
+  jobs_.push_back(std::move(job));
+  start_next_job();
+}
+
+void TreeAdapter::start_next_job() {
+  if (running_job_.valid() || jobs_.empty()) return;
+  running_job_ = std::async(std::launch::async, [job = std::move(jobs_.front())]() mutable {
+    return std::exchange(job, nullptr)();  // what it holds is freed here, too
+  });
+  jobs_.pop_front();
+}
+
+void TreeAdapter::finish_jobs(bool waits) {
+  while (running_job_.valid() &&
+         (waits || running_job_.wait_for(std::chrono::seconds(0)) == std::future_status::ready)) {
+    running_job_.get()();
+    start_next_job();
+  }
 }
 
 void TreeAdapter::start(storage::Store store) {
@@ -84,63 +104,89 @@ void TreeAdapter::start(storage::Store store) {
 }
 
 void TreeAdapter::start_over() {
+  ++threads_;
   lacks_space_ = false;
-  gathering_ = {};
-  refused_bytes_ = 0;
-  gathering_since_ms_ = under_way_since_ms_ = 0;
+  refused_bytes_ = replay_callbacks_ = 0;
+  under_way_since_ms_ = 0;
   busy_ = false;
   under_way_ = previous_ = {};
 }
 
 void TreeAdapter::switch_generation(uint64_t generation, ReplacedTree replaced) {
-  retire(std::move(thread_), [data_dir = config_.data_dir, replaced,
-                              old = std::exchange(generation_, generation)] {
+  start_over();
+  gathering_ = {};
+  gathering_since_ms_ = 0;
+  ++replacements_;
+  const auto dispose = [data_dir = config_.data_dir, replaced,
+                        old = std::exchange(generation_, generation)] {
     return replaced == ReplacedTree::kPutAside ? recovery::put_aside_diverged_tree(data_dir, old)
                                                : remove_replaced_tree(data_dir, old);
+  };
+  run_job([this, dispose, tree = path(), options = store_options()] {
+    auto store = std::make_shared<Result<storage::Store>>(storage::Store::open(tree, options));
+    return [this, dispose, store] {
+      --replacements_;
+      if (!*store) return events_.fatal(store->error().what);
+      take_over(std::move(**store), dispose);
+    };
   });
-  start_over();
-  auto store =
-      storage::Store::open(storage::tree_path(config_.data_dir, generation), store_options());
-  if (!store) return events_.fatal(store.error().what);
-  start(std::move(*store));
 }
 
 void TreeAdapter::replace_damaged(const replica::Replica& replica, const std::string& why,
                                   int64_t now_ms) {
-  const auto free = files_.free_bytes(config_.data_dir);
-  const uint64_t needed_bytes = stored_bytes(replica.state().tree);
-  if (free && *free < needed_bytes) return put_off_replacement(why, needed_bytes, now_ms);
-  system::log(
-      system::Event::kDamage, system::LogLevel::kError, "store",
-      "the stored tree is damaged, and is written anew from memory. Nothing is lost; clients "
-      "wait meanwhile, some seconds per million znodes. Examine the disk",
-      {{"why", why}, {"znodes", replica.state().tree.size()}});
-  // It may be about to put another tree aside.
-  if (retiring_.joinable()) retiring_.join();
-  auto replaced = recovery::replace_damaged_tree(
-      config_.data_dir, generation_, store_options(), replica.state(),
-      recovery::checkpoint_meta(replica.state(), replica.zab().durable_promises(), identity_,
-                                position_));
-  if (!replaced && replaced.error().kind == Error::kNoSpace) {
-    return put_off_replacement(why, needed_bytes, now_ms);
-  }
-  if (!replaced) return events_.fatal(replaced.error().what);
-  no_space_ms_.reset();
-  retire(std::move(thread_), [] { return Result<>(); });
-  start_over();
-  previous_ = position_;
-  start(std::move(replaced->store));
-  system::log_warn("store", "the stored tree is whole again", {{"kept", replaced->kept}});
+  ++replacements_;
+  run_job([this, &replica, why, now_ms, data_dir = config_.data_dir, generation = generation_] {
+    return [this, &replica, why, now_ms, generation, free = files_.free_bytes(data_dir)] {
+      --replacements_;
+      if (generation != generation_) return;
+      const uint64_t needed_bytes = stored_bytes(replica.state().tree);
+      if (free && *free < needed_bytes) return put_off_replacement(why, needed_bytes, now_ms);
+      write_anew(replica, why, now_ms);
+    };
+  });
+}
+
+// The collected changes are kept: the old tree needs them if this fails, and they do no harm to
+// the new one.
+void TreeAdapter::write_anew(const replica::Replica& replica, const std::string& why,
+                             int64_t now_ms) {
+  const state::State& state = replica.state();
+  system::log(system::Event::kDamage, system::LogLevel::kError, "store",
+              "the on-disk database is corrupt and is being rewritten from memory. No data is "
+              "lost; clients wait while it is copied. Check the disk",
+              {{"why", why}, {"znodes", state.tree.size()}});
+  ++replacements_;
+  const auto then = [this, why, now_ms, generation = generation_, position = position_,
+                     needed_bytes =
+                         stored_bytes(state.tree)](Result<recovery::ReplacedStore>& done) {
+    --replacements_;
+    if (generation != generation_) return;
+    if (!done && done.error().kind == Error::kNoSpace) {
+      return put_off_replacement(why, needed_bytes, now_ms);
+    }
+    if (!done) return events_.fatal(done.error().what);
+    no_space_ms_.reset();
+    take_over(std::move(done->store), [] { return Result<>(); });
+    previous_ = position;
+    system::log_warn("store", "the on-disk database is repaired", {{"kept", done->kept}});
+  };
+  run_job([then, data_dir = config_.data_dir, generation = generation_, options = store_options(),
+           rows = std::make_shared<storage::Checkpoint>(recovery::whole_checkpoint(state)),
+           meta = recovery::checkpoint_meta(state, replica.zab().durable_promises(), identity_,
+                                            position_)] {
+    auto done = std::make_shared<Result<recovery::ReplacedStore>>(
+        recovery::replace_damaged_tree(data_dir, generation, options, *rows, meta));
+    return [then, done] { then(*done); };
+  });
 }
 
 void TreeAdapter::put_off_replacement(const std::string& why, uint64_t needed_bytes,
                                       int64_t now_ms) {
   no_space_ms_ = now_ms;
-  system::log(
-      system::Event::kDamage, system::LogLevel::kError, "store",
-      "the stored tree is damaged, and there is no space to write it anew. Make some before "
-      "the next restart",
-      {{"why", why}, {"neededBytes", needed_bytes}});
+  system::log(system::Event::kDamage, system::LogLevel::kError, "store",
+              "the on-disk database is corrupt, and there is no space to rewrite it. Free disk "
+              "space before the next restart",
+              {{"why", why}, {"neededBytes", needed_bytes}});
   if (!thread_->can_commit()) lacks_space_ = true;
 }
 
@@ -150,27 +196,30 @@ bool TreeAdapter::may_replace(int64_t now_ms) const {
          (thread_->can_commit() ? kReplaceAgainWritableMs : kReplaceAgainMs);
 }
 
-void TreeAdapter::retire(std::shared_ptr<storage::StoreThread> thread,
-                         std::function<Result<>()> then) {
-  if (retiring_.joinable()) retiring_.join();
-  auto end = [thread = std::move(thread), then = std::move(then)]() mutable {
-    thread->stop();
-    thread.reset();
-    const auto done = then();
-    if (done) return;
-    system::log_warn("store",
-                     "the tree that was replaced is still there; the next start tries again",
-                     {{"why", done.error().what}});
-  };
-  if (!has_threads_) return end();
-  retiring_ = std::thread(std::move(end));
+void TreeAdapter::take_over(storage::Store store, std::function<Result<>()> dispose) {
+  std::shared_ptr<storage::StoreThread> old = std::move(thread_);
+  start_over();
+  start(std::move(store));
+  run_job([old = std::move(old), dispose = std::move(dispose)]() mutable {
+    old->stop();
+    old.reset();
+    if (const auto done = dispose(); !done) {
+      system::log_warn("store", "cannot remove the replaced database; the next start tries again",
+                       {{"why", done.error().what}});
+    }
+    return [] {};
+  });
 }
 
 void TreeAdapter::collect(const state::State& state, const state::Changes& changes) {
   const state::Tree& tree = state.tree;
   changed_nodes_ = changes.nodes;
-  sort_unique(changed_nodes_);
+  state::metered_sort(state.work, changed_nodes_);
+  changed_nodes_.erase(std::unique(changed_nodes_.begin(), changed_nodes_.end()),
+                       changed_nodes_.end());
+  gathering_.reserve_nodes(changed_nodes_.size());
   for (const NodeId id : changed_nodes_) {
+    state.work.add(1);
     const state::NodeSlot slot = tree.by_id(id);
     if (slot == state::kNoNode) {
       gathering_.remove_node(id);
@@ -188,6 +237,7 @@ void TreeAdapter::collect(const state::State& state, const state::Changes& chang
     }
   }
   for (const SessionId id : changes.sessions) {
+    state.work.add(1);
     const state::Session* session = state.sessions.find(id);
     if (session == nullptr) {
       gathering_.remove_session(id);
@@ -201,9 +251,11 @@ void TreeAdapter::collect(const state::State& state, const state::Changes& chang
 }
 
 void TreeAdapter::checkpoint_if_due(const replica::Replica& replica, int64_t now_ms) {
-  if (const auto damage = thread_->damage(); damage && may_replace(now_ms)) {
+  finish_jobs(false);
+  if (const auto damage = thread_->damage(); damage && !is_replacing() && may_replace(now_ms)) {
     replace_damaged(replica, damage->what, now_ms);
   }
+  if (is_replacing()) return;
   if (busy_) {
     if (auto refused = thread_->take_back()) take_back(std::move(*refused));
   }
@@ -211,6 +263,23 @@ void TreeAdapter::checkpoint_if_due(const replica::Replica& replica, int64_t now
   if (busy_ || gathering_.empty() || !is_due(now_ms)) return;
   last_begin_ms_ = now_ms;
   begin(replica);
+}
+
+// The position stays the same: a restart skips the entries that the checkpoint covers. After an
+// error, the loop finds the checkpoint still under way and deals with it as with any other.
+void TreeAdapter::checkpoint_replayed(const state::State& state, const zab::Promises& promises,
+                                      storage::LogPosition position) {
+  if (busy_ || (gathering_.bytes() < limits::kCheckpointMaxBytes && !is_over_memory_limit()))
+    return;
+  under_way_bytes_ = gathering_.bytes();
+  thread_->submit(std::exchange(gathering_, storage::Checkpoint{}),
+                  recovery::checkpoint_meta(state, promises, identity_, position));
+  busy_ = !thread_->drain();
+  if (!busy_) ++replay_callbacks_;
+}
+
+bool TreeAdapter::is_over_memory_limit() const {
+  return 2 * gathering_.bytes() + gathering_.entries() * kDirtyPageBytes > memory_limit_;
 }
 
 bool TreeAdapter::is_due(int64_t now_ms) const {
@@ -245,6 +314,8 @@ SpaceBudget TreeAdapter::budget(size_t requests, size_t bytes) const {
 
 // Runs for every request, so the usual case takes no lock.
 bool TreeAdapter::has_room_for(size_t requests, size_t bytes) const {
+  // A checkpoint that waits for disk space frees no memory, so a client must not wait for it.
+  if (is_over_memory_limit() && !lacks_space() && refused_bytes_ == 0) return false;
   if (thread_->store().has_plenty() && !lacks_space() && refused_bytes_ == 0) return true;
   return budget(requests, bytes).has_room;
 }
@@ -255,6 +326,7 @@ void TreeAdapter::begin(const replica::Replica& replica) {
   busy_ = true;
   refused_bytes_ = 0;
   under_way_ = position_;
+  under_way_bytes_ = gathering_.bytes();
   under_way_since_ms_ = std::exchange(gathering_since_ms_, 0);
   under_way_zxid_ = replica.state().applied;
   thread_->submit(std::exchange(gathering_, storage::Checkpoint{}),
@@ -263,6 +335,10 @@ void TreeAdapter::begin(const replica::Replica& replica) {
 }
 
 void TreeAdapter::done(int64_t commit_ns) {
+  if (replay_callbacks_ > 0) {
+    --replay_callbacks_;
+    return;
+  }
   durations_us_.add(commit_ns / 1000);
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   last_ = StoredCheckpoint{under_way_zxid_,
@@ -280,17 +356,19 @@ int64_t TreeAdapter::checkpoint_age_ms(int64_t now_ms) const {
 }
 
 void TreeAdapter::stop(const replica::Replica& replica) {
+  finish_jobs(true);
   thread_->drain();
   if (auto refused = thread_->take_back()) take_back(std::move(*refused));
   if (!thread_->busy() && !gathering_.empty()) begin(replica);
   thread_->stop();
   if (const auto damage = thread_->damage()) {
     replace_damaged(replica, damage->what, 0);
+    finish_jobs(true);
     thread_->stop();
   }
   if (thread_->busy()) {
     system::log_warn("store",
-                     "the last checkpoint could not be written; the next start reads the log");
+                     "the last checkpoint could not be written; the next start replays the log");
   }
 }
 

@@ -1,15 +1,19 @@
 // Connects the loop to the store thread: collects after-images in a checkpoint, which is written
 // about once a second together with its zxid and log position, always between two entries. Loop
 // thread only, except for the callbacks, which only post.
+//
+// Opening, replacing and removing a stored tree run as jobs on another thread, one at a time. Until
+// the new tree is open, changes are collected and no checkpoint begins.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include <asio/io_context.hpp>
 
@@ -39,7 +43,6 @@ class TreeAdapter final : public TreeStore {
               const config::Config& config, const storage::DirectoryIdentity& identity,
               Events events, storage::FileSystem& files = storage::posix_file_system(),
               bool has_threads = true);
-  ~TreeAdapter() override;
 
   void collect(const state::State& state, const state::Changes& changes) override;
   void switch_generation(uint64_t generation, ReplacedTree replaced) override;
@@ -79,19 +82,39 @@ class TreeAdapter final : public TreeStore {
   [[nodiscard]] SpaceBudget budget(size_t requests = 0, size_t bytes = 0) const;
   // Clients are told that there is no space.
   void set_refuses_writes(bool refuses) { refuses_writes_ = refuses; }
+  // Of the changes that are gathered or being written.
+  [[nodiscard]] size_t memory_bytes() const {
+    return gathering_.bytes() + (busy_ ? under_way_bytes_ : 0);
+  }
+  // Writers wait, and a checkpoint starts, when writing it would take so much memory.
+  void set_memory_limit(size_t bytes) { memory_limit_ = bytes; }
+  // For the replay at a start, before the loop runs. Writes a checkpoint if enough was collected,
+  // and waits for it. `position` is where the replay began.
+  void checkpoint_replayed(const state::State& state, const zab::Promises& promises,
+                           storage::LogPosition position);
   // Starts a checkpoint if enough time has passed or enough was collected.
   void checkpoint_if_due(const replica::Replica& replica, int64_t now_ms);
+  // `store` is about to be replaced, and may belong to an earlier generation.
+  [[nodiscard]] bool is_replacing() const { return replacements_ > 0; }
   // A checkpoint is under way.
   [[nodiscard]] bool is_busy() const { return busy_; }
   // Writes the rest, waits until it is durable and ends the thread.
   void stop(const replica::Replica& replica);
 
  private:
+  // Runs on another thread, and returns what the loop does next.
+  using Job = std::function<std::function<void()>()>;
+
+  void run_job(Job job);
+  void start_next_job();
+  // Only between two turns, when all changes of the state are collected.
+  void finish_jobs(bool waits);
   void start(storage::Store store);
   // Forgets what was gathered and under way for the tree before.
   void start_over();
   // The state in memory is whole when the stored one is not.
   void replace_damaged(const replica::Replica& replica, const std::string& why, int64_t now_ms);
+  void write_anew(const replica::Replica& replica, const std::string& why, int64_t now_ms);
   void put_off_replacement(const std::string& why, uint64_t needed_bytes, int64_t now_ms);
   [[nodiscard]] bool may_replace(int64_t now_ms) const;
   [[nodiscard]] storage::Store::Options store_options() const {
@@ -100,11 +123,12 @@ class TreeAdapter final : public TreeStore {
             .files = &files_};
   }
   [[nodiscard]] bool is_due(int64_t now_ms) const;
+  [[nodiscard]] bool is_over_memory_limit() const;
   void take_back(storage::Checkpoint refused);
   void begin(const replica::Replica& replica);
   void done(int64_t commit_ns);
-  // Ends the thread, then does this with its tree, without blocking the loop.
-  void retire(std::shared_ptr<storage::StoreThread> thread, std::function<Result<>()> then);
+  // Continues with this store. A job ends the thread of the old one, then calls `dispose`.
+  void take_over(storage::Store store, std::function<Result<>()> dispose);
 
   asio::io_context& io_;
   const config::Config& config_;
@@ -126,12 +150,17 @@ class TreeAdapter final : public TreeStore {
   storage::LogPosition position_;
   storage::LogPosition under_way_;  // the position of the checkpoint being written
   storage::LogPosition previous_;   // of the last one that is durable
+  size_t under_way_bytes_ = 0;
+  size_t memory_limit_ = SIZE_MAX;
+  size_t replay_callbacks_ = 0;  // still to come, for checkpoints that the replay waited for
   bool busy_ = false;
   bool lacks_space_ = false;
   bool refuses_writes_ = false;
   int64_t last_begin_ms_ = 0;
   std::vector<NodeId> changed_nodes_;  // reused
-  std::thread retiring_;
+  int replacements_ = 0;               // that have begun and not ended
+  std::deque<Job> jobs_;
+  std::future<std::function<void()>> running_job_;
   std::shared_ptr<storage::StoreThread> thread_;  // last: its callbacks use the rest
 };
 

@@ -1,7 +1,7 @@
 #include "server/monitor/administration.h"
 
-#include <filesystem>
-#include <fstream>
+#include <algorithm>
+#include <utility>
 
 #include "server/monitor/namespace_quotas.h"
 #include "server/system/disk.h"
@@ -12,31 +12,6 @@ namespace {
 
 constexpr int64_t kTraceMaskDefault = 306;
 
-uint64_t directory_bytes(const std::string& directory) {
-  uint64_t bytes = 0;
-  std::error_code error;
-  std::filesystem::recursive_directory_iterator it(directory, error);
-  const std::filesystem::recursive_directory_iterator end;
-  for (; !error && it != end; it.increment(error)) {
-    std::error_code file_error;
-    if (!it->is_regular_file(file_error)) continue;
-    const uint64_t size = it->file_size(file_error);
-    if (!file_error) bytes += size;
-  }
-  return bytes;
-}
-
-// Numbers and commas, whatever the file holds.
-std::string noted_backups(const std::string& data_dir) {
-  constexpr size_t kBytesMax = 64;
-  const std::string path = data_dir + "/backup-times";
-  std::error_code error;
-  if (!std::filesystem::is_regular_file(path, error)) return {};
-  std::string text(kBytesMax, '\0');
-  std::ifstream(path).read(text.data(), kBytesMax - 1);
-  return text.substr(0, text.find_first_not_of("0123456789,"));
-}
-
 // Where a guest is; empty if its file does not say it.
 std::string line_of(ServerId guest, std::string_view lines) {
   const std::string key = "server." + std::to_string(guest.value()) + "=";
@@ -45,10 +20,14 @@ std::string line_of(ServerId guest, std::string_view lines) {
   return state::parse_member(guest, line) ? std::string(line) : std::string();
 }
 
-uint64_t open_files() {
-  std::error_code error;
-  std::filesystem::directory_iterator it("/proc/self/fd", error);
-  return error ? 0 : static_cast<uint64_t>(std::distance(it, {}));
+// The lowest id above `last` of a connection of either protocol.
+std::optional<ConnectionId> connection_after(const replica::Replica& replica, ConnectionId last) {
+  std::optional<ConnectionId> lowest;
+  for (const auto* connections : {&replica.clients().by_id(), &replica.etcd().by_id()}) {
+    const auto next = connections->upper_bound(last);
+    if (next != connections->end() && (!lowest || next->first < *lowest)) lowest = next->first;
+  }
+  return lowest;
 }
 
 }  // namespace
@@ -79,7 +58,7 @@ loop::WordAnswer Administration::answer(std::string_view word, std::string_view 
     case admin::Request::kResetServerStats: replica_.clients().reset_stats(); break;
     case admin::Request::kSetTraceMask: trace_mask_ = answer.trace_mask; break;
   }
-  return {loop::WordAnswer::Kind::kAnswer, std::move(answer.text)};
+  return {loop::WordAnswer::Kind::kAnswer, std::move(answer.text), std::move(answer.rest)};
 }
 
 admin::Environment Administration::environment() const {
@@ -89,44 +68,52 @@ admin::Environment Administration::environment() const {
 }
 
 admin::MachineStats Administration::machine_stats() const {
-  return {.data_disk = system::disk_size(config_.data_dir),
-          .log_disk = system::disk_size(facts_.log_dir),
-          .open_files = open_files()};
+  const system::FileSample sample = files();
+  return {
+      .data_disk = sample.data_disk, .log_disk = sample.log_disk, .open_files = sample.open_files};
 }
 
 int64_t Administration::free_bytes() const {
-  return std::min(system::disk_size(config_.data_dir).free_bytes,
-                  system::disk_size(facts_.log_dir).free_bytes);
+  const system::FileSample sample = files();
+  return std::min(sample.data_disk.free_bytes, sample.log_disk.free_bytes);
 }
 
 std::vector<admin::NamespaceQuota> Administration::quotas() const {
   return quotas_by_namespace(replica_.state());
 }
 
-std::vector<admin::ConnectionInfo> Administration::connections() const {
-  std::vector<admin::ConnectionInfo> infos;
-  for (const loop::ClientSocket& socket : net_.sockets()) {
-    admin::ConnectionInfo info;
-    info.peer = socket.peer;
-    info.interest_bits = socket.asks_word || !socket.is_read ? 0 : 1;
-    info.queued = socket.unsent_bytes > 0 ? 1 : 0;
-    if (const replica::Connection* connection = replica_.clients().find(socket.id)) {
-      info.queued += connection->pending.size();
-      info.session = connection->shown_session();
-      if (connection->session != info.session) info.owner = connection->session;
-      info.timeout_ms = connection->timeout_ms;
-      info.stats = connection->stats;
-      info.stats.received += socket.asks_word ? 1 : 0;
-    }
-    infos.push_back(std::move(info));
-  }
-  return infos;
+std::optional<admin::ConnectionInfo> Administration::next_connection(state::Cursor& cursor) const {
+  const auto id =
+      connection_after(replica_, ConnectionId(static_cast<uint64_t>(cursor.last.value_or(0))));
+  if (!id) return std::nullopt;
+  cursor.last = static_cast<int64_t>(id->value());
+  const loop::ClientSocket socket = net_.describe(*id);
+  admin::ConnectionInfo info;
+  info.id = *id;
+  info.peer = socket.peer;
+  info.interest_bits = socket.asks_word || !socket.is_read ? 0 : 1;
+  info.queued = socket.unsent_bytes > 0 ? 1 : 0;
+  const replica::Connection* connection = replica_.clients().find(*id);
+  if (connection == nullptr) return info;
+  info.queued += connection->pending.size();
+  info.session = connection->shown_session();
+  if (connection->session != info.session) info.owner = connection->session;
+  info.timeout_ms = connection->timeout_ms;
+  info.stats = connection->stats;
+  info.stats.received += socket.asks_word ? 1 : 0;
+  // A connection expires with its session; one without a session soon after it was opened.
+  info.deadline_ms = connection->session != SessionId{}
+                         ? connection->touched_ms + connection->timeout_ms
+                         : connection->opened_ms + config_.sessionless_timeout_ms;
+  info.has_watches = replica_.clients().watches().has_listed(*id);
+  return info;
 }
 
 admin::DirectorySizes Administration::directory_sizes() const {
-  return {.data_bytes = directory_bytes(tree_.path()),
-          .log_bytes = directory_bytes(facts_.log_dir),
-          .backups = noted_backups(config_.data_dir)};
+  const system::FileSample sample = files();
+  return {.data_bytes = sample.tree_bytes,
+          .log_bytes = sample.log_bytes,
+          .backups = sample.backup_times};
 }
 
 // Servers that the ensemble serves though no configuration names them.
@@ -159,66 +146,69 @@ admin::Settings Administration::settings() const {
           .voters_in_data = std::move(voters_in_data)};
 }
 
-admin::SessionsDump Administration::sessions() const {
-  const Moment now = clock_.now();
-  admin::SessionsDump dump;
-  if (config_.local_sessions) {
-    auto& buckets = dump.local_expiring_at_ms.emplace();
-    for (const auto& [id, session] : replica_.clients().local_sessions().by_id()) {
-      buckets[now.wall_ms + session.deadline_ms() - now.monotonic_ms()].push_back(id);
-    }
-  }
-  if (replica_.zab().leading() == nullptr) {
-    dump.expires_here = false;
-    for (const auto& [id, session] : replica_.state().sessions) {
-      dump.timeouts_ms.emplace_back(id, state::lifetime_ms(session));
-    }
-    return dump;
-  }
-  for (const auto& [deadline_ms, ids] : replica_.tracker().buckets().buckets()) {
-    auto& list = dump.expiring_at_ms[now.wall_ms + deadline_ms - now.monotonic_ms()];
-    list.assign(ids.begin(), ids.end());
-  }
-  return dump;
+admin::SessionTables Administration::session_tables() const {
+  return {.expires_here = replica_.zab().leading() != nullptr, .has_local = config_.local_sessions};
 }
 
-admin::ConnectionsDump Administration::connection_expiry() const {
-  // Connections expire with their session; those without one soon after they were opened.
-  const Moment now = clock_.now();
-  admin::ConnectionsDump dump;
-  for (const loop::ClientSocket& socket : net_.sockets()) {
-    const replica::Connection* connection = replica_.clients().find(socket.id);
-    if (connection == nullptr) continue;
-    const bool live = connection->session != SessionId{};
-    const int64_t deadline_ms = live ? connection->touched_ms + connection->timeout_ms
-                                     : connection->opened_ms + config_.sessionless_timeout_ms;
-    dump.expiring_at_ms[now.wall_ms + deadline_ms - now.monotonic_ms()].push_back(
-        {socket.peer, connection->shown_session()});
-  }
-  return dump;
+std::optional<admin::SessionInfo> Administration::next_session(state::Cursor& cursor) const {
+  const state::Sessions& sessions = replica_.state().sessions;
+  const auto next = cursor.last ? sessions.after(SessionId(*cursor.last)) : sessions.begin();
+  if (next == sessions.end()) return std::nullopt;
+  const auto& [id, session] = *next;
+  cursor.last = id.value();
+  admin::SessionInfo info{.id = id,
+                          .timeout_ms = state::lifetime_ms(session),
+                          .has_ephemerals = !session.ephemerals.empty()};
+  // The time that is left at time 0 is the deadline.
+  const int64_t deadline_ms = replica_.tracker().buckets().left_ms(id, 0);
+  if (deadline_ms > 0) info.deadline_ms = deadline_ms;
+  return info;
 }
 
-std::map<SessionId, std::vector<std::string>> Administration::ephemerals() const {
+std::optional<admin::SessionInfo> Administration::next_local_session(state::Cursor& cursor) const {
+  const auto& sessions = replica_.clients().local_sessions().by_id();
+  const auto next = cursor.last ? sessions.upper_bound(SessionId(*cursor.last)) : sessions.begin();
+  if (next == sessions.end()) return std::nullopt;
+  const auto& [id, session] = *next;
+  cursor.last = id.value();
+  return admin::SessionInfo{id, session.timeout_ms, session.deadline_ms()};
+}
+
+std::vector<std::string> Administration::ephemerals(SessionId owner, state::Cursor& cursor) const {
   const state::State& state = replica_.state();
-  std::map<SessionId, std::vector<std::string>> result;
-  for (const auto& [id, session] : state.sessions) {
-    for (const NodeId node : session.ephemerals) {
-      result[id].push_back(state.tree.path(state.tree.by_id(node)));
-    }
+  std::vector<std::string> piece;
+  const state::Session* session = state.sessions.find(owner);
+  cursor.is_at_end = session == nullptr;
+  if (cursor.is_at_end) return piece;
+  const auto& nodes = session->ephemerals;
+  auto next = nodes.upper_bound(NodeId(static_cast<uint64_t>(cursor.last.value_or(0))));
+  for (size_t bytes = 0;
+       next != nodes.end() && piece.size() < state::kPieceRows && bytes < state::kPieceBytes;
+       ++next) {
+    bytes += piece.emplace_back(state.tree.path(state.tree.by_id(*next))).size();
+    cursor.last = static_cast<int64_t>(next->value());
   }
-  return result;
+  cursor.is_at_end = next == nodes.end();
+  return piece;
 }
 
 state::Watches::Summary Administration::watch_summary() const {
   return replica_.clients().watches().summary();
 }
 
-std::map<std::string, std::set<SessionId>> Administration::watches_by_path() const {
+std::vector<std::string> Administration::watched_paths(ConnectionId connection,
+                                                       state::Cursor& cursor) const {
+  return replica_.clients().watches().paths_of(connection, cursor);
+}
+
+std::map<std::string, std::set<SessionId>> Administration::watches_by_path(
+    state::Cursor& cursor) const {
   std::map<std::string, std::set<SessionId>> result;
-  for (const auto& [path, connections] : replica_.clients().watches().by_path()) {
+  for (const auto& [path, connections] : replica_.clients().watches().by_path(cursor)) {
+    std::set<SessionId>& sessions = result.try_emplace(result.end(), path)->second;
     for (const ConnectionId id : connections) {
       const replica::Connection* connection = replica_.clients().find(id);
-      if (connection != nullptr) result[path].insert(connection->shown_session());
+      if (connection != nullptr) sessions.insert(connection->shown_session());
     }
   }
   return result;

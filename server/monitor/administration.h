@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include "server/admin/view.h"
 #include "server/config/config.h"
 #include "server/loop/event_loop.h"
+#include "server/loop/housekeeper.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/peer_stats.h"
 #include "server/monitor/recorder.h"
@@ -42,7 +44,10 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   // Of a member of an ensemble; a single server has none.
   void set_peers(const loop::PeerView& peers) { peers_ = &peers; }
 
-  // Before the first word.
+  void set_memory(const loop::MemoryStats& memory) { memory_ = &memory; }
+
+  // Both before the first word.
+  void set_housekeeper(const loop::Housekeeper& housekeeper) { housekeeper_ = &housekeeper; }
   void set_recorder(const Recorder& recorder) { recorder_ = &recorder; }
 
   // Of the ports with TLS, as they are now and later.
@@ -58,19 +63,27 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   // From now on the server reports that it is stopping.
   void set_stopping() { is_stopping_ = true; }
 
-  [[nodiscard]] admin::Stats stats() const override;  // figures.cc
+  [[nodiscard]] admin::Stats stats() const override;  // stats.cc
   [[nodiscard]] admin::MachineStats machine_stats() const override;
   [[nodiscard]] std::vector<admin::NamespaceQuota> quotas() const override;
   [[nodiscard]] int64_t trace_mask() const override { return trace_mask_; }
-  [[nodiscard]] std::vector<admin::ConnectionInfo> connections() const override;
   [[nodiscard]] admin::Settings settings() const override;
   [[nodiscard]] admin::DirectorySizes directory_sizes() const override;
   [[nodiscard]] admin::Environment environment() const override;
-  [[nodiscard]] admin::SessionsDump sessions() const override;
-  [[nodiscard]] admin::ConnectionsDump connection_expiry() const override;
-  [[nodiscard]] std::map<SessionId, std::vector<std::string>> ephemerals() const override;
+  [[nodiscard]] admin::SessionTables session_tables() const override;
   [[nodiscard]] state::Watches::Summary watch_summary() const override;
-  [[nodiscard]] std::map<std::string, std::set<SessionId>> watches_by_path() const override;
+  [[nodiscard]] std::optional<admin::ConnectionInfo> next_connection(
+      state::Cursor& cursor) const override;
+  [[nodiscard]] std::optional<admin::SessionInfo> next_session(
+      state::Cursor& cursor) const override;
+  [[nodiscard]] std::optional<admin::SessionInfo> next_local_session(
+      state::Cursor& cursor) const override;
+  [[nodiscard]] std::vector<std::string> ephemerals(SessionId owner,
+                                                    state::Cursor& cursor) const override;
+  [[nodiscard]] std::vector<std::string> watched_paths(ConnectionId connection,
+                                                       state::Cursor& cursor) const override;
+  [[nodiscard]] std::map<std::string, std::set<SessionId>> watches_by_path(
+      state::Cursor& cursor) const override;
   [[nodiscard]] std::vector<admin::DigestEntry> digest_log() const override;
   [[nodiscard]] std::string past(int64_t since_ms) const override {
     return recorder_->past(since_ms, clock_.now());
@@ -80,6 +93,9 @@ class Administration final : public loop::Administrator, public admin::AdminSour
 
  private:
   [[nodiscard]] std::vector<admin::Guest> guests() const;
+  [[nodiscard]] system::FileSample files() const {
+    return housekeeper_ == nullptr ? system::FileSample{} : housekeeper_->sample();
+  }
 
   const config::Config& config_;
   Facts facts_;
@@ -88,7 +104,9 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   const loop::LogStore& log_;
   const loop::TreeStore& tree_;
   const system::Clock& clock_;
+  const loop::Housekeeper* housekeeper_ = nullptr;
   const Recorder* recorder_ = nullptr;
+  const loop::MemoryStats* memory_ = nullptr;
   const loop::PeerView* peers_ = nullptr;
   const std::vector<admin::CertificateStats>* certificates_ = nullptr;
   admin::Whitelist whitelist_;

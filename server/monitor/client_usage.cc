@@ -19,26 +19,6 @@ constexpr size_t kPaths = 5;
 constexpr std::array<const char*, ClientUsage::kMeasures> kKeys = {
     "requests", "bytes", "new", "left", "refused", "znodes", "sessions", "watches", "locks"};
 
-std::string_view name_of_op(int64_t op) {
-  using replica::EtcdMethod;
-  if (op == 0) return "other";  // a login, or a refusal
-  if (op < replica::Usage::kEtcdOps) return name_of(static_cast<OpCode>(op));
-  switch (static_cast<EtcdMethod>(op - replica::Usage::kEtcdOps)) {
-    case EtcdMethod::kRange: return "Range";
-    case EtcdMethod::kPut: return "Put";
-    case EtcdMethod::kDeleteRange: return "DeleteRange";
-    case EtcdMethod::kTxn: return "Txn";
-    case EtcdMethod::kWatch: return "Watch";
-    case EtcdMethod::kLeaseGrant: return "LeaseGrant";
-    case EtcdMethod::kLeaseRevoke: return "LeaseRevoke";
-    case EtcdMethod::kLeaseKeepAlive: return "LeaseKeepAlive";
-    case EtcdMethod::kLeaseTimeToLive: return "LeaseTimeToLive";
-    case EtcdMethod::kLeaseLeases: return "LeaseLeases";
-    case EtcdMethod::kLock: return "Lock";
-    default: return "Status";  // of the server, in one of its forms
-  }
-}
-
 Json json_of(const ClientUsage& client_usage, std::string_view who) {
   Json client = {{"who", who}};
   for (size_t measure = 0; measure < ClientUsage::kMeasures; ++measure) {
@@ -60,6 +40,27 @@ Json json_of(const ClientUsage::Peak& peak, const char* key, int64_t value) {
 }
 
 }  // namespace
+
+std::string_view name_of_op(int64_t op) {
+  using replica::EtcdMethod;
+  if (op == 0) return "other";  // a login, or a refusal
+  if (op < replica::Usage::kEtcdOps) return name_of(static_cast<OpCode>(op));
+  switch (static_cast<EtcdMethod>(op - replica::Usage::kEtcdOps)) {
+    case EtcdMethod::kRange: return "Range";
+    case EtcdMethod::kPut: return "Put";
+    case EtcdMethod::kDeleteRange: return "DeleteRange";
+    case EtcdMethod::kTxn: return "Txn";
+    case EtcdMethod::kWatch: return "Watch";
+    case EtcdMethod::kLeaseGrant: return "LeaseGrant";
+    case EtcdMethod::kLeaseRevoke: return "LeaseRevoke";
+    case EtcdMethod::kLeaseKeepAlive: return "LeaseKeepAlive";
+    case EtcdMethod::kLeaseTimeToLive: return "LeaseTimeToLive";
+    case EtcdMethod::kLeaseLeases: return "LeaseLeases";
+    case EtcdMethod::kLock: return "Lock";
+    case EtcdMethod::kMoveLeader: return "MoveLeader";
+    default: return "Status";  // of the server, in one of its forms
+  }
+}
 
 void ClientUsage::add(const ClientUsage& later) {
   for (size_t measure = 0; measure < kMeasures; ++measure) {

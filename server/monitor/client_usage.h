@@ -47,6 +47,9 @@ struct ClientUsage {
   void write(size_t count, record::Json& line) const;
 };
 
+// Of an operation as `replica::Usage` numbers it.
+[[nodiscard]] std::string_view name_of_op(int64_t op);
+
 // Rounded up, so that what has happened is never 0.
 [[nodiscard]] constexpr int64_t whole_ms(int64_t us) { return (us + 999) / 1'000; }
 

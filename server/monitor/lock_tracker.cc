@@ -53,6 +53,7 @@ void LockTracker::restart(const state::State& state, int64_t now_us) {
   }
   std::sort(present.begin(), present.end());
   for (const NodeId id : present) {
+    state.work.add(1);
     const state::NodeSlot slot = state.tree.by_id(id);
     if (is_contender(state.tree, slot)) appeared(state, slot, now_us, Since::kUnknown, false);
   }
@@ -62,6 +63,7 @@ void LockTracker::changed(const state::State& state, const state::Changes& chang
                           int64_t now_us) {
   const state::Tree& tree = state.tree;
   for (const NodeId id : changes.nodes) {
+    state.work.add(1);
     const state::NodeSlot slot = tree.by_id(id);
     if (slot != state::kNoNode) {
       if (is_contender(tree, slot) && !parents_.contains(id)) {

@@ -30,18 +30,18 @@ Meters::Meters(const replica::Replica& replica, int path_depth, int64_t now_us)
   locks_.restart(replica.state(), now_us);
 }
 
-void Meters::name(const Connection& connection) {
-  who_ = connection.address;
+void name_client(const Connection& connection, std::string& name) {
+  name = connection.address;
   for (const state::AuthId& id : connection.ids) {
     if (id.scheme == state::kSchemeIp) continue;
-    who_.append(" ").append(id.scheme);
-    if (!id.id.empty()) who_.append(":").append(replica::without_secret(id.scheme, id.id));
+    name.append(" ").append(id.scheme);
+    if (!id.id.empty()) name.append(":").append(replica::without_secret(id.scheme, id.id));
   }
-  if (who_.size() > kWhoBytesMax) who_.resize(kWhoBytesMax);
+  if (name.size() > kWhoBytesMax) name.resize(kWhoBytesMax);
 }
 
 void Meters::take_usage(Connection& connection) {
-  name(connection);
+  name_client(connection, who_);
   const replica::Usage usage = std::exchange(connection.usage, {});
   auto& sketches = client_usage_.sketches;
   sketches[ClientUsage::kRequests].add(who_, usage.requests, usage.mostly);

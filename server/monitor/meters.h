@@ -18,6 +18,9 @@
 
 namespace topod::monitor {
 
+// Sets `name` to the client's address and authenticated identities, without secrets.
+void name_client(const replica::Connection& connection, std::string& name);
+
 class Meters final : public loop::Observer {
  public:
   static constexpr int64_t kLookMs = 5'000;
@@ -57,7 +60,6 @@ class Meters final : public loop::Observer {
  private:
   // False: all have been visited.
   bool visit_next();
-  void name(const replica::Connection& connection);
   void take_usage(replica::Connection& connection);
 
   const replica::Replica& replica_;

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "server/config/version.h"
+#include "server/monitor/slow_turns.h"
 #include "server/system/logging.h"
 
 namespace topod::monitor {
@@ -43,7 +44,7 @@ void Recorder::plan_look() {
   look_ends_ms_ = now.monotonic_ms() + kLookMinMs + Meters::kLookMs - past_ms + 1;
 }
 
-void Recorder::tick(Moment now, bool has_leader) {
+void Recorder::tick(Moment now, bool has_leader, int64_t cpu_us) {
   if (has_stopped_) return;
   const Moment before = std::exchange(ticked_, now);
   if (!has_leader) look_.leaderless_us += now.monotonic_us - before.monotonic_us;
@@ -55,8 +56,10 @@ void Recorder::tick(Moment now, bool has_leader) {
     system::log(Event::kClockJumped, LogLevel::kInfo, "machine", "the clock has jumped",
                 {{"ms", jump_ms}});
   }
-  if (passed_ms >= kPauseMs) {
-    system::log(Event::kPaused, LogLevel::kInfo, "machine", "the server stood still",
+  const int64_t cpu_ms = (cpu_us - std::exchange(ticked_cpu_us_, cpu_us).value_or(cpu_us)) / 1'000;
+  if (passed_ms >= kPauseMs && !was_busy(passed_ms, cpu_ms)) {
+    system::log(Event::kPaused, LogLevel::kInfo, "machine",
+                "the server stood still: the process was paused or its event loop was blocked",
                 {{"ms", passed_ms}});
   }
   const int64_t left_ms = look_ends_ms_ - now.monotonic_ms();

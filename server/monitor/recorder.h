@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "server/config/config.h"
@@ -34,7 +35,8 @@ class Recorder {
     look_.busy_us += us;
     look_.longest_turn_us = std::max(look_.longest_turn_us, us);
   }
-  void tick(Moment now, bool has_leader);
+  // `cpu_us` is the processor time of the loop's thread so far.
+  void tick(Moment now, bool has_leader, int64_t cpu_us);
   // Ends the minute early. Clients that the server sends away from now on have not left.
   void stop();
 
@@ -58,6 +60,7 @@ class Recorder {
   admin::EarlierMetrics minute_before_;
   std::string last_look_;
   Moment ticked_;
+  std::optional<int64_t> ticked_cpu_us_;
   int64_t look_ends_ms_ = 0;  // monotonic
   bool has_stopped_ = false;
 };

@@ -28,12 +28,17 @@ std::string_view id_of(Event event) {
     case Event::kLeading: return "leading";
     case Event::kFollowing: return "following";
     case Event::kLooking: return "looking";
+    case Event::kLeaderSuspected: return "leader.suspected";
+    case Event::kOutageBegan: return "outage.began";
+    case Event::kOutageEnded: return "outage.ended";
     case Event::kLinkMade: return "link.made";
     case Event::kLinkLost: return "link.lost";
     case Event::kMemberRefused: return "member.refused";
     case Event::kFlushSlow: return "flush.slow";
     case Event::kDiskFull: return "disk.full";
     case Event::kDiskSpace: return "disk.space";
+    case Event::kMemoryFull: return "memory.full";
+    case Event::kMemoryFree: return "memory.free";
     case Event::kDamage: return "damage";
     case Event::kDiverged: return "diverged";
     case Event::kCertificateExpires: return "certificate.ends";
@@ -42,6 +47,7 @@ std::string_view id_of(Event event) {
     case Event::kMembersChanged: return "members.changed";
     case Event::kClockJumped: return "clock.jumped";
     case Event::kPaused: return "paused";
+    case Event::kLoopBusy: return "loop.busy";
   }
   return {};
 }

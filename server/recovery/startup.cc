@@ -25,11 +25,11 @@ using storage::LogPosition;
 
 // For operators; a member that recovers from its peers does without it.
 constexpr const char* kAdviceForLog =
-    "To go on without the damaged part, start once with --discard-damaged; "
-    "the damaged files are kept";
+    "To continue without the corrupt part, start once with --discard-damaged; the corrupt files "
+    "are kept";
 constexpr const char* kAdviceForTree =
-    "Restore a backup, or start once with --discard-damaged, which goes on with what is left and "
-    "what the log still holds; the damaged files are kept";
+    "Restore a backup, or start once with --discard-damaged, which recovers the readable znodes "
+    "and what the log still holds; the corrupt files are kept";
 
 // `stored`: up to where the stored tree holds everything.
 tl::unexpected<Error> damaged_log(const LogDamage& damage, Zxid stored = Zxid()) {
@@ -143,12 +143,12 @@ Result<> Opening::check_log() const {
   const storage::LogScan& scan = data_.log->recovered();
   const auto& installed = scan.contents.snapshot();
   if (installed && installed->generation > data_.generation) {
-    return damaged("the log goes on from " + data_.dir.tree_path(installed->generation) +
-                   ", which is missing");
+    return damaged("the transaction log continues from " +
+                   data_.dir.tree_path(installed->generation) + ", which is missing");
   }
   if (scan.batches == 0 && data_.state->applied > Zxid() && has_other_voters(config_)) {
-    return damaged("the log is missing from " + data_.log_dir +
-                   ", and with it what this server has promised");
+    return damaged("the transaction log is missing from " + data_.log_dir +
+                   ", and with it this server's votes and acknowledgements");
   }
   return {};
 }
@@ -296,11 +296,11 @@ Result<> Opening::open_behind_rest(Salvaged rest) {
   TRY(schedule_rewind(data_.dir));
   const LogPosition position = data_.replay_from.value_or(LogPosition{});
   auto replaced = TRY(replace_damaged_tree(
-      data_.dir.path(), data_.generation, store_options(), *data_.state,
+      data_.dir.path(), data_.generation, store_options(), whole_checkpoint(*data_.state),
       checkpoint_meta(*data_.state, data_.promises, data_.identity, position)));
   data_.store = std::move(replaced.store);
   system::log(system::Event::kDamage, system::LogLevel::kWarn, "start",
-              "going on with what is left of the damaged tree, as ordered",
+              "--discard-damaged: continuing with the readable part of the corrupt database",
               {{"why", tree_damage_}, {"kept", replaced.kept}});
   rest.log_losses();
   return open_behind_tree();
@@ -334,13 +334,16 @@ Result<std::optional<LogDamage>> Opening::damage_without_tree() {
 
 Result<> Opening::refuse_without_tree(const std::optional<LogDamage>& damage) const {
   if (options_.discard_damaged || (!tree_exists_ && !damage)) return {};
-  std::string what = tree_exists_ ? tree_damage_ + "."
-                                  : "the stored tree is missing from " + data_.dir.path() + ".";
+  std::string what = tree_exists_
+                         ? tree_damage_ + "."
+                         : "the on-disk database is missing from " + data_.dir.path() + ".";
   if (damage) {
     if (tree_exists_) what += " None of its znodes can be read, all would be lost.";
     what += " Without it the whole log is needed, but " + damage->describe();
   } else {
-    what += " The log reaches back to an empty tree and can do without it.";
+    what +=
+        " The transaction log reaches back to an empty tree, so the database can be rebuilt from "
+        "it.";
   }
   return damaged(what, kAdviceForTree);
 }
@@ -348,7 +351,7 @@ Result<> Opening::refuse_without_tree(const std::optional<LogDamage>& damage) co
 Result<> Opening::set_aside_tree() {
   const auto aside = TRY(data_.dir.set_aside("tree." + std::to_string(data_.generation)));
   system::log(system::Event::kDamage, system::LogLevel::kWarn, "start",
-              "going on without the damaged tree, as ordered",
+              "--discard-damaged: continuing without the corrupt database",
               {{"why", tree_damage_}, {"kept", aside}});
   return {};
 }
@@ -378,7 +381,7 @@ Result<std::optional<LogPosition>> Opening::cut_log(const LogDamage& damage,
                                                log_options_, damage, base, founding);
   if (!from) return log_failure(from.error());
   system::log(system::Event::kDamage, system::LogLevel::kWarn, "start",
-              "going on without the damaged part of the log, as ordered",
+              "--discard-damaged: continuing without the corrupt part of the transaction log",
               {{"why", damage.describe()}, {"kept", aside}});
   return *from;
 }

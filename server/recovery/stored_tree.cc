@@ -44,6 +44,7 @@ storage::Checkpoint whole_checkpoint(const state::State& state) {
   while (!todo.empty()) {
     const state::NodeSlot slot = todo.back();
     todo.pop_back();
+    state.work.add(1);
     checkpoint.put_node(row_of(state.tree, slot));
     for (state::NodeSlot child = state.tree.first_child(slot); child != state::kNoNode;
          child = state.tree.next_sibling(child)) {
@@ -61,10 +62,10 @@ storage::Checkpoint whole_checkpoint(const state::State& state) {
 
 std::string too_new(const std::string& what, uint32_t needed, uint32_t present) {
   std::string why = what + " was written by a newer topod (feature level " +
-                    std::to_string(needed) + ", this one takes part in " + std::to_string(present) +
+                    std::to_string(needed) + ", this one is limited to " + std::to_string(present) +
                     ")";
   if (needed <= state::kFeatureLevel) {
-    why += ", or by one that was allowed more: set featureLevelMax=" + std::to_string(needed);
+    why += ", or by one with a higher limit: set featureLevelMax=" + std::to_string(needed);
   }
   return why;
 }
@@ -113,8 +114,8 @@ Result<std::optional<uint64_t>> current_generation(const storage::DataDir& dir,
 Result<> check_follows(const storage::LogRecordView& record, Zxid last) {
   const auto predecessor = static_cast<int64_t>(record.number);
   if (Zxid(predecessor) == last) return {};
-  return damaged("the log goes on at zxid " + system::hex(record.zxid.value()) + " after " +
-                 system::hex(predecessor) + ", but what is stored before it ends at " +
+  return damaged("the transaction log continues at zxid " + system::hex(record.zxid.value()) +
+                 " after " + system::hex(predecessor) + ", but the data before it ends at " +
                  system::hex(last.value()) + ". Restore both from the same backup");
 }
 
@@ -138,11 +139,12 @@ namespace {
 
 Result<ReplacedStore> replace_tree(const std::string& data_dir, const std::string& tree,
                                    const std::string& fresh, const storage::Store::Options& options,
-                                   const state::State& state, const storage::CheckpointMeta& meta) {
+                                   const storage::Checkpoint& rows,
+                                   const storage::CheckpointMeta& meta) {
   storage::FileSystem& files = *options.files;
   {
     // Closed at once: one process may not hold it open twice.
-    TRY(storage::Store::create(fresh, options, whole_checkpoint(state), meta));
+    TRY(storage::Store::create(fresh, options, rows, meta));
   }
   const auto aside = TRY(storage::make_damaged_folder(files, data_dir));
   const std::string kept = aside + tree.substr(data_dir.size());
@@ -160,13 +162,13 @@ Result<ReplacedStore> replace_tree(const std::string& data_dir, const std::strin
 
 Result<ReplacedStore> replace_damaged_tree(const std::string& data_dir, uint64_t generation,
                                            const storage::Store::Options& options,
-                                           const state::State& state,
+                                           const storage::Checkpoint& rows,
                                            const storage::CheckpointMeta& meta) {
   const std::string tree = storage::tree_path(data_dir, generation);
   // The next start removes what has this suffix.
   const std::string fresh = tree + std::string(storage::kUnfinishedSuffix);
   TRY(remove_unfinished(*options.files, fresh));
-  auto replaced = replace_tree(data_dir, tree, fresh, options, state, meta);
+  auto replaced = replace_tree(data_dir, tree, fresh, options, rows, meta);
   // It may have filled the disk. What cannot be removed now is removed by the next attempt.
   if (!replaced) static_cast<void>(remove_unfinished(*options.files, fresh));
   return replaced;
@@ -175,9 +177,9 @@ Result<ReplacedStore> replace_damaged_tree(const std::string& data_dir, uint64_t
 Result<> put_aside_diverged_tree(const std::string& data_dir, uint64_t generation) {
   const auto aside = TRY(storage::set_aside(storage::posix_file_system(), data_dir,
                                             "tree." + std::to_string(generation)));
-  system::log_warn("store",
-                   "the tree that differed from the ensemble's is kept; look at it, then remove it",
-                   {{"kept", aside}});
+  system::log_warn(
+      "store", "the database that diverged from the ensemble was kept; inspect it, then remove it",
+      {{"kept", aside}});
   return {};
 }
 

@@ -49,7 +49,7 @@ struct StoredTree {
 // A tree that was not finished, and the draft of that.
 [[nodiscard]] Result<> remove_unfinished(storage::FileSystem& files, const std::string& fresh);
 
-// Puts this state in the place of a damaged tree, which moves into damaged-<n>/ of the data
+// Puts these rows in the place of a damaged tree, which moves into damaged-<n>/ of the data
 // directory. A crash leaves the one or the other.
 struct ReplacedStore {
   storage::Store store;
@@ -58,7 +58,7 @@ struct ReplacedStore {
 [[nodiscard]] Result<ReplacedStore> replace_damaged_tree(const std::string& data_dir,
                                                          uint64_t generation,
                                                          const storage::Store::Options& options,
-                                                         const state::State& state,
+                                                         const storage::Checkpoint& rows,
                                                          const storage::CheckpointMeta& meta);
 
 // Moves the tree of a state that differed from the ensemble's into damaged-<n>/ of the data

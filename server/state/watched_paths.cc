@@ -117,6 +117,7 @@ WatchedPaths::Slot WatchedPaths::find_or_add(std::string_view path) {
   watched.size = static_cast<uint32_t>(path.size());
   cell = Cell{slot, hash};
   ++count_;
+  path_bytes_ += watch_block_bytes(path.size());
   return slot;
 }
 
@@ -134,6 +135,7 @@ void WatchedPaths::remove(Slot slot) {
     gap = place;
   }
   cells_[gap] = Cell{};
+  path_bytes_ -= watch_block_bytes(path.size());
   paths_[slot] = WatchedPath{};
   free_.push_back(slot);
   if (--count_ == 0 && cells_.size() > kKeepCells) *this = WatchedPaths{};

@@ -2,7 +2,9 @@
 // a slab, since a busy server holds a million of them. Pure; one thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -11,6 +13,11 @@
 #include "proto/ids.h"
 
 namespace topod::state {
+
+// What malloc takes for a block of this size.
+[[nodiscard]] constexpr size_t watch_block_bytes(size_t bytes) {
+  return std::max<size_t>((bytes + 8 + 15) / 16 * 16, 32);
+}
 
 // One connection on one path.
 struct Watcher {
@@ -33,6 +40,10 @@ class WatcherList {
   // Drops every watcher whose `kinds` is 0.
   void erase_empty();
   [[nodiscard]] bool empty() const { return all().empty(); }
+  [[nodiscard]] size_t heap_bytes() const {
+    if (!many_) return 0;
+    return watch_block_bytes(sizeof *many_) + watch_block_bytes(many_->capacity() * sizeof one_);
+  }
 
  private:
   [[nodiscard]] bool has_one() const { return one_.connection != ConnectionId{}; }
@@ -45,6 +56,7 @@ struct WatchedPath {
   std::unique_ptr<char[]> bytes;
   uint32_t size = 0;
   uint32_t recursive_count = 0;  // watchers that also watch everything below
+  uint32_t listed_count = 0;     // watchers that the four-letter commands list
   WatcherList watchers;
   [[nodiscard]] std::string_view path() const { return {bytes.get(), size}; }
 };
@@ -60,8 +72,13 @@ class WatchedPaths {
   [[nodiscard]] WatchedPath& operator[](Slot slot) { return paths_[slot]; }
   [[nodiscard]] const WatchedPath& operator[](Slot slot) const { return paths_[slot]; }
   [[nodiscard]] size_t size() const { return count_; }
-  // All slots, free ones (without bytes) included, in no particular order.
-  [[nodiscard]] std::span<const WatchedPath> slab() const { return paths_; }
+  // Including the free ones, which have no watchers.
+  [[nodiscard]] size_t slot_count() const { return paths_.size(); }
+  // Without the lists of watchers.
+  [[nodiscard]] size_t memory_bytes() const {
+    return paths_.size() * sizeof(WatchedPath) + free_.capacity() * sizeof(Slot) +
+           cells_.size() * sizeof(Cell) + path_bytes_;
+  }
 
  private:
   struct Cell {
@@ -72,10 +89,11 @@ class WatchedPaths {
   [[nodiscard]] size_t place_of(std::string_view path, uint32_t hash) const;
   void grow();
 
-  std::vector<WatchedPath> paths_;
+  std::deque<WatchedPath> paths_;  // a vector would move all of them when it grows
   std::vector<Slot> free_;
   std::vector<Cell> cells_;  // a power of two, at most three quarters full
   size_t count_ = 0;
+  size_t path_bytes_ = 0;
 };
 
 }  // namespace topod::state

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <deque>
 #include <unordered_map>
 
 #include "proto/base/check.h"
@@ -14,8 +15,20 @@ namespace {
 
 constexpr uint8_t kOneShot = Watches::kData | Watches::kChild;
 constexpr uint8_t kAll = kOneShot | Watches::kPersistent | Watches::kPersistentRecursive;
-// What the four-letter words report: ZooKeeper counts these kinds as data watches.
-constexpr uint8_t kTold = Watches::kData | Watches::kPersistent | Watches::kPersistentRecursive;
+// What the four-letter commands list: ZooKeeper counts these kinds as data watches.
+constexpr uint8_t kListed = Watches::kData | Watches::kPersistent | Watches::kPersistentRecursive;
+// Erasing from a list of this many watchers takes about as long as freeing one watch.
+constexpr size_t kWatchersPerErase = 512;
+// A path in its connection's list, which is three quarters full on average.
+constexpr size_t kListEntryBytes = 6;
+// A connection in the hash table.
+constexpr size_t kOwnerBytes = 104;
+
+// The memory of a watch on a path that no other connection watches.
+size_t bytes_of_watch(std::string_view path) {
+  constexpr size_t kCellsBytes = 16;
+  return watch_block_bytes(path.size()) + sizeof(WatchedPath) + kCellsBytes + kListEntryBytes;
+}
 
 uint64_t count_kinds(uint8_t kinds) { return static_cast<uint64_t>(std::popcount(kinds)); }
 
@@ -58,19 +71,33 @@ struct Watches::Impl {
   struct ConnectionWatches {
     std::vector<WatchedPaths::Slot> paths;
     uint64_t count = 0;
+    uint64_t listed_count = 0;  // of `paths`
+    size_t bytes = 0;
+    bool is_closed = false;  // its watches are no longer part of the totals
   };
   // Looked up, never iterated.
   using Connections = std::unordered_map<ConnectionId, ConnectionWatches>;
 
   WatchedPaths paths;
   Connections connections;
+  std::deque<ConnectionId> closed;  // events may have consumed all watches of some
+  uint64_t closed_count = 0;        // of `connections`
   uint64_t count = 0;
   uint64_t refusals = 0;
   uint64_t recursive_count = 0;
+  Summary listed;
+  size_t list_bytes = 0;  // of the paths' watchers and the connections' paths
 
+  // Null: the connection has no watches, or was removed.
+  [[nodiscard]] const ConnectionWatches* find_open(ConnectionId connection) const {
+    const auto owner = connections.find(connection);
+    return owner == connections.end() || owner->second.is_closed ? nullptr : &owner->second;
+  }
   void subtract(ConnectionWatches& owner, WatchedPath& watched, Watcher& watcher, uint8_t kinds);
   void unlink(Connections::iterator owner, uint32_t position);
+  void remove_kinds(Connections::iterator owner, WatchedPaths::Slot slot, uint8_t kinds);
   void consume(WatchedPaths::Slot slot, uint8_t told);
+  void add_recursive(std::string_view path, std::vector<ConnectionId>& told) const;
 };
 
 // Removes kinds from a watcher. The caller drops it if none are left.
@@ -78,17 +105,25 @@ void Watches::Impl::subtract(ConnectionWatches& owner, WatchedPath& watched, Wat
                              uint8_t kinds) {
   const auto gone = static_cast<uint8_t>(watcher.kinds & kinds);
   watcher.kinds = static_cast<uint8_t>(watcher.kinds & ~kinds);
-  owner.count -= count_kinds(gone);
-  count -= count_kinds(gone);
   if ((gone & kPersistentRecursive) != 0) {
     --watched.recursive_count;
     --recursive_count;
   }
+  const bool is_unlisted = (gone & kListed) != 0 && (watcher.kinds & kListed) == 0;
+  if (is_unlisted && --watched.listed_count == 0) --listed.paths;
+  if (owner.is_closed) return;
+  owner.count -= count_kinds(gone);
+  count -= count_kinds(gone);
+  if (!is_unlisted) return;
+  --listed.pairs;
+  if (--owner.listed_count == 0) --listed.connections;
 }
 
 // Removes a path from its connection's list; the last one moves into its place.
 void Watches::Impl::unlink(Connections::iterator owner, uint32_t position) {
   std::vector<WatchedPaths::Slot>& list = owner->second.paths;
+  owner->second.bytes -= bytes_of_watch(paths[list[position]].path());
+  list_bytes -= kListEntryBytes;
   const WatchedPaths::Slot moved = list.back();
   if (position + 1 != list.size()) {
     list[position] = moved;
@@ -97,7 +132,25 @@ void Watches::Impl::unlink(Connections::iterator owner, uint32_t position) {
     watcher->position = position;
   }
   list.pop_back();
-  if (list.empty()) connections.erase(owner);
+  if (!list.empty()) return;
+  if (owner->second.is_closed) --closed_count;
+  connections.erase(owner);
+}
+
+// The connection must watch this path. Erases `owner` with its last watch.
+void Watches::Impl::remove_kinds(Connections::iterator owner, WatchedPaths::Slot slot,
+                                 uint8_t kinds) {
+  const ConnectionId connection = owner->first;
+  WatchedPath& watched = paths[slot];
+  Watcher* watcher = watched.watchers.find(connection);
+  CHECK(watcher != nullptr);
+  subtract(owner->second, watched, *watcher, kinds);
+  if (watcher->kinds != 0) return;
+  unlink(owner, watcher->position);
+  list_bytes -= watched.watchers.heap_bytes();
+  watched.watchers.erase(connection);
+  list_bytes += watched.watchers.heap_bytes();
+  if (watched.watchers.empty()) paths.remove(slot);
 }
 
 // Removes the one-shot watches of these kinds after an event.
@@ -115,16 +168,38 @@ void Watches::Impl::consume(WatchedPaths::Slot slot, uint8_t told) {
     unlink(owner, watcher.position);
   }
   if (!any_empty) return;
+  list_bytes -= watched.watchers.heap_bytes();
   watched.watchers.erase_empty();
+  list_bytes += watched.watchers.heap_bytes();
   if (watched.watchers.empty()) paths.remove(slot);
+}
+
+// Merges the recursive watchers of the ancestors into `told`. Each list is sorted already.
+void Watches::Impl::add_recursive(std::string_view path, std::vector<ConnectionId>& told) const {
+  for (std::string_view above = ancestor_of(path); !above.empty(); above = ancestor_of(above)) {
+    const WatchedPaths::Slot root = paths.find(above);
+    if (root == WatchedPaths::kNone || paths[root].recursive_count == 0) continue;
+    const auto before = std::ssize(told);
+    for (const Watcher& watcher : paths[root].watchers.all()) {
+      if ((watcher.kinds & kPersistentRecursive) != 0) told.push_back(watcher.connection);
+    }
+    if (before == 0) continue;
+    std::inplace_merge(told.begin(), told.begin() + before, told.end());
+    told.erase(std::unique(told.begin(), told.end()), told.end());
+  }
 }
 
 Watches::Watches() : impl_(std::make_unique<Impl>()) {}
 Watches::~Watches() = default;
 
 bool Watches::add(ConnectionId connection, std::string_view path, Kind kind, uint32_t limit) {
+  // The server never reuses the id of a connection, but nothing here relies on that.
+  while (impl_->closed_count > 0 && impl_->connections.contains(connection) &&
+         impl_->find_open(connection) == nullptr) {
+    free_closed();
+  }
   Impl::ConnectionWatches& owner = impl_->connections[connection];
-  const bool is_full = limit != 0 && owner.count >= limit;
+  const bool is_full = limit != 0 && (owner.count >= limit || limit == kNoNewWatches);
   path = canonical(path);
   const WatchedPaths::Slot slot =
       is_full ? impl_->paths.find(path) : impl_->paths.find_or_add(path);
@@ -133,14 +208,23 @@ bool Watches::add(ConnectionId connection, std::string_view path, Kind kind, uin
   if (watcher != nullptr && (watcher->kinds & kind) != 0) return true;
   if (is_full) {
     ++impl_->refusals;
+    if (owner.paths.empty()) impl_->connections.erase(connection);
     return false;
   }
 
   WatchedPath& watched = impl_->paths[slot];
   if (watcher == nullptr) {
+    impl_->list_bytes -= watched.watchers.heap_bytes();
     watcher = &watched.watchers.insert(connection);
+    impl_->list_bytes += watched.watchers.heap_bytes() + kListEntryBytes;
     watcher->position = static_cast<uint32_t>(owner.paths.size());
     owner.paths.push_back(slot);
+    owner.bytes += bytes_of_watch(path);
+  }
+  if ((kind & kListed) != 0 && (watcher->kinds & kListed) == 0) {
+    ++impl_->listed.pairs;
+    if (watched.listed_count++ == 0) ++impl_->listed.paths;
+    if (owner.listed_count++ == 0) ++impl_->listed.connections;
   }
   watcher->kinds = static_cast<uint8_t>(watcher->kinds | kind);
   ++owner.count;
@@ -154,37 +238,42 @@ bool Watches::add(ConnectionId connection, std::string_view path, Kind kind, uin
 
 bool Watches::contains(ConnectionId connection, std::string_view path, WatcherType type) const {
   const WatchedPaths::Slot slot = impl_->paths.find(canonical(path));
-  if (slot == WatchedPaths::kNone) return false;
+  if (slot == WatchedPaths::kNone || impl_->find_open(connection) == nullptr) return false;
   const Watcher* watcher = impl_->paths[slot].watchers.find(connection);
   return watcher != nullptr && (watcher->kinds & kinds_of(type)) != 0;
 }
 
 bool Watches::remove(ConnectionId connection, std::string_view path, WatcherType type) {
-  const WatchedPaths::Slot slot = impl_->paths.find(canonical(path));
-  if (slot == WatchedPaths::kNone) return false;
-  WatchedPath& watched = impl_->paths[slot];
-  Watcher* watcher = watched.watchers.find(connection);
-  if (watcher == nullptr || (watcher->kinds & kinds_of(type)) == 0) return false;
-  const auto owner = impl_->connections.find(connection);
-  CHECK(owner != impl_->connections.end());
-  impl_->subtract(owner->second, watched, *watcher, kinds_of(type));
-  if (watcher->kinds != 0) return true;
-  impl_->unlink(owner, watcher->position);
-  watched.watchers.erase(connection);
-  if (watched.watchers.empty()) impl_->paths.remove(slot);
+  if (!contains(connection, path, type)) return false;
+  impl_->remove_kinds(impl_->connections.find(connection), impl_->paths.find(canonical(path)),
+                      kinds_of(type));
   return true;
 }
 
 void Watches::remove_connection(ConnectionId connection) {
-  const auto owner = impl_->connections.find(connection);
-  if (owner == impl_->connections.end()) return;
-  for (const WatchedPaths::Slot slot : owner->second.paths) {
-    WatchedPath& watched = impl_->paths[slot];
-    impl_->subtract(owner->second, watched, *watched.watchers.find(connection), kAll);
-    watched.watchers.erase(connection);
-    if (watched.watchers.empty()) impl_->paths.remove(slot);
+  const auto found = impl_->connections.find(connection);
+  if (found == impl_->connections.end() || found->second.is_closed) return;
+  Impl::ConnectionWatches& owner = found->second;
+  owner.is_closed = true;
+  impl_->count -= owner.count;
+  impl_->listed.pairs -= owner.listed_count;
+  if (owner.listed_count > 0) --impl_->listed.connections;
+  ++impl_->closed_count;
+  impl_->closed.push_back(connection);
+}
+
+bool Watches::free_closed() {
+  for (size_t work = 0; work < kFreedPerCall && !impl_->closed.empty(); ++work) {
+    const auto owner = impl_->connections.find(impl_->closed.front());
+    if (owner == impl_->connections.end() || !owner->second.is_closed) {
+      impl_->closed.pop_front();
+      continue;
+    }
+    const WatchedPaths::Slot slot = owner->second.paths.back();
+    work += impl_->paths[slot].watchers.all().size() / kWatchersPerErase;
+    impl_->remove_kinds(owner, slot, kAll);
   }
-  impl_->connections.erase(owner);
+  return !impl_->closed.empty();
 }
 
 void Watches::fire(EventType type, std::string_view path, std::vector<ConnectionId>& connections) {
@@ -196,22 +285,16 @@ void Watches::fire(EventType type, std::string_view path, std::vector<Connection
     for (const Watcher& watcher : impl_->paths[slot].watchers.all()) {
       if ((watcher.kinds & told) != 0) connections.push_back(watcher.connection);
     }
-    if ((told & kOneShot) != 0 && !MUTANT(WatchFiresTwice)) impl_->consume(slot, told);
   }
-  if (impl_->recursive_count == 0 || type == EventType::kNodeChildrenChanged) return;
-
-  const size_t on_path = connections.size();
-  for (std::string_view above = ancestor_of(path); !above.empty(); above = ancestor_of(above)) {
-    const WatchedPaths::Slot root = impl_->paths.find(above);
-    if (root == WatchedPaths::kNone || impl_->paths[root].recursive_count == 0) continue;
-    for (const Watcher& watcher : impl_->paths[root].watchers.all()) {
-      if ((watcher.kinds & kPersistentRecursive) == 0) continue;
-      connections.push_back(watcher.connection);
-    }
+  if (impl_->recursive_count > 0 && type != EventType::kNodeChildrenChanged) {
+    impl_->add_recursive(path, connections);
   }
-  if (connections.size() == on_path) return;
-  std::sort(connections.begin(), connections.end());
-  connections.erase(std::unique(connections.begin(), connections.end()), connections.end());
+  if (impl_->closed_count > 0) {
+    std::erase_if(connections, [&](ConnectionId id) { return impl_->find_open(id) == nullptr; });
+  }
+  if (slot != WatchedPaths::kNone && (told & kOneShot) != 0 && !MUTANT(WatchFiresTwice)) {
+    impl_->consume(slot, told);
+  }
 }
 
 bool Watches::empty() const { return impl_->count == 0; }
@@ -222,40 +305,73 @@ uint64_t Watches::refusals() const { return impl_->refusals; }
 
 uint64_t Watches::path_count() const { return impl_->paths.size(); }
 
-uint64_t Watches::connection_count() const { return impl_->connections.size(); }
+uint64_t Watches::connection_count() const {
+  return impl_->connections.size() - impl_->closed_count;
+}
 
 uint64_t Watches::count_of(ConnectionId connection) const {
+  const Impl::ConnectionWatches* owner = impl_->find_open(connection);
+  return owner == nullptr ? 0 : owner->count;
+}
+
+size_t Watches::memory_bytes() const {
+  return impl_->paths.memory_bytes() + impl_->list_bytes + impl_->connections.size() * kOwnerBytes;
+}
+
+size_t Watches::memory_bytes_of(ConnectionId connection) const {
   const auto owner = impl_->connections.find(connection);
-  return owner == impl_->connections.end() ? 0 : owner->second.count;
+  return owner == impl_->connections.end() ? 0 : kOwnerBytes + owner->second.bytes;
 }
 
-Watches::Summary Watches::summary() const {
-  Summary summary;
-  std::vector<ConnectionId> connections;
-  for (const WatchedPath& watched : impl_->paths.slab()) {
-    const uint64_t before = summary.pairs;
-    for (const Watcher& watcher : watched.watchers.all()) {
-      if ((watcher.kinds & kTold) == 0) continue;
-      ++summary.pairs;
-      connections.push_back(watcher.connection);
-    }
-    if (summary.pairs > before) ++summary.paths;
-  }
-  std::sort(connections.begin(), connections.end());
-  const auto last = std::unique(connections.begin(), connections.end());
-  summary.connections = static_cast<uint64_t>(last - connections.begin());
-  return summary;
+Watches::Summary Watches::summary() const { return impl_->listed; }
+
+bool Watches::has_listed(ConnectionId connection) const {
+  const Impl::ConnectionWatches* owner = impl_->find_open(connection);
+  return owner != nullptr && owner->listed_count > 0;
 }
 
-std::map<std::string, std::set<ConnectionId>> Watches::by_path() const {
-  std::map<std::string, std::set<ConnectionId>> result;
-  for (const WatchedPath& watched : impl_->paths.slab()) {
+// A path keeps its slot for as long as it is watched.
+std::map<std::string, std::set<ConnectionId>> Watches::by_path(Cursor& cursor) const {
+  std::map<std::string, std::set<ConnectionId>> piece;
+  auto slot = static_cast<WatchedPaths::Slot>(cursor.last.value_or(-1) + 1);
+  size_t rows = 0;
+  size_t bytes = 0;
+  for (; slot < impl_->paths.slot_count() && rows < kPieceRows && bytes < kPieceBytes; ++slot) {
+    const WatchedPath& watched = impl_->paths[slot];
+    cursor.last = slot;
+    rows += std::max<size_t>(watched.watchers.all().size(), 1);
+    if (watched.listed_count == 0) continue;
+    std::set<ConnectionId> watchers;
     for (const Watcher& watcher : watched.watchers.all()) {
-      if ((watcher.kinds & kTold) == 0) continue;
-      result[std::string(watched.path())].insert(watcher.connection);
+      if ((watcher.kinds & kListed) == 0) continue;
+      if (impl_->closed_count > 0 && impl_->find_open(watcher.connection) == nullptr) continue;
+      watchers.insert(watchers.end(), watcher.connection);
     }
+    if (watchers.empty()) continue;
+    bytes += watched.size;
+    piece.emplace(watched.path(), std::move(watchers));
   }
-  return result;
+  cursor.visited = rows;
+  cursor.is_at_end = slot >= impl_->paths.slot_count();
+  return piece;
+}
+
+// Walks backwards: `unlink` moves paths only towards the front, so none gets past the cursor.
+std::vector<std::string> Watches::paths_of(ConnectionId connection, Cursor& cursor) const {
+  std::vector<std::string> piece;
+  const Impl::ConnectionWatches* owner = impl_->find_open(connection);
+  size_t left = owner == nullptr ? 0 : owner->paths.size();
+  if (cursor.last) left = std::min(left, static_cast<size_t>(*cursor.last));
+  size_t rows = 0;
+  for (size_t bytes = 0; left > 0 && rows < kPieceRows && bytes < kPieceBytes; ++rows) {
+    const WatchedPath& watched = impl_->paths[owner->paths[--left]];
+    if ((watched.watchers.find(connection)->kinds & kListed) == 0) continue;
+    bytes += watched.size;
+    piece.emplace_back(watched.path());
+  }
+  cursor = {.last = static_cast<int64_t>(left), .visited = rows, .is_at_end = left == 0};
+  std::sort(piece.begin(), piece.end());
+  return piece;
 }
 
 }  // namespace topod::state

@@ -15,6 +15,7 @@
 
 #include "proto/codes.h"
 #include "proto/ids.h"
+#include "server/state/cursor.h"
 
 namespace topod::state {
 
@@ -32,13 +33,20 @@ class Watches {
   Watches(const Watches&) = delete;
   Watches& operator=(const Watches&) = delete;
 
+  // As a `limit`, it refuses every watch that the connection does not have yet.
+  static constexpr uint32_t kNoNewWatches = UINT32_MAX;
   // False: `limit` (0 = none) is reached and nothing was added.
   bool add(ConnectionId connection, std::string_view path, Kind kind, uint32_t limit = 0);
   // checkWatches / removeWatches; false if there is none of that type on exactly this path.
   [[nodiscard]] bool contains(ConnectionId connection, std::string_view path,
                               WatcherType type) const;
   bool remove(ConnectionId connection, std::string_view path, WatcherType type);
+  // Takes constant time: the watches stop firing and counting at once, and `free_closed` frees
+  // them.
   void remove_connection(ConnectionId connection);
+  // Frees at most kFreedPerCall watches of removed connections. True: more are left.
+  bool free_closed();
+  static constexpr size_t kFreedPerCall = 4'096;
 
   // Puts the connections that must get this event into `connections`, in ascending order and each
   // once; their matching one-shot watches are consumed. NodeDeleted also goes to the child watches
@@ -48,19 +56,27 @@ class Watches {
   [[nodiscard]] bool empty() const;
   [[nodiscard]] uint64_t watch_count() const;  // (connection, path, kind) triples
   [[nodiscard]] uint64_t refusals() const;     // by `add`, so far
-  [[nodiscard]] uint64_t path_count() const;
+  [[nodiscard]] uint64_t path_count() const;   // including those that are not freed yet
   [[nodiscard]] uint64_t connection_count() const;
   [[nodiscard]] uint64_t count_of(ConnectionId connection) const;
-  // For the word wchs: connections with data, persistent or recursive watches, their paths, and
-  // (connection, path) pairs. Takes time in proportion to the number of watches.
+  // The heap memory of all watches, including those that are not freed yet. Constant time.
+  [[nodiscard]] size_t memory_bytes() const;
+  // The share of one connection, as if no other one watched the same paths. Constant time.
+  [[nodiscard]] size_t memory_bytes_of(ConnectionId connection) const;
+
+  // The four-letter commands list data, persistent and recursive watches, but no child watches.
+  // For wchs: the connections that have such watches, their paths, and (connection, path) pairs.
   struct Summary {
     uint64_t connections = 0;
     uint64_t paths = 0;
     uint64_t pairs = 0;
   };
   [[nodiscard]] Summary summary() const;
-  // For the words wchc and wchp: paths with data, persistent or recursive watches, sorted.
-  [[nodiscard]] std::map<std::string, std::set<ConnectionId>> by_path() const;
+  [[nodiscard]] bool has_listed(ConnectionId connection) const;
+  // The next piece for wchp, and for one connection in wchc. A piece is sorted and may be empty. A
+  // watch that exists during the whole listing is never missed; one that changes may come twice.
+  [[nodiscard]] std::map<std::string, std::set<ConnectionId>> by_path(Cursor& cursor) const;
+  [[nodiscard]] std::vector<std::string> paths_of(ConnectionId connection, Cursor& cursor) const;
 
  private:
   struct Impl;

@@ -54,12 +54,17 @@ enum class Event : uint8_t {
   kLeading,
   kFollowing,
   kLooking,
+  kLeaderSuspected,
+  kOutageBegan,
+  kOutageEnded,
   kLinkMade,
   kLinkLost,
   kMemberRefused,
   kFlushSlow,
   kDiskFull,
   kDiskSpace,
+  kMemoryFull,
+  kMemoryFree,
   kDamage,
   kDiverged,
   kCertificateExpires,
@@ -68,6 +73,7 @@ enum class Event : uint8_t {
   kMembersChanged,
   kClockJumped,
   kPaused,
+  kLoopBusy,
 };
 
 struct LogLine {

@@ -245,6 +245,8 @@ void World::frame(std::string_view bytes) {
 void World::finish() {
   watches_.remove_connection(kConnection);
   watches_.remove_connection(ConnectionId(2));
+  while (watches_.free_closed()) {
+  }
   CHECK(watches_.empty() && watches_.path_count() == 0 && watches_.connection_count() == 0);
 }
 

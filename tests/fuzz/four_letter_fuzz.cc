@@ -51,46 +51,48 @@ class AnySource : public AdminSource {
     return quotas;
   }
   [[nodiscard]] int64_t trace_mask() const override { return number(); }
-  [[nodiscard]] std::vector<ConnectionInfo> connections() const override {
-    std::vector<ConnectionInfo> list(list_size());
-    for (ConnectionInfo& connection : list) {
-      connection.peer = text();
-      connection.interest_bits = data_.ConsumeIntegral<int32_t>();
-      connection.session = SessionId(number());
-      connection.stats.last_op = static_cast<OpCode>(data_.ConsumeIntegral<int32_t>());
-      connection.stats.last_xid = data_.ConsumeIntegral<int32_t>();
-      connection.stats.last_zxid = number();
-    }
-    return list;
+  [[nodiscard]] std::optional<ConnectionInfo> next_connection(state::Cursor&) const override {
+    if (list_size() == 0) return std::nullopt;
+    ConnectionInfo connection;
+    connection.peer = text();
+    connection.interest_bits = data_.ConsumeIntegral<int32_t>();
+    connection.session = SessionId(number());
+    connection.stats.last_op = static_cast<OpCode>(data_.ConsumeIntegral<int32_t>());
+    connection.stats.last_xid = data_.ConsumeIntegral<int32_t>();
+    connection.stats.last_zxid = number();
+    connection.deadline_ms = number();
+    connection.has_watches = data_.ConsumeBool();
+    return connection;
   }
   [[nodiscard]] Settings settings() const override { return {config_, 0, 0, text(), text(), 0, 0}; }
   [[nodiscard]] DirectorySizes directory_sizes() const override { return {count(), count()}; }
   [[nodiscard]] Environment environment() const override { return {}; }
-  [[nodiscard]] SessionsDump sessions() const override {
-    SessionsDump dump;
-    dump.expires_here = data_.ConsumeBool();
-    for (size_t i = list_size(); i > 0; --i) {
-      dump.expiring_at_ms[number()].push_back(SessionId(number()));
-      dump.timeouts_ms.emplace_back(number(), 1);
-    }
-    return dump;
+  [[nodiscard]] SessionTables session_tables() const override {
+    return {data_.ConsumeBool(), data_.ConsumeBool()};
   }
-  [[nodiscard]] ConnectionsDump connection_expiry() const override {
-    ConnectionsDump dump;
-    for (size_t i = list_size(); i > 0; --i) {
-      dump.expiring_at_ms[number()].push_back({text(), SessionId(number())});
-    }
-    return dump;
+  [[nodiscard]] std::optional<SessionInfo> next_session(state::Cursor&) const override {
+    if (list_size() == 0) return std::nullopt;
+    return SessionInfo{SessionId(number()), number(), number(), data_.ConsumeBool()};
   }
-  [[nodiscard]] std::map<SessionId, std::vector<std::string>> ephemerals() const override {
-    std::map<SessionId, std::vector<std::string>> all;
-    for (size_t i = list_size(); i > 0; --i) all[SessionId(number())].push_back(text());
-    return all;
+  [[nodiscard]] std::optional<SessionInfo> next_local_session(
+      state::Cursor& cursor) const override {
+    return next_session(cursor);
+  }
+  [[nodiscard]] std::vector<std::string> ephemerals(SessionId,
+                                                    state::Cursor& cursor) const override {
+    cursor.is_at_end = !data_.ConsumeBool();
+    return {text()};
+  }
+  [[nodiscard]] std::vector<std::string> watched_paths(ConnectionId,
+                                                       state::Cursor& cursor) const override {
+    return ephemerals({}, cursor);
   }
   [[nodiscard]] state::Watches::Summary watch_summary() const override {
     return {count(), count(), count()};
   }
-  [[nodiscard]] std::map<std::string, std::set<SessionId>> watches_by_path() const override {
+  [[nodiscard]] std::map<std::string, std::set<SessionId>> watches_by_path(
+      state::Cursor& cursor) const override {
+    cursor.is_at_end = !data_.ConsumeBool();
     std::map<std::string, std::set<SessionId>> all;
     for (size_t i = list_size(); i > 0; --i) all[text()].insert(SessionId(number()));
     return all;
@@ -131,7 +133,9 @@ void run(FuzzedDataProvider& data) {
   const std::string argument =
       data.ConsumeRandomLengthString(*word == Word::kPast ? kTextMax : argument_bytes(*word));
   const AnySource source(data);
-  const Answer told = answer(*word, argument, whitelist, source);
+  Answer told = answer(*word, argument, whitelist, source);
+  while (told.rest && told.rest(told.text)) {
+  }
   const bool may_be_empty = *word == Word::kStmk || *word == Word::kHash;
   CHECK(!told.text.empty() || may_be_empty);
   if (!is_listed) {

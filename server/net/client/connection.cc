@@ -58,6 +58,7 @@ void ClientConnection::read() {
   }
   reading_ = true;
   const std::span<char> room = reader_.writable(read_bytes_);
+  note_buffer(reader_.pending().size() + room.size());
   wire_.socket().async_read_some(asio::buffer(room.data(), room.size()),
                                  [this, alive = shared_from_this(), place = room.data()](
                                      const asio::error_code& error, size_t bytes) {
@@ -112,6 +113,7 @@ void ClientConnection::process_frames() {
     switch (next.verdict) {
       case FrameReader::Verdict::kFrame:
         any_frame_ = true;
+        is_in_large_frame_ = false;
         if (is_limited) listener_.asked(*this);
         if (std::exchange(is_late_, false)) {
           ++listener_.stats().delayed_requests;
@@ -119,7 +121,9 @@ void ClientConnection::process_frames() {
         }
         if (!listener_.handler().client_frame(id_, next.frame)) paused_ = true;
         break;
-      case FrameReader::Verdict::kNeedMore: read(); return;
+      case FrameReader::Verdict::kNeedMore:
+        if (!must_wait_for_memory()) read();
+        return;
       case FrameReader::Verdict::kBadLength: bad_frame(next.length); return;
     }
   }
@@ -130,6 +134,31 @@ bool ClientConnection::must_slow_down() {
   slowed_down_ = is_late_ = true;
   listener_.slow_down(shared_from_this());
   return true;
+}
+
+bool ClientConnection::must_wait_for_memory() {
+  if (is_in_large_frame_) return false;
+  listener_.release_frame(std::exchange(reserved_bytes_, 0));
+  if (reader_.pending().size() < limits::kReadChunkBytes) return false;
+  const auto frame_bytes = static_cast<size_t>(JuteReader(reader_.pending()).read_int());
+  if (listener_.reserve_frame(frame_bytes)) {
+    reserved_bytes_ = frame_bytes;
+    is_in_large_frame_ = true;
+    return false;
+  }
+  slowed_down_ = true;
+  listener_.slow_down(shared_from_this());
+  return true;
+}
+
+void ClientConnection::note_buffer(size_t bytes) {
+  listener_.stats().read_buffer_bytes += bytes - std::exchange(noted_buffer_bytes_, bytes);
+}
+
+void ClientConnection::drop() {
+  listener_.release_frame(std::exchange(reserved_bytes_, 0));
+  note_buffer(0);
+  ClientSocket::drop();
 }
 
 void ClientConnection::resume_reading() {
@@ -172,7 +201,9 @@ bool ClientConnection::process_word() {
       listener_.begin_etcd(*this, std::move(wire_), pending);
     } else {
       ++listener_.stats().bad_frames;
-      fail("first bytes are HTTP/2, as clients of etcd speak it: they need featureLevelMax=3");
+      fail(
+          "first bytes are HTTP/2, probably from an etcd client: the etcd API needs "
+          "featureLevelMax=3 or higher");
     }
     return true;
   }
@@ -186,6 +217,7 @@ bool ClientConnection::process_word() {
   }
   replica::ClientBytes bytes;
   bytes.own = std::move(answer.text);
+  rest_of_answer_ = std::move(answer.rest);
   begin_closing();
   send(bytes);
   return true;
@@ -197,14 +229,16 @@ void ClientConnection::begin_tls() {
     return;
   }
   ++listener_.stats().bad_frames;
-  fail("first bytes are a TLS handshake, and this port is a plain one");
+  fail("first bytes are a TLS handshake, but this is a plain-text port");
 }
 
 void ClientConnection::bad_frame(int32_t length) {
   ++listener_.stats().bad_frames;
-  fail(any_frame_ ? "frame length " + std::to_string(length) + " is not between 1 and " +
-                        std::to_string(listener_.options().max_frame_bytes)
-                  : std::string("first bytes are neither a connect request nor a known word"));
+  fail(any_frame_
+           ? "frame length " + std::to_string(length) + " is not between 1 and " +
+                 std::to_string(listener_.options().max_frame_bytes)
+           : std::string(
+                 "first bytes are neither a connect request nor a known four-letter command"));
 }
 
 void ClientConnection::send(replica::ClientBytes& bytes) {
@@ -241,7 +275,7 @@ bool ClientConnection::over_pause_mark() const {
 
 void ClientConnection::begin_writing() {
   if (is_blocked_ || is_listed_) return;
-  if (unsent_bytes() <= limits::kReadChunkBytes) {
+  if (unsent_bytes() <= limits::kReadChunkBytes && listener_.may_write_now()) {
     write(unsent_bytes());
   } else {
     send_in_turn();
@@ -249,7 +283,15 @@ void ClientConnection::begin_writing() {
 }
 
 size_t ClientConnection::resume_sending(size_t bytes_max) {
-  const size_t bytes = write(bytes_max);
+  const bool makes_piece = rest_of_answer_ && unsent_bytes() == 0;
+  if (makes_piece) {
+    replica::ClientBytes piece;
+    if (!rest_of_answer_(piece.own)) rest_of_answer_ = nullptr;
+    out_.take(piece);
+    took_ms_ = system::coarse_ms();
+  }
+  const size_t written = write(bytes_max);
+  const size_t bytes = makes_piece ? bytes_max : written;  // a piece uses up the turn
   if (is_dropped_) return bytes;
   note_unsent();
   if (unsent_bytes() == 0) listener_.handler().client_drained(id_);
@@ -261,6 +303,10 @@ size_t ClientConnection::write(size_t bytes_max) {
   while (done < bytes_max && unsent_bytes() > 0) {
     done += write_some(bytes_max - done);
     if (is_blocked_ || is_dropped_) return done;
+  }
+  if (rest_of_answer_) {
+    send_in_turn();
+    return done;
   }
   if (closing() && unsent_bytes() == 0) wire_.say_end();
   if (unsent_bytes() > 0) {
@@ -287,7 +333,8 @@ void ClientConnection::close_after_sending() {
 
 std::optional<std::string> ClientConnection::overdue(int64_t now_ms) {
   if (closing()) {
-    const bool has_all = !has_taken_more(now_ms) && out_.empty() && taken_ == written_;
+    const bool has_all =
+        !has_taken_more(now_ms) && out_.empty() && taken_ == written_ && !rest_of_answer_;
     const int64_t patience_ms = four_letter_ && !has_all ? kReaderPauseMs : kLingerMs;
     const int64_t since_ms = std::max({closing_since_ms_, took_ms_, blocked_since_ms_});
     return now_ms - since_ms >= patience_ms ? std::optional<std::string>("") : std::nullopt;

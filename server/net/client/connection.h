@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,6 +35,7 @@ class ClientConnection final : public ClientSocket {
   [[nodiscard]] bool lives_unread(int64_t now_ms);
   // Much is unsent, and the client has taken nothing for a while.
   [[nodiscard]] bool has_stalled(int64_t now_ms) const;
+  void drop() override;
   void tell_closed(std::string_view reason) override;
 
   [[nodiscard]] loop::ClientSocket describe() const override;
@@ -48,6 +50,9 @@ class ClientConnection final : public ClientSocket {
   void process_frames();
   // True: the next request has to wait, for its address has asked for too much.
   [[nodiscard]] bool must_slow_down();
+  // True: the rest of a large frame has to wait until the large frames of others are through.
+  [[nodiscard]] bool must_wait_for_memory();
+  void note_buffer(size_t bytes);
   // True: the first bytes were a word and have been dealt with.
   [[nodiscard]] bool process_word();
   // The first bytes begin a TLS handshake.
@@ -68,8 +73,14 @@ class ClientConnection final : public ClientSocket {
   uint64_t taken_ = 0;  // of what was written, acknowledged by the client's machine when last asked
   int64_t took_ms_ = 0;  // when it was last known to take some
 
+  // Of a long answer to a four-letter command. A piece is produced when the last one is sent.
+  std::function<bool(std::string&)> rest_of_answer_;
+
   FrameReader reader_;
   size_t read_bytes_;  // asked of the kernel at a time; grows with what comes
+  size_t noted_buffer_bytes_ = 0;
+  size_t reserved_bytes_ = 0;  // for a large frame, until the connection is read again after it
+  bool is_in_large_frame_ = false;
 
   bool any_frame_ = false;       // the first bytes have been seen
   bool is_noted_plain_ = false;  // where TLS is spoken, too

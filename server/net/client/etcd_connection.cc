@@ -120,6 +120,8 @@ void EtcdConnection::finished(std::optional<replica::EtcdMethod> method, int32_t
   ++listener_.stats().etcd.calls[{name, grpc::code_name(code)}];
 }
 
+void EtcdConnection::calls_limit_reached() { listener_.etcd().note_calls_limit(*this); }
+
 void EtcdConnection::answer(replica::EtcdAnswer answer) {
   session_->answer(answer.stream.stream, std::move(answer.message), answer.end);
   tell_if_full();
@@ -144,9 +146,10 @@ void EtcdConnection::resume_reading() {
 // ---- what goes out ------------------------------------------------------------------------------
 
 size_t EtcdConnection::resume_sending(size_t bytes_max) {
-  const size_t written = write(bytes_max);
+  size_t written = write(bytes_max);
   if (is_dropped_) return written;
   session_->step();
+  written += session_->take_work_bytes();
   tell_if_full();
   note_unsent();
   if (unsent_bytes() > listener_.options().max_unsent_bytes) {
@@ -211,7 +214,7 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
   if (!session_->is_greeted()) {
     if (now_ms - opened_ms_ < listener_.options().sessionless_timeout_ms) return std::nullopt;
     ++listener_.stats().sessionless_closed;
-    return "it has not begun to speak";
+    return "the client sent no request in time";
   }
   if (now_ms - heard_ms_ < kSilentMs) return std::nullopt;
   if (pinged_ms_ < 0) {
@@ -222,7 +225,7 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
     send_in_turn();
   }
   if (now_ms - pinged_ms_ < kPongMs) return std::nullopt;
-  return "the client is silent";
+  return "the client stopped responding";
 }
 
 void EtcdConnection::drop() {

@@ -49,6 +49,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   void ended(int32_t stream) override;
   void cancelled(int32_t stream) override;
   void finished(std::optional<replica::EtcdMethod> method, int32_t code) override;
+  void calls_limit_reached() override;
 
   [[nodiscard]] loop::EtcdHandler& handler();
   void wait_readable();

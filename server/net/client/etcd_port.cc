@@ -31,6 +31,15 @@ void EtcdPort::note_end(const EtcdConnection& connection, std::string_view error
   log(connection, "HTTP/2: " + std::string(error));
 }
 
+void EtcdPort::note_calls_limit(const EtcdConnection& connection) {
+  log_.log(system::coarse_ms(), system::LogLevel::kWarn,
+           "an etcd client has reached the limit of concurrent calls on one connection, so its "
+           "next calls wait. Close unused watches, or use more connections",
+           {{"limit", grpc::kCallsPerConnectionMax},
+            {"peer", to_string(HostPort{connection.address(), connection.port()})},
+            {"connection", connection.id().value()}});
+}
+
 void EtcdPort::closed(const EtcdConnection& connection, std::string_view reason) {
   --listener_.stats().etcd.connections;
   if (!reason.empty()) log(connection, reason);

@@ -32,6 +32,7 @@ class EtcdPort final : public loop::EtcdNet {
 
   // For its connections: one ends because of what the client has sent, if there is an error.
   void note_end(const EtcdConnection& connection, std::string_view error);
+  void note_calls_limit(const EtcdConnection& connection);
   // `reason`: for the log; empty: nothing was wrong.
   void closed(const EtcdConnection& connection, std::string_view reason);
 

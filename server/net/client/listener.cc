@@ -233,7 +233,7 @@ void ClientListener::check_some_certificates() {
     if (found == sockets_.end()) continue;
     const std::string why = found->second->wire().distrust(*options_.tls.keys);
     if (why.empty()) continue;
-    failed(*found->second, "its certificate no longer holds: " + why);
+    failed(*found->second, "the client's certificate is no longer valid: " + why);
     break;
   }
   if (unchecked_.empty()) return;
@@ -246,6 +246,7 @@ void ClientListener::check_some_certificates() {
 void ClientListener::set_limits(const ClientOptions& options) {
   static_cast<config::ConnectionLimits&>(options_) = options;
   options_.unsent_pause_bytes = options.unsent_pause_bytes;
+  options_.max_large_frame_bytes = options.max_large_frame_bytes;
 }
 
 void ClientListener::stop_reading() {
@@ -294,13 +295,9 @@ void ClientListener::resume_reading(ConnectionId id) {
   if (const auto connection = find<ClientConnection>(id)) connection->resume();
 }
 
-std::vector<loop::ClientSocket> ClientListener::sockets() const {
-  std::vector<loop::ClientSocket> sockets;
-  sockets.reserve(sockets_.size());
-  for (const auto& [id, socket] : sockets_) sockets.push_back(socket->describe());
-  std::sort(sockets.begin(), sockets.end(),
-            [](const auto& left, const auto& right) { return left.id < right.id; });
-  return sockets;
+loop::ClientSocket ClientListener::describe(ConnectionId id) const {
+  const auto socket = find<ClientSocket>(id);
+  return socket == nullptr ? loop::ClientSocket{} : socket->describe();
 }
 
 bool ClientListener::all_sent() const {
@@ -321,18 +318,36 @@ void ClientListener::failed(ClientSocket& socket, std::string_view reason) {
 // very long one does not keep the others waiting.
 bool ClientListener::resume_sending() {
   if (held_bytes() > options_.max_unsent_bytes_total) close_slowest_readers();
-  if (in_turn_.empty()) return false;
-  for (size_t left = limits::kTurnWorkBytes; left > 0 && !in_turn_.empty();) {
+  for (size_t left = limits::kTurnWorkBytes;
+       left > 0 && !in_turn_.empty() && written_sockets_ < kSocketsPerTurn; ++written_sockets_) {
     const std::shared_ptr<ClientSocket> socket = std::move(in_turn_.front());
     in_turn_.pop_front();
     left -= std::min(left, std::max(socket->take_turn(left), kSendCostBytes));
   }
+  written_sockets_ = 0;
+  left_in_turn_ = in_turn_.size();
   return !in_turn_.empty();
+}
+
+// Sockets that wait since an earlier turn have the first claim, so that none of them starves.
+bool ClientListener::may_write_now() {
+  if (written_sockets_ + left_in_turn_ >= kSocketsPerTurn) return false;
+  ++written_sockets_;
+  return true;
+}
+
+// One frame is always admitted, whatever its size.
+bool ClientListener::reserve_frame(size_t bytes) {
+  if (large_frame_bytes_ > 0 && large_frame_bytes_ + bytes > options_.max_large_frame_bytes) {
+    return false;
+  }
+  large_frame_bytes_ += bytes;
+  return true;
 }
 
 size_t ClientListener::held_bytes() const {
   const bool are_shared = stats_.etcd.connections > 0;
-  return own_unsent_bytes_ + (are_shared ? etcd_.handler().etcd_shared_bytes() : 0);
+  return own_unsent_bytes() + (are_shared ? etcd_.handler().etcd_shared_bytes() : 0);
 }
 
 void ClientListener::close_slowest_readers() {

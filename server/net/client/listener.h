@@ -29,6 +29,9 @@
 
 namespace topod::net {
 
+// Client sockets that are written in one turn of the loop. The others follow in the next turns.
+inline constexpr size_t kSocketsPerTurn = 1'000;
+
 class ClientListener final : public loop::ClientNet {
  public:
   ClientListener(asio::io_context& io, ClientOptions options);
@@ -55,7 +58,7 @@ class ClientListener final : public loop::ClientNet {
   void close_after_sending(ConnectionId id) override;
   void resume_reading(ConnectionId id) override;
   [[nodiscard]] size_t socket_count() const override { return sockets_.size(); }
-  [[nodiscard]] std::vector<loop::ClientSocket> sockets() const override;
+  [[nodiscard]] loop::ClientSocket describe(ConnectionId id) const override;
   [[nodiscard]] const loop::ClientPortStats& port_stats() const override { return stats_; }
 
   // For etcd's clients, who come to all ports.
@@ -78,6 +81,11 @@ class ClientListener final : public loop::ClientNet {
   // Its first bytes are HTTP/2's: it goes on as a new connection.
   void begin_etcd(ClientConnection& connection, ClientWire wire, std::string_view first_bytes);
   void send_in_turn(std::shared_ptr<ClientSocket> socket) { in_turn_.push_back(std::move(socket)); }
+  // Counts a write to a socket. False: this turn has had enough, so use `send_in_turn`.
+  [[nodiscard]] bool may_write_now();
+  // Reserves memory for a large frame. False: the connection must try again later.
+  [[nodiscard]] bool reserve_frame(size_t bytes);
+  void release_frame(size_t bytes) { large_frame_bytes_ -= bytes; }
   // Whether its address may ask for one more thing now. Only where there is such a limit.
   [[nodiscard]] bool may_ask(const ClientSocket& socket) const;
   void asked(const ClientSocket& socket);
@@ -85,14 +93,14 @@ class ClientListener final : public loop::ClientNet {
   void slow_down(std::shared_ptr<ClientSocket> socket);
   // Of all connections, without what several of them have to be sent: that is shared, and limited
   // by whoever makes it.
-  [[nodiscard]] size_t own_unsent_bytes() const { return own_unsent_bytes_; }
+  [[nodiscard]] size_t own_unsent_bytes() const { return stats_.own_unsent_bytes; }
   [[nodiscard]] bool is_much_unsent() const {
     return stats_.unsent_bytes > options_.max_unsent_bytes_total / 2;
   }
   // By so much, modulo 2^64.
   void unsent_changed(size_t more, size_t more_own) {
     stats_.unsent_bytes += more;
-    own_unsent_bytes_ += more_own;
+    stats_.own_unsent_bytes += more_own;
   }
   // Counts it, and says why it is closed.
   [[nodiscard]] std::string slow_reader(const ClientSocket& socket);
@@ -138,7 +146,9 @@ class ClientListener final : public loop::ClientNet {
   RequestRates rates_;
   Sockets slowed_down_;
   std::vector<ConnectionId> unchecked_;  // certificates
-  size_t own_unsent_bytes_ = 0;
+  size_t large_frame_bytes_ = 0;
+  size_t written_sockets_ = 0;  // in this turn
+  size_t left_in_turn_ = 0;     // sockets that the last turn did not get to
   loop::ClientPortStats stats_;
   EtcdPort etcd_;
   std::optional<ClientHandshakes> handshakes_;  // last: its threads end first

@@ -14,6 +14,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "proto/base/histogram.h"
@@ -29,10 +30,13 @@
 #include "server/replica/etcd/range.h"
 #include "server/replica/etcd/watches.h"
 #include "server/replica/forwarding.h"
+#include "server/replica/leader_moves.h"
+#include "server/replica/heaviest_entry.h"
 #include "server/replica/session_tracker.h"
 #include "server/replica/syncs.h"
 #include "server/state/etcd/read.h"
 #include "server/state/etcd/requests.h"
+#include "server/state/etcd/size_check.h"
 #include "server/state/evaluate.h"
 #include "server/state/state.h"
 #include "server/zab/zab.h"
@@ -48,6 +52,7 @@ class EtcdClients {
     SessionTracker& tracker;
     Forwarding& forwarding;
     Syncs& syncs;
+    LeaderMoves& leader_moves;
   };
   explicit EtcdClients(const Parts& parts);
 
@@ -96,11 +101,20 @@ class EtcdClients {
   }
   // From the turn that read a write to its answer, since the start.
   [[nodiscard]] const Histogram& writes_us() const { return writes_us_; }
-  // Writes that wait for the log, and their bytes.
-  [[nodiscard]] size_t outstanding() const { return writes_.size(); }
-  [[nodiscard]] size_t outstanding_bytes() const { return write_bytes_; }
+  // Writes that wait for the log, and their bytes, including `deep_key_bytes`.
+  [[nodiscard]] size_t outstanding() const { return writes_.size() + unchecked_.size(); }
+  [[nodiscard]] size_t outstanding_bytes() const { return write_bytes_ + unchecked_bytes_; }
+  [[nodiscard]] size_t outstanding_of(ConnectionId id) const {
+    const Connection* const connection = connections_.find(id);
+    return connection == nullptr ? 0 : connection->etcd_writes;
+  }
+  [[nodiscard]] size_t calls() const { return calls_.size(); }
+  // A read-only txn takes one turn, like an entry. Since the last call.
+  [[nodiscard]] HeaviestEntry take_heaviest_txn() { return std::exchange(heaviest_txn_, {}); }
   // `answer_reads` would answer some.
-  [[nodiscard]] bool has_more_reads() const { return has_more_reads_ || watches_.are_behind(); }
+  [[nodiscard]] bool has_more_reads() const {
+    return has_more_reads_ || !unchecked_.empty() || watches_.are_behind();
+  }
   // There has been a client of etcd, so there is a history.
   [[nodiscard]] bool is_active() const { return is_active_; }
   [[nodiscard]] const EtcdWatches& watches() const { return watches_; }
@@ -120,6 +134,20 @@ class EtcdClients {
     SessionId lease = {};  // to be renewed, or whose end is asked for
     int64_t left_ms = -1;  // until that; -1: not known
   };
+  // A delete range or txn whose keys are being counted.
+  struct Unchecked {
+    EtcdStream stream;
+    state::EtcdSizeCheck check;
+    state::EtcdWrite op;
+    bool is_read_only = false;
+    bool makes_space = false;
+    size_t deep_bytes = 0;
+    std::string message = {};
+  };
+  struct Move {
+    ServerId successor;
+    int64_t deadline_ms = 0;
+  };
   struct Write {
     EtcdStream stream;
     size_t bytes = 0;
@@ -128,10 +156,14 @@ class EtcdClients {
 
   // etcd_clients.cc
   void write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
-             bool makes_space);
+             bool makes_space, size_t deep_bytes = 0);
   [[nodiscard]] std::optional<etcd::Refusal> why_not_write(bool makes_space) const;
+  [[nodiscard]] bool has_memory_for(state::EtcdWrite op, std::string_view bytes,
+                                    size_t deep_bytes) const;
   void answer_write(const entry::Entry& entry, const state::Effects& effects);
   void forget_write(uint64_t number);
+  // A request of this connection is no longer outstanding.
+  void uncount(ConnectionId id);
   void release_held();
   void answer_locks();
   void ask_for_deletions();
@@ -154,9 +186,14 @@ class EtcdClients {
   void resume_one_range();
   // It begins anew later.
   void postpone(const EtcdRange& range);
-  template <class Request>
-  void write_if_sound(const EtcdStream& stream, state::EtcdWrite op, const Request& request,
-                      std::string_view bytes, bool makes_space);
+  void put_if_sound(const EtcdStream& stream, state::EtcdWrite op, const etcd::PutRequest& request,
+                    std::string_view bytes);
+  void delete_range(const EtcdStream& stream, std::string_view bytes);
+  // Carries out the request once its size is known to be within the limits.
+  void check_size(Unchecked request, std::string_view bytes);
+  // True: the request is refused or on its way.
+  [[nodiscard]] bool step_check(Unchecked& request, std::string_view bytes, size_t work_bytes);
+  void resume_one_check();
   void range(const EtcdStream& stream, std::string_view bytes);
   void txn(const EtcdStream& stream, std::string_view bytes);
   void grant(const EtcdStream& stream, std::string_view bytes);
@@ -172,12 +209,17 @@ class EtcdClients {
   template <class Response>
   void answer(const EtcdStream& stream, state::EtcdResult<Response> response);
 
+  // move_leader.cc
+  void move_leader(const EtcdStream& stream, uint64_t target);
+  void answer_moves();
+
   Parts parts_;
   ConnectionTable connections_;
   EtcdAnswers answers_;
   EtcdWatches watches_;
   EtcdLocks locks_;
   std::map<EtcdStream, Call> calls_;
+  std::map<EtcdStream, Move> moves_;
   std::map<uint64_t, Write> writes_;  // by their forward numbers
   size_t write_bytes_ = 0;
   Histogram writes_us_;
@@ -187,8 +229,11 @@ class EtcdClients {
   std::deque<Read> confirmed_;                   // and not answered yet
   std::deque<EtcdRange> ranges_;                 // with a part of their answers
   std::deque<Read> postponed_;                   // long ranges that found no room in there
+  std::deque<Unchecked> unchecked_;
+  size_t unchecked_bytes_ = 0;  // of their messages
   std::set<ConnectionId> full_;
   std::map<ConnectionId, std::string> urls_;  // where each of them has reached this server
+  HeaviestEntry heaviest_txn_;
   bool has_more_reads_ = false;
   uint64_t last_number_;
   bool is_active_ = false;

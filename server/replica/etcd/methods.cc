@@ -5,6 +5,7 @@
 #include "proto/base/mutants.h"
 #include "server/replica/etcd/clients.h"
 #include "server/replica/etcd/cluster.h"
+#include "server/replica/memory_needs.h"
 #include "server/state/etcd/keys.h"
 
 namespace topod::replica {
@@ -12,6 +13,10 @@ namespace topod::replica {
 namespace {
 // Long answers to ranges that are made at the same time: each takes memory.
 constexpr size_t kLongRangesMax = 4;
+// The keys of a request are counted so far when it arrives, and the rest in later turns.
+constexpr size_t kFirstCheckWorkBytes = limits::kTurnWorkBytes / 8;
+// A unit of the work meter takes about as long as writing so many bytes.
+constexpr size_t kUnitWorkBytes = 128;
 // HealthCheckResponse: its only field is the status, SERVING or NOT_SERVING.
 constexpr std::string_view kServing("\x08\x01", 2);
 constexpr std::string_view kNotServing("\x08\x02", 2);
@@ -45,14 +50,10 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
     case EtcdMethod::kRange: range(stream, bytes); break;
     case EtcdMethod::kPut:
       if (const auto request = parse<etcd::PutRequest>(stream, bytes)) {
-        write_if_sound(stream, state::EtcdWrite::kPut, *request, bytes, false);
+        put_if_sound(stream, state::EtcdWrite::kPut, *request, bytes);
       }
       break;
-    case EtcdMethod::kDeleteRange:
-      if (const auto request = parse<etcd::DeleteRangeRequest>(stream, bytes)) {
-        write_if_sound(stream, state::EtcdWrite::kDeleteRange, *request, bytes, true);
-      }
-      break;
+    case EtcdMethod::kDeleteRange: delete_range(stream, bytes); break;
     case EtcdMethod::kTxn: txn(stream, bytes); break;
     case EtcdMethod::kWatch:
       if (const auto request = parse<etcd::WatchRequest>(stream, bytes)) {
@@ -106,19 +107,75 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
       if (!parts_.forwarding.is_serving()) return refuse(stream, etcd::kNoLeader);
       answers_.tell_as_is(stream, ClientBytes(std::string(kServing)));
       break;
+    case EtcdMethod::kMoveLeader:
+      if (const auto request = parse<etcd::MoveLeaderRequest>(stream, bytes)) {
+        move_leader(stream, request->target_id());
+      }
+      break;
     case EtcdMethod::kNothing: answer<etcd::LeaseRevokeResponse>(stream, {}); break;
   }
 }
 
-template <class Request>
-void EtcdClients::write_if_sound(const EtcdStream& stream, state::EtcdWrite op,
-                                 const Request& request, std::string_view bytes, bool makes_space) {
+void EtcdClients::put_if_sound(const EtcdStream& stream, state::EtcdWrite op,
+                               const etcd::PutRequest& request, std::string_view bytes) {
   const auto known = state::objection_to(request, parts_.state.feature_level);
-  if (const auto objection = known ? known : state::objection_to_size(parts_.state, request)) {
+  if (const auto objection = known ? known : state::objection_to_depth(request)) {
     refuse(stream, *objection);
   } else {
-    write(stream, op, bytes, makes_space);
+    write(stream, op, bytes, false, deep_key_bytes(request));
   }
+}
+
+void EtcdClients::delete_range(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = parse<etcd::DeleteRangeRequest>(stream, bytes);
+  if (!request) return;
+  if (const auto objection = state::objection_to(*request, parts_.state.feature_level)) {
+    return refuse(stream, *objection);
+  }
+  check_size({.stream = stream,
+              .check = state::EtcdSizeCheck(parts_.state, *request,
+                                            {.memory_bytes = parts_.config.memory.scratch_bytes}),
+              .op = state::EtcdWrite::kDeleteRange,
+              .makes_space = true},
+             bytes);
+}
+
+void EtcdClients::check_size(Unchecked request, std::string_view bytes) {
+  if (step_check(request, bytes, kFirstCheckWorkBytes)) return;
+  request.message = bytes;
+  unchecked_bytes_ += bytes.size();
+  ++connections_.find(request.stream.connection)->etcd_writes;
+  unchecked_.push_back(std::move(request));
+}
+
+bool EtcdClients::step_check(Unchecked& request, std::string_view bytes, size_t work_bytes) {
+  const auto has_passed = request.check.step(work_bytes);
+  if (!has_passed) {
+    refuse(request.stream, has_passed.error());
+  } else if (!*has_passed) {
+    return false;
+  } else if (request.is_read_only) {
+    wait(request.stream, EtcdMethod::kTxn, bytes);
+  } else {
+    write(request.stream, request.op, bytes, request.makes_space, request.deep_bytes);
+  }
+  return true;
+}
+
+// The requests take turns, so that a short count does not wait for the end of a long one.
+void EtcdClients::resume_one_check() {
+  has_more_reads_ = true;  // the next turn sends the request on
+  Unchecked request = std::move(unchecked_.front());
+  unchecked_.pop_front();
+  if (!calls_.contains(request.stream) ||
+      step_check(request, request.message, limits::kTurnWorkBytes)) {
+    unchecked_bytes_ -= request.message.size();
+    uncount(request.stream.connection);
+    return;
+  }
+  // Only the first few are counted at the same time, because each count takes memory.
+  const auto place = static_cast<ptrdiff_t>(std::min(unchecked_.size(), kLongRangesMax - 1));
+  unchecked_.insert(unchecked_.begin() + place, std::move(request));
 }
 
 void EtcdClients::wait(const EtcdStream& stream, EtcdMethod method, std::string_view bytes,
@@ -137,7 +194,16 @@ void EtcdClients::execute(const Read& read) {
       if (const auto request = parse<etcd::TxnRequest>(read.stream, read.message)) {
         const state::EtcdReader reader = reader_of(read.stream);
         const auto recall = [&](auto& listing) { watches_.history().recall(listing, reader); };
-        answer(read.stream, state::read_txn(parts_.state, reader, *request, recall));
+        const uint64_t units = parts_.state.work.total();
+        auto response = state::read_txn(parts_.state, reader, *request, recall);
+        const uint64_t work = parts_.state.work.total() - units;
+        answers_.count_work(work * kUnitWorkBytes);
+        if (heaviest_txn_.is_exceeded_by(work)) {
+          heaviest_txn_ = {.work = work, .operation = "Txn", .connection = read.stream.connection};
+        }
+        if (!response) return refuse(read.stream, response.error());
+        answers_.answer_with(read.stream, std::move(*response));
+        answered(read.stream);
       }
       break;
     case EtcdMethod::kLeaseKeepAlive: keep_alive(read.stream, read.lease); break;
@@ -153,7 +219,11 @@ void EtcdClients::step(EtcdRange range) {
   auto answer = range.step(reader_of(stream), watches_.history());
   if (!answer) {
     answers_.count_work(limits::kTurnWorkBytes);
-    if (ranges_.size() < kLongRangesMax) {
+    const ReplicaConfig& config = parts_.config;
+    if (range.bytes() >
+        std::min(config.max_event_bytes, config.memory.scratch_bytes / kLongRangesMax)) {
+      refuse(stream, etcd::kAnswerTooLong);
+    } else if (ranges_.size() < kLongRangesMax) {
       ranges_.push_back(std::move(range));
     } else {
       postpone(range);
@@ -161,7 +231,7 @@ void EtcdClients::step(EtcdRange range) {
   } else if (!*answer) {
     refuse(stream, answer->error());
   } else {
-    answers_.answer_with(stream, std::move(**answer));
+    answers_.answer_with(stream, std::move(**answer), range.revision());
     answered(stream);
   }
 }
@@ -205,11 +275,18 @@ void EtcdClients::range(const EtcdStream& stream, std::string_view bytes) {
 void EtcdClients::txn(const EtcdStream& stream, std::string_view bytes) {
   const auto request = parse<etcd::TxnRequest>(stream, bytes);
   if (!request) return;
-  if (state::is_read_only(*request) && !state::objection_to(*request, parts_.state.feature_level)) {
-    wait(stream, EtcdMethod::kTxn, bytes);
-  } else {
-    write_if_sound(stream, state::EtcdWrite::kTxn, *request, bytes, state::only_deletes(*request));
+  const auto known = state::objection_to(*request, parts_.state.feature_level);
+  if (const auto objection = known ? known : state::objection_to_depth(*request)) {
+    return refuse(stream, *objection);
   }
+  check_size({.stream = stream,
+              .check = state::EtcdSizeCheck(parts_.state, *request,
+                                            {.memory_bytes = parts_.config.memory.scratch_bytes}),
+              .op = state::EtcdWrite::kTxn,
+              .is_read_only = state::is_read_only(*request),
+              .makes_space = state::only_deletes(*request),
+              .deep_bytes = deep_key_bytes(*request)},
+             bytes);
 }
 
 void EtcdClients::list_members(const EtcdStream& stream) {
@@ -225,7 +302,7 @@ void EtcdClients::lock(const EtcdStream& stream, std::string_view bytes) {
   if (!request) return;
   if (parts_.state.feature_level < state::kWholeEtcdLevel)
     return refuse(stream, etcd::kNeedsLevel4);
-  write_if_sound(stream, state::EtcdWrite::kLock, state::place_in(*request), bytes, false);
+  put_if_sound(stream, state::EtcdWrite::kLock, state::place_in(*request), bytes);
 }
 
 void EtcdClients::answer_locks() {

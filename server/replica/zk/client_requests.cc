@@ -90,13 +90,16 @@ void Clients::request(Connection& connection, std::string_view bytes, Moment now
 Clients::Route Clients::route_of(const Connection& connection, OpCode op, std::string_view body,
                                  int64_t arrived_us) const {
   if (is_write(op)) {
-    if (op == OpCode::kReconfig && awaits_members(arrived_us)) return Route::kMembers;
+    if (op == OpCode::kReconfig && awaits_members(arrived_us) && !LeaderMoveRequest::parse(body)) {
+      return Route::kMembers;
+    }
     if (handler_.may_forward(connection, op, body)) return Route::kLog;
     return handler_.must_upgrade(connection, op, body) ? Route::kUpgrade : Route::kAnswer;
   }
   if (logins_.takes(op, body)) return Route::kLogin;
   if (is_long_set_watches(op, body) && connection.may_ask(op)) return Route::kParts;
   if (handler_.must_wait_for_turn(op, body)) return Route::kTurn;
+  if (handler_.is_read_in_pieces(connection, op, body)) return Route::kPieces;
   const bool asks_leader =
       op == OpCode::kSync && connection.may_ask(op) && !connection.is_read_only;
   return asks_leader ? Route::kLeader : Route::kAnswer;
@@ -197,6 +200,7 @@ void Clients::advance(Connection& connection) {
       break;
     }
     if ((route == Route::kTurn && may_hold_answers(connection)) ||
+        (route == Route::kPieces && !read_piece(connection, front.op, body)) ||
         (route == Route::kParts && !handler_.set_some_watches(connection, front))) {
       wait_for_turn(connection);
       return;
@@ -242,9 +246,18 @@ void Clients::wait_for_turn(Connection& connection) {
   queue_.push_back(connection.id);
 }
 
+// True: the reply is ready. One reply is made at a time, because its pieces take memory.
+bool Clients::read_piece(Connection& connection, OpCode op, std::string_view body) {
+  const Connection* const other = connections_.find(handler_.piece_reader());
+  if (other != nullptr && other != &connection && other->waits_for_turn) return false;
+  return handler_.read_piece(connection, op, body);
+}
+
 bool Clients::resume_long_requests(Moment now) {
+  if (queue_.empty()) handler_.forget_pieces();  // their connection may have closed
   handler_.work().begin_turn();
-  if (queue_.empty()) return false;
+  const bool frees_watches = watches_.free_closed();
+  if (queue_.empty()) return frees_watches;
   now_ = now;
   while (!queue_.empty() && handler_.work().has_room()) {
     Connection* connection = connections_.find(queue_.front());
@@ -254,7 +267,7 @@ bool Clients::resume_long_requests(Moment now) {
     advance(*connection);
   }
   // Otherwise it waits for clients to take their answers.
-  return !queue_.empty() && handler_.work().answers_fit();
+  return frees_watches || (!queue_.empty() && handler_.work().answers_fit());
 }
 
 }  // namespace topod::replica

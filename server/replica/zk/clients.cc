@@ -11,7 +11,7 @@
 namespace topod::replica {
 
 Clients::Clients(const ReplicaConfig& config, state::State& state, SessionTracker& tracker,
-                 Forwarding& forwarding, Syncs& syncs)
+                 Forwarding& forwarding, Syncs& syncs, LeaderMoves& leader_moves)
     : config_(config),
       state_(state),
       tracker_(tracker),
@@ -20,7 +20,7 @@ Clients::Clients(const ReplicaConfig& config, state::State& state, SessionTracke
       activity_(tracker),
       replies_(state, watches_, now_),
       logins_(config, replies_),
-      handler_(config, state, forwarding, watches_, replies_, now_),
+      handler_(config, state, forwarding, leader_moves, watches_, replies_, now_),
       sessions_({config, state, tracker, forwarding, connections_, activity_, replies_, now_}) {}
 
 void Clients::open(ConnectionId id, std::string_view address, uint16_t port,
@@ -179,6 +179,7 @@ void Clients::send_events(Zxid zxid, const state::Effects& effects) {
     events_.clear();
     watchers_.clear();
     watches_.fire(event.type, path, watchers_);
+    state_.work.add(1 + watchers_.size());
     if (!watchers_.empty()) replies_.requests().add_event(event.type, watchers_.size());
     for (const ConnectionId id : watchers_) {
       Connection* connection = connections_.find(id);
@@ -191,7 +192,7 @@ void Clients::send_events(Zxid zxid, const state::Effects& effects) {
       }
       if (events_.empty()) state::append_notification(events_, zxid, event.type, path);
       bytes += events_.size();
-      if (bytes > limits::kEventBytesMax) {
+      if (bytes > config_.max_event_bytes) {
         connection->out.clear();
         replies_.close(*connection, CloseReason::kTooMuchUnsent);
         continue;

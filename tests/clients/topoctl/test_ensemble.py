@@ -61,7 +61,7 @@ class OneServer(ToolCase):
         status = self.tool('status', '-o', 'json').json[0]
         self.assertEqual((status['role'], status['lag'], status['answers']),
                          ('standalone', 0, True))
-        self.assertIn('it is one server', self.tool('doctor', code=7).out)
+        self.assertIn('only one server', self.tool('doctor', code=7).out)
         nobody = f'127.0.0.1:{free_port()}'
         run_tool('--servers', nobody, '--request-timeout', '0.5', 'status', code=3)
         run_tool('--servers', nobody, '--request-timeout', '0.5', 'doctor', code=3)
@@ -106,10 +106,9 @@ class Members(ToolCase):
         found = doctors_findings(self.ensemble.hosts, code=7)
         problems = [one for one in found if one['severity'] == 'problem']
         self.assertEqual([(one['where'], one['what']) for one in problems],
-                         [('cell b', 'the ensemble does not survive its loss: 2 of 3 voters stand '
-                                     'in it')])
-        self.assertIn('any one of its 3 voters may fail now', str(found))
-        self.assertIn('those of the members agree', str(found))
+                         [('cell b', 'losing this cell loses quorum: it holds 2 of 3 voters')])
+        self.assertIn('any one of the 3 voters may fail now', str(found))
+        self.assertIn('clocks agree', str(found))
 
     def test_3_a_member_that_is_down_is_found(self):
         self.ensemble[2].kill()
@@ -119,8 +118,8 @@ class Members(ToolCase):
         status = run_tool('--servers', self.ensemble.hosts, 'status', '-o', 'json', code=7).json
         self.assertEqual([one['answers'] for one in status], [True, False, True])
         found = run_tool('--servers', self.ensemble.hosts, 'doctor', '-o', 'text', code=7).out
-        self.assertIn('it does not serve', found)
-        self.assertIn('the loss of one more voter would stop it', found)
+        self.assertIn('is down or unreachable', found)
+        self.assertIn('one more voter failure loses quorum', found)
         self.assertNotIn('survives the loss', found)
         self.assertIn('cell b\t', found)
 
@@ -136,7 +135,7 @@ class Members(ToolCase):
         self.assertEqual((status[0]['answers'], status[0]['runs']), (False, True))
         self.assertIn('not serving', run_tool('--servers', left.address, 'status', code=7).out)
         found = run_tool('--servers', left.address, 'doctor', code=7).out
-        self.assertIn('no quorum can be seen from here: 1 of 3 members run', found)
+        self.assertIn('no quorum is visible from here: 1 of 3 members are running', found)
         self.assertNotIn('recover', found)
 
         def refusal():
@@ -146,8 +145,8 @@ class Members(ToolCase):
             return None if 'the server does not answer' in said else said
 
         refused = await_that(refusal, 'it answers')
-        self.assertIn(f'{left.address} runs, but has no leader', refused)
-        self.assertIn('`topoctl doctor` says what to do', refused)
+        self.assertIn(f'{left.address} is running but has no leader', refused)
+        self.assertIn('Run `topoctl doctor`', refused)
 
 
 class Samples(unittest.TestCase):
@@ -194,7 +193,7 @@ class PlainLines(unittest.TestCase):
 
     def problems(self, server):
         found = doctors_findings(server.address)
-        self.assertIn('it has a leader', [one['what'] for one in found])
+        self.assertIn('there is a leader', [one['what'] for one in found])
         return [one['what'] for one in found if one['severity'] == 'problem']
 
     def test_members_on_machines_of_their_own_are_found_through_one(self):
@@ -226,7 +225,7 @@ class WithoutQuorum(unittest.TestCase):
         ensemble.await_that(lambda: four_letter(ensemble[3], 'isro') == 'ro', 'read-only')
         for command in (['get', '/a'], ['tree', '/a'], ['export', '/a'], ['locks', '/']):
             answer = run_tool('--servers', ensemble.hosts, *command)
-            self.assertIn('has no quorum and serves reads only', answer.err)
+            self.assertIn('has no quorum and is read-only', answer.err)
         self.assertEqual(run_tool('--servers', ensemble.hosts, 'get', '/a').out, 'data\n')
         run_tool('--servers', ensemble.hosts, '--request-timeout', '1', 'put', '/a', 'x', code=3)
 
@@ -262,9 +261,10 @@ class Backups(ToolCase):
 
         noted = self.server.data_dir / 'backup-times'
         noted.write_text(','.join(str(int(time.time()) - days * 86_400) for days in (3, 4, 5)))
-        self.assertTrue(is_missed())
+        # The server reads the file once a second.
+        await_that(is_missed, 'the backup is missed')
         self.tool('backup', '--data-dir', self.server.data_dir, self.folder / 'tonight')
-        self.assertFalse(is_missed())
+        await_that(lambda: not is_missed(), 'the new backup is seen')
         self.assertEqual(len(noted.read_text().split(',')), 3)
 
     def test_a_backup_under_write_load_restores_to_exactly_the_state_of_its_zxid(self):

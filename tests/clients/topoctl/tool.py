@@ -22,7 +22,8 @@ DEADLINE = 300
 # A busy disk may take longer for a session or a write than users wait.
 PATIENT = ('--request-timeout', '60')
 # What doctor may rightly say of a busy machine, whatever a test does.
-OF_THE_MACHINE = ('disk.low', 'disk.slow', 'members.far', 'requests.slow', 'server.paused')
+OF_THE_MACHINE = ('disk.low', 'disk.slow', 'members.far', 'requests.slow', 'server.paused',
+                  'server.busy')
 
 
 def topoctl_binary():

@@ -55,7 +55,7 @@ TEST_F(HttpStatusTest, OnAFullDiskReadyIsWhoTakesSessions) {
   source_.now.disk_space = zab::DiskSpace::kReserve;
   EXPECT_EQ(status_.answer("/readyz").status, 200);
   EXPECT_EQ(status_.answer("/readyz").body,
-            "ready, but no disk space: writes are refused but for deletes\n");
+            "ready, but no disk space: all writes except deletes are refused\n");
   source_.now.disk_space = zab::DiskSpace::kNone;
   EXPECT_EQ(status_.answer("/readyz").status, 503);
 }
@@ -100,6 +100,35 @@ TEST_F(HttpStatusTest, ACommandHasItsFieldsItsNameAndNoError) {
   EXPECT_EQ(command("dirs")["logdir_size"], 67109338);
   EXPECT_EQ(command("envi")["os.name"], "Linux");
   EXPECT_EQ(command("hash")["digests"][0]["zxid"], 0x80);
+}
+
+TEST_F(HttpStatusTest, ListingsAreIndentedLikeEveryOtherCommand) {
+  source_.watches.add(ConnectionId(2), "/\"\n\xff", state::Watches::kData);
+  for (const bool is_empty : {false, true}) {
+    if (is_empty) {
+      source_.connections.clear();
+      source_.sessions.clear();
+      source_.watches.remove_connection(ConnectionId(2));
+    }
+    for (const std::string name : {"cons", "stat", "dump", "wchc", "wchp"}) {
+      const std::string body = status_.answer("/commands/" + name).body;
+      EXPECT_EQ(body, nlohmann::ordered_json::parse(body).dump(2) + "\n");
+    }
+  }
+}
+
+TEST_F(HttpStatusTest, ALongListingComesInPiecesAndOutlastsASilentLoop) {
+  constexpr size_t kPaths = 5'000;
+  for (size_t i = 1; i < kPaths; ++i) {
+    source_.watches.add(ConnectionId(2), "/" + std::to_string(i), state::Watches::kData);
+  }
+  http::Answer answer = status_.answer("/commands/watches_by_path");
+  ASSERT_TRUE(answer.more);
+  silence_ = LoopSilence::kNoAnswer;
+  EXPECT_EQ(answer.more(), "");
+  silence_.reset();
+  while (const auto piece = answer.more()) answer.body += *piece;
+  EXPECT_EQ(json::parse(answer.body)["path_to_session_ids"].size(), kPaths);
 }
 
 TEST_F(HttpStatusTest, TheEnsembleIsShownAsAdminServerShowsIt) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "server/admin/listings.h"
 #include "server/admin/view.h"
 
 namespace topod::admin {
@@ -27,11 +28,15 @@ inline std::vector<ConnectionInfo> sample_connections() {
   ConnectionInfo asking;
   asking.peer = "127.0.0.1:53164";
   asking.stats.received = 1;
+  asking.deadline_ms = 1795415326000;
   ConnectionInfo client;
   client.peer = "127.0.0.1:53070";
   client.interest_bits = 1;
   client.session = SessionId(0x10000340c0b0001);
   client.timeout_ms = 10'000;
+  client.id = ConnectionId(2);
+  client.deadline_ms = 1795415326000;
+  client.has_watches = true;
   client.stats = {.received = 3,
                   .sent = 3,
                   .last_op = OpCode::kGetChildren2,
@@ -65,6 +70,15 @@ class SampleSource : public AdminSource {
  public:
   Stats now = sample_stats();
   config::Config config = sample_config();
+  std::vector<ConnectionInfo> connections = sample_connections();
+  SessionTables tables;
+  std::vector<SessionInfo> sessions = {{SessionId(0x10000340c0b0000), 10'000, 1795415319000, true},
+                                       {SessionId(0x10000340c0b0001), 10'000, 1795415319000}};
+  std::vector<SessionInfo> local_sessions;
+  state::Watches watches;
+  mutable size_t rows_read = 0;
+
+  SampleSource() { watches.add(ConnectionId(2), "/a", state::Watches::kData); }
 
   [[nodiscard]] Stats stats() const override { return now; }
   [[nodiscard]] MachineStats machine_stats() const override { return {{1, 2}, {3, 4}, 5}; }
@@ -72,9 +86,6 @@ class SampleSource : public AdminSource {
     return {{"vitess", 100, -1, 7, 93}};
   }
   [[nodiscard]] int64_t trace_mask() const override { return 306; }
-  [[nodiscard]] std::vector<ConnectionInfo> connections() const override {
-    return sample_connections();
-  }
   [[nodiscard]] Settings settings() const override {
     return {config, 2181, 0, "/var/lib/topod", "/var/lib/topod", 0, 0};
   }
@@ -82,24 +93,42 @@ class SampleSource : public AdminSource {
   [[nodiscard]] Environment environment() const override {
     return {"localhost", "Linux", "amd64", "6.1.0", "topod", "/home/topod", "/", {198, 247}};
   }
-  [[nodiscard]] SessionsDump sessions() const override {
-    SessionsDump dump;
-    dump.expiring_at_ms[1795415319000] = {SessionId(0x10000340c0b0000),
-                                          SessionId(0x10000340c0b0001)};
-    return dump;
+  [[nodiscard]] SessionTables session_tables() const override { return tables; }
+  [[nodiscard]] state::Watches::Summary watch_summary() const override { return watches.summary(); }
+  [[nodiscard]] std::optional<ConnectionInfo> next_connection(
+      state::Cursor& cursor) const override {
+    return next_of(connections, cursor);
   }
-  [[nodiscard]] ConnectionsDump connection_expiry() const override {
-    ConnectionsDump dump;
-    dump.expiring_at_ms[1795415326000] = {{"127.0.0.1:53104", SessionId(0)},
-                                          {"127.0.0.1:53070", SessionId(0x10000340c0b0001)}};
-    return dump;
+  [[nodiscard]] std::optional<SessionInfo> next_session(state::Cursor& cursor) const override {
+    return next_of(sessions, cursor);
   }
-  [[nodiscard]] std::map<SessionId, std::vector<std::string>> ephemerals() const override {
-    return {{SessionId(0x10000340c0b0000), {"/e1"}}};
+  [[nodiscard]] std::optional<SessionInfo> next_local_session(
+      state::Cursor& cursor) const override {
+    return next_of(local_sessions, cursor);
   }
-  [[nodiscard]] state::Watches::Summary watch_summary() const override { return {1, 1, 1}; }
-  [[nodiscard]] std::map<std::string, std::set<SessionId>> watches_by_path() const override {
-    return {{"/a", {SessionId(0x10000340c0b0001)}}};
+  [[nodiscard]] std::vector<std::string> ephemerals(SessionId,
+                                                    state::Cursor& cursor) const override {
+    cursor.is_at_end = true;
+    ++rows_read;
+    return {"/e1"};
+  }
+  [[nodiscard]] std::vector<std::string> watched_paths(ConnectionId connection,
+                                                       state::Cursor& cursor) const override {
+    auto piece = watches.paths_of(connection, cursor);
+    rows_read += cursor.visited;
+    return piece;
+  }
+  // Connection N has the session 0x10000340c0b0000 + N - 1.
+  [[nodiscard]] std::map<std::string, std::set<SessionId>> watches_by_path(
+      state::Cursor& cursor) const override {
+    std::map<std::string, std::set<SessionId>> piece;
+    for (const auto& [path, watchers] : watches.by_path(cursor)) {
+      for (const ConnectionId id : watchers) {
+        piece[path].insert(SessionId(0x10000340c0b0000 + static_cast<int64_t>(id.value()) - 1));
+      }
+    }
+    rows_read += cursor.visited;
+    return piece;
   }
   [[nodiscard]] std::vector<DigestEntry> digest_log() const override {
     return {{Zxid(0x80), 55156810721}};
@@ -107,6 +136,23 @@ class SampleSource : public AdminSource {
   [[nodiscard]] std::string past(int64_t since_ms) const override {
     return "since " + std::to_string(since_ms) + "\n";
   }
+
+ private:
+  template <class Row>
+  std::optional<Row> next_of(const std::vector<Row>& rows, state::Cursor& cursor) const {
+    cursor.last = cursor.last.value_or(-1) + 1;
+    if (*cursor.last >= std::ssize(rows)) return std::nullopt;
+    ++rows_read;
+    return rows[static_cast<size_t>(*cursor.last)];
+  }
 };
+
+inline std::string whole(LongText listing) {
+  std::string text;
+  const MoreText more = std::move(listing).start(text);
+  while (more && more(text)) {
+  }
+  return text;
+}
 
 }  // namespace topod::admin

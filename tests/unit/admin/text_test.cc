@@ -58,7 +58,8 @@ TEST(AdminText, AveragesAreRoundedToFourDecimals) {
 }
 
 TEST(AdminText, StatListsConnectionsBeforeTheStatistics) {
-  EXPECT_EQ(stat_text("V", sample_stats(), sample_connections()),
+  const SampleSource source;
+  EXPECT_EQ(whole(stat_text("V", source)),
             "Zookeeper version: V\n"
             "Clients:\n"
             " /127.0.0.1:53164[0](queued=0,recved=1,sent=0)\n"
@@ -74,8 +75,14 @@ TEST(AdminText, StatListsConnectionsBeforeTheStatistics) {
             "Node count: 7\n");
 }
 
+std::string cons_of(std::vector<ConnectionInfo> connections) {
+  SampleSource source;
+  source.connections = std::move(connections);
+  return whole(cons_text(source));
+}
+
 TEST(AdminText, ConsShowsEverythingAboutASession) {
-  EXPECT_EQ(cons_text(sample_connections()),
+  EXPECT_EQ(cons_of(sample_connections()),
             " /127.0.0.1:53164[0](queued=0,recved=1,sent=0)\n"
             " /127.0.0.1:53070[1](queued=0,recved=3,sent=3,sid=0x10000340c0b0001,lop=GETC,"
             "est=1795415309029,to=10000,lcxid=0x2,lzxid=0x4,lresp=3412486,llat=1,minlat=0,"
@@ -87,11 +94,11 @@ TEST(AdminText, ConsLeavesOutWhatASessionHasNotHadYet) {
   ConnectionInfo connection = sample_connections()[1];
   connection.stats = {};
   connection.stats.established_wall_ms = 1795415309029;
-  EXPECT_THAT(cons_text({connection}),
+  EXPECT_THAT(cons_of({connection}),
               HasSubstr("lop=NA,est=1795415309029,to=10000,lzxid=0xffffffffffffffff,lresp="));
 }
 
-TEST(AdminText, NobodyConnectedIsAnEmptyLine) { EXPECT_EQ(cons_text({}), "\n"); }
+TEST(AdminText, NobodyConnectedIsAnEmptyLine) { EXPECT_EQ(cons_of({}), "\n"); }
 
 TEST(AdminText, ConfOfALoneServer) {
   const SampleSource source;
@@ -192,7 +199,7 @@ TEST(AdminText, TheRealEnvironmentIsKnown) {
 
 TEST(AdminText, DumpShowsExpiryEphemeralsAndConnections) {
   const SampleSource source;
-  EXPECT_EQ(dump_text(source.sessions(), source.ephemerals(), source.connection_expiry()),
+  EXPECT_EQ(whole(dump_text(source)),
             "SessionTracker dump:\n"
             "Session Sets (1)/(2):\n"
             "2 expire at Mon Nov 23 06:28:39 UTC 2026:\n"
@@ -205,15 +212,16 @@ TEST(AdminText, DumpShowsExpiryEphemeralsAndConnections) {
             "Connections dump:\n"
             "Connections Sets (1)/(2):\n"
             "2 expire at Mon Nov 23 06:28:46 UTC 2026:\n"
-            "\tip: /127.0.0.1:53104 sessionId: 0x0\n"
+            "\tip: /127.0.0.1:53164 sessionId: 0x0\n"
             "\tip: /127.0.0.1:53070 sessionId: 0x10000340c0b0001\n");
 }
 
 TEST(AdminText, DumpOfAServerThatExpiresNothingShowsTimeouts) {
-  SessionsDump sessions;
-  sessions.expires_here = false;
-  sessions.timeouts_ms = {{SessionId(0x1f), 10'000}};
-  EXPECT_EQ(dump_text(sessions, {}, {}),
+  SampleSource source;
+  source.connections.clear();
+  source.tables.expires_here = false;
+  source.sessions = {{SessionId(0x1f), 10'000}};
+  EXPECT_EQ(whole(dump_text(source)),
             "SessionTracker dump:\n"
             "Global Sessions(1):\n"
             "0x1f\t10000ms\n"
@@ -224,17 +232,19 @@ TEST(AdminText, DumpOfAServerThatExpiresNothingShowsTimeouts) {
 }
 
 TEST(AdminText, DumpTellsLocalSessionsFromThoseOfTheEnsemble) {
-  SessionsDump sessions;
-  sessions.local_expiring_at_ms = {{0, {SessionId(0x4a)}}};
+  SampleSource source;
+  source.sessions.clear();
+  source.tables.has_local = true;
+  source.local_sessions = {{SessionId(0x4a), 10'000, 0}};
   const std::string local =
       "SessionTracker dump:\n"
       "Local Session Sets (1)/(1):\n"
       "1 expire at Thu Jan 01 00:00:00 UTC 1970:\n"
       "\t0x4a\n";
-  EXPECT_THAT(dump_text(sessions, {}, {}),
+  EXPECT_THAT(whole(dump_text(source)),
               testing::StartsWith(local + "Global Session Sets (0)/(0):\n"));
-  sessions.expires_here = false;
-  EXPECT_THAT(dump_text(sessions, {}, {}), testing::StartsWith(local + "Global Sessions(0):\n"));
+  source.tables.expires_here = false;
+  EXPECT_THAT(whole(dump_text(source)), testing::StartsWith(local + "Global Sessions(0):\n"));
 }
 
 TEST(AdminText, ATimeThatNoCalendarHoldsIsANumber) {
@@ -244,11 +254,60 @@ TEST(AdminText, ATimeThatNoCalendarHoldsIsANumber) {
 }
 
 TEST(AdminText, WatchesBySummarySessionAndPath) {
-  const std::map<std::string, std::set<SessionId>> by_path = {{"/a", {SessionId(1), SessionId(2)}},
-                                                              {"/b", {SessionId(2)}}};
-  EXPECT_EQ(wchs_text({2, 2, 3}), "2 connections watching 2 paths\nTotal watches:3\n");
-  EXPECT_EQ(wchc_text(by_path), "0x1\n\t/a\n0x2\n\t/a\n\t/b\n\n");
-  EXPECT_EQ(wchp_text(by_path), "/a\n\t0x1\n\t0x2\n/b\n\t0x2\n\n");
+  SampleSource source;
+  source.connections[0] = source.connections[1];
+  source.connections[0].id = ConnectionId(1);
+  source.connections[0].session = SessionId(0x10000340c0b0000);
+  source.watches.add(ConnectionId(2), "/b", state::Watches::kData);
+  source.watches.add(ConnectionId(1), "/a", state::Watches::kData);
+  EXPECT_EQ(wchs_text(source.watch_summary()), "2 connections watching 2 paths\nTotal watches:3\n");
+  EXPECT_EQ(whole(wchc_text(source)), "0x10000340c0b0000\n\t/a\n0x10000340c0b0001\n\t/a\n\t/b\n\n");
+  EXPECT_EQ(whole(wchp_text(source)),
+            "/a\n\t0x10000340c0b0000\n\t0x10000340c0b0001\n/b\n\t0x10000340c0b0001\n\n");
+}
+
+TEST(AdminText, NoPieceOfAListingGrowsWithItsTable) {
+  const auto stat = [](const AdminSource& source) { return stat_text("V", source); };
+  const std::vector<LongText (*)(const AdminSource&)> listings = {
+      stat,      cons_text,    dump_text,           wchc_text, wchp_text, connections_json,
+      dump_json, watches_json, watches_by_path_json};
+  for (const int64_t count : {1'500, 15'000}) {
+    SampleSource source;
+    source.connections.resize(static_cast<size_t>(count), source.connections[0]);
+    for (int64_t i = 0; i < count; ++i) {
+      source.sessions.push_back({SessionId(i + 1), 10'000, i, true});
+      source.watches.add(ConnectionId(2), "/" + std::to_string(i), state::Watches::kData);
+      source.watches.add(ConnectionId(2), "/child/" + std::to_string(i), state::Watches::kChild);
+    }
+    for (const auto listing : listings) {
+      std::string piece;
+      source.rows_read = 0;
+      const MoreText more = listing(source).start(piece);
+      int64_t lines = 0;
+      for (bool has_more = more != nullptr;; has_more = more(piece)) {
+        ASSERT_LE(std::exchange(source.rows_read, 0), 2 * state::kPieceRows);
+        ASSERT_LE(piece.size(), state::kPieceBytes + 1'000);
+        lines += std::ranges::count(std::exchange(piece, {}), '\n');
+        if (!has_more) break;
+      }
+      EXPECT_GE(lines, count);
+    }
+  }
+}
+
+// kazoo reads it with a single recv.
+TEST(AdminText, AShortListingOfALargeTableIsSentInOnePiece) {
+  SampleSource source;
+  for (int i = 0; i < 5'000; ++i) {
+    source.watches.add(ConnectionId(2), "/child/" + std::to_string(i), state::Watches::kChild);
+  }
+  std::string text;
+  const MoreText more = wchp_text(source).start(text);
+  ASSERT_TRUE(more);
+  do {
+    ASSERT_EQ(text, "");
+  } while (more(text));
+  EXPECT_EQ(text, "/a\n\t0x10000340c0b0001\n\n");
 }
 
 TEST(AdminText, HashListsDigestsAndIsEmptyAtTheStart) {
@@ -383,7 +442,7 @@ TEST(AdminText, GoZooKeeperUnderstandsCons) {
       "sent=([0-9]+),sid=(0x[A-Za-z0-9]+),lop=([A-Za-z0-9_]+),est=([0-9]+),to=([0-9]+),"
       "lcxid=(0x[A-Za-z0-9]+),lzxid=(0x[A-Za-z0-9]+),lresp=([0-9]+),llat=([0-9]+),"
       "minlat=([0-9]+),avglat=([0-9]+),maxlat=([0-9]+)\\)");
-  const std::string text = cons_text({sample_connections()[1]});
+  const std::string text = cons_of({sample_connections()[1]});
   const std::string line = text.substr(0, text.find('\n'));
   EXPECT_TRUE(std::regex_match(line, pattern)) << line;
 }

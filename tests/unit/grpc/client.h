@@ -90,7 +90,10 @@ class NotingService final : public Service {
   void ended(int32_t stream) override { ended_streams.push_back(stream); }
   void cancelled(int32_t stream) override { cancelled_streams.push_back(stream); }
 
+  void calls_limit_reached() override { ++limits_reached; }
+
   bool takes_more = true;
+  int limits_reached = 0;
   std::vector<Message> messages;
   std::vector<int32_t> ended_streams;
   std::vector<int32_t> cancelled_streams;

@@ -111,6 +111,39 @@ TEST_F(GrpcLimits, AWatcherThatTakesNothingIsEndedBeforeItTakesAllMemory) {
   EXPECT_THAT(service_.cancelled_streams, ElementsAre(stream));
 }
 
+TEST_F(GrpcLimits, CompleteMessagesOfCallsThatNeverEndTakeLittleToo) {
+  constexpr int kCalls = 10;
+  int refused = 0;
+  for (int i = 0; i < kCalls; ++i) {
+    const int32_t stream = client_.call(kPut, framed(std::string(kMessageBytesMax, 'x')), false);
+    talk();
+    if (client_.status(stream) == "8") ++refused;
+  }
+  EXPECT_EQ(refused, kCalls - 4);
+}
+
+TEST_F(GrpcLimits, ThousandsOfStreamsAreServedOnOneConnection) {
+  constexpr size_t kStreams = 5'000;
+  talk();
+  for (size_t i = 0; i < kStreams; ++i) client_.call(kWatch, framed("watch"), false);
+  talk();
+  EXPECT_THAT(service_.messages, SizeIs(kStreams));
+  EXPECT_EQ(service_.limits_reached, 0);
+}
+
+TEST_F(GrpcLimits, TheServiceIsToldWhenAClientHasAllTheCallsThatItMay) {
+  Session server(service_, {.calls_max = 3});
+  client_.talk_to(server);
+  const int32_t first = client_.call(kWatch, framed("watch"), false);
+  for (int i = 0; i < 3; ++i) client_.call(kWatch, framed("watch"), false);
+  client_.talk_to(server);
+  EXPECT_THAT(service_.messages, SizeIs(3));
+  EXPECT_EQ(service_.limits_reached, 1);
+  client_.cancel(first);
+  client_.talk_to(server);
+  EXPECT_THAT(service_.messages, SizeIs(4));
+}
+
 TEST_F(GrpcLimits, HeadersHaveABound) {
   const int32_t stream = client_.call("/" + std::string(20'000, 'x'), framed("x"));
   talk();

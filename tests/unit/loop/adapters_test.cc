@@ -191,6 +191,19 @@ class TreeAdapterTest : public LoopTest {
     CHECK(store.has_value());
     return std::move(*store);
   }
+  // As in every turn, until a replacement of the tree has ended.
+  void settle(const replica::Replica& replica, int64_t now_ms) {
+    run_until([&] {
+      adapter_->checkpoint_if_due(replica, now_ms);
+      return !adapter_->is_replacing();
+    });
+  }
+  void switch_to(uint64_t generation) {
+    adapter_->switch_generation(generation, ReplacedTree::kRemoved);
+    replica::ReplicaConfig replica_config;
+    replica_config.self = ServerId(1);
+    settle(replica::Replica(replica_config, state::State::initial(), Incarnation(1)), 0);
+  }
   static void rot_first_row(const std::string& tree) {
     storage::rot(tree + "/data.mdb", "zookeeper");
   }
@@ -225,7 +238,8 @@ TEST_F(TreeAdapterTest, AfterASwitchTheOldTreeGoesAndCheckpointsGoToTheNewOne) {
 
   adapter_->collect(replica.state(), replica.changes());
   adapter_->set_position({5, 4'096});
-  adapter_->checkpoint_if_due(replica, 10);
+  EXPECT_TRUE(adapter_->is_replacing()) << "another thread opens the new tree";
+  settle(replica, 10);
   run_until([&] { return adapter_->checkpoint_durations_us().count() == 1; });
   EXPECT_EQ(trimmable_, std::nullopt) << "the log before the switch covers the first checkpoint";
   adapter_->stop(replica);
@@ -274,12 +288,42 @@ TEST_F(TreeAdapterTest, DamageThatAReaderHasFoundIsRepairedAtOnceAndOnlyOnce) {
   const Error damage{Error::kDamaged, "a row"};
   const std::shared_ptr<const storage::Store> old = adapter_->store();
   adapter_->note_damage(*old, damage);
-  adapter_->checkpoint_if_due(replica, 10);
+  settle(replica, 10);
   const std::shared_ptr<const storage::Store> whole = adapter_->store();
   EXPECT_NE(whole, old);
   adapter_->note_damage(*old, damage);  // by one who still reads it
-  adapter_->checkpoint_if_due(replica, 20);
+  settle(replica, 20);
   EXPECT_EQ(adapter_->store(), whole);
+}
+
+TEST_F(TreeAdapterTest, ChangesDuringTheReplacementOfADamagedTreeReachTheNewOne) {
+  replica::ReplicaConfig replica_config;
+  replica_config.self = ServerId(1);
+  replica::Replica replica(replica_config, state::State::initial(), Incarnation(1));
+  const std::shared_ptr<const storage::Store> old = adapter_->store();
+  adapter_->note_damage(*old, {Error::kDamaged, "a row"});
+  entry::Entry entry;
+  entry.mutable_create_session()->set_timeout_ms(10'000);
+  entry.mutable_create_session()->set_secret(std::string(kPasswordBytes, 's'));
+  entry.mutable_origin()->set_server(1);
+  entry.mutable_origin()->set_incarnation(1);
+  entry::Entry up = entry;
+  up.mutable_server_up();
+  int64_t zxid = 0;
+  ASSERT_TRUE(replica.replay(Zxid(++zxid), up.SerializeAsString()));
+  run_until([&] {
+    entry.mutable_origin()->set_forward_number(static_cast<uint64_t>(zxid));
+    EXPECT_TRUE(replica.replay(Zxid(++zxid), entry.SerializeAsString()));
+    adapter_->collect(replica.state(), replica.changes());
+    replica.changes().clear();
+    adapter_->checkpoint_if_due(replica, 10);
+    return adapter_->store() != old;
+  });
+  adapter_->stop(replica);
+  const auto whole = recovery::load_stored_tree(storage::tree_path(config_.data_dir, 1));
+  ASSERT_TRUE(whole.has_value()) << whole.error().what;
+  EXPECT_GE(whole->state.sessions.size(), 3U);
+  EXPECT_EQ(whole->state.digest, replica.state().digest);
 }
 
 TEST_F(TreeAdapterTest, ATreeThatWasOnceLargerIsReplacedInTheSpaceThatItNeedsNow) {
@@ -297,14 +341,14 @@ TEST_F(TreeAdapterTest, ATreeThatWasOnceLargerIsReplacedInTheSpaceThatItNeedsNow
     ASSERT_TRUE(store.commit(larger, meta));
     ASSERT_TRUE(store.commit(as_before, meta));
   }
-  adapter_->switch_generation(2, ReplacedTree::kRemoved);
+  switch_to(2);
   const std::shared_ptr<const storage::Store> old = adapter_->store();
   disk_.free = old->used_bytes() / 4;
   replica::ReplicaConfig replica_config;
   replica_config.self = ServerId(1);
   replica::Replica replica(replica_config, state::State::initial(), Incarnation(1));
   adapter_->note_damage(*old, {Error::kDamaged, "a row"});
-  adapter_->checkpoint_if_due(replica, 10);
+  settle(replica, 10);
   EXPECT_NE(adapter_->store(), old);
 }
 
@@ -315,7 +359,7 @@ TEST_F(TreeAdapterTest, WithoutSpaceToReplaceATreeInWhichARowHasRottenItIsWritte
   replica_config.self = ServerId(1);
   replica::Replica replica(replica_config, state::State::initial(), Incarnation(1));
   run_until([&] {
-    adapter_->checkpoint_if_due(replica, 10);
+    settle(replica, 10);
     return disk_.questions > 0;  // the scrub has found it
   });
   EXPECT_FALSE(adapter_->lacks_space());
@@ -327,7 +371,7 @@ TEST_F(TreeAdapterTest, WithoutSpaceToReplaceATreeInWhichARowHasRottenItIsWritte
   run_until([&] { return adapter_->checkpoint_durations_us().count() == 1; });
   EXPECT_EQ(disk_.questions, 1) << "it is not tried all the time";
   EXPECT_THAT(names(), ElementsAre("tree.1"));
-  adapter_->checkpoint_if_due(replica, 24 * 3'600'000);
+  settle(replica, 24 * 3'600'000);
   EXPECT_THAT(names(), ElementsAre("damaged-1", "tree.1"));
 }
 
@@ -341,11 +385,11 @@ TEST_F(TreeAdapterTest, WithoutSpaceToReplaceATreeThatCannotBeWrittenWritesAreRe
   adapter_->checkpoint_if_due(replica, 10);  // meets it
   int64_t now_ms = 10;
   run_until([&] {
-    adapter_->checkpoint_if_due(replica, now_ms += 10'000);
+    settle(replica, now_ms += 10'000);
     return adapter_->lacks_space();
   });
   disk_.full = false;
-  adapter_->checkpoint_if_due(replica, now_ms + 10'000);
+  settle(replica, now_ms + 10'000);
   EXPECT_FALSE(adapter_->lacks_space());
 }
 
@@ -353,7 +397,7 @@ TEST_F(TreeAdapterTest, AReplacementForWhichThereIsNoSpaceLeavesNothingBehind) {
   disk_.full = true;
   const auto replaced = recovery::replace_damaged_tree(
       config_.data_dir, 1, {.map_bytes = config_.map_bytes, .files = &disk_},
-      state::State::initial(), {});
+      recovery::whole_checkpoint(state::State::initial()), {});
   ASSERT_FALSE(replaced.has_value());
   EXPECT_EQ(replaced.error().kind, Error::kNoSpace);
   EXPECT_THAT(names(), ElementsAre("tree.1"));
@@ -375,7 +419,7 @@ TEST_F(TreeAdapterTest, WritesWaitUnlessTheDiskHasRoomForACheckpointWithThem) {
   constexpr size_t kManyBytes = size_t{100} << 20;
   disk_.free = limits::kSegmentBytes;  // which the log may take
   static_cast<void>(make_tree(2));
-  adapter_->switch_generation(2, ReplacedTree::kRemoved);
+  switch_to(2);
   state::Changes changes;
   changes.add(AclId(1));
   adapter_->collect(state::State::initial(), changes);
@@ -391,7 +435,7 @@ TEST_F(TreeAdapterTest, WithoutRoomWritesWaitUntilClientsKnowAndThenDeletesGoOn)
   config_.tree_extend_bytes = 4'096;
   disk_.full = true;
   static_cast<void>(make_tree(2));
-  adapter_->switch_generation(2, ReplacedTree::kRemoved);
+  switch_to(2);
   run_until([&] { return adapter_->budget().is_full; });
   EXPECT_EQ(adapter_->budget().disk_space, zab::DiskSpace::kReserve);
   EXPECT_FALSE(adapter_->has_room_for(0, 0)) << "the log may give way";

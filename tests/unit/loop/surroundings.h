@@ -29,7 +29,7 @@ class RecordingNet final : public ClientNet {
     if (on_resume) on_resume(id);
   }
   [[nodiscard]] size_t socket_count() const override { return 0; }
-  [[nodiscard]] std::vector<ClientSocket> sockets() const override { return {}; }
+  [[nodiscard]] ClientSocket describe(ConnectionId) const override { return {}; }
   [[nodiscard]] const ClientPortStats& port_stats() const override { return stats; }
 
   bool takes_all = true;

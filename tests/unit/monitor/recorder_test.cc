@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <nlohmann/json.hpp>
 
+#include "server/monitor/slow_turns.h"
 #include "tests/unit/replica/replica_driver.h"
 
 namespace topod::monitor {
@@ -23,7 +24,7 @@ class RecorderTest : public testing::Test, system::Clock {
     for (int64_t passed = 0; passed < ms; passed += tick_ms) {
       now_.monotonic_us += tick_ms * 1'000;
       now_.wall_ms += tick_ms;
-      recorder_.tick(now_, has_leader_);
+      recorder_.tick(now_, has_leader_, cpu_us_);
     }
   }
   ConnectionId connect(const std::string& address) {
@@ -60,6 +61,7 @@ class RecorderTest : public testing::Test, system::Clock {
 
   Moment now_{.monotonic_us = 1'000'000, .wall_ms = kNoonMs + 50};
   bool has_leader_ = true;
+  int64_t cpu_us_ = 0;
   Reading reading_;
   config::Config config_;
   replica::ReplicaDriver driver_;
@@ -189,6 +191,54 @@ TEST_F(RecorderTest, AJumpOfTheClockEndsTheMinuteAndAPauseIsTold) {
   EXPECT_EQ(events[1]["event"], "paused");
   EXPECT_EQ(events[1]["ms"], 3'000);
   EXPECT_EQ(with("s", -10'000).at(0)["s"], 20.1);
+}
+
+TEST_F(RecorderTest, ALoopThatHasWorkedWasNotPaused) {
+  pass(100);
+  cpu_us_ += 2'900'000;
+  pass(3'000, 3'000);
+  EXPECT_THAT(with("event"), testing::IsEmpty());
+}
+
+TEST_F(RecorderTest, ASlowTurnIsRecordedWithItsRequestAndClient) {
+  const ConnectionId id = connect("10.0.0.7");
+  int reads = 0;
+  SlowTurns turns(driver_.replica(), [&] {
+    ++reads;
+    return cpu_us_;
+  });
+  const auto turn = [&](int64_t ms, int64_t cpu_ms, const loop::SlowestRequest& request,
+                        const replica::HeaviestEntry& entry) {
+    const int64_t began_us = now_.monotonic_us;
+    now_.monotonic_us += ms * 1'000;
+    cpu_us_ += cpu_ms * 1'000;
+    turns.turn_ended(began_us, now_.monotonic_us, request, entry);
+  };
+  for (int i = 0; i < 100; ++i) turn(1, 1, {}, {});
+  EXPECT_LE(reads, 11) << "short turns share a system call";
+  turn(50, 50, {}, {});
+  turn(900, 3, {}, {});
+  EXPECT_THAT(with("event"), testing::IsEmpty());
+
+  const auto children = static_cast<int32_t>(OpCode::kGetChildren);
+  entry::Entry entry;
+  entry.mutable_write()->set_op(static_cast<int32_t>(OpCode::kMulti));
+  entry.mutable_write()->set_session(0x1f);
+  entry.mutable_write()->set_connection(id.value());
+  entry.mutable_origin()->set_server(2);
+  turn(200, 200, {190, id, children}, {});
+  turn(400, 400, {4, id, children}, replica::HeaviestEntry::of(entry, 50'000, true));
+  turn(800, 800, {}, replica::HeaviestEntry::of(entry, 50'000, false));
+  turn(1'600, 1'600, {4, id, children}, {});
+  std::vector<std::string> causes;
+  for (const Json& event : with("request")) {
+    EXPECT_EQ(event["event"], "loop.busy");
+    causes.push_back(event["cpuMs"].dump() + " " + event["request"].get<std::string>() + " " +
+                     event["client"].get<std::string>());
+  }
+  EXPECT_THAT(causes,
+              testing::ElementsAre("200 getChildren 10.0.0.7", "400 multi 10.0.0.7",
+                                   "800 multi session 0x1f of server 2", "1600 unknown unknown"));
 }
 
 }  // namespace

@@ -49,6 +49,8 @@ void World::step() {
       model.remove_connection(who);
       break;
     case 2:
+      if (pick(4) == 0) watches.free_closed();
+      [[fallthrough]];
     case 3:
     case 4: {
       const EventType type = event();
@@ -77,7 +79,19 @@ TEST(WatchesModel, EveryEventReachesTheSameConnections) {
       world.step();
       ASSERT_FALSE(::testing::Test::HasFatalFailure()) << "step " << step;
     }
-    ASSERT_EQ(world.watches.by_path(), world.model.by_path());
+    const auto by_path = world.model.by_path();
+    Cursor cursor;
+    ASSERT_EQ(world.watches.by_path(cursor), by_path);
+    ASSERT_FALSE(world.watches.free_closed());
+    std::set<ConnectionId> connections;
+    uint64_t pairs = 0;
+    for (const auto& [path, watchers] : by_path) {
+      connections.insert(watchers.begin(), watchers.end());
+      pairs += watchers.size();
+    }
+    ASSERT_EQ(world.watches.summary().connections, connections.size());
+    ASSERT_EQ(world.watches.summary().paths, by_path.size());
+    ASSERT_EQ(world.watches.summary().pairs, pairs);
     ASSERT_EQ(world.watches.path_count(), world.model.path_count());
   }
 }

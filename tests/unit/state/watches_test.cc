@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 namespace topod::state {
 namespace {
 
@@ -53,13 +55,61 @@ TEST_F(WatchesTest, ClosedConnectionLeavesNothingBehind) {
   watches_.remove_connection(kAnn);
   watches_.remove_connection(kCy);
   EXPECT_EQ(watches_.watch_count(), 50U);
-  EXPECT_EQ(watches_.path_count(), 50U);
   EXPECT_EQ(watches_.connection_count(), 1U);
   EXPECT_EQ(watches_.count_of(kAnn), 0U);
   EXPECT_THAT(changed("/a/7"), ElementsAre(kBob));
+  EXPECT_FALSE(watches_.free_closed());
+  EXPECT_EQ(watches_.path_count(), 50U);
   watches_.remove_connection(kBob);
   EXPECT_TRUE(watches_.empty());
-  EXPECT_THAT(watches_.by_path(), IsEmpty());
+  Cursor cursor;
+  EXPECT_THAT(watches_.by_path(cursor), IsEmpty());
+}
+
+TEST_F(WatchesTest, TheWatchesOfAClosedConnectionAreFreedInPiecesAndHoldMemoryUntilThen) {
+  for (const size_t count : {size_t{10'000}, size_t{100'000}}) {
+    for (size_t i = 0; i < count; ++i) watches_.add(kAnn, "/" + std::to_string(i), Watches::kData);
+    const size_t bytes = watches_.memory_bytes();
+    EXPECT_GT(bytes, count * 80);
+    EXPECT_LT(bytes, count * 130);
+    EXPECT_NEAR(static_cast<double>(watches_.memory_bytes_of(kAnn)) / static_cast<double>(bytes), 1,
+                0.15);
+    watches_.remove_connection(kAnn);
+    EXPECT_TRUE(watches_.empty());
+    EXPECT_EQ(watches_.memory_bytes(), bytes);
+    for (uint64_t left = count; left > 0; left = watches_.path_count()) {
+      EXPECT_GT(watches_.memory_bytes_of(kAnn), 0U);
+      watches_.free_closed();
+      ASSERT_EQ(left - watches_.path_count(), std::min<uint64_t>(left, Watches::kFreedPerCall));
+    }
+    EXPECT_EQ(watches_.memory_bytes(), 0U);
+  }
+}
+
+TEST_F(WatchesTest, ListingsComeInPiecesAndMissNoWatchThatStays) {
+  for (const size_t count : {size_t{3'000}, size_t{30'000}}) {
+    Watches watches;
+    for (size_t i = 0; i < count; ++i) {
+      watches.add(kAnn, "/goes/" + std::to_string(i), Watches::kData);
+      watches.add(kAnn, "/stays/" + std::to_string(i), Watches::kData);
+    }
+    std::set<std::string> by_path;
+    std::set<std::string> of_ann;
+    size_t gone = 0;
+    for (Cursor paths, ann; !paths.is_at_end || !ann.is_at_end;) {
+      const auto piece = watches.by_path(paths);
+      const auto her_piece = watches.paths_of(kAnn, ann);
+      ASSERT_LE(std::max(piece.size(), her_piece.size()), kPieceRows);
+      for (const auto& [path, watchers] : piece) by_path.insert(path);
+      of_ann.insert(her_piece.begin(), her_piece.end());
+      for (int i = 0; i < 300; ++i) {
+        watches.remove(kAnn, "/goes/" + std::to_string(gone++), WatcherType::kAny);
+      }
+    }
+    const auto stays = [](const std::string& path) { return path.starts_with("/stays/"); };
+    EXPECT_EQ(static_cast<size_t>(std::ranges::count_if(by_path, stays)), count);
+    EXPECT_EQ(static_cast<size_t>(std::ranges::count_if(of_ann, stays)), count);
+  }
 }
 
 TEST_F(WatchesTest, LimitStopsNewWatchesOnly) {
@@ -94,7 +144,8 @@ TEST_F(WatchesTest, DumpListsConnectionsByPathInOrderButNoChildWatches) {
   watches_.add(kBob, "/a", Watches::kData);
   watches_.add(kAnn, "/b", Watches::kPersistent);
   watches_.add(kCy, "/b", Watches::kChild);
-  const auto by_path = watches_.by_path();
+  Cursor cursor;
+  const auto by_path = watches_.by_path(cursor);
   EXPECT_THAT(by_path, ElementsAre(Key("/a"), Key("/b")));
   EXPECT_THAT(by_path.at("/b"), ElementsAre(kAnn, kBob));
 }
@@ -131,7 +182,10 @@ TEST_F(WatchesTest, MillionWatchesComeAndGo) {
     watches_.remove_connection(ConnectionId(connection));
   }
   EXPECT_TRUE(watches_.empty());
+  while (watches_.free_closed()) {
+  }
   EXPECT_EQ(watches_.path_count(), 0U);
+  EXPECT_EQ(watches_.memory_bytes(), 0U);
 }
 
 }  // namespace

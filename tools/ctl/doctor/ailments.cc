@@ -16,6 +16,8 @@ constexpr int64_t kBelowAnyPauseMs = 525;
 constexpr int64_t kStuckRequestMs = 1'049;
 // Of few, the p99 is the slowest one, and any disk has such a one now and then.
 constexpr int64_t kSlowFlushingMs = 1'000;
+// The server logs shorter turns too, but they make no request slow.
+constexpr int64_t kBusyLoopCpuMs = 250;
 constexpr int64_t kRequestsToJudge = 100;
 constexpr int64_t kManyExpired = 10;
 constexpr int64_t kManyRefused = 10;
@@ -78,15 +80,20 @@ class Ailments : RecordedFindings {
     if (name == "paused") {
       add_past("server.paused", record_, event->at_ms - ms, event->at_ms,
                {{"pausedMs", ms}, {"times", 1}});
-    } else if (name == "flush.slow" && !was_pause(event->at_ms - ms, event->at_ms, ms)) {
-      add_past("disk.slow", record_, event->at_ms - ms, event->at_ms, {{"flushMs", ms}}).is_over =
-          !is_slow_since(event->at_ms);
-      slow_flushes_.push_back(event->at_ms);
+    } else if (name == "loop.busy") {
+      judge_busy_loop(*event);
+    } else if (name == "flush.slow") {
+      judge_flush(*event);
     } else if (name == "disk.full") {
       const auto& look = record_.look;
       // The event that ends it may have been one of too many.
       add_until("disk.full/recorded", event, is("disk.space"), Json::object()).is_over |=
           look && look->from_ms > event->at_ms && look->free_bytes > kFreeProblemBytes;
+    } else if (name == "memory.full") {
+      add_until("memory.full/recorded", event, is("memory.free"),
+                {{"largestBytes", event->number("largestBytes")},
+                 {"largest", event->word("largest")},
+                 {"limitBytes", event->number("limitBytes")}});
     } else if (name == "member.refused" && event->number("member") != 0) {
       judge_refusal(event);
     } else if (name == "certificate.ends") {
@@ -127,12 +134,41 @@ class Ailments : RecordedFindings {
         .servers.push_back(member);
   }
 
-  // A process that stands still measures that as a flush.
-  [[nodiscard]] bool was_pause(int64_t from_ms, int64_t to_ms, int64_t took_ms) const {
-    return std::any_of(pauses_.begin(), pauses_.end(), [&](const Event* pause) {
-      const int64_t ms = pause->number("ms");
-      return pause->at_ms >= from_ms && pause->at_ms - ms <= to_ms && 2 * ms >= took_ms;
-    });
+  void judge_busy_loop(const Event& event) {
+    if (event.number("cpuMs") < kBusyLoopCpuMs) return;
+    const int64_t ms = event.number("ms");
+    const std::string request = event.word("request");
+    add_past(
+        request == "unknown" ? "server.busy/unknown" : "server.busy", record_, event.at_ms - ms,
+        event.at_ms,
+        {{"busyMs", ms}, {"times", 1}, {"request", request}, {"client", event.word("client")}});
+  }
+
+  struct Pauses {
+    int64_t count = 0;
+    int64_t ms = 0;
+  };
+  // Those that overlap this time, in their whole length.
+  [[nodiscard]] Pauses pauses_in(int64_t from_ms, int64_t to_ms) const {
+    Pauses sum;
+    for (const Event* pause : pauses_) {
+      const int64_t ms = std::clamp<int64_t>(pause->number("ms"), 0, kDayMs);
+      if (pause->at_ms < from_ms || pause->at_ms - ms > to_ms) continue;
+      ++sum.count;
+      sum.ms += ms;
+    }
+    return sum;
+  }
+
+  // A paused process measures the pause as part of an fsync. The rest is the disk's.
+  void judge_flush(const Event& event) {
+    const int64_t from_ms = event.at_ms - event.number("ms");
+    const Pauses paused = pauses_in(from_ms, event.at_ms);
+    const int64_t ms = event.number("ms") - paused.ms;
+    if (paused.count > 0 && ms < kSlowFlushingMs) return;
+    add_past("disk.slow", record_, from_ms, event.at_ms, {{"flushMs", ms}}).is_over =
+        !is_slow_since(event.at_ms);
+    slow_flushes_.push_back(event.at_ms);
   }
 
   // Nothing has shown it to be quick again, and that was not long ago.
@@ -151,9 +187,13 @@ class Ailments : RecordedFindings {
   void judge_disk(const Minute& minute) {
     const Durations& flushes = minute.flushes;
     if (flushes.p99_ms <= kSlowFlushMs || minute.flushing_ms < kSlowFlushingMs) return;
-    if (flushes.p99_ms > kBelowAnyPauseMs &&
-        was_pause(minute.from_ms, minute.to_ms, flushes.p99_ms / 2)) {
-      return;
+    const Pauses paused = pauses_in(minute.from_ms, minute.to_ms);
+    const int64_t rest_ms = minute.flushing_ms - paused.ms;
+    if (flushes.p99_ms > kBelowAnyPauseMs && paused.count > 0) {
+      // Each pause lengthens one flush. The p99 shows that if they are more than one in a hundred.
+      const bool is_p99_a_pause = paused.count > flushes.count / 100;
+      if (rest_ms < kSlowFlushingMs) return;
+      if (is_p99_a_pause && rest_ms / std::max<int64_t>(flushes.count, 1) <= kSlowFlushMs) return;
     }
     // Events know the time better.
     if (std::any_of(slow_flushes_.begin(), slow_flushes_.end(), [&](int64_t at_ms) {
@@ -161,8 +201,9 @@ class Ailments : RecordedFindings {
         })) {
       return;
     }
+    const int64_t longest_ms = std::min(flushes.max_ms, std::max(rest_ms, kBelowAnyPauseMs));
     // The minute may just have ended, and the next one is too short to be judged.
-    add_in("disk.slow", minute, {{"flushMs", flushes.max_ms}}).is_over =
+    add_in("disk.slow", minute, {{"flushMs", longest_ms}}).is_over =
         !record_.look || record_.until_ms - minute.to_ms > kMinuteMs ||
         record_.look->flushes.p99_ms <= kSlowFlushMs;
   }
@@ -195,7 +236,7 @@ class Ailments : RecordedFindings {
     Finding& finding = add_in("connections.refused", minute,
                               {{"count", most->second},
                                {"why", most->first},
-                               {"whose", who.empty() ? "" : " of " + who}});
+                               {"whose", who.empty() ? "" : " from " + who}});
     finding.client = who;
     finding.is_over = !is_last(minute) || !record_.look->refused.contains(most->first);
   }

@@ -21,26 +21,34 @@ constexpr auto kGood = Finding::Severity::kGood;
 // Who is cut off cannot tell that from the death of the others. So no advice here names a step
 // that would found a second ensemble beside them.
 constexpr std::string_view kAskTheOthers =
-    "the others may be down, or serve where this machine cannot see them: run `topoctl doctor` on "
-    "theirs. If they have a leader, mend the network; if they are down, start them";
+    "the other members may be down, or may be serving behind a network partition: run `topoctl "
+    "doctor` on their machines. If they have a leader, fix the network; if they are down, start "
+    "them";
 constexpr std::string_view kRestoreAll =
-    "if the data of the others are gone for good, restore the ensemble: stop it, `topoctl backup` "
-    "on every member that has its data, `topoctl restore` of the backup with the greatest zxid on "
-    "each voter (see its --help); after `topoctl init`, use `topoctl init --from-backup` instead";
+    "if the data of the other members is permanently lost, restore the ensemble: stop it, run "
+    "`topoctl backup` on every member that has data, then `topoctl restore` the backup with the "
+    "highest zxid on each voter (see its --help). For an ensemble made by `topoctl init`, use "
+    "`topoctl init --from-backup` instead";
 constexpr std::string_view kVotersBack =
-    "configure the voters that it had; then `topoctl member` changes them. Where it cannot, "
-    "restore the ensemble: stop it, `topoctl backup` on every member that has its data, `topoctl "
-    "restore` of the backup with the greatest zxid on each voter (see its --help)";
-constexpr std::string_view kOwnDisk = "give dataDir, or dataLogDir, a disk of its own";
+    "configure the original voters again, then change them with `topoctl member`. If that is not "
+    "possible, restore the ensemble: stop it, run `topoctl backup` on every member that has data, "
+    "then `topoctl restore` the backup with the highest zxid on each voter (see its --help)";
+constexpr std::string_view kOwnDisk =
+    "check the disk with `iostat -x 1`, and give dataDir or dataLogDir a dedicated disk";
 constexpr std::string_view kMakeSpace =
-    "delete data, or make space on the disk: service returns by itself";
+    "free disk space, or delete znodes (`topoctl du /` shows the largest); writes resume "
+    "automatically";
+constexpr std::string_view kFreeMemory =
+    "delete znodes (`topoctl du /` shows the largest), stop the client that holds the watches or "
+    "sessions (`topoctl top`), or raise the memory cap and send SIGHUP";
 constexpr std::string_view kNewCertificate =
-    "put a new one into its files: it is read within ten seconds, without a restart";
+    "replace the certificate files; the server reloads them within ten seconds, without a restart";
 constexpr std::string_view kNextList =
-    "put the CA's next list into its file: it is read within ten seconds, without a restart";
+    "install the CA's next revocation list; the server reloads it within ten seconds, without a "
+    "restart";
 constexpr std::string_view kKeepDamaged =
-    "keep its damaged-* folders for a report, and check its memory and its disk";
-constexpr std::string_view kWhereGrown = "`topoctl du /` shows where";
+    "keep its damaged-* directories for a bug report, and check its memory and disk";
+constexpr std::string_view kWhereGrown = "run `topoctl du /` to find the subtree that grew";
 
 // What follows when a member is not there, for whatever reason.
 constexpr std::string_view kOfAbsence =
@@ -49,6 +57,9 @@ constexpr std::string_view kOfAbsence =
 constexpr std::string_view kOfNoLeader =
     "server.cut_off server.waits link.lost leader.changed requests.slow sessions.left "
     "connections.refused";
+constexpr std::string_view kOfBusyLoop =
+    "server.cut_off server.waits link.lost leader.changed server.lags requests.slow "
+    "sessions.left";
 constexpr std::string_view kOfSlowDisk =
     "server.waits leader.changed quorum.thin cell.at_risk server.lags members.far requests.slow";
 constexpr std::string_view kOfFullDisk =
@@ -64,278 +75,332 @@ constexpr std::string_view kOfEndedKeys =
 constexpr Cause kCauses[] = {
     // ---- whose data they have
     {"server.given_up", kProblem,
-     "topoctl member recover has let another ensemble go on in the place of its own",
-     "stop it; with an empty data directory it can join that one",
+     "the server's ensemble was replaced by another one through topoctl member recover",
+     "stop the server; it can join the new ensemble with an empty data directory",
      "members.refuse server.cut_off server.waits link.lost"},
     {"data.own/awaits", kProblem,
-     "it has {znodes} znodes from when it was alone, and waits until the other voters of its file "
-     "have answered, none with data of its own",
-     "start them with empty data directories; doctor compares all that --servers names",
+     "the server has {znodes} znodes from when it was standalone, and waits until the other "
+     "configured voters confirm that they have no data",
+     "start the other voters with empty data directories; doctor compares all servers given in "
+     "--servers",
      "quorum.lost quorum.unseen server.cut_off server.waits"},
-    {"data.own", kProblem, "it has data of its own, {znodes} znodes, and {other} has {most}",
-     "unless these are the ones to keep: stop it, empty its data directory but for myid, and "
-     "start it",
+    {"data.own", kProblem,
+     "the server has separate data with {znodes} znodes, while {other} has {most}",
+     "unless this is the data to keep: stop the server, empty its data directory except for myid, "
+     "and start it",
      "server.cut_off server.waits"},
     {"data.lost", kProblem,
-     "a majority has lost its data: {running} of {members} members run, {withData} with data and "
-     "{blank} blank",
+     "a majority has lost its data: {running} of {members} members are running, {withData} with "
+     "data and {blank} empty",
      kRestoreAll, "quorum.lost server.waits"},
-    {"voters.differ/all", kProblem, "its configured voters are not those that it was founded with",
-     kVotersBack, "server.cut_off server.waits"},
+    {"voters.differ/all", kProblem,
+     "the configured voters differ from those that the ensemble was bootstrapped with", kVotersBack,
+     "server.cut_off server.waits"},
     {"voters.differ", kProblem,
-     "it does not vote: its configured voters are not those of the ensemble", kVotersBack},
+     "the server does not vote: its configured voters differ from those of the ensemble",
+     kVotersBack},
     {"data.damaged", kProblem, "{text}", kKeepDamaged, "server.no_vote server.waits"},
-    {"diverged", kProblem, "its data have differed from those of the others",
-     "keep its damaged-* folders. If the disk of any member was reverted to a snapshot, they may "
-     "hold acknowledged writes that were lost; if not, check its memory and its disk",
+    {"diverged", kProblem, "the server's data diverged from that of the other members",
+     "keep its damaged-* directories. If the disk of any member was reverted to a snapshot, they "
+     "may hold acknowledged writes that were lost; if not, check this server's memory and disk",
      "server.no_vote server.waits"},
     {"diverged/lost", kProblem,
-     "acknowledged writes were lost: it had to drop committed entries that the other members no "
-     "longer have. They are kept in the newest damaged-N folder of {dataDir}",
+     "acknowledged writes were lost: the server had to drop committed entries that the other "
+     "members no longer have. They are kept in the newest damaged-N directory of {dataDir}",
      "this server is healthy; the disk of another member was probably reverted to a snapshot. "
-     "`topoctl backup --data-dir FOLDER --discard-damaged OUT` saves the kept tree, and `topoctl "
-     "diff file:OUT /` shows what differs. Wipe a member's disk, never restore it alone",
+     "`topoctl backup --data-dir DIR --discard-damaged OUT` saves the kept tree, and `topoctl diff "
+     "file:OUT /` shows what differs. Wipe a member's disk, never restore it alone",
      "server.no_vote server.waits"},
 
     // ---- who is there
-    {"cell.silent", kProblem, "none of its {members} servers answers",
-     "look whether they run, at their logs, and at the network from here to there",
+    {"cell.silent", kProblem, "none of the {members} servers responds",
+     "on each server, run `systemctl status topod` and `journalctl -u topod -n 50`; if they are "
+     "up, check the network from here",
      "server.silent"},
-    {"certificate.ended", kProblem, "the certificate of its {port} port has ended", kNewCertificate,
-     kOfEndedKeys},
+    {"certificate.ended", kProblem, "the certificate of the {port} port has expired",
+     kNewCertificate, kOfEndedKeys},
     {"certificate.ended/recorded", kProblem, "{text} ({port} port)", kNewCertificate, kOfEndedKeys},
     {"revocations.ended", kProblem,
-     "a revocation list of its {port} port has ended: all certificates of its CA are refused",
+     "a revocation list of the {port} port has expired: all certificates from its CA are refused",
      kNextList, kOfEndedKeys},
-    {"members.refuse", kWarning, "it is not connected with server {member}: {why}", "{remedy}",
-     kOfRefusal},
+    {"members.refuse", kWarning, "the server is not connected to server {member}: {why}",
+     "{remedy}", kOfRefusal},
     {"quorum.unseen", kProblem,
-     "no quorum can be seen from here: {running} of {members} members run, without a leader",
+     "no quorum is visible from here: {running} of {members} members are running, without a leader",
      kAskTheOthers,
      "server.silent server.cut_off server.waits link.lost requests.slow connections.refused"},
-    {"start.failed", kProblem, "it could not start: {why}"},
-    {"server.died", kProblem, "it ended without being asked to, and began again after {downMs}",
-     "the end of its log, or that of the kernel, says why", kOfAbsence},
-    {"server.died/fatal", kProblem, "it ended by itself: {why}", "", kOfAbsence},
-    {"server.stopped", kNote, "it was stopped, and began again after {downMs}", "", kOfAbsence},
-    {"server.stopped/still", kProblem, "it was stopped, and has not begun again", "start it",
+    {"start.failed", kProblem, "the server failed to start: {why}"},
+    {"server.died", kProblem, "the server crashed or was killed, and restarted after {downMs}",
+     "on that machine, find the cause with `journalctl -u topod` and `journalctl -k`", kOfAbsence},
+    {"server.died/fatal", kProblem, "the server exited with a fatal error: {why}", "", kOfAbsence},
+    {"server.stopped", kNote, "the server was stopped, and restarted after {downMs}", "",
      kOfAbsence},
-    {"server.restarted/empty", kNote, "it began again with an empty data directory", "",
+    {"server.stopped/still", kProblem, "the server was stopped and has not been restarted",
+     "on that machine, run `systemctl start topod`", kOfAbsence},
+    {"server.restarted/empty", kNote, "the server restarted with an empty data directory", "",
      "server.no_vote server.waits link.lost leader.changed"},
-    {"server.restarted", kNote, "it began again; how it had ended is not recorded", "", kOfAbsence},
-    {"server.silent", kProblem, "it does not serve: {why}",
-     "look whether it runs, at its log, and at the network between", kOfAbsence},
-    {"server.paused", kWarning, "it stood still for {pausedMs}",
-     "was the process stopped, the machine frozen or moved, or memory short?",
+    {"server.restarted", kNote, "the server restarted; the cause was not recorded", "", kOfAbsence},
+    {"server.silent", kProblem, "the server is down or unreachable: {why}",
+     "on that machine, run `systemctl status topod` and `journalctl -u topod -n 50`; if it is up, "
+     "check the network",
+     kOfAbsence},
+    {"server.paused", kWarning, "the server stalled for {pausedMs}",
+     "check whether the process was suspended, the machine was frozen or migrated, or memory ran "
+     "short (`vmstat 1`)",
      "server.cut_off server.waits link.lost leader.changed server.lags requests.slow "
      "sessions.left connections.refused"},
-    {"server.unasked", kWarning, "it could not be asked, so how it is is not known: {why}",
-     "name it with --servers, or run topoctl where it can be reached"},
-    {"server.unasked/refused", kWarning, "it could not be asked, so how it is is not known: {why}",
-     "mend the certificate, and ask again"},
-    {"server.unasked/linked", kWarning, "it could not be asked, so how it is is not known: {why}",
-     "others are linked with it: unless it hangs, run topoctl where it can be reached, or correct "
-     "its address with `topoctl member move`"},
-    {"server.unasked/mntr", kWarning, "it does not answer mntr, so its health is not known",
+    {"server.busy", kWarning,
+     "the event loop was busy for {busyMs} with a request of type {request} from {client}",
+     "make that client split its work into smaller requests", kOfBusyLoop},
+    {"server.busy/unknown", kWarning, "the event loop was busy for {busyMs}",
+     "no single request caused this: look at the server's log for that time", kOfBusyLoop},
+    {"server.unasked", kWarning, "status unknown, the server could not be queried: {why}",
+     "give its address with --servers, or run topoctl from a machine that can reach it"},
+    {"server.unasked/refused", kWarning, "status unknown, the server could not be queried: {why}",
+     "fix the certificate, then run `topoctl doctor` again"},
+    {"server.unasked/linked", kWarning, "status unknown, the server could not be queried: {why}",
+     "other members are connected to it. Unless it hangs, run topoctl from a machine that can "
+     "reach it, or correct its address with `topoctl member move`"},
+    {"server.unasked/mntr", kWarning, "health unknown, the server does not answer mntr",
      "add mntr to 4lw.commands.whitelist"},
 
     // ---- clients
     {"client.znodes/filling", kWarning,
-     "it added {znodes} znodes, and the data grew by {grownBytes} while the disk filled",
+     "the client added {znodes} znodes, and the data grew by {grownBytes} while the disk filled",
      kWhereGrown, "disk.full writes.refused disk.low quota.near"},
-    {"client.znodes", kWarning, "it added {znodes} znodes; there are {all} with them", kWhereGrown},
+    {"client.znodes", kWarning, "the client added {znodes} znodes, for a total of {all}",
+     kWhereGrown},
     {"client.left", kWarning,
-     "it went away without closing its session, {perSecond} times a second",
-     "it should keep one session: until those expire they cost memory, and their locks stay",
+     "the client disconnected without closing its session, {perSecond} times a second",
+     "make the client reuse one session, and close it on exit",
      "connections.refused sessions.left"},
-    {"client.sessions", kWarning, "it held {held} of {all} sessions, and {before} before",
-     "it may open sessions and not close them: `topoctl four cons` shows them",
+    {"client.sessions", kWarning, "the client held {held} of {all} sessions, up from {before}",
+     "check the client for a session leak: `topoctl four cons` lists its connections",
      "connections.refused files.short sessions.left"},
-    {"client.new", kWarning, "it began {perSecond} sessions a second",
-     "it should keep one session: each new one is a write", "connections.refused"},
-    {"client.watches", kWarning, "it held {held} of {all} watches, and {before} before",
-     "it may leave watches that it does not need; they go with its session"},
+    {"client.new", kWarning, "the client opened {perSecond} sessions a second",
+     "make the client reuse one session", "connections.refused"},
+    {"client.watches", kWarning, "the client held {held} of {all} watches, up from {before}",
+     "check the client for a watch leak (`topoctl top --sort watches`); closing its session frees "
+     "them"},
     {"client.requests", kWarning,
-     "it sent {perSecond} requests a second, mostly {mostly}: {percent} % of those of a server "
-     "that was busy for {busyPercent} %",
-     "ask whose it is; maxRequestsPerSecondPerAddress holds it back", "requests.slow"},
+     "the client sent {perSecond} requests a second, mostly {mostly}: {percent} % of all requests "
+     "on a server that was {busyPercent} % busy",
+     "find its owner with `topoctl top`, or rate-limit it with maxRequestsPerSecondPerAddress",
+     "requests.slow"},
     {"client.requests/borne", kNote,
-     "it sent {perSecond} requests a second, mostly {mostly}: {percent} % of those of a server "
-     "that had time to spare"},
+     "the client sent {perSecond} requests a second, mostly {mostly}: {percent} % of all requests "
+     "on a server that had spare capacity"},
+
+    // ---- memory
+    {"memory.full", kProblem,
+     "the server has reached its memory limit, so writes that add data are refused: it uses "
+     "{usedBytes} of {limitBytes}, of which {largest} hold {largestBytes}",
+     kFreeMemory},
+    {"memory.full/other", kProblem,
+     "the server refuses writes that add data, because another voter has reached its memory limit",
+     "run `topoctl doctor` with all members in --servers to find that voter"},
+    {"memory.full/recorded", kProblem,
+     "the server reached its memory limit of {limitBytes}, of which {largest} held {largestBytes}",
+     kFreeMemory},
+    {"memory.high", kWarning,
+     "the server uses {usedBytes} of its memory limit of {limitBytes}, of which {largest} hold "
+     "{largestBytes}",
+     kFreeMemory},
 
     // ---- disks
     {"disk.full", kProblem,
-     "it refuses writes, but for deletes: its disk is full, or those of too many members are",
+     "the server refuses all writes except deletes: its disk, or the disks of too many members, "
+     "are full",
      kMakeSpace, kOfFullDisk},
     {"disk.full/sessions", kProblem,
-     "it refuses writes and new sessions: its disk is full, or those of too many members are",
-     "make space on the disk: service returns by itself", kOfFullDisk},
-    {"disk.full/recorded", kProblem, "its disk was full", kMakeSpace, kOfFullDisk},
-    {"disk.slow", kProblem, "its disk was slow: a flush took up to {flushMs}", kOwnDisk,
+     "the server refuses writes and new sessions: its disk, or the disks of too many members, are "
+     "full",
+     "free disk space (`topoctl status` shows each member's); writes resume automatically",
+     kOfFullDisk},
+    {"disk.full/recorded", kProblem, "the disk was full", kMakeSpace, kOfFullDisk},
+    {"disk.slow", kProblem, "the disk was slow: an fsync took up to {flushMs}", kOwnDisk,
      kOfSlowDisk},
-    {"disk.slow/now", kProblem, "its disk is slow: a flush takes {flushMs}", kOwnDisk, kOfSlowDisk},
-    {"disk.slow/mean", kWarning, "its disk takes {flushMs} on average to make a write durable",
-     kOwnDisk, kOfSlowDisk},
+    {"disk.slow/now", kProblem, "the disk is slow: an fsync takes {flushMs}", kOwnDisk,
+     kOfSlowDisk},
+    {"disk.slow/mean", kWarning, "the disk is slow: an fsync takes {flushMs} on average", kOwnDisk,
+     kOfSlowDisk},
     {"writes.refused", kProblem,
-     "it refuses writes, but for deletes: the disks of too many members are full", kMakeSpace},
-    {"disk.low/grave", kProblem, "its {disk} disk has {freeBytes} free of {totalBytes}",
-     "free some now: writes are refused when it is full", "quorum.thin cell.at_risk"},
-    {"disk.low", kWarning, "its {disk} disk has {freeBytes} free of {totalBytes}",
-     "free some, or enlarge it"},
+     "the server refuses all writes except deletes: the disks of too many members are full",
+     kMakeSpace},
+    {"disk.low/grave", kProblem, "the {disk} disk has {freeBytes} free of {totalBytes}",
+     "free disk space now, or enlarge the disk", "quorum.thin cell.at_risk"},
+    {"disk.low", kWarning, "the {disk} disk has {freeBytes} free of {totalBytes}",
+     "free disk space, or enlarge the disk"},
 
     // ---- leaders and links
-    {"members.changed", kNote, "its members became {members}", "", "link.lost leader.changed"},
-    {"members.changing", kWarning, "a change of its members is under way",
-     "look again; if it stays, start the old and the new members: it takes a majority of both"},
-    {"quorum.lost", kProblem, "it had no leader for {noLeaderMs}",
-     "a majority of the voters must run and reach each other", kOfNoLeader},
-    {"quorum.lost/running", kProblem, "it has no leader, though {running} of {members} members run",
-     "an election takes a second, the first start needs all voters. If it lasts, look at their "
-     "logs and at the network between their peer ports",
-     kOfNoLeader},
-    {"quorum.lost/refused", kProblem, "it has no leader, and members refuse each other",
-     "mend what is said of their links; their data are as they were", kOfNoLeader},
-    {"quorum.lost/nobody", kProblem, "nobody leads: writes wait or are refused",
-     "start enough members for a majority", kOfNoLeader},
-    {"leaders.several", kProblem, "{leaders} of these servers lead",
-     "they belong to different ensembles, or leadership is changing: look again, and correct "
-     "--servers"},
-    {"server.cut_off", kProblem, "it does not serve: it runs, but has no link with any member",
-     "look at the network between it and the peer ports of the others", kOfAbsence},
-    {"server.cut_off/recorded", kProblem, "it ran, but had no link with any member for {cutMs}",
-     "look at the network between it and the peer ports of the others", kOfAbsence},
-    {"server.waits", kProblem, "it does not serve: {why}", "",
-     "quorum.thin cell.at_risk connections.refused"},
-    {"server.waits/reads", kProblem, "it has no quorum, and serves reads only", "",
-     "quorum.thin cell.at_risk connections.refused"},
-    {"server.waits/recorded", kWarning, "it ran, but had no leader for {noLeaderMs}: {why}", "",
-     "requests.slow connections.refused"},
-    {"server.no_vote", kWarning, "it follows, but does not vote yet: its data directory is new",
-     "wait before the next member is touched: it votes when it has caught up and a quorum of the "
-     "others has admitted it",
-     "quorum.thin cell.at_risk"},
-    {"link.lost", kWarning, "it is not connected with a member: {line}",
-     "look whether that one runs, and at firewalls between their peer ports",
+    {"members.changed", kNote, "the membership changed to {members}", "",
      "link.lost leader.changed"},
-    {"link.lost/recorded", kWarning, "they had no link: {why}",
-     "look at the network between their peer ports", "leader.changed"},
-    {"leader.changed", kWarning, "it became the leader in the place of server {previous}", "",
+    {"members.changing", kWarning, "a membership change is in progress",
+     "run `topoctl doctor` again; if this persists, start both the old and the new members, "
+     "because the change needs a majority of each"},
+    {"quorum.lost", kProblem, "there was no leader for {noLeaderMs}",
+     "run `topoctl status`: a majority of the voters must be up and able to reach each other",
+     kOfNoLeader},
+    {"quorum.lost/running", kProblem,
+     "there is no leader, although {running} of {members} members are running",
+     "an election takes about a second, and the first start needs all voters. If this persists, "
+     "check their logs (`journalctl -u topod`) and the network between their peer ports",
+     kOfNoLeader},
+    {"quorum.lost/refused", kProblem,
+     "there is no leader, and members refuse each other's connections",
+     "fix the connection errors reported for these members; their data is intact", kOfNoLeader},
+    {"quorum.lost/nobody", kProblem, "there is no leader",
+     "start enough members for a majority; `topoctl status` shows which are down", kOfNoLeader},
+    {"leaders.several", kProblem, "{leaders} of these servers are leaders",
+     "run `topoctl status` again, in case leadership was changing. If this persists, the servers "
+     "belong to different ensembles: correct --servers"},
+    {"server.cut_off", kProblem,
+     "the server is running but isolated: it has no connection to any member",
+     "check the network and firewalls between this server and the peer ports of the others",
+     kOfAbsence},
+    {"server.cut_off/recorded", kProblem,
+     "the server was running but had no connection to any member for {cutMs}",
+     "check the network and firewalls between this server and the peer ports of the others",
+     kOfAbsence},
+    {"server.waits", kProblem, "the server is not serving: {why}",
+     "run `topoctl four srvr` to see the state of its peer connections",
+     "quorum.thin cell.at_risk connections.refused"},
+    {"server.waits/reads", kProblem, "the server has no quorum and is read-only",
+     "run `topoctl four srvr` to see the state of its peer connections",
+     "quorum.thin cell.at_risk connections.refused"},
+    {"server.waits/recorded", kWarning,
+     "the server was running but had no leader for {noLeaderMs}: {why}", "",
      "requests.slow connections.refused"},
-    {"leader.changed/again", kWarning, "it was elected once more", "",
+    {"server.no_vote", kWarning,
+     "the server follows the leader but does not vote yet: its data directory is new",
+     "wait before you restart another member: this one votes once it has caught up and a quorum of "
+     "the others has admitted it",
+     "quorum.thin cell.at_risk"},
+    {"link.lost", kWarning, "the server is not connected to a member: {line}",
+     "check that the member is up (`topoctl status`), then the firewalls between their peer ports",
+     "link.lost leader.changed"},
+    {"link.lost/recorded", kWarning, "the peer connection was down: {why}",
+     "check the network between their peer ports", "leader.changed"},
+    {"leader.changed", kWarning, "the server took over as leader from server {previous}", "",
      "requests.slow connections.refused"},
-    {"quorum.thin", kWarning,
-     "the loss of one more voter would stop it (any of servers {critical})",
-     "bring back those that are down, or add voters", "cell.at_risk"},
+    {"leader.changed/pause", kWarning,
+     "the server took over as leader from server {previous}, and writes paused for {pauseMs}", "",
+     "requests.slow connections.refused"},
+    {"leader.changed/again", kWarning, "the server was re-elected as leader", "",
+     "requests.slow connections.refused"},
+    {"quorum.thin", kWarning, "one more voter failure loses quorum (any of servers {critical})",
+     "restart the voters that are down (`topoctl status` shows them), or add voters",
+     "cell.at_risk"},
     {"cell.at_risk", kWarning,
-     "its loss would stop the ensemble now, while other members do not serve", "bring those back"},
-    {"server.lags", kWarning, "it is {lag} transactions behind the leader",
-     "its disk or the network to it is too slow"},
-    {"members.far", kWarning,
-     "the others are {agreementMs} away from it: every write waits for that",
-     "place a majority of the voters, the leader among them, closer to each other",
-     "requests.slow"},
+     "losing this cell would now lose quorum, because other members are unavailable",
+     "restart the members that are down; `topoctl status` shows them"},
+    {"server.lags", kWarning, "the server is {lag} transactions behind the leader",
+     "check its disk latency (`topoctl top`) and its network connection to the leader"},
+    {"members.far", kWarning, "a round trip to a quorum takes {agreementMs} from this server",
+     "place a majority of the voters, including the leader, closer to each other", "requests.slow"},
 
     // ---- what clients feel
     {"requests.slow", kWarning, "{kind} took up to {longestMs}"},
     {"sessions.left", kWarning, "{count} sessions expired",
-     "their clients were gone or hung; their locks went with them"},
-    {"connections.refused", kWarning, "it refused {count} connections{whose}: {why}"},
+     "look for clients that crashed, hung or lost their network: `topoctl top --sort left`"},
+    {"connections.refused", kWarning, "the server refused {count} connections{whose}: {why}"},
 
     // ---- what would hurt later
-    {"clocks.apart/far", kProblem,
-     "those of the members are {apartMs} apart{who}: times in locks, records and logs mislead",
-     "run NTP or chrony on all of them", "clock.jumped"},
-    {"clocks.apart", kWarning,
-     "those of the members are {apartMs} apart{who}: times in locks, records and logs mislead",
-     "run NTP or chrony on all of them", "clock.jumped"},
-    {"clocks.here", kWarning, "the members agree, but this machine's is {apartMs} away",
-     "run NTP or chrony here"},
-    {"clock.jumped", kWarning, "its clock jumped {direction} by {jumpMs}",
-     "let NTP or chrony slew it"},
-    {"certificate.ends/today", kProblem, "the certificate of its {port} port ends in {leftMs}",
+    {"clocks.apart/far", kProblem, "the members' clocks are {apartMs} apart{who}",
+     "run NTP or chrony on all members", "clock.jumped"},
+    {"clocks.apart", kWarning, "the members' clocks are {apartMs} apart{who}",
+     "run NTP or chrony on all members", "clock.jumped"},
+    {"clocks.here", kWarning,
+     "the members' clocks agree, but this machine's clock is off by {apartMs}",
+     "run NTP or chrony on this machine"},
+    {"clock.jumped", kWarning, "the clock jumped {direction} by {jumpMs}",
+     "configure NTP or chrony to slew the clock instead of stepping it"},
+    {"certificate.ends/today", kProblem, "the certificate of the {port} port expires in {leftMs}",
      kNewCertificate},
-    {"certificate.ends", kWarning, "the certificate of its {port} port ends in {days} days",
+    {"certificate.ends", kWarning, "the certificate of the {port} port expires in {days} days",
      kNewCertificate},
-    {"certificate.ends/client", kWarning, "its certificate ends at {until}",
-     "if it is gone, use --revoke; else give it a new one: topoctl client {$name}"},
+    {"certificate.ends/client", kWarning, "the client's certificate expires at {until}",
+     "if the client is retired, use --revoke; else renew it: topoctl client {$name}"},
     {"ca.retired", kNote,
-     "its authority.pem still has a retired CA, which would be trusted again after the restore of "
-     "an older backup",
+     "authority.pem still contains a retired CA, which would be trusted again if an older backup "
+     "were restored",
      "run `topoctl rekey --finish` on that server"},
-    {"revocations.end", kWarning,
-     "a revocation list of its {port} port ends in {leftMs}: then all certificates of its CA are "
-     "refused",
+    {"revocations.end", kWarning, "a revocation list of the {port} port expires in {leftMs}",
      kNextList},
-    {"quota.near", kWarning, "{percent} % of a quota there are used",
+    {"quota.near", kWarning, "{percent} % of a quota on this path is used",
      "delete data, or raise the quota; to see what uses it: topoctl du {$path}"},
-    {"backup.old", kWarning, "its last backup is {ageMs} old; they were made every {everyMs}",
-     "look at the log of what makes them. If that has ended on purpose, remove `backup-times` "
-     "from its data directory"},
+    {"backup.old", kWarning,
+     "the last backup is {ageMs} old, but backups used to run every {everyMs}",
+     "check the backup job's log (`journalctl -u 'topod-backup@*'`). If you stopped it on purpose, "
+     "remove `backup-times` from the data directory"},
     {"backup.none", kNote, "no member has taken a backup with topoctl",
      "enable the nightly backup on one member (topod-backup@.timer), or run `topoctl backup`"},
     {"zxid.large", kNote,
      "zxids and etcd revisions are above 2^53, so JavaScript and jq round them",
      "read them as strings or 64-bit integers in scripts; other clients are not affected"},
-    {"files.short", kWarning, "{open} of its {most} file descriptors are in use",
-     "raise the limit of open files, or find who leaks connections: topoctl top"},
-    {"file.begins_empty", kWarning, "it would begin empty if it lost its disk",
-     "write beginsEmpty=false into its configuration file"},
+    {"files.short", kWarning, "{open} of {most} file descriptors are in use",
+     "raise the open-file limit, or find the client that leaks connections: topoctl top"},
+    {"file.begins_empty", kWarning, "the server would start with an empty tree if it lost its disk",
+     "set beginsEmpty=false in its configuration file"},
     {"file.other_members", kProblem,
-     "its configuration has other members, addresses, weights, groups or cells than that of the "
-     "first one that answers",
-     "give all members the same server.N, weight.N, group.N and cell.N, then restart them one "
-     "after the other"},
+     "the server's configured members, addresses, weights, groups or cells differ from those of "
+     "the first server that responded",
+     "give all members the same server.N, weight.N, group.N and cell.N, then do a rolling restart"},
     {"file.other_voters", kWarning,
-     "its file names other voters, weights or groups than its data, which count: servers {voters}",
-     "members change from featureLevelMax=2 on: write it into every file, keep the lines of these "
-     "servers, and restart one after the other. Or undo the edit"},
-    {"server.guest", kWarning, "it is served as a guest, and is no member",
-     "topoctl member add {$guest} lets it vote; or stop it"},
-    {"server.alone", kWarning, "it is one server: if it fails, everything waits for it",
-     "three members survive the loss of one, five of two"},
-    {"voters.even", kWarning, "{voters} voters survive no more losses than {fewer} would",
-     "use an odd number of voters; others may be observers"},
-    {"cell.vital", kProblem,
-     "the ensemble does not survive its loss: {inCell} of {voters} voters stand in it",
+     "the configuration file lists other voters, weights or groups than the stored membership, "
+     "which takes precedence: servers {voters}",
+     "undo the edit, or enable membership changes: set featureLevelMax=2 or higher in every file, "
+     "keep the entries of these servers, and do a rolling restart"},
+    {"server.guest", kWarning, "the server replicates the data but is not a member",
+     "stop it, or make it a voter: topoctl member add {$guest}"},
+    {"server.alone", kWarning, "there is only one server",
+     "add two servers with `topoctl invite 2`: three members tolerate one failure, five tolerate "
+     "two"},
+    {"voters.even", kWarning, "{voters} voters tolerate no more failures than {fewer}",
+     "add a voter, or make one an observer with `topoctl member demote`"},
+    {"cell.vital", kProblem, "losing this cell loses quorum: it holds {inCell} of {voters} voters",
      "spread the voters over at least three cells, so that no cell holds half of them"},
     {"cells.unnamed/all", kWarning,
-     "no cell.N says where members stand: it cannot be told whether the ensemble survives the "
+     "no member has a cell.N setting, so doctor cannot check whether the ensemble survives the "
      "loss of a cell",
      "{remedy}"},
     {"cells.unnamed", kWarning, "no cell.N for server {homeless}", "{remedy}"},
-    {"versions.differ", kWarning, "members run different ones: {versions}", "finish the upgrade"},
+    {"versions.differ", kWarning, "the members run different versions: {versions}",
+     "finish the rolling upgrade"},
     {"sessions.short", kWarning,
-     "it grants sessions of {granted} ms at most; Vitess asks for {asked}",
+     "the maximum session timeout is {granted} ms, but Vitess asks for {asked}",
      "raise maxSessionTimeout or tickTime"},
 
     // ---- what somebody did, and what is not known
-    {"config.read", kNote, "it read its configuration again; changed: {changed}"},
-    {"keys.renewed", kNote, "it took new keys"},
-    {"record.short/none", kNote, "it tells nothing of that time: {why}"},
-    {"record.short", kNote, "its record begins only then",
-     "what is older may be in {file} there: --record reads that"},
-    {"record.short/file", kNote, "its record begins only then"},
+    {"config.read", kNote, "the server reloaded its configuration; changed: {changed}"},
+    {"keys.renewed", kNote, "the server loaded new TLS keys"},
+    {"record.short/none", kNote, "no recorded data for that time: {why}"},
+    {"record.short", kNote, "the recorded data starts only at this time",
+     "older data may be in {file} on that machine: read it with --record"},
+    {"record.short/file", kNote, "the recorded data starts only at this time"},
     {"record.short/ends", kNote,
-     "its record ends then, without a stop: it was killed, or it ran when this was read"},
+     "the recorded data ends here without a shutdown: the server was killed, or was still running "
+     "when the file was read"},
 
     // ---- what is well
-    {"good.past", kGood, "nothing was wrong in that time, as far as it is recorded"},
-    {"good.leader", kGood, "it has a leader"},
-    {"good.quorum", kGood, "any {losses} of its {voters} voters may fail now"},
+    {"good.past", kGood, "nothing was wrong in that time, according to the recorded data"},
+    {"good.leader", kGood, "there is a leader"},
+    {"good.quorum", kGood, "any {losses} of the {voters} voters may fail now"},
     {"good.cells", kGood, "the ensemble survives the loss of any {losses} of its {cells} cells"},
     {"good.cells/one", kGood,
-     "all voters stand in {cell}, as those of a local topology do; a global one would be lost "
-     "with that cell"},
+     "all voters are in {cell}, which suits a local topology; a global topology would be lost with "
+     "that cell"},
     {"good.members", kGood,
-     "the ensemble knows its members better than this server's file, which differs in server "
+     "the stored membership overrides this server's configuration file, which differs for server "
      "{differs}",
      "{remedy}"},
-    {"good.beginning", kGood, "it begins empty only if most of its voters lose their disks",
-     "beginsEmpty=false in the files of servers {without} rules out even that"},
+    {"good.beginning", kGood,
+     "the ensemble starts empty only if a majority of its voters lose their disks",
+     "to rule that out too, set beginsEmpty=false on servers {without}"},
     {"good.versions", kGood, "all run {version}"},
-    {"good.clocks", kGood, "those of the members agree"},
-    {"good.disks", kGood, "at least {freeBytes} are free"},
-    {"good.latency", kGood, "the members agree within {agreementMs}"},
+    {"good.clocks", kGood, "the members' clocks agree"},
+    {"good.disks", kGood, "at least {freeBytes} is free"},
+    {"good.latency", kGood, "a round trip to a quorum takes at most {agreementMs}"},
 };
 
 std::string value_text(std::string_view name, const Json& value) {

@@ -52,7 +52,7 @@ std::vector<Finding> judged(int64_t minutes, const Line& line, const std::string
     if (ago == 0) json.update({{"t", kJudgedMs - 5'000}, {"s", 5}, {"look", true}});
     text += "\n" + json.dump();
   }
-  return judge(read_records(text), {}, {kJudgedMs - kRecentMs, kNowMs}, false);
+  return judge(read_records(text), {}, {kJudgedMs - kRecentMs, kJudgedMs}, false);
 }
 
 std::vector<std::string> troubles(const std::vector<Finding>& findings) {
@@ -109,7 +109,7 @@ TEST(Causes, AServerThatEndsAgainAndAgainIsOneCause) {
               Json({{"t", at_ms + 9}, {"event", "fatal"}, {"why", "EIO"}, {"text", "b"}}).dump() +
               "\n";
   }
-  const auto found = judge(read_records(events), {}, {kJudgedMs - kRecentMs, kNowMs}, false);
+  const auto found = judge(read_records(events), {}, {kJudgedMs - kRecentMs, kJudgedMs}, false);
   ASSERT_THAT(troubles(found), ElementsAre("server.died"));
   EXPECT_EQ(found[0].what, "the server exited with a fatal error: EIO (4000 times)");
 }

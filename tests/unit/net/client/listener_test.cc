@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <asio/buffer.hpp>
@@ -74,6 +75,59 @@ TEST_F(ClientPort, AClientThatDoesNotReadIsClosedAndItsBytesAreNotTouchedAgain) 
   ASSERT_THAT(handler_.closed, ElementsAre(testing::StartsWith("client does not read: ")));
   EXPECT_EQ(handler_.out.at(id).own, kGone);
   EXPECT_EQ(listener_->port_stats().slow_readers_closed, 1U);
+}
+
+TEST_F(ClientPort, ATurnWritesALimitedNumberOfSocketsAndTheRestFollowInOrder) {
+  constexpr size_t kClients = kSocketsPerTurn + 200;
+  if (raise_open_file_limit() < 3 * kClients) GTEST_SKIP() << "too few file descriptors";
+  start();
+  for (size_t i = 0; i < kClients; ++i) {
+    connect();
+    ASSERT_TRUE(run_until([&] { return handler_.out.size() > i; }));
+  }
+  const auto send_to_all = [&](const char* text) {
+    for (auto& [id, bytes] : handler_.out) {
+      bytes.own = text;
+      listener_->send(id, bytes);
+    }
+  };
+  const uint64_t& sent = listener_->port_stats().bytes_sent;
+  send_to_all("1");
+  EXPECT_TRUE(listener_->resume_sending());
+  EXPECT_EQ(sent, kSocketsPerTurn);
+  send_to_all("2");
+  EXPECT_TRUE(listener_->resume_sending());
+  EXPECT_EQ(sent, 2 * kSocketsPerTurn + 200) << "the 200 that waited get both bytes in one write";
+  EXPECT_FALSE(listener_->resume_sending());
+  for (tcp::socket& client : clients_) {
+    std::string received(2, '\0');
+    asio::read(client, asio::buffer(received));
+    ASSERT_EQ(received, "12");
+  }
+}
+
+TEST_F(ClientPort, LargeFramesAreReceivedOneAfterAnotherIfMemoryIsShort) {
+  options_.max_large_frame_bytes = 1;
+  start();
+  const std::string frame = std::string("\0\4\0\0", 4) + std::string(256 * 1'024, 'x');
+  for (size_t i = 1; i <= 2; ++i) {
+    connect();
+    asio::write(clients_.back(), asio::buffer("\0\0\0\1x", 5));
+    ASSERT_TRUE(run_until([&] { return std::cmp_equal(handler_.frames, i); }));
+  }
+  for (tcp::socket& client : clients_) {
+    asio::async_write(client, asio::buffer(frame), [](const asio::error_code&, size_t) {});
+  }
+  for (const auto& [id, bytes] : handler_.out) listener_->resume_reading(id);
+  const uint64_t& received = listener_->port_stats().bytes_received;
+  ASSERT_TRUE(run_until(
+      [&] { return handler_.frames == 3 && received >= frame.size() + limits::kReadChunkBytes; }));
+  io_.poll();
+  EXPECT_LT(received, 2 * frame.size()) << "the first connection is still paused with its frame";
+  for (const auto& [id, bytes] : handler_.out) listener_->resume_reading(id);
+  EXPECT_TRUE(run_until([&] { return handler_.frames == 4; }));
+  listener_->close_all();
+  EXPECT_EQ(listener_->port_stats().read_buffer_bytes, 0U);
 }
 
 TEST_F(ClientPort, RequestsThatComeTooFastWaitAndNoneIsLost) {
@@ -262,7 +316,7 @@ TEST_F(ClientPort, WritesAnIpv6AddressInBrackets) {
   clients_.emplace_back(io_).connect({asio::ip::address_v6::loopback(), listener_->port()});
   ASSERT_TRUE(run_until([&] { return !handler_.out.empty(); }));
   const uint16_t port = clients_.front().local_endpoint().port();
-  EXPECT_EQ(listener_->sockets().at(0).peer, "[::1]:" + std::to_string(port));
+  EXPECT_EQ(listener_->describe(ConnectionId(1)).peer, "[::1]:" + std::to_string(port));
 }
 
 TEST_F(ClientPort, TellsThatAnUnreadClientLives) {

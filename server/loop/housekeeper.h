@@ -1,0 +1,45 @@
+// The thread that does for the event loop what may block: it samples the file systems once a second
+// and runs occasional jobs. If a file system hangs, the loop goes on with the last sample.
+//
+// The public functions are for the loop's thread. Only the constructor and `stop` wait for a disk.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "server/system/disk.h"
+
+namespace topod::loop {
+
+class Housekeeper {
+ public:
+  // Takes the first sample before it returns.
+  explicit Housekeeper(system::SampledPaths paths);
+  ~Housekeeper() { stop(); }
+  Housekeeper(const Housekeeper&) = delete;
+  Housekeeper& operator=(const Housekeeper&) = delete;
+
+  [[nodiscard]] system::FileSample sample() const;
+  // The stored tree moves when a snapshot is installed.
+  void set_tree_dir(std::string path);
+  void post(std::function<void()> job);
+  // Runs the remaining jobs and ends the thread.
+  void stop();
+
+ private:
+  void run();
+
+  mutable std::mutex mutex_;  // never held during a system call
+  std::condition_variable changed_;
+  system::SampledPaths paths_;
+  system::FileSample sample_;
+  std::vector<std::function<void()>> jobs_;
+  bool is_stopping_ = false;
+  std::thread thread_;  // last: it uses the rest
+};
+
+}  // namespace topod::loop
