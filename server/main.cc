@@ -1,17 +1,21 @@
 // topod: joins configuration, disk, replica, loop and client port, and runs them.
 #include <fcntl.h>
 #include <malloc.h>
+#include <pthread.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <csignal>
 #include <cstdio>
 #include <string>
+#include <utility>
 
 #include "proto/base/escape.h"
 #include "server/app/check_files.h"
 #include "server/app/check_hosts.h"
 #include "server/app/server.h"
 #include "server/config/command_line.h"
+#include "server/config/memory_cap.h"
 #include "server/recovery/startup.h"
 #include "server/system/bus_errors.h"
 #include "server/system/logging.h"
@@ -40,13 +44,26 @@ void keep_freed_memory() {
   mallopt(M_TRIM_THRESHOLD, 8 * kMegabyte);
 }
 
+// RLIMIT_DATA counts the whole stack of each thread, whether it is used or not. At the default of
+// 8 MiB, the threads of a member would take more than the memory cap sets aside for the program.
+void shrink_thread_stacks() {
+  constexpr size_t kStackBytes = size_t{1} * 1024 * 1024;
+  rlimit data{};
+  if (getrlimit(RLIMIT_DATA, &data) != 0 || data.rlim_cur == RLIM_INFINITY) return;
+  pthread_attr_t attributes;
+  if (pthread_attr_init(&attributes) != 0) return;
+  pthread_attr_setstacksize(&attributes, kStackBytes);
+  pthread_setattr_default_np(&attributes);
+  pthread_attr_destroy(&attributes);
+}
+
 // Exit statuses. After kExitDamaged a restart does not help.
 constexpr int kExitFailed = 1;
 constexpr int kExitDamaged = 3;
 
 int fail(const topod::Error& error) {
   topod::system::log(topod::system::Event::kStartFailed, topod::system::LogLevel::kError, "start",
-                     "topod does not start", {{"why", error.text()}});
+                     "topod failed to start", {{"why", error.text()}});
   return error.kind == topod::Error::kDamaged ? kExitDamaged : kExitFailed;
 }
 
@@ -65,12 +82,17 @@ int verify(const topod::config::Config& config) {
   return report.intact ? 0 : kExitDamaged;
 }
 
-int serve(const CommandLine& line, const topod::config::Config& config) {
+int serve(const CommandLine& line, topod::config::Config config) {
   keep_freed_memory();
+  shrink_thread_stacks();
+  config.system_memory = topod::config::system_memory_cap();
+  topod::config::fit_limits_to_memory(config);
   const auto read_again = [&line] {
-    return topod::config::load_config(line.config_file, line.overrides, line.options);
+    auto loaded = topod::config::load_config(line.config_file, line.overrides, line.options);
+    if (loaded) loaded->config.system_memory = topod::config::system_memory_cap();
+    return loaded;
   };
-  topod::server::Server server(config, read_again, line.discard_damaged);
+  topod::server::Server server(std::move(config), read_again, line.discard_damaged);
   if (auto started = server.start(); !started) return fail(started.error());
   if (line.port_file && !server.write_port_file(*line.port_file)) {
     return fail({.what = "cannot write " + *line.port_file});

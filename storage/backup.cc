@@ -154,7 +154,7 @@ Result<LogPosition> begin_log(const std::string& log_dir, const DirectoryIdentit
 Result<std::string> current_tree(const std::string& data_dir) {
   const auto found = TRY(generations(posix_file_system(), data_dir));
   if (found.empty()) {
-    return failure(Error::kMissing, data_dir + " holds no stored tree");
+    return failure(Error::kMissing, data_dir + " holds no on-disk database");
   }
   // The oldest needs none: a server that began blank has no place in its log before its first
   // checkpoint.
@@ -194,14 +194,15 @@ Result<> copy_tree(const std::string& tree_dir, const std::string& to, const Cop
   ::close(ours);
   if (code == ETIMEDOUT) {
     ::kill(writer, SIGKILL);  // it ends when the disk lets it
-    return failure(Error::kHangs, path + ": the disk has taken nothing for " +
+    return failure(Error::kHangs, path + ": the disk has accepted no writes for " +
                                       std::to_string(options.stall_ms / 1'000) + " s");
   }
   ::waitpid(writer, nullptr, 0);
   if (code == kTooSlow) {
-    return failure(path + ": the disk is so slow that the stored tree has grown by " +
-                   std::to_string(limits::kSnapshotMaxGrowthBytes >> 30) +
-                   " GiB meanwhile, for it cannot use its space again until the copy ends");
+    return failure(
+        path + ": the disk is so slow that the on-disk database grew by " +
+        std::to_string(limits::kSnapshotMaxGrowthBytes >> 30) +
+        " GiB during the backup, because it cannot reuse free space until the backup ends");
   }
   if (code != 0) return io_failure("write", path, code);
   return sent;

@@ -162,9 +162,9 @@ Result<DataDir> DataDir::open_existing(FileSystem& files, const std::string& pat
                                        const std::string& log_dir) {
   const auto is_new = TRY(DataDir::is_new(files, path));
   if (is_new) {
-    return failure(Error::kMissing, path +
-                                        " is no data directory of topod: it has "
-                                        "no file \"identity\" and no data");
+    return failure(
+        Error::kMissing,
+        path + " is not a topod data directory: it has no file \"identity\" and no data");
   }
   DataDir dir(files, path);
   TRY(dir.take_lock());

@@ -51,7 +51,7 @@ Result<> refuse_foreign(FileSystem& files, const std::string& path) {
   const auto names = TRY(files.list(path));
   for (const Owner& owner : kOwners) {
     if (std::find(names.begin(), names.end(), owner.name) == names.end()) continue;
-    return failure(Error::kForeign, path + " is no data directory of topod: its \"" +
+    return failure(Error::kForeign, path + " is not a topod data directory: its \"" +
                                         std::string(owner.name) + "\" looks like the data of " +
                                         std::string(owner.whose) +
                                         "; give topod a directory of its own");

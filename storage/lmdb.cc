@@ -42,7 +42,7 @@ Error::Kind kind_of(int code) {
 
 tl::unexpected<Error> failure(const std::string& path, int code, const char* operation) {
   const char* why = mdb_strerror(code);
-  if (code == EAGAIN) why = "a process with our number uses it from another container";
+  if (code == EAGAIN) why = "a process with the same pid uses it from another container";
   return tl::unexpected(Error{kind_of(code), path + ": LMDB " + operation + ": " + why, {}, code});
 }
 

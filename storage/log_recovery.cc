@@ -11,15 +11,15 @@ namespace topod::storage {
 
 std::string LogDamage::describe(Zxid stored) const {
   const Zxid held = std::max(last_good_zxid, stored);
-  std::string text = "the log is damaged at " + position.to_string() + ": " + reason + ". ";
+  std::string text =
+      "the transaction log is corrupt at " + position.to_string() + ": " + reason + ". ";
   if (end_zxid && *end_zxid <= held) {
     text += "No transactions would be lost; ";
   } else {
-    text += "Transactions after " + to_hex(held) +
-            " that the stored tree does not hold would be lost; ";
+    text += "Transactions after " + to_hex(held) + " that are not checkpointed would be lost; ";
   }
-  if (batches_behind == 0) return text + "nothing behind the damage can be read.";
-  text += std::to_string(batches_behind) + " batches behind the damage are still readable";
+  if (batches_behind == 0) return text + "nothing after the corruption can be read.";
+  text += std::to_string(batches_behind) + " batches after the corruption are still readable";
   if (last_zxid_behind == Zxid()) return text + ", without transactions.";
   return text + ", with transactions from " + to_hex(first_zxid_behind) + " to " +
          to_hex(last_zxid_behind) + ".";

@@ -41,7 +41,7 @@ class Shape final : public LoadVisitor {
       why = "its parent " + std::to_string(row.parent.value()) + " is missing";
     }
     if (!acls_.contains(row.acl)) {
-      why = "its access control list " + std::to_string(row.acl.value()) + " is missing";
+      why = "its ACL " + std::to_string(row.acl.value()) + " is missing";
     }
     root_seen_ = true;
     nodes_.insert(row.id);
@@ -109,7 +109,7 @@ void Examination::describe_directory() {
   const DirectoryIdentity& identity = dir_.identity();
   say("directory", dir_.path() + ": server " + std::to_string(identity.server.value()));
   if (!damage.empty()) {
-    say("identity", damage + "; the log tells it, and the next start writes it anew");
+    say("identity", damage + "; the next start recovers it from the log");
   }
 }
 

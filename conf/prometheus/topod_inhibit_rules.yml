@@ -1,6 +1,6 @@
-# One cause, one message: to be merged into alertmanager.yml. An alert holds back those that
-# `topoctl doctor` tells "with it". But a ticket never holds back a page: whom a dead server leaves
-# with a bare majority is woken all the same.
+# Merge these rules into alertmanager.yml to get one notification per cause. An alert inhibits those
+# that `topoctl doctor` lists as related to it. A ticket never inhibits a page: a dead server that
+# leaves a bare majority still pages.
 inhibit_rules:
   - source_matchers: ['alertname = TopodDown']
     target_matchers: ['alertname =~ TopodFollowerLags|TopodLeaderChanges|TopodPeerUnlinked|TopodSessionsLost']
@@ -17,7 +17,7 @@ inhibit_rules:
   - source_matchers: ['alertname = TopodSlowDisk']
     target_matchers: ['alertname =~ TopodFollowerLags|TopodLeaderChanges']
     equal: [ensemble]
-  - source_matchers: ['alertname = TopodNoLeader']
+  - source_matchers: ['alertname =~ TopodNoLeader|TopodWriteOutage']
     target_matchers: ['alertname =~ TopodLeaderChanges|TopodNotServing|TopodPeerUnlinked|TopodSessionsLost']
     equal: [ensemble]
   - source_matchers: ['alertname = TopodPeerUnlinked']

@@ -23,51 +23,94 @@ std::string name_of(zab::Learner::Sync sync) {
 }
 
 void add_role(const Stats& stats, MetricFamilies& families) {
-  families.family("topod_role", MetricType::Gauge, "1 for the role that this server has.");
+  families.family("topod_role", MetricType::Gauge,
+                  "Role of this server in the ensemble: 1 for its current role, 0 for the others.");
   for (const Role role : kRoles) {
     families.add(role == stats.role ? 1 : 0, {{"role", std::string(name_of(role))}});
   }
-  families.gauge("topod_serving", "Whether this server is up to date with a leader and serves.",
+  families.gauge("topod_serving",
+                 "1 if this server is in sync with a leader and serves clients, otherwise 0.",
                  stats.is_serving ? 1 : 0);
-  families.gauge("topod_votes", "Whether this server counts for a quorum.", stats.votes ? 1 : 0);
-  families.gauge("topod_diverged", "Whether its state differs from that of the majority.",
+  families.gauge("topod_votes", "1 if this server counts toward the quorum, otherwise 0.",
+                 stats.votes ? 1 : 0);
+  families.gauge("topod_diverged",
+                 "1 if this server's data has diverged from that of the majority, otherwise 0.",
                  stats.has_diverged ? 1 : 0);
-  families.gauge("topod_file_differs", "Whether its file names other members than its data.",
-                 stats.file_differs ? 1 : 0);
-  families.gauge("topod_server_id", "As myid says.", stats.server.value());
-  families.gauge("topod_leader_id",
-                 "Whom it follows, itself perhaps; 0, or -1 where a server has that id: nobody.",
-                 static_cast<double>(stats.leader));
-  families.gauge("topod_epoch", "Number of the leader's reign.",
+  families.gauge(
+      "topod_file_differs",
+      "1 if the configuration file lists other members than the stored membership, otherwise 0.",
+      stats.file_differs ? 1 : 0);
+  families.gauge("topod_server_id", "Id of this server, from its myid file.", stats.server.value());
+  families.gauge(
+      "topod_leader_id",
+      "Id of the current leader. Without a leader it is 0, or -1 if a member has the id 0.",
+      static_cast<double>(stats.leader));
+  families.gauge("topod_epoch", "Current Zab epoch, which increases with each new leadership.",
                  static_cast<double>(stats.epoch.value()));
-  families.gauge("topod_quorum_voters", "Servers that vote.", number(stats.quorum_size));
+  families.gauge("topod_quorum_voters", "Number of voting members in the ensemble.",
+                 number(stats.quorum_size));
 }
 
 void add_broadcast(const Stats& stats, MetricFamilies& families) {
-  families.counter("topod_elections_total", "Times that it began to lead or to follow.",
+  families.counter("topod_elections_total",
+                   "Number of times that this server became leader or follower.",
                    number(stats.elections.count));
-  families.family("topod_election_duration_seconds", MetricType::Histogram,
-                  "How long it was without a leader that takes requests.");
+  families.family(
+      "topod_election_duration_seconds", MetricType::Histogram,
+      "Duration of the periods in which this server had no leader that accepted requests.");
   families.add(stats.elections.durations_us, kSeconds);
-  families.counter("topod_digest_mismatches_total", "States found to differ between servers.",
+  families.counter("topod_digest_mismatches_total",
+                   "Number of state digest mismatches detected between servers.",
                    number(stats.digest_mismatches));
-  families.counter("topod_proposals_total", "Transactions proposed as leader.",
+  families.counter("topod_proposals_total", "Transactions that this server proposed as leader.",
                    number(stats.broadcast.proposals));
-  families.counter("topod_applied_total", "Transactions applied.", number(stats.applying.applied));
+  families.counter("topod_applied_total", "Committed transactions applied by this server.",
+                   number(stats.applying.applied));
   families.family("topod_proposal_duration_seconds", MetricType::Histogram,
-                  "From a proposal of this leader until a quorum has it on disk.");
+                  "Time from a proposal by this leader until a quorum has fsynced it.");
   families.add(stats.broadcast.proposal_us, kSeconds);
-  families.family("topod_commit_duration_seconds", MetricType::Histogram,
-                  "From the leader's time in a transaction until it is applied here.");
+  families.family(
+      "topod_commit_duration_seconds", MetricType::Histogram,
+      "Time from the leader's timestamp on a transaction until this server applies it.");
   families.add(stats.applying.propagation_us, kSeconds);
   families.family("topod_syncs_total", MetricType::Counter,
-                  "Followers that this leader has brought to its log, by kind.");
+                  "Follower synchronizations performed by this leader, by kind.");
   families.add(number(stats.broadcast.difference_syncs), {{"kind", "difference"}});
   families.add(number(stats.broadcast.truncating_syncs), {{"kind", "truncation"}});
   families.add(number(stats.broadcast.snapshot_syncs), {{"kind", "snapshot"}});
   families.gauge("topod_pending_reads",
-                 "Linearizable reads that wait for a quorum to confirm this leader.",
+                 "Linearizable reads waiting for a quorum to confirm this leader.",
                  number(stats.pending_syncs));
+}
+
+void add_failovers(const Stats& stats, MetricFamilies& families) {
+  const auto seconds = [](int64_t ms) { return static_cast<double>(ms) / 1000; };
+  families.counter("topod_leader_suspicions_total",
+                   "Number of times that this server found its leader silent.",
+                   number(stats.elections.suspicions));
+  families.counter("topod_leader_evictions_total",
+                   "Number of times that this server left a silent leader, or stepped down as "
+                   "leader because it heard no quorum.",
+                   number(stats.elections.evictions));
+  families.counter("topod_leader_transfers_total",
+                   "Number of times that this server transferred its leadership.",
+                   number(stats.elections.transfers));
+  const zab::OutageStats& past = stats.elections.outages;
+  const int64_t current_ms = current_outage_ms(stats);
+  families.counter("topod_write_outage_seconds_total",
+                   "Time in which this server could get nothing committed, since it first served.",
+                   seconds(past.total_ms + current_ms));
+  families.gauge("topod_current_write_outage_seconds",
+                 "Time since this server could last get writes committed; 0 if it can now.",
+                 seconds(current_ms));
+  families.gauge("topod_last_write_outage_seconds",
+                 "Length of the current write outage, or else of the last one.",
+                 seconds(stats.outage_since_ms ? current_ms : past.last_ms));
+  const int64_t ago_ms =
+      stats.now.monotonic_ms() - stats.outage_since_ms.value_or(past.last_began_ms);
+  families.gauge("topod_last_write_outage_start_time_seconds",
+                 "Unix time at which the current or last write outage began; 0 if there was none.",
+                 stats.outage_since_ms || past.count > 0 ? seconds(stats.now.wall_ms - ago_ms) : 0);
 }
 
 void add_learners(const std::vector<LearnerStats>& learners, MetricFamilies& families) {
@@ -75,18 +118,18 @@ void add_learners(const std::vector<LearnerStats>& learners, MetricFamilies& fam
     return std::to_string(learner.server.value());
   };
   families.family("topod_follower_lag_transactions", MetricType::Gauge,
-                  "Transactions of this leader that a follower has not on its disk.");
+                  "Transactions of this leader that a follower has not yet written to disk.");
   for (const LearnerStats& learner : learners) {
     families.add(static_cast<double>(learner.lag_transactions), {{"server", label(learner)}});
   }
   families.family("topod_follower_unacknowledged_bytes", MetricType::Gauge,
-                  "Sent to a follower and not acknowledged.");
+                  "Bytes sent to a follower and not yet acknowledged.");
   for (const LearnerStats& learner : learners) {
     families.add(number(learner.unacknowledged_bytes), {{"server", label(learner)}});
   }
-  families.family(
-      "topod_follower_synchronised", MetricType::Gauge,
-      "Whether a follower is up to date with this leader, and how it was brought there.");
+  families.family("topod_follower_synchronised", MetricType::Gauge,
+                  "1 if a follower is in sync with this leader, otherwise 0, labelled with how it "
+                  "was synchronized.");
   for (const LearnerStats& learner : learners) {
     families.add(learner.is_synchronised ? 1 : 0,
                  {{"server", label(learner)}, {"kind", name_of(learner.sync)}});
@@ -100,17 +143,22 @@ void add_peers(const Stats& stats, MetricFamilies& families) {
       families.add(value(peer), {{"server", std::to_string(peer.server.value())}});
     }
   };
-  each("topod_peer_linked", MetricType::Gauge, "Whether there is a link to that member.",
-       [](const loop::PeerStats& peer) {
+  each("topod_peer_linked", MetricType::Gauge,
+       "1 if the peer connection to a member is up, otherwise 0.", [](const loop::PeerStats& peer) {
          return peer.state == loop::PeerState::kLinked ? 1.0 : 0.0;
        });
-  each("topod_peer_links_total", MetricType::Counter, "Links made to that member.",
+  each("topod_peer_round_trip_seconds", MetricType::Gauge,
+       "Round trip to a member over the peer connection; 0 if it is not known.",
+       [](const loop::PeerStats& peer) { return static_cast<double>(peer.round_trip_us) * 1e-6; });
+  each("topod_peer_links_total", MetricType::Counter, "Peer connections established with a member.",
        [](const loop::PeerStats& peer) { return number(peer.links); });
-  each("topod_peer_received_bytes_total", MetricType::Counter, "Received from that member.",
+  each("topod_peer_received_bytes_total", MetricType::Counter,
+       "Bytes received from a member over the peer connection.",
        [](const loop::PeerStats& peer) { return number(peer.bytes_received); });
-  each("topod_peer_sent_bytes_total", MetricType::Counter, "Sent to that member.",
+  each("topod_peer_sent_bytes_total", MetricType::Counter,
+       "Bytes sent to a member over the peer connection.",
        [](const loop::PeerStats& peer) { return number(peer.bytes_sent); });
-  each("topod_peer_queued_bytes", MetricType::Gauge, "Waiting to be sent to that member.",
+  each("topod_peer_queued_bytes", MetricType::Gauge, "Bytes queued for sending to a member.",
        [](const loop::PeerStats& peer) { return number(peer.queued_bytes); });
 }
 
@@ -119,35 +167,44 @@ void add_peers(const Stats& stats, MetricFamilies& families) {
 void add_ensemble_metrics(const Stats& stats, MetricFamilies& families) {
   add_role(stats, families);
   add_broadcast(stats, families);
+  add_failovers(stats, families);
   if (stats.leading) add_learners(stats.leading->learners, families);
   add_peers(stats, families);
 }
 
 void add_storage_metrics(const Stats& stats, const TreeMetrics& tree, MetricFamilies& families) {
   families.family("topod_log_flush_duration_seconds", MetricType::Histogram,
-                  "Writing a batch of records to the log, until it is on the disk.");
+                  "Time to write and fsync one batch of records to the transaction log.");
   families.add(stats.flushes.duration_us, kSeconds);
-  families.family("topod_log_batch_records", MetricType::Histogram, "Records of one flush.");
+  families.family("topod_log_batch_records", MetricType::Histogram,
+                  "Records per fsync of the transaction log.");
   families.add(stats.flushes.records, kRecords);
-  families.family("topod_log_batch_bytes", MetricType::Histogram, "Bytes of one flush.");
+  families.family("topod_log_batch_bytes", MetricType::Histogram,
+                  "Bytes per fsync of the transaction log.");
   families.add(stats.flushes.bytes, kBytes);
-  families.gauge("topod_log_queued_bytes", "Records not on the disk yet.",
+  families.gauge("topod_log_queued_bytes",
+                 "Bytes of transaction log records that are not yet on disk.",
                  number(stats.log_queued_bytes));
-  families.gauge("topod_no_disk_space", "Whether writes are refused for want of disk space.",
+  families.gauge("topod_no_disk_space",
+                 "1 if writes are refused because a disk is full, otherwise 0.",
                  stats.disk_space != zab::DiskSpace::kEnough ? 1 : 0);
   families.family("topod_checkpoint_duration_seconds", MetricType::Histogram,
-                  "Bringing the tree at rest up to date.");
+                  "Time to write one checkpoint to the on-disk database.");
   families.add(stats.checkpoint_us, kSeconds);
   families.gauge("topod_checkpoint_age_seconds",
-                 "For how long the oldest change waits that the tree at rest does not have.",
+                 "Age of the oldest change that is not yet checkpointed.",
                  static_cast<double>(tree.checkpoint_age_ms) * 1e-3);
-  families.gauge("topod_checkpoint_pending_changes", "Changes that no checkpoint holds yet.",
+  families.gauge("topod_checkpoint_pending_changes",
+                 "Number of changes that are not yet checkpointed.",
                  number(tree.checkpoint_pending_changes));
-  families.gauge("topod_checkpoint_pending_bytes", "The same in bytes.",
+  families.gauge("topod_checkpoint_pending_bytes",
+                 "Bytes of changes that are not yet checkpointed.",
                  number(tree.checkpoint_pending_bytes));
-  families.gauge("topod_store_used_bytes", "Of the tree at rest (LMDB), free pages included.",
+  families.gauge("topod_store_used_bytes",
+                 "Size of the on-disk database (LMDB), including free pages.",
                  number(tree.used_bytes));
-  families.gauge("topod_store_map_bytes", "How far it may grow before its map is made larger.",
+  families.gauge("topod_store_map_bytes",
+                 "Size that the on-disk database can reach before its memory map must grow.",
                  number(tree.map_bytes));
 }
 

@@ -26,17 +26,18 @@ void add_operations(const replica::RequestStats& requests, MetricFamilies& famil
       add(place, std::string(name_of(replica::RequestStats::operation_at(place))));
     }
   };
-  each("topod_requests_total", MetricType::Counter,
-       "Requests of clients that were answered, by operation.",
+  each("topod_requests_total", MetricType::Counter, "Client requests answered, by operation.",
        [&](size_t place, const std::string& operation) {
          families.add(number(requests.latency_us[place].count()), {{"operation", operation}});
        });
-  each("topod_request_errors_total", MetricType::Counter, "Of them, those answered with an error.",
+  each("topod_request_errors_total", MetricType::Counter,
+       "Client requests answered with an error, by operation.",
        [&](size_t place, const std::string& operation) {
          families.add(number(requests.errors[place]), {{"operation", operation}});
        });
   each("topod_request_duration_seconds", MetricType::Histogram,
-       "From the turn of the loop that read a request to its reply.",
+       "Time from the event-loop iteration that read a client request until its reply, by "
+       "operation.",
        [&](size_t place, const std::string& operation) {
          families.add(requests.latency_us[place], kSeconds, {{"operation", operation}});
        });
@@ -58,6 +59,7 @@ const char* refusal_of(replica::CloseReason reason) {
     case CloseReason::kAuthenticationFailed: return "authentication_failed";
     case CloseReason::kAuthenticationRequired: return "authentication_required";
     case CloseReason::kNoLogSpace: return "no_disk_space";
+    case CloseReason::kNoMemory: return "no_memory";
     case CloseReason::kTooMuchUnsent: return "too_much_unsent";
     case CloseReason::kNoQuorum: return "no_quorum";
     case CloseReason::kDiverged: return "diverged";
@@ -70,7 +72,7 @@ const char* refusal_of(replica::CloseReason reason) {
 void add_refusals(const MetricsView& view, MetricFamilies& families) {
   const Stats& stats = view.stats;
   families.family("topod_refusals_total", MetricType::Counter,
-                  "Connections, sessions, watches and peers that were turned away, by reason.");
+                  "Connections, sessions, watches and peers that were refused, by reason.");
   const auto add = [&](const std::string& reason, uint64_t count) {
     families.add(number(count), {{"reason", reason}});
   };
@@ -88,58 +90,66 @@ void add_refusals(const MetricsView& view, MetricFamilies& families) {
   add("slow_reader", stats.port.slow_readers_closed);
   add("too_many_watches", stats.watches_refused);
   add("write_without_disk_space", stats.requests.writes_without_room);
+  add("write_without_memory", stats.requests.writes_without_memory);
   add("peer", stats.refused_peers.count);
 }
 
 void add_clients(const Stats& stats, MetricFamilies& families) {
-  families.gauge("topod_connections", "Open connections of clients.", number(stats.connections));
-  families.counter("topod_connections_accepted_total", "Connections of clients accepted.",
+  families.gauge("topod_connections", "Open client connections.", number(stats.connections));
+  families.counter("topod_connections_accepted_total", "Client connections accepted.",
                    number(stats.port.accepted));
   families.counter("topod_delayed_requests_total",
-                   "Requests that waited for maxRequestsPerSecondPerAddress.",
+                   "Client requests delayed by the rate limit maxRequestsPerSecondPerAddress.",
                    number(stats.port.delayed_requests));
-  families.counter("topod_received_bytes_total", "Received from clients.",
+  families.counter("topod_received_bytes_total", "Bytes received from clients.",
                    number(stats.port.bytes_received));
-  families.counter("topod_sent_bytes_total", "Sent to clients.", number(stats.port.bytes_sent));
-  families.gauge("topod_unsent_bytes", "Replies and events that clients have not read yet.",
+  families.counter("topod_sent_bytes_total", "Bytes sent to clients.",
+                   number(stats.port.bytes_sent));
+  families.gauge("topod_unsent_bytes",
+                 "Bytes of replies and watch events that clients have not read yet.",
                  number(stats.port.unsent_bytes));
-  families.gauge("topod_outstanding_requests", "Requests that wait for the log or behind others.",
+  families.gauge("topod_outstanding_requests",
+                 "Client requests waiting for the transaction log or behind other requests.",
                  number(stats.outstanding_requests));
-  families.gauge("topod_outstanding_bytes", "The same in bytes.", number(stats.outstanding_bytes));
+  families.gauge(
+      "topod_outstanding_bytes",
+      "Bytes of client requests waiting for the transaction log or behind other requests.",
+      number(stats.outstanding_bytes));
   families.gauge("topod_in_flight_requests",
-                 "Transactions not applied yet, and requests not given to a leader.",
+                 "Transactions not yet applied, plus requests not yet forwarded to a leader.",
                  number(stats.requests_in_flight));
-  families.gauge("topod_sessions", "Sessions, of the whole ensemble.", number(stats.sessions));
-  families.counter("topod_sessions_established_total",
-                   "Sessions that began or came back on a connection to this server.",
+  families.gauge("topod_sessions", "Open sessions in the whole ensemble.", number(stats.sessions));
+  families.counter("topod_sessions_established_total", "Sessions opened or resumed on this server.",
                    number(stats.requests.sessions_begun));
   families.counter("topod_sessions_lost_total",
-                   "Sessions that ran out of time; counted by who led then.",
+                   "Sessions that expired while this server was the leader.",
                    number(stats.requests.sessions_expired));
-  families.gauge("topod_watches", "Watches of this server's clients.", number(stats.watches));
-  families.counter("topod_watch_events_total", "Watch events sent.",
+  families.gauge("topod_watches", "Watches registered by this server's clients.",
+                 number(stats.watches));
+  families.counter("topod_watch_events_total", "Watch events sent to clients.",
                    number(stats.clients.notifications));
 }
 
 void add_loads(const std::vector<LoadMetrics>& loads, const std::string& by,
                const std::string& label, MetricFamilies& families) {
   families.family("topod_" + by + "_requests_total", MetricType::Counter,
-                  "Requests by " + label + ", estimated from one in sixteen.");
+                  "Client requests by " + label + ", estimated by sampling one in sixteen.");
   for (const LoadMetrics& load : loads) families.add(number(load.requests), {{label, load.name}});
   families.family("topod_" + by + "_received_bytes_total", MetricType::Counter,
-                  "Bytes of requests by " + label + ".");
+                  "Bytes of client requests by " + label + ".");
   for (const LoadMetrics& load : loads) families.add(number(load.bytes), {{label, load.name}});
 }
 
 void add_lock_counts(const std::vector<LockMetrics>& locks, MetricFamilies& families) {
   families.family("topod_lock_wait_seconds", MetricType::Histogram,
-                  "How long those waited who got a lock; counted by the leader, as all of locks.");
+                  "Time that clients waited before they acquired a lock. Reported by the leader.");
   for (const LockMetrics& lock : locks) families.add(lock.wait_us, kSeconds, {{"path", lock.path}});
   families.family("topod_lock_hold_seconds", MetricType::Histogram,
-                  "How long locks were held that are held no more.");
+                  "Time that locks were held, observed on release. Reported by the leader.");
   for (const LockMetrics& lock : locks) families.add(lock.hold_us, kSeconds, {{"path", lock.path}});
   families.family("topod_lock_ends_total", MetricType::Counter,
-                  "How contending ended: released, lost with the session, or given_up waiting.");
+                  "Finished lock attempts by outcome: released, lost with the session, or given_up "
+                  "while waiting. Reported by the leader.");
   for (const LockMetrics& lock : locks) {
     families.add(number(lock.released), {{"path", lock.path}, {"end", "released"}});
     families.add(number(lock.lost), {{"path", lock.path}, {"end", "lost"}});
@@ -152,13 +162,16 @@ void add_locks_now(const std::vector<LockMetrics>& locks, MetricFamilies& famili
     families.family(std::move(name), MetricType::Gauge, help);
     for (const LockMetrics& lock : locks) families.add(value(lock), {{"path", lock.path}});
   };
-  gauges("topod_lock_holders", "Who hold a lock or lead an election now.",
+  gauges("topod_lock_holders", "Current lock holders and election leaders. Reported by the leader.",
          [](const LockMetrics& lock) { return number(lock.holders); });
-  gauges("topod_lock_waiters", "Who wait for one now.",
+  gauges("topod_lock_waiters",
+         "Clients currently waiting for a lock or an election. Reported by the leader.",
          [](const LockMetrics& lock) { return number(lock.waiters); });
-  gauges("topod_lock_longest_wait_seconds", "How long the one has waited that waits longest now.",
+  gauges("topod_lock_longest_wait_seconds",
+         "Longest current wait for a lock. Reported by the leader.",
          [](const LockMetrics& lock) { return static_cast<double>(lock.longest_wait_us) * 1e-6; });
-  gauges("topod_lock_longest_hold_seconds", "How long the lock has been held that is held longest.",
+  gauges("topod_lock_longest_hold_seconds",
+         "Longest time that a currently held lock has been held. Reported by the leader.",
          [](const LockMetrics& lock) { return static_cast<double>(lock.longest_hold_us) * 1e-6; });
 }
 
@@ -166,27 +179,31 @@ void add_locks_now(const std::vector<LockMetrics>& locks, MetricFamilies& famili
 
 void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
   const Stats& stats = view.stats;
-  families.gauge("topod_uptime_seconds", "Since this server started.",
+  families.gauge("topod_uptime_seconds", "Time since this server started.",
                  static_cast<double>(stats.uptime_ms) * 1e-3);
   add_operations(stats.requests, families);
   add_refusals(view, families);
   add_clients(stats, families);
-  families.gauge("topod_znodes", "Znodes in the tree.", number(stats.znodes));
-  families.gauge("topod_ephemeral_znodes", "Of them, ephemerals.", number(stats.ephemerals));
-  families.gauge("topod_data_bytes", "Names and data in the tree.", number(stats.data_bytes));
-  families.gauge("topod_zxid", "The last transaction applied.",
+  families.gauge("topod_znodes", "Number of znodes in the tree.", number(stats.znodes));
+  families.gauge("topod_ephemeral_znodes", "Number of ephemeral znodes in the tree.",
+                 number(stats.ephemerals));
+  families.gauge("topod_data_bytes", "Total size of znode names and data.",
+                 number(stats.data_bytes));
+  families.gauge("topod_zxid", "Zxid of the last transaction that this server applied.",
                  static_cast<double>(stats.applied.value()));
   add_loads(view.by_address, "client", "address", families);
-  families.family("topod_client_connections", MetricType::Gauge, "Open connections by address.");
+  families.family("topod_client_connections", MetricType::Gauge,
+                  "Open client connections, by address.");
   for (const LoadMetrics& load : view.by_address) {
     families.add(number(load.connections), {{"address", load.name}});
   }
   add_loads(view.by_path, "path", "path", families);
   add_lock_counts(view.locks, families);
   add_locks_now(view.locks, families);
-  families.counter("topod_lock_contenders_not_followed_total",
-                   "Contenders that were too many to be followed.",
-                   number(view.locks_not_followed));
+  families.counter(
+      "topod_lock_contenders_not_followed_total",
+      "Lock contenders left out of the lock metrics because there were too many to track.",
+      number(view.locks_not_followed));
 }
 
 std::vector<prometheus::MetricFamily> Metrics::Collect() const {
@@ -194,17 +211,20 @@ std::vector<prometheus::MetricFamily> Metrics::Collect() const {
   const std::optional<MetricsView> view = ask_();
   const std::chrono::duration<double> waited = std::chrono::steady_clock::now() - began;
   MetricFamilies families;
-  families.family("topod_build_info", MetricType::Gauge, "Always 1.");
+  families.family("topod_build_info", MetricType::Gauge,
+                  "Build information of this topod binary, in the labels. The value is always 1.");
   families.add(1, {{"version", std::string(config::topod_version())}, {"compiler", kCompiler}});
-  families.gauge("topod_loop_answered", "Whether the event loop answered this scrape in time.",
-                 view ? 1 : 0);
-  families.gauge("topod_loop_answer_seconds", "How long it took to.", waited.count());
+  families.gauge("topod_loop_answered",
+                 "1 if the event loop answered this scrape in time, otherwise 0.", view ? 1 : 0);
+  families.gauge("topod_loop_answer_seconds", "Time that this scrape waited for the event loop.",
+                 waited.count());
   const ProcessStats process = read_process();
   add_process_metrics(process, families);
   if (!view) return families.take();
   add_server_metrics(*view, families);
   add_tls_metrics(view->stats, families);
   add_etcd_metrics(view->stats, families);
+  add_memory_metrics(view->stats, families);
   add_ensemble_metrics(view->stats, families);
   add_storage_metrics(view->stats, view->tree, families);
   add_zookeeper_metrics(*view, process.open_files, families);

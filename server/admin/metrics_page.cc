@@ -38,7 +38,7 @@ http::Answer MetricsPage::answer(const http::Request& request) {
   // As ever, with whatever follows it.
   const std::string_view path = request.path;
   if (path != kPath && !(path.starts_with(kPath) && path[kPath.size()] == '/')) {
-    return {.status = 404, .body = "served is /metrics\n"};
+    return {.status = 404, .body = "not found: try /metrics\n"};
   }
   const auto began = std::chrono::steady_clock::now();
   std::vector<prometheus::MetricFamily> families = scrapes_.Collect();

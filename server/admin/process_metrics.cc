@@ -90,16 +90,20 @@ ProcessStats read_process() {
 }
 
 void add_process_metrics(const ProcessStats& process, MetricFamilies& families) {
-  families.counter("process_cpu_seconds_total", "User and system time.", process.cpu_seconds);
-  families.gauge("process_resident_memory_bytes", "Memory in use.", process.resident_bytes);
-  families.gauge("process_virtual_memory_bytes", "Address space; the store's map is most of it.",
+  families.counter("process_cpu_seconds_total", "User and system CPU time used by the process.",
+                   process.cpu_seconds);
+  families.gauge("process_resident_memory_bytes", "Resident memory of the process.",
+                 process.resident_bytes);
+  families.gauge("process_virtual_memory_bytes",
+                 "Virtual memory of the process, most of which is the database's memory map.",
                  process.virtual_bytes);
-  families.gauge("process_start_time_seconds", "When it started, since 1970.",
+  families.gauge("process_start_time_seconds",
+                 "Start time of the process, in seconds since the Unix epoch.",
                  process.start_seconds);
   families.gauge("process_threads", "Threads.", static_cast<double>(process.threads));
-  families.gauge("process_open_fds", "Open files and sockets.",
+  families.gauge("process_open_fds", "Open file descriptors of the process, including sockets.",
                  static_cast<double>(process.open_files));
-  families.gauge("process_max_fds", "How many there may be.",
+  families.gauge("process_max_fds", "Maximum number of file descriptors that the process may open.",
                  static_cast<double>(process.open_files_max));
 }
 

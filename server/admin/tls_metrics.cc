@@ -17,9 +17,11 @@ void add_revocation_lists(const Stats& stats, MetricFamilies& families) {
   };
   const int64_t now_s = stats.now.wall_ms / 1'000;
   add("topod_tls_revocation_list_expiry_seconds",
-      "Until a revocation list ends and all certificates of its CA are refused.",
+      "Time until a port's revocation list expires, after which all certificates from its CA are "
+      "refused.",
       [&](const tls::Expiry& expiry) { return expiry.list_s - now_s; });
-  add("topod_tls_revocation_list_lifetime_seconds", "From the making of that list to its end.",
+  add("topod_tls_revocation_list_lifetime_seconds",
+      "Validity period of the revocation list that expires first on a port.",
       [](const tls::Expiry& expiry) { return expiry.list_lifetime_s; });
 }
 
@@ -29,26 +31,28 @@ void add_tls_metrics(const Stats& stats, MetricFamilies& families) {
   if (stats.certificates.empty()) return;
   const int64_t now_s = stats.now.wall_ms / 1'000;
   families.family("topod_tls_certificate_expiry_seconds", MetricType::Gauge,
-                  "Until the first certificate ends that a port shows; below 0: it has ended.");
+                  "Time until the first certificate that a port presents expires; negative once it "
+                  "has expired.");
   for (const CertificateStats& one : stats.certificates) {
     families.add(static_cast<double>(one.expiry.certificate_s - now_s), {{"port", one.port}});
   }
   add_revocation_lists(stats, families);
   families.family("topod_tls_files_unusable", MetricType::Gauge,
-                  "1: a port's files have changed and cannot be used; its old keys stay in use.");
+                  "1 if a port's TLS files changed but cannot be loaded, so the old keys stay in "
+                  "use, otherwise 0.");
   for (const CertificateStats& one : stats.certificates) {
     families.add(one.is_outdated ? 1 : 0, {{"port", one.port}});
   }
-  families.counter("topod_tls_handshakes_total", "TLS handshakes of clients that succeeded.",
+  families.counter("topod_tls_handshakes_total", "Successful TLS handshakes with clients.",
                    number(stats.port.handshakes));
   families.family("topod_tls_handshake_failures_total", MetricType::Counter,
-                  "Those that did not, by reason.");
+                  "Failed TLS handshakes with clients, by reason.");
   for (size_t i = 0; i < loop::kHandshakeFailures.size(); ++i) {
     families.add(number(stats.port.failed_handshakes[i]),
                  {{"reason", std::string(loop::kHandshakeFailures[i])}});
   }
   families.counter("topod_plain_connections_total",
-                   "Connections of clients without TLS to a port that takes both.",
+                   "Plain-text client connections accepted on a port that also accepts TLS.",
                    number(stats.port.plain_on_shared_port));
 }
 

@@ -51,12 +51,14 @@ void CertificateExpiry::warn_of_certificate(std::string_view port, int64_t end_s
   if (mark == std::end(kWarnDays) || *mark >= warned_days) return;
   warned_days = *mark;
   if (left_s <= 0) {
-    system::log(system::Event::kCertificateExpires, system::LogLevel::kError, "tls",
-                "a certificate has ended: nobody who checks it connects any more",
-                {{"port", port}, {"ended", date_of(end_s)}});
+    system::log(
+        system::Event::kCertificateExpires, system::LogLevel::kError, "tls",
+        "a certificate has expired, so clients and peers that verify it cannot connect: replace it",
+        {{"port", port}, {"ended", date_of(end_s)}});
   } else {
     system::log(system::Event::kCertificateExpires, system::LogLevel::kWarn, "tls",
-                "a certificate ends soon", {{"port", port}, {"ends", date_of(end_s)}});
+                "a certificate expires soon: replace it",
+                {{"port", port}, {"ends", date_of(end_s)}});
   }
 }
 
@@ -70,12 +72,13 @@ void CertificateExpiry::warn_of_list(std::string_view port, const tls::Expiry& e
   if (std::exchange(warned, age) == age) return;
   if (age == ListAge::kEnded) {
     system::log(system::Event::kCertificateExpires, system::LogLevel::kError, "tls",
-                "a revocation list has ended: all certificates of its CA are refused",
+                "a revocation list has expired: all certificates from its CA are refused until it "
+                "is replaced",
                 {{"port", port}, {"ended", date_of(expiry.list_s)}});
   } else if (age == ListAge::kOld) {
     system::log(system::Event::kCertificateExpires, system::LogLevel::kWarn, "tls",
-                "a revocation list ends soon: from then on all certificates of its CA are "
-                "refused",
+                "a revocation list expires soon: replace it, or all certificates from its CA will "
+                "be refused",
                 {{"port", port}, {"ends", date_of(expiry.list_s)}});
   }
 }

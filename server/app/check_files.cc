@@ -29,7 +29,7 @@ Result<> check_audit_file(const config::Config& config) {
   const std::filesystem::path folder = std::filesystem::path(config.audit_file).parent_path();
   std::error_code error;
   if (folder.empty() || std::filesystem::is_directory(folder, error)) return {};
-  return failure("auditFile: " + folder.string() + " is no folder");
+  return failure("auditFile: " + folder.string() + " is not a directory");
 }
 
 }  // namespace

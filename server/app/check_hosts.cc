@@ -38,7 +38,7 @@ Result<> check_hosts(const config::Config& config) {
     for (const HostPort& place : quorum_addresses(member)) {
       const auto found = net::address_of(place.host);
       if (found) continue;
-      system::log_warn("config", "this machine does not know where another member is",
+      system::log_warn("config", "cannot resolve the address of another member",
                        {{"server", member.id.value()}, {"why", found.error().what}});
     }
   }

@@ -24,7 +24,7 @@ void ClientAccess::tick(int64_t now_s) {
   warning_due_s_ = now_s + kDayS;
   for (const auto& [name, client] : list_.clients) {
     if (!client.ends_soon(now_s)) continue;
-    system::log_warn("tls", "a client's certificate ends soon: topoctl client makes a new one",
+    system::log_warn("tls", "a client certificate expires soon: renew it with topoctl client",
                      {{"client", name}, {"days", (client.until_s - now_s) / kDayS}});
   }
 }

@@ -9,6 +9,9 @@ namespace topod::server {
 
 namespace {
 
+// A shorter outage is logged only when it is over.
+constexpr int64_t kLongOutageMs = 1'000;
+
 std::pair<system::Event, const char*> told_as(zab::Role role) {
   switch (role) {
     case zab::Role::kLeading: return {system::Event::kLeading, "leading"};
@@ -19,6 +22,48 @@ std::pair<system::Event, const char*> told_as(zab::Role role) {
 }
 
 }  // namespace
+
+// Runs before `log_role`, so that `last_leader_` is still the leader that these lines are about.
+void EnsembleLog::log_failover(int64_t now_ms) {
+  const zab::Zab& zab = replica_.zab();
+  const zab::ElectionStats& stats = zab.elections();
+  const int64_t leader = last_leader_ ? int64_t{last_leader_->value()} : -1;
+  if (std::exchange(logged_suspicions_, stats.suspicions) != stats.suspicions) {
+    const int64_t silent_from_ms = zab.outage_since_ms().value_or(stats.outages.last_began_ms);
+    system::log(system::Event::kLeaderSuspected, system::LogLevel::kInfo, "ensemble",
+                "the leader is silent: it is replaced if a quorum agrees",
+                {{"leader", leader}, {"sinceMs", now_ms - silent_from_ms}}, {{"member", leader}});
+  }
+  if (std::exchange(logged_evictions_, stats.evictions) != stats.evictions) {
+    system::log_info("ensemble",
+                     logged_role_ == zab::Role::kLeading
+                         ? "stepping down as leader: no quorum has responded"
+                         : "the silent leader was evicted",
+                     {{"leader", leader}, {"why", zab.last_change()}});
+  }
+  if (std::exchange(logged_transfers_, stats.transfers) != stats.transfers) {
+    system::log_info("ensemble", "the leadership was transferred", {{"why", zab.last_change()}});
+  }
+}
+
+// An outage is noticed some time after its start. `sinceMs` leads back to that start.
+void EnsembleLog::log_outage(int64_t now_ms) {
+  const zab::Zab& zab = replica_.zab();
+  const zab::OutageStats& past = zab.elections().outages;
+  if (std::exchange(logged_outages_, past.count) != past.count) {
+    system::log(system::Event::kOutageEnded, system::LogLevel::kInfo, "ensemble",
+                "writes can be committed again",
+                {{"ms", past.last_ms},
+                 {"sinceMs", now_ms - past.last_began_ms},
+                 {"epoch", zab.promises().current_epoch.value()}});
+  }
+  const std::optional<int64_t> since_ms = zab.outage_since_ms();
+  if (!since_ms || since_ms == logged_outage_since_ms_ || now_ms - *since_ms < kLongOutageMs)
+    return;
+  logged_outage_since_ms_ = since_ms;
+  system::log(system::Event::kOutageBegan, system::LogLevel::kInfo, "ensemble",
+              "no writes can be committed through this server", {{"sinceMs", now_ms - *since_ms}});
+}
 
 void EnsembleLog::log_role() {
   if (replica_.zab().membership().is_alone() && !has_told_role_) return;
@@ -58,7 +103,7 @@ void EnsembleLog::log_members() {
     ids += (ids.empty() ? "" : ",") + std::to_string(member.id.value());
   }
   system::log(system::Event::kMembersChanged, system::LogLevel::kInfo, "ensemble",
-              "the members have changed", {{"members", ids}});
+              "the membership has changed", {{"members", ids}});
 }
 
 // Needs an operator: replicas differ only after a member's disk was reverted to an earlier state,
@@ -70,9 +115,9 @@ void EnsembleLog::log_mismatch() {
   const bool drops_commits =
       std::exchange(logged_drops_, mismatches.dropped_commits) != mismatches.dropped_commits;
   system::log(system::Event::kDiverged, system::LogLevel::kError, "ensemble",
-              drops_commits ? "servers are not in the same state: acknowledged writes were lost. "
-                              "This server keeps them in a damaged-N folder of its data directory"
-                            : "servers are not in the same state",
+              drops_commits ? "servers have diverged: acknowledged writes were lost. This server "
+                              "keeps them in a damaged-N directory in its data directory"
+                            : "servers have diverged: run topoctl doctor",
               {{"what", mismatches.last}, {"mismatches", mismatches.count}},
               {{"droppedCommits", drops_commits ? 1 : 0}});
 }
@@ -82,7 +127,8 @@ void EnsembleLog::log_feature_level() {
   const uint32_t level = replica_.state().feature_level;
   if (level == logged_level_) return;
   logged_level_ = level;
-  system::log_info("ensemble", "feature level raised: older versions of topod refuse these data",
+  system::log_info("ensemble",
+                   "feature level raised: older versions of topod can no longer open this data",
                    {{"level", level}});
 }
 

@@ -52,15 +52,16 @@ std::string JoinService::answer(const Call& call) const {
   const config::Secret key = join::token_of(request->token_id, response.secret).key;
   if (response.secret.empty() || !join::is_proved(call.request, key, call.session)) return {};
   if (request->is_rekey) {
-    system::log_info("join", "handed over the new secrets", {{"to", call.address}});
+    system::log_info("join", "sent the new secrets to a member", {{"to", call.address}});
     return encode(response, key, call.session);
   }
   response = accept_join(*request, call);
   if (response.verdict == JoinResponse::Verdict::kAccepted) {
-    system::log_info("join", "let in a newcomer",
+    system::log_info("join", "accepted a join request",
                      {{"from", call.address}, {"server", response.server}});
   } else {
-    system::log_warn("join", "refused a newcomer", {{"from", call.address}, {"why", response.why}});
+    system::log_warn("join", "refused a join request",
+                     {{"from", call.address}, {"why", response.why}});
   }
   return encode(response, key, call.session);
 }
@@ -81,12 +82,12 @@ JoinResponse JoinService::accept_join(const join::JoinRequest& request, const Ca
   const config::TlsOptions& tls = config_.client_tls;
   if (!tls.keys.path.empty() && !request.has_key_store) {
     return {JoinResponse::Verdict::kAskOtherwise,
-            "your own CA signs here: name this machine's certificate with --key-store"};
+            "this ensemble uses your own CA: give this machine's certificate with --key-store"};
   }
   std::string trouble;
   const auto content = [&](const std::string& path) {
     auto bytes = path.empty() ? std::string() : config::read_small_file(path);
-    if (!bytes) trouble = "it cannot read " + path + ": " + bytes.error();
+    if (!bytes) trouble = "the member cannot read " + path + ": " + bytes.error();
     return std::move(bytes).value_or("");
   };
   std::string authority = content(tls.authority_file);
@@ -129,7 +130,7 @@ JoinResponse JoinService::use_invitation(const join::JoinRequest& request,
   if (used.error() == ErrorCode::kConnectionLoss)
     return {JoinResponse::Verdict::kNoQuorum, "no quorum"};
   return {JoinResponse::Verdict::kFailed,
-          "it cannot note that the token is used: topoctl doctor, on a member, tells why"};
+          "the member cannot record that the token was used: run topoctl doctor on a member"};
 }
 
 }  // namespace topod::server

@@ -60,11 +60,11 @@ void KeyReloader::run() {
 // A look that finds the files unchanged changes nothing, not even that they cannot be used.
 void KeyReloader::looked(Port& port, const Look& look) {
   if (!look.error.empty()) {
-    system::log_error("tls", "new keys cannot be used, the old ones stay in use",
+    system::log_error("tls", "cannot load the new TLS keys; the old ones stay in use",
                       {{"port", port.name}, {"why", look.error}});
     ends_.set_outdated(port.name, true);
   } else if (look.is_renewed) {
-    system::log(system::Event::kKeysRenewed, system::LogLevel::kInfo, "tls", "new keys are in use",
+    system::log(system::Event::kKeysRenewed, system::LogLevel::kInfo, "tls", "loaded new TLS keys",
                 {{"port", port.name}});
     ends_.set_outdated(port.name, false);
     port.renewed();

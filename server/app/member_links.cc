@@ -100,7 +100,8 @@ void MemberLinks::connect(Parts parts) {
           .received =
               [this](LinkId link, replica::ReceivedSnapshot snapshot) {
                 parts_->loop.snapshot_received(link, std::move(snapshot));
-              }});
+              },
+          .memory = [this] { return parts_->administration.stats().memory; }});
   parts.loop.set_peers(*mesh_, *snapshots_);
   parts.administration.set_peers(*mesh_);
 }
@@ -130,10 +131,10 @@ void MemberLinks::open_late(const replica::Replica& replica) {
                                      [](const auto& each) { return is_loopback(each.host); });
   std::string trouble;
   if (self == nullptr) {
-    trouble = "this server is no member, and its configuration has no line server." +
-              std::to_string(config_.server_id.value()) + " that says where it is";
+    trouble = "this server is not a member, and its configuration has no entry server." +
+              std::to_string(config_.server_id.value()) + " with its address";
   } else if (!config::has_peer_auth_policy(config_) && !is_local) {
-    trouble = "a peerSecretFile is needed to tell them from strangers";
+    trouble = "a peerSecretFile is required to authenticate them";
   } else if (!is_looked_up) {
     // A name server that does not answer must not hold up the clients.
     places_ = std::async(std::launch::async, places_of, listen_addresses(config_, *self));
@@ -151,7 +152,7 @@ void MemberLinks::open_late(const replica::Replica& replica) {
     // Most single servers stay alone.
     const auto level =
         agreed.members.size() > 1 ? system::LogLevel::kWarn : system::LogLevel::kInfo;
-    system::log(level, kPart, "there are no links with other servers", {{"why", trouble}});
+    system::log(level, kPart, "cannot connect to other servers", {{"why", trouble}});
   }
   told_trouble_ = std::move(trouble);
 }
@@ -208,12 +209,11 @@ void MemberLinks::tell_role(const state::Configuration& agreed) {
   const bool was_member = !told_role_.empty() && told_role_ != "guest";
   told_role_ = role;
   system::log_info("ensemble",
-                   !is_guest ? "this server is a member"
-                   : was_member
-                       ? "this server was removed from its ensemble: it goes on serving as "
-                         "a guest, and can be stopped"
-                       : "this server is no member: the ensemble serves it as a guest until "
-                         "topoctl member add makes it one",
+                   !is_guest    ? "this server is a member"
+                   : was_member ? "this server was removed from its ensemble: it keeps serving as "
+                                  "a non-member replica, and can be stopped"
+                                : "this server is not a member: it runs as a non-member replica "
+                                  "until you add it with topoctl member add",
                    {{"role", role}, {"members", ids_of(agreed.members)}});
 }
 
@@ -223,37 +223,36 @@ void MemberLinks::tell_about_file(const state::Configuration& agreed) {
   if (std::exchange(told_differing_, differing) != differing && !differing.empty() &&
       !config_.members.empty()) {
     system::log_info("ensemble",
-                     "the configuration file names other members than the ensemble has agreed on, "
-                     "which is what counts",
+                     "the configuration file lists other members than the stored membership, which "
+                     "takes precedence",
                      {{"file", ids_of(config_.members)},
                       {"members", ids_of(agreed.members)},
                       {"differsIn", differing}});
   }
   if (!admin::would_begin_empty(config_, agreed.members)) return;
   warn_once(
-      "with this configuration file the server would begin an empty tree if it lost its disk: "
-      "write "
-      "beginsEmpty=false into it");
+      "with this configuration the server would start with an empty tree if it lost its disk: set "
+      "beginsEmpty=false");
 }
 
 void MemberLinks::tell_about_data(const zab::Zab& zab) {
   const zab::Bootstrap& bootstrap = zab.bootstrap();
   if (bootstrap.is_given_up()) {
     warn_once(
-        "this server serves no more: topoctl member recover has let another ensemble go on in the "
-        "place of its own. It can join that one with an empty data directory");
+        "this server has stopped serving: its ensemble was replaced through topoctl member "
+        "recover. It can join the new one with an empty data directory");
   } else if (bootstrap.is_missed()) {
     warn_once(
-        "a member of an ensemble knows this server, whose data directory is empty: it waits for "
-        "the voters of that ensemble, and begins no tree of its own");
+        "the data directory is empty, but an existing ensemble knows this server: waiting for its "
+        "voters instead of bootstrapping a new tree");
   } else if (bootstrap.awaits_answers()) {
     warn_once(
-        "this server has data from when it was alone: it serves when all other voters of its "
-        "configuration file have answered, none with data of its own");
+        "this server has data from when it was standalone: it serves once all other configured "
+        "voters confirm that they have no data");
   } else if (!members_may_change_ && zab.membership().differs()) {
     warn_once(
-        "the configuration file names other voters, weights or groups than the data, which is what "
-        "counts. Members change from featureLevelMax=2 on");
+        "the configuration file lists other voters, weights or groups than the stored membership, "
+        "which takes precedence. Membership changes need featureLevelMax=2 or higher");
   }
 }
 

@@ -123,10 +123,11 @@ void AuditLog::write_file(const std::string& lines, size_t count) {
   }
   if (!opened) missing_ += count;
   if (!opened && !is_broken_) {
-    system::log_error("audit", "changes are not written down until this is mended",
+    system::log_error("audit",
+                      "cannot write the audit log: changes are not audited until this is fixed",
                       {{"why", opened.error().text()}});
   } else if (opened && is_broken_) {
-    system::log_info("audit", "changes are written down again");
+    system::log_info("audit", "the audit log is being written again");
   }
   is_broken_ = !opened;
 }
@@ -135,7 +136,7 @@ void AuditLog::tell_missing() {
   if (is_broken_) return;  // that has been told, and the number grows
   const uint64_t missing = missing_.exchange(0);
   if (missing == 0) return;
-  system::log_warn("audit", "some changes are not written down", {{"missing", missing}});
+  system::log_warn("audit", "some changes are missing from the audit log", {{"missing", missing}});
 }
 
 }  // namespace topod::audit

@@ -23,7 +23,7 @@ void settle(std::string_view key, const std::optional<HostPort>& listed, int32_t
   if (!listed) return;
   if (port > 0 && port != listed->port) {
     faults.push_back({std::string(key), "expected " + std::to_string(listed->port) +
-                                            ", the port of this server's own server line"});
+                                            ", the port in this server's own server.N entry"});
   }
   port = listed->port;
   if (address.empty()) address = listed->host;
@@ -62,8 +62,8 @@ std::vector<Fault> settle_client_ports(Config& config, const Overrides& override
   const bool has_secure_port = config.secure_client_port >= 0;
   if (config.client_port < 0 && !has_secure_port) {
     faults.push_back({"clientPort",
-                      "expected: the port that clients connect to (or --client-port), or "
-                      "secureClientPort for clients with TLS alone",
+                      "is required: the port that clients connect to (or --client-port), or "
+                      "secureClientPort for TLS only",
                       true});
   }
   const bool has_tls = has_secure_port || config.client_port_takes_tls;
@@ -74,12 +74,12 @@ std::vector<Fault> settle_client_ports(Config& config, const Overrides& override
     config.secure_client_port = -1;
     config.client_port_takes_tls = false;
     faults.push_back({key,
-                      "is ignored, and clients are served without TLS alone: ssl.keyStore.location "
-                      "is missing, the file with this server's key and certificate",
+                      "is ignored, so clients are served only without TLS: ssl.keyStore.location, "
+                      "the file with this server's key and certificate, is missing",
                       false, true});
   } else {
     faults.push_back({"ssl.keyStore.location",
-                      std::string("expected, for ") + key +
+                      std::string("is required by ") + key +
                           ": the file with this server's key and certificate, in PEM or PKCS12",
                       true});
   }
@@ -108,8 +108,8 @@ std::vector<Fault> find_shared_ports(const Config& config) {
       // A start goes on without the HTTP status.
       const bool is_doubt = port.key == kStatusPortKey;
       faults.push_back({std::string(port.key),
-                        "expected another port than " + std::to_string(port.number) +
-                            ", which is that of " + std::string(other->key),
+                        "expected a port other than " + std::to_string(port.number) +
+                            ", which is used by " + std::string(other->key),
                         false, is_doubt});
     }
   }

@@ -8,21 +8,22 @@ namespace topod::config {
 namespace {
 
 constexpr const char* kDescription =
-    "topod: a topology server. ZooKeeper clients connect to it; it keeps their znodes durably.";
+    "topod: a replicated coordination service that speaks the ZooKeeper protocol and the etcd v3 "
+    "API.";
 
 constexpr const char* kExamples =
     "Examples:\n"
     "  topod --data-dir /var/lib/topod --client-port 2181\n"
-    "      one node without a configuration file\n"
+    "      run a standalone server without a configuration file\n"
     "  topod --config /etc/topod/topod.cfg\n"
-    "      with one; ZooKeeper's zoo.cfg is understood as it is\n"
+    "      run with a configuration file; ZooKeeper's zoo.cfg works unchanged\n"
     "  topod --config zoo.cfg --check --strict\n"
-    "      say what is wrong with a configuration, start nothing\n"
+    "      validate a configuration without starting the server\n"
     "  topod --verify --data-dir /var/lib/topod\n"
-    "      examine the data of a stopped server\n"
-    "\n"
-    "SIGTERM stops the server in good order. Exit codes: 0 all well, 1 failure, 2 wrong command\n"
-    "line or configuration, 3 damaged data. The log goes to standard error.";
+    "      check the data of a stopped server for corruption\n\n"
+    "SIGTERM shuts the server down gracefully. Exit codes: 0 success, 1 failure, 2 invalid "
+    "command\n"
+    "line or configuration, 3 corrupt data. The log goes to standard error.";
 
 struct Flags {
   bool check = false;
@@ -34,26 +35,28 @@ struct Flags {
 void declare(CLI::App& app, CommandLine& line, Flags& flags) {
   app.add_option("-c,--config", line.config_file, "Configuration file (zoo.cfg format)")
       ->type_name("FILE");
-  app.add_option("-d,--data-dir", line.overrides.data_dir,
-                 "Directory of the data; wins over dataDir")
+  app.add_option("-d,--data-dir", line.overrides.data_dir, "Data directory; overrides dataDir")
       ->type_name("DIR");
   app.add_option("-p,--client-port", line.overrides.client_port,
-                 "Port for clients, 0: any free one; wins over clientPort")
+                 "Port for clients, or 0 for any free port; overrides clientPort")
       ->check(CLI::Range(0, 65535))
       ->type_name("PORT");
   app.add_option("--client-address", line.overrides.client_address,
-                 "Address to listen on for clients; default: all of the machine")
+                 "Address to listen on for clients (default: all addresses)")
       ->type_name("ADDRESS");
   app.add_option("--port-file", line.port_file,
-                 "File to write the client port into, once clients are served")
+                 "Write the client port to this file once clients are served")
       ->type_name("FILE");
-  app.add_option("--log-level", flags.log_level, "trace, debug, info, warn or error")
+  app.add_option("--log-level", flags.log_level,
+                 "trace, debug, info, warn or error (default: info)")
       ->type_name("LEVEL");
-  app.add_flag("--strict", line.options.strict, "Treat unknown keys and doubtful paths as errors");
-  app.add_flag("--check", flags.check, "Check command line and configuration, then exit");
-  app.add_flag("--verify", flags.verify, "Examine the data of a stopped server, then exit");
+  app.add_flag("--strict", line.options.strict,
+               "Treat unknown settings and suspicious paths as errors");
+  app.add_flag("--check", flags.check, "Validate the command line and configuration, then exit");
+  app.add_flag("--verify", flags.verify,
+               "Check the data of a stopped server for corruption, then exit");
   app.add_flag("--discard-damaged", line.discard_damaged,
-               "Start without what is damaged; its files are kept aside");
+               "Start without corrupt data, which may lose writes; the files are kept");
   app.add_flag("--version", flags.version, "Print the version");
   app.set_help_flag("-h,--help", "Print this help");
   app.footer(kExamples);
@@ -74,7 +77,7 @@ tl::expected<CommandLine, CommandLineExit> settle(CommandLine line, const Flags&
   }
   if (flags.check && flags.verify) return mistake("--check and --verify exclude each other");
   if (line.discard_damaged && (flags.check || flags.verify)) {
-    return mistake("--discard-damaged is for starting the server");
+    return mistake("--discard-damaged cannot be used with --check or --verify");
   }
   if (flags.check) line.task = CommandLine::Task::kCheck;
   if (flags.verify) line.task = CommandLine::Task::kVerify;

@@ -134,7 +134,7 @@ void Loader::read_properties(std::string_view text, const std::string& file) {
     const auto [place, is_new] = lines_.try_emplace(std::string(name), property.line);
     if (is_new) continue;
     remark(system::LogLevel::kWarn, file, place->second, name,
-           "written again in line " + std::to_string(property.line) + ", which is what counts");
+           "is set again in line " + std::to_string(property.line) + ", which takes precedence");
     place->second = property.line;
   }
   for (const Property& property : *properties) {
@@ -195,7 +195,7 @@ void Loader::ignore(const IgnoredKey& known, const Property& property, const std
 void Loader::take_unknown(const Property& property, const std::string& file) {
   std::string text = "is not a key that topod or ZooKeeper knows";
   if (const auto similar = similar_key(without_prefix(property.key))) {
-    text += "; is " + std::string(*similar) + " meant?";
+    text += "; did you mean " + std::string(*similar) + "?";
   }
   std::string key = shown("", property.key);
   remark(doubtful_level(), file, property.line, key, std::move(text));
@@ -259,9 +259,9 @@ void Loader::settle_members() {
                                     });
   if (voters % 2 == 0) {
     remark(system::LogLevel::kWarn, file_, 0, "",
-           std::to_string(voters) + " voting servers survive the loss of " +
+           std::to_string(voters) + " voters tolerate the loss of " +
                std::to_string((voters - 1) / 2) + ", no more than " + std::to_string(voters - 1) +
-               " would");
+               " would: use an odd number");
   }
 }
 
@@ -274,7 +274,7 @@ void Loader::read_server_id() {
   auto text = is_in_key ? std::to_string(config_.own_id) : read_file_(path).and_then(decoded_text);
   if (const auto known = id_of_data(text, config_.data_dir, read_file_); known && !is_in_key) {
     remark(system::LogLevel::kWarn, path, 0, "",
-           "it gives no id; the data here are of server " + *known);
+           "has no server id; the data directory belongs to server " + *known);
     text = *known;
   }
   if (!text) {
@@ -298,11 +298,11 @@ void Loader::read_server_id() {
   const std::string ids = listed_ids();
   if (add_guest()) {
     remark(system::LogLevel::kInfo, path, 1, "",
-           "server " + std::to_string(*id) + " is in no server line (" + ids +
-               "): unless the ensemble knows it as a member, it starts as a guest");
+           "server " + std::to_string(*id) + " has no server.N entry (" + ids +
+               "): unless the ensemble knows it as a member, it starts as a non-member replica");
   } else {
     remark(system::LogLevel::kError, path, 1, "",
-           "expected the id of a server line (" + ids + "), not " + std::to_string(*id) +
+           "expected the id of a server.N entry (" + ids + "), not " + std::to_string(*id) +
                ": add a line server." + std::to_string(*id) + ", or correct the id");
   }
 }
@@ -362,11 +362,12 @@ void Loader::settle_session_timeouts() {
 
 void Loader::check_relations() {
   if (config_.data_dir.empty()) {
-    fail_on("dataDir", "expected: the directory that holds the data (or --data-dir)");
+    fail_on("dataDir", "is required: the directory that holds the data (or --data-dir)");
   }
   if (!config_.super_digest.empty() && !config_.digest_enabled) {
     remark_on(system::LogLevel::kWarn, "DigestAuthenticationProvider.superDigest",
-              "nobody can become super while DigestAuthenticationProvider.enabled is false");
+              "has no effect: nobody can log in as the superuser while "
+              "DigestAuthenticationProvider.enabled is false");
   }
   if (config_.skip_acl) {
     remark_on(system::LogLevel::kWarn, "skipACL", "every client may read and change everything");
@@ -399,7 +400,7 @@ void Loader::settle_words() {
         std::find(kFourLetterWords.begin(), kFourLetterWords.end(), word) != kFourLetterWords.end();
     if (!is_known) {
       remark_on(system::LogLevel::kWarn, "4lw.commands.whitelist",
-                shown("", word) + " is not a four-letter word");
+                shown("", word) + " is not a four-letter command");
     }
   }
   // As in ZooKeeper, whatever the list says: zkServer.sh asks the one, and clients that look for a
@@ -422,7 +423,7 @@ void check_data_dir(const Config& config, const std::string& file,
   };
   if (status.type() == std::filesystem::file_type::not_found) {
     if (!config.create_data_dir) {
-      fail("expected a directory that exists, for datadir.autocreate is false: " +
+      fail("expected an existing directory, because datadir.autocreate is false: " +
            shown("", config.data_dir));
     }
   } else if (status.type() != std::filesystem::file_type::directory) {

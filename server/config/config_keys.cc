@@ -20,6 +20,17 @@ constexpr int64_t kTickMaxMs = 3'600'000;
 constexpr int64_t kDayMs = int64_t{24} * 3600 * 1000;
 constexpr int64_t kYearMs = 365 * kDayMs;
 constexpr int64_t kGib = int64_t{1} << 30;
+// A smaller cap is most likely meant in another unit.
+constexpr int64_t kMemoryBytesMin = int64_t{32} << 20;
+
+Expected memory_bytes(std::string_view value, Config& config) {
+  const std::optional<int64_t> bytes = parse_whole_number(value);
+  if (!bytes || (*bytes != 0 && *bytes < kMemoryBytesMin)) {
+    return "0 or a number of bytes of at least " + std::to_string(kMemoryBytesMin);
+  }
+  config.max_memory_bytes = *bytes;
+  return std::nullopt;
+}
 
 // The longest frame whose record is sure to fit into the log: the rest is for what an entry adds
 // to a request, above all the caller's identities.
@@ -55,6 +66,7 @@ constexpr AppliedKey kAppliedKeys[] = {
      number<&Config::max_unsent_bytes, int64_t{limits::kUnsentPauseBytes}, 64 * kGib>},
     {"maxUnsentBytesTotal",
      number<&Config::max_unsent_bytes_total, int64_t{limits::kUnsentPauseBytes}, 1'024 * kGib>},
+    {"maxMemoryBytes", memory_bytes},
     {"maxWatchesPerConnection", number<&Config::max_watches_per_connection, 0, kInt32Max>},
     {"nio.sessionlessCnxnTimeout", number<&Config::sessionless_timeout_ms, 1, kDayMs>},
     // ---- who may do what
@@ -134,27 +146,26 @@ constexpr AppliedKey kAppliedKeys[] = {
     {"featureLevelMax", number<&Config::feature_level_max, 1, state::kFeatureLevel>},
 };
 
-constexpr std::string_view kJvm = "means something to a JVM only";
+constexpr std::string_view kJvm = "applies only to a JVM";
 constexpr std::string_view kStorage =
-    "ZooKeeper's snapshots and logs have no counterpart here: one log and a checkpoint of the "
-    "tree are kept, and what is no longer needed is removed at once";
+    "topod does not use ZooKeeper's snapshots and logs: it keeps one transaction log and a "
+    "checkpoint, and purges old data automatically";
 constexpr std::string_view kPeers =
-    "between two servers there is one link, on the first port; it carries everything and is tried "
-    "again for ever";
-constexpr std::string_view kSyncs =
-    "a leader bounds by itself how many members it brings up to date at once";
-constexpr std::string_view kReload = "files with keys and certificates are always read anew";
-constexpr std::string_view kNoSasl = "clients log in as jaasFile or saslPasswordFile says";
+    "two servers share one peer connection, on the first port, which carries all traffic and is "
+    "retried indefinitely";
+constexpr std::string_view kSyncs = "the leader limits concurrent follower syncs automatically";
+constexpr std::string_view kReload = "key and certificate files are always reloaded";
+constexpr std::string_view kNoSasl = "client logins are configured by jaasFile or saslPasswordFile";
 constexpr std::string_view kProviders =
-    "SASL and certificates need no class, and other authentication in Java classes cannot be "
-    "loaded";
+    "SASL and certificate authentication are built in, and Java classes cannot be loaded";
 constexpr std::string_view kWatchTable = "there is one kind of watch table";
 constexpr std::string_view kConnects =
-    "how fast clients connect is not limited; maxCnxns and maxClientCnxns limit how many do";
-constexpr std::string_view kAudit = "auditFile and auditFormat say where and how";
+    "the connection rate is not limited; maxCnxns and maxClientCnxns limit the number of "
+    "connections";
+constexpr std::string_view kAudit = "auditing is configured by auditFile and auditFormat";
 constexpr std::string_view kThrottle =
-    "reading from clients is slowed down by globalOutstandingLimit, maxOutstandingPerConnection "
-    "and maxOutstandingBytes instead";
+    "clients are throttled by globalOutstandingLimit, maxOutstandingPerConnection and "
+    "maxOutstandingBytes instead";
 
 constexpr IgnoredKey kIgnoredKeys[] = {
     // ---- storage of another make
@@ -168,22 +179,24 @@ constexpr IgnoredKey kIgnoredKeys[] = {
     {"commitLogCount", "*", kStorage},
     {"snapshotSizeFactor", "*", kStorage},
     {"serializeLastProcessedZxid.enabled", "*", kStorage},
-    {"flushDelay", "*", "changes that arrive while one flush runs share the next; none waits"},
-    {"maxBatchSize", "*", "changes that arrive while one flush runs share the next; none waits"},
+    {"flushDelay", "*",
+     "writes that arrive during one fsync share the next, without an added delay"},
+    {"maxBatchSize", "*",
+     "writes that arrive during one fsync share the next, without an added delay"},
     {"maxWriteQueuePollTime", "*", kStorage},
     {"db.autocreate", "true", "an empty data directory is always accepted"},
-    {"forceSync", "yes", "every change is on the disk before it is acknowledged, always"},
+    {"forceSync", "yes", "every write is always fsynced before it is acknowledged"},
     // ---- always so
     {"digest.enabled", "true", "the digest of the state is always kept"},
     {"closeSessionTxn.enabled", "true", "closing a session is always one transaction"},
     {"emulate353TTLNodes", "false", "TTL nodes are always those of ZooKeeper 3.5.4 and later"},
     {"enableEagerACLCheck", "*", "every request is checked once, in the order of the log"},
-    {"maxResponseCacheSize", "*", "replies are made afresh; there is no cache"},
-    {"maxGetChildrenResponseCacheSize", "*", "replies are made afresh; there is no cache"},
+    {"maxResponseCacheSize", "*", "there is no response cache"},
+    {"maxGetChildrenResponseCacheSize", "*", "there is no response cache"},
     {"watchManagerName", "*", kWatchTable},
     {"watchManaggerName", "*", kWatchTable},  // as ZooKeeper's guide spells it
-    {"watcherClean*", "*", "watches leave with their connection at once"},
-    {"maxInProcessingDeadWatchers", "*", "watches leave with their connection at once"},
+    {"watcherClean*", "*", "watches are removed as soon as their connection closes"},
+    {"maxInProcessingDeadWatchers", "*", "watches are removed as soon as their connection closes"},
     {"bitHashCacheSize", "*", kWatchTable},
     {"request_throttle*", "*", kThrottle},
     {"requestThrottle*", "*", kThrottle},
@@ -203,13 +216,13 @@ constexpr IgnoredKey kIgnoredKeys[] = {
     {"audit.*", "*", kAudit},
     // ---- not served
     {"admin.commandURL", "/commands", "the commands are at /commands"},
-    {"admin.*", "*", "the HTTP status shows and changes nothing; it needs no such setting"},
+    {"admin.*", "*", "the HTTP status port is read-only and needs no such setting"},
     {"metricsProvider.exportJvmInfo", "*", kJvm},
-    {"metricsProvider.*", "*", "the metrics are served in Prometheus' text format alone"},
+    {"metricsProvider.*", "*", "metrics are served only in the Prometheus text format"},
     {"letAnySaslUserDoX", "", kNoSasl},
-    {"quorum.auth.*", "false", "members believe each other by peerSecretFile"},
+    {"quorum.auth.*", "false", "members authenticate each other with peerSecretFile"},
     {"security.auth_to_local", "default",
-     "a principal of the default realm is called as it is, and others are refused", true},
+     "principals of the default realm keep their names, and others are refused", true},
     {"kerberos.*", "*", "every key of the keytab is accepted"},
     {"jaasLoginRenew", "*", "a keytab needs no renewal"},
     {"SASLAuthenticationProvider.*", "", kNoSasl},
@@ -218,21 +231,22 @@ constexpr IgnoredKey kIgnoredKeys[] = {
     {"authProvider.*", "", kProviders},
     {"sasl.serverconfig", "server", kNoSasl},
     {"java.security.auth.login.config", "", kNoSasl},
-    {"IPAuthenticationProvider.usexforwardedfor", "false", "the HTTP status asks nobody who he is"},
-    {"ensembleAuthName", "", "the scheme ensemble is not served"},
+    {"IPAuthenticationProvider.usexforwardedfor", "false",
+     "the HTTP status port does not authenticate by IP address"},
+    {"ensembleAuthName", "", "the auth scheme ensemble is not supported"},
     // ---- encrypted connections
     {"client.certReload", "true", kReload},
     {"sslQuorumReloadCertFiles", "true", kReload},
     {"fips-mode", "*", kJvm},
-    {"outstandingHandshake.limit", "*", "clients wait for their turn and are not closed"},
+    {"outstandingHandshake.limit", "*", "excess handshakes are queued, not closed"},
     // ---- ensemble
     {"electionAlg", "3", "there is one way to elect a leader"},
-    {"peerType", "*", "the server.N line says it"},
-    {"standaloneEnabled", "*", "one voter may serve alone, and two are an ensemble"},
-    {"connectToLearnerMasterLimit", "*", "initLimit bounds it"},
+    {"peerType", "*", "the role is set in the server.N entry"},
+    {"standaloneEnabled", "*", "one voter runs standalone, and two or more form an ensemble"},
+    {"connectToLearnerMasterLimit", "*", "initLimit sets this limit"},
     {"observerMasterPort", "*", "observers follow the leader"},
     {"observerMaster.*", "*", "observers follow the leader"},
-    {"syncEnabled", "true", "observers keep a log and a tree as everybody does"},
+    {"syncEnabled", "true", "observers always keep a transaction log and a database"},
     {"leaderServes", "yes", "the leader serves clients too"},
     {"cnxTimeout", "*", kPeers},
     {"quorumCnxnTimeoutMs", "*", kPeers},
@@ -247,9 +261,9 @@ constexpr IgnoredKey kIgnoredKeys[] = {
     {"maxConcurrentSnapSyncs", "*", kSyncs},
     {"maxConcurrentDiffSyncs", "*", kSyncs},
     {"observer.*", "*", kPeers},
-    {"tcpKeepAlive", "*", "a silent link between servers is noticed within syncLimit"},
+    {"tcpKeepAlive", "*", "a dead peer connection is detected within syncLimit"},
     {"multiAddress.*", "*", "all addresses of a server are tried in their order"},
-    {"oraclePath", "", "no outside judge is asked which of two servers lives"},
+    {"oraclePath", "", "an external arbiter for two servers is not supported"},
     // ---- Java
     {"quorum.cnxn.threads.size", "*", kJvm},
     {"serverCnxnFactory", "*", kJvm},

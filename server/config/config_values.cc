@@ -61,34 +61,34 @@ std::string expected_number(int64_t min, int64_t max) {
 }
 
 std::optional<std::string> doubt_about_path(std::string_view path) {
-  const auto taken = [](const char* why) { return "is taken as it stands: " + std::string(why); };
+  const auto taken = [](const char* why) { return "is used literally: " + std::string(why); };
   if (path.find(" #") != std::string_view::npos || path.find("\t#") != std::string_view::npos) {
     return taken("a comment needs a line of its own");
   }
   if (path.find_first_of("\"'") != std::string_view::npos)
-    return taken("quotes belong to the path");
-  if (path.starts_with('~')) return taken("~ is not a home directory here");
-  if (path.find('$') != std::string_view::npos) return taken("variables are not replaced");
+    return taken("quotes are part of the path");
+  if (path.starts_with('~')) return taken("~ is not expanded");
+  if (path.find('$') != std::string_view::npos) return taken("variables are not expanded");
   if (path.starts_with('/') || path.starts_with("./")) return std::nullopt;
   // As ZooKeeper says it.
-  return taken("it is relative to where topod is started; begin it with ./ if that is meant");
+  return taken("it is relative to the working directory; start it with ./ if that is intended");
 }
 
 std::optional<std::string> doubt_about_yes(std::string_view value) {
   if (value == "yes" || !parse_truth(value).value_or(true)) return std::nullopt;
-  return "leaves it off: as in ZooKeeper, only yes turns it on";
+  return "leaves this setting off: as in ZooKeeper, only yes turns it on";
 }
 
 std::optional<std::string> doubt_about_true(std::string_view value) {
   if (lower_case(value) == "true" || !parse_truth(value).value_or(true)) return std::nullopt;
-  return "leaves it off: as in ZooKeeper, only true turns it on";
+  return "leaves this setting off: as in ZooKeeper, only true turns it on";
 }
 
 std::optional<std::string> doubt_about_provider(std::string_view java_class) {
   for (const std::string_view known : {kPrometheusProvider, kDefaultProvider, kNullProvider}) {
     if (lower_case(java_class).ends_with(known)) return std::nullopt;
   }
-  return "provides nothing here: the metrics are served by PrometheusMetricsProvider alone";
+  return "has no effect: only PrometheusMetricsProvider is supported";
 }
 
 Expected read_host(std::string_view value, std::string& host) {
@@ -113,13 +113,13 @@ std::optional<std::string> doubt_about_super(std::string_view value) {
   const std::string_view hash = value.substr(value.find(':') + 1);
   // Of MD5, the shortest that there is.
   if (hash.size() >= 24 && hash.size() % 4 == 0) return std::nullopt;
-  return "lets nobody be super: behind the user belongs BASE64(HASH(user:password)), not the "
-         "password";
+  return "makes nobody the superuser: the user name must be followed by "
+         "BASE64(HASH(user:password)), not the password";
 }
 
 std::optional<std::string> doubt_about_subject(std::string_view value) {
   if (value.empty() || value.find('=') != std::string_view::npos) return std::nullopt;
-  return "lets nobody be super: the subject of a certificate looks like CN=ops,O=Shop";
+  return "makes nobody the superuser: expected a certificate subject such as CN=ops,O=Shop";
 }
 
 Expected digest_algorithm(std::string_view value, Config& config) {

@@ -45,23 +45,23 @@ std::vector<Fault> find_http_faults(Config& config) {
   if (config.status_takes_tls && !config.status_needs_tls && !config.status_needs_certificate &&
       config.peer_tls.keys.path.empty()) {
     config.status_takes_tls = false;
-    faults.push_back({"admin.portUnification",
-                      "is ignored: ssl.quorum.keyStore.location is missing, whose key it shows",
-                      false, true});
+    faults.push_back(
+        {"admin.portUnification",
+         "is ignored: it needs the key in ssl.quorum.keyStore.location, which is missing", false,
+         true});
   }
   const bool has_tls = config.status_needs_tls || config.status_takes_tls;
   if (has_tls && config.peer_tls.keys.path.empty()) {
     faults.push_back({"ssl.quorum.keyStore.location",
-                      "expected, for the HTTP status takes TLS: it shows the key of the members"});
+                      "is required because the HTTP status port uses TLS with the members' key"});
   }
   if (!config.status_needs_certificate) return faults;
   if (!has_tls) {
     faults.push_back({"admin.needClientAuth",
-                      "expected false, or admin.forceHttps=true: without TLS nobody can show a "
-                      "certificate"});
+                      "expected false, or admin.forceHttps=true: client certificates require TLS"});
   } else if (config.peer_tls.trusted.path.empty()) {
     faults.push_back(
-        {"ssl.quorum.trustStore.location", "expected, for admin.needClientAuth is true"});
+        {"ssl.quorum.trustStore.location", "is required because admin.needClientAuth is true"});
   }
   return faults;
 }

@@ -21,19 +21,20 @@ std::vector<Fault> find_login_faults(const Config& config) {
   std::vector<Fault> faults;
   const std::vector<std::string>& schemes = config.enforce_auth_schemes;
   if (config.enforce_auth && schemes.empty()) {
-    faults.push_back({"enforce.auth.schemes", "expected, for enforce.auth.enabled is true"});
+    faults.push_back({"enforce.auth.schemes", "is required because enforce.auth.enabled is true"});
   } else if (config.enforce_auth &&
              std::none_of(schemes.begin(), schemes.end(),
                           [&](const std::string& scheme) { return is_served(config, scheme); })) {
     // What started before goes on.
-    faults.push_back({"enforce.auth.schemes",
-                      "lets nobody in: sasl needs saslPasswordFile, jaasFile or saslKeytab, x509 a "
-                      "port with TLS, digest DigestAuthenticationProvider.enabled=true",
-                      false, true});
+    faults.push_back(
+        {"enforce.auth.schemes",
+         "locks out all clients: sasl needs saslPasswordFile, jaasFile or saslKeytab; x509 needs a "
+         "TLS port; digest needs DigestAuthenticationProvider.enabled=true",
+         false, true});
   }
   if (config.requires_sasl && !serves_sasl(config)) {
-    faults.push_back({"sessionRequireClientSASLAuth",
-                      "expected, too: saslKeytab, saslPasswordFile or jaasFile"});
+    faults.push_back(
+        {"sessionRequireClientSASLAuth", "requires saslKeytab, saslPasswordFile or jaasFile"});
   }
   return faults;
 }

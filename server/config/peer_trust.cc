@@ -20,7 +20,7 @@ void read_secrets(Config& config, const ReadFile& read_file, const TellOfKey& te
   if (!path.empty()) {
     if (config.peer_auth_off) {
       tell(system::LogLevel::kError, "peerAuth",
-           "expected secret, for there is a peerSecretFile: leave out one of the two");
+           "expected secret, because peerSecretFile is set: remove one of the two");
     }
     if (auto secret = read_peer_secret(path, false, read_file)) {
       config.peer_secret = std::move(*secret);
@@ -31,20 +31,20 @@ void read_secrets(Config& config, const ReadFile& read_file, const TellOfKey& te
     if (!encoding.empty()) {
       tell(system::LogLevel::kWarn, kSecretKey,
            shown(kSecretKey, path) + " is saved as " + std::string(encoding) +
-               ": the other servers need the very same bytes");
+               ": the other servers need exactly the same bytes");
     }
   }
   const std::string& next_path = config.peer_secret_next_file;
   if (next_path.empty()) return;
   if (path.empty()) {
     tell(system::LogLevel::kError, kNextSecretKey,
-         "expected a peerSecretFile, too: the next secret is believed and never shown");
+         "requires a peerSecretFile: the next secret is only accepted, never presented");
   }
   if (auto secret = read_peer_secret(next_path, true, read_file)) {
     config.peer_secret_next = std::move(*secret);
   } else {
     tell(system::LogLevel::kWarn, kNextSecretKey,
-         secret.error() + "; until there is one, only that of peerSecretFile is believed");
+         secret.error() + "; until then, only the secret in peerSecretFile is accepted");
   }
 }
 
@@ -74,13 +74,13 @@ void check_peer_auth_policy(const Config& config, const TellOfKey& tell) {
   if (!open) return;
   if (config.peer_auth_off) {
     tell(system::LogLevel::kWarn, "peerAuth",
-         "whoever reaches the port of a server may join the ensemble as another");
+         "anybody who can reach a peer port can impersonate a member");
     return;
   }
   tell(system::LogLevel::kError, kSecretKey,
-       "expected, for " + *open +
-           " can be reached from other machines: a file with the same secret on every server; or "
-           "peerAuth=none to believe whoever reaches the port");
+       "is required because " + *open +
+           " can be reached from other machines: use a file with the same secret on every server, "
+           "or set peerAuth=none to trust anybody who reaches the port");
 }
 
 void check_tls(Config& config, const TellOfKey& tell) {
@@ -91,8 +91,8 @@ void check_tls(Config& config, const TellOfKey& tell) {
     if (has_secret) return;
     if (config.dials_peers_by_tls) {
       tell(system::LogLevel::kError, kKeyStoreKey,
-           "expected, for sslQuorum is true and there is no peerSecretFile: one of the two must "
-           "tell members from strangers");
+           "is required because sslQuorum is true and there is no peerSecretFile: members need one "
+           "of the two to authenticate each other");
       return;
     }
     // As before TLS was served.
@@ -103,15 +103,15 @@ void check_tls(Config& config, const TellOfKey& tell) {
   }
   if (tls.trusted.path.empty()) {
     tell(system::LogLevel::kError, "ssl.quorum.trustStore.location",
-         "expected, for there is a key store: the file with the CAs of the other servers");
+         "is required because a key store is set: the file with the CAs of the other servers");
   }
   if (tls.peer_certificate != PeerCertificate::kNeeded) {
     tell(system::LogLevel::kWarn, "ssl.quorum.clientAuth",
-         "is taken as need: servers always show each other their certificates");
+         "is treated as need: servers always verify each other's certificates");
   }
   if (!tls.checks_server_name && !has_secret) {
     tell(system::LogLevel::kWarn, "ssl.quorum.hostnameVerification",
-         "whoever has any certificate of a trusted CA may join the ensemble as another server");
+         "anybody with a certificate from a trusted CA can impersonate a member");
   }
 }
 

@@ -37,10 +37,10 @@ constexpr AppliedKey kPortKeys[] = {
 };
 
 constexpr IgnoredKey kIgnoredPortKeys[] = {
-    {"keyStore.type", "*", "the content of the file decides"},
-    {"trustStore.type", "*", "the content of the file decides"},
-    {"allowReverseDnsLookup", "*", "certificates are never checked by a name that DNS gives"},
-    {"sslProvider", "*", "means something to a JVM only"},
+    {"keyStore.type", "*", "the type is detected from the file's content"},
+    {"trustStore.type", "*", "the type is detected from the file's content"},
+    {"allowReverseDnsLookup", "*", "certificates are never checked against reverse DNS names"},
+    {"sslProvider", "*", "applies only to a JVM"},
     {"ocsp", "false", "nothing is fetched from the network; ssl.crlFile names revoked certificates",
      true},
     {"context.supplier.class", "", "Java classes cannot be loaded", true},

@@ -21,13 +21,13 @@ class PortSettler {
     settle_ciphers();
     if (prefix_ == "ssl." && !(tls_.with_tls_1_2 && tls_.with_tls_1_3)) {
       doubt(tls_.ciphers.empty() ? protocols_key() : "ciphersuites",
-            "keeps clients out: of ZooKeeper's Java clients some speak TLSv1.2 only and some "
-            "TLSv1.3 only");
+            "locks out some clients: some of ZooKeeper's Java clients support only TLSv1.2, and "
+            "some only TLSv1.3");
     }
     // As in ZooKeeper, the one switches both checks off.
     if (tls_.checks_client_address && !tls_.checks_server_name) {
       tls_.checks_client_address = false;
-      doubt("clientHostnameVerification", "is off, for hostnameVerification=false");
+      doubt("clientHostnameVerification", "is off because hostnameVerification=false");
     }
   }
 
@@ -40,7 +40,7 @@ class PortSettler {
     if (names.empty()) return;
     std::string text;
     for (const std::string& name : names) text += (text.empty() ? "" : ",") + name;
-    doubt(key, shown("", text) + " is left out: " + why);
+    doubt(key, shown("", text) + " is ignored: " + why);
   }
   [[nodiscard]] std::string protocols_key() const {
     return tls_.enabled_protocols.empty() ? "protocol" : "enabledProtocols";
@@ -71,12 +71,12 @@ class PortSettler {
   void settle_ciphers() {
     if (tls_.ciphers.empty()) return;
     Ciphers found = find_ciphers(tls_.ciphers);
-    tell_refused("ciphersuites", found.refused, "such ciphers are not known here, or not safe");
+    tell_refused("ciphersuites", found.refused, "these ciphers are unknown or not safe");
     const bool with_tls_1_2 = tls_.with_tls_1_2 && !found.tls_1_2.empty();
     const bool with_tls_1_3 = tls_.with_tls_1_3 && !found.tls_1_3.empty();
     tls_.ciphers.clear();
     if (!with_tls_1_2 && !with_tls_1_3) {
-      doubt("ciphersuites", "names nothing that can be used here: today's safe ones are taken");
+      doubt("ciphersuites", "names no usable cipher: the secure defaults are used");
       return;
     }
     tls_.ciphers = std::move(found.tls_1_2);

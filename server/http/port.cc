@@ -102,13 +102,14 @@ void Port::refresh() {
   // Each change is told once, and so is each error.
   const auto tell = [](const Result<bool>& refreshed, const char* change) {
     if (!refreshed) {
-      system::log_error("http", "what was in use before stays", {{"why", refreshed.error().what}});
+      system::log_error("http", "reload failed; the previous keys and tokens stay in use",
+                        {{"why", refreshed.error().what}});
     } else if (*refreshed) {
       system::log_info("http", change);
     }
   };
-  if (service_.keys != nullptr) tell(service_.keys->refresh(), "new keys and certificates");
-  if (tokens_ != nullptr) tell(tokens_->refresh(), "new tokens");
+  if (service_.keys != nullptr) tell(service_.keys->refresh(), "loaded new keys and certificates");
+  if (tokens_ != nullptr) tell(tokens_->refresh(), "loaded new tokens");
 }
 
 tls::ContextPtr Port::tls_context() const {

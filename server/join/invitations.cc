@@ -43,9 +43,10 @@ std::string Invitations::text() const {
 JoinResponse Invitations::use(const JoinRequest& request, const std::string& address,
                               const std::vector<uint32_t>& members) {
   using enum JoinResponse::Verdict;
-  constexpr std::string_view kAnother = ". A new one: topoctl invite, on a member";
+  constexpr std::string_view kAnother = ". To get a new one, run topoctl invite on a member";
   const auto found = std::ranges::find(open, to_hex(request.token_id), &Invitation::id);
-  if (found == open.end()) return {kNotInvited, fmt::format("this token is too old{}", kAnother)};
+  if (found == open.end())
+    return {kNotInvited, fmt::format("this token has expired or was cancelled{}", kAnother)};
   if (found->used_by.size() >= found->machines) {
     return {kNotInvited,
             fmt::format("this token was used by {}{}", fmt::join(found->used_by, ", "), kAnother)};
@@ -53,11 +54,12 @@ JoinResponse Invitations::use(const JoinRequest& request, const std::string& add
   uint32_t last = last_server;
   for (const uint32_t member : members) last = std::max(last, member);
   if (!request.server && last == std::numeric_limits<uint32_t>::max()) {
-    return {kAskOtherwise, "there is no next number for a server: name one with --number"};
+    return {kAskOtherwise, "no higher server id is available: choose one with --number"};
   }
   const uint32_t server = request.server.value_or(last + 1);
   if (std::ranges::find(members, server) != members.end()) {
-    return {kAskOtherwise, fmt::format("server {} is a member: name another --number", server)};
+    return {kAskOtherwise,
+            fmt::format("server {} is already a member: choose another --number", server)};
   }
   found->used_by.push_back(address);
   last_server = std::max(last, server);

@@ -55,9 +55,9 @@ std::string text_of(const Token& token) {
 
 tl::expected<Token, std::string> parse_token(std::string_view text) {
   if (text.size() != kTokenLength) {
-    return tl::unexpected("this is no whole token: it has " + std::to_string(text.size()) +
+    return tl::unexpected("the token has the wrong length: " + std::to_string(text.size()) +
                           " characters, not " + std::to_string(kTokenLength) +
-                          ". Copy the line again");
+                          ". Copy the command again");
   }
   std::string digits;
   for (const char letter : text.substr(kPrefix.size())) {
@@ -66,7 +66,7 @@ tl::expected<Token, std::string> parse_token(std::string_view text) {
   const std::string bytes = regrouped(digits, 5, 8);
   Token token{bytes.substr(0, kIdBytes), config::Secret(bytes.substr(kIdBytes, kKeyBytes))};
   if (text_of(token) == text) return token;
-  return tl::unexpected<std::string>("the token has a wrong character. Copy the line again");
+  return tl::unexpected<std::string>("the token has a wrong character. Copy the command again");
 }
 
 bool looks_like_token(std::string_view text) {

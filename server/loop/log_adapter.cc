@@ -91,7 +91,7 @@ void LogAdapter::stop() {
   history_.stop();
   thread_->stop();
   if (thread_->queued_bytes() > 0) {
-    system::log_warn("log", "some records could not be written; nobody has been told that they are",
+    system::log_warn("log", "some log records could not be written; none of them was acknowledged",
                      {{"bytes", thread_->queued_bytes()}});
   }
 }
@@ -103,7 +103,7 @@ void LogAdapter::durable(const storage::LogDurable& durable) {
   index_.durable(durable.last_sequence, durable.end);
   if (durable.flush_ns / 1'000'000 > warning_ms_) {
     system::log(system::Event::kFlushSlow, system::LogLevel::kWarn, "log",
-                "a flush took long; is the disk shared or slow?",
+                "slow fsync: check whether the disk is shared or overloaded",
                 {{"ms", durable.flush_ns / 1'000'000}});
   }
   events_.durable(durable);

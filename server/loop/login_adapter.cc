@@ -38,8 +38,8 @@ Result<> LoginAdapter::start() {
   use(TRY(sasl::read_credentials(config_)));
   if (!credentials_->passwords.empty()) {
     system::log_warn("login",
-                     "logins by DIGEST-MD5 are served: a historic mechanism (RFC 6331), that "
-                     "hides passwords badly from who can listen. Prefer certificates or Kerberos",
+                     "DIGEST-MD5 logins are enabled: this obsolete mechanism (RFC 6331) protects "
+                     "passwords poorly against eavesdroppers. Prefer certificates or Kerberos",
                      {{"users", credentials_->passwords.size()}});
   }
   return {};
@@ -66,14 +66,15 @@ void LoginAdapter::refresh() {
     if (!read) {
       const std::string why = read.error().text();
       if (std::exchange(told_trouble_, why) != why) {
-        system::log_error("login", "files changed and cannot be used: what they held before counts",
-                          {{"why", why}});
+        system::log_error(
+            "login", "cannot load the changed login files; the previous credentials stay in use",
+            {{"why", why}});
       }
       marks_.clear();  // what mends it may not show in the marks
       return;
     }
     told_trouble_.clear();
-    system::log_info("login", "read again who may log in");
+    system::log_info("login", "reloaded the login files");
     asio::post(io_,
                [this, credentials = std::move(*read)]() mutable { use(std::move(credentials)); });
   });

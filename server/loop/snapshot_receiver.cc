@@ -1,10 +1,12 @@
 #include "server/loop/snapshot_receiver.h"
 
+#include <cstdlib>
 #include <utility>
 
 #include <asio/post.hpp>
 
 #include "proto/limits.h"
+#include "server/config/memory_cap.h"
 #include "server/loop/snapshot_sender.h"
 #include "server/recovery/stored_tree.h"
 #include "server/system/logging.h"
@@ -15,6 +17,35 @@ namespace topod::loop {
 namespace {
 // The sender is told after this many stored chunks, a fraction of its window.
 constexpr uint64_t kChunksPerReport = kSnapshotWindowChunks / 4;
+// What a znode takes in memory besides its name and data, generously.
+constexpr size_t kLoadedZnodeBytes = 200;
+
+// Logs the cap that this server needs if the tree would fill its memory even without the old one.
+bool fits_beside_old_tree(const storage::CheckpointMeta& meta, const MemoryStats& memory) {
+  if (memory.usable_bytes == 0) return true;
+  const size_t tree_bytes = meta.data_bytes + meta.znode_count * kLoadedZnodeBytes;
+  if (tree_bytes > memory.usable_bytes) {
+    system::log_error(
+        "memory", "the leader's tree may not fit into memory. Give this server more memory",
+        {{"neededCapBytes", config::memory_cap_for(tree_bytes / kMemoryRecoveredPercent * 100)},
+         {"capBytes", memory.cap.bytes},
+         {"capFrom", memory.cap.source}});
+  }
+  // The rows of sessions and ACLs are not counted in the meta row: they are taken to be as before.
+  const MemoryUse& use = memory.use;
+  return use.total() + tree_bytes + use.sessions + use.acls <= memory.limit_bytes();
+}
+
+// Runs on the loop while this server serves nobody. The old state is gone and the log already says
+// that this tree is installed, so only a restart can recover from an error.
+state::State load_installed_tree(const std::string& path) {
+  auto tree = recovery::load_stored_tree(path);
+  if (tree) return std::move(tree->state);
+  system::log(system::Event::kFatal, system::LogLevel::kError, "snapshot",
+              "the received tree cannot be loaded, so the process ends",
+              {{"why", tree.error().what}});
+  std::abort();
+}
 }  // namespace
 
 SnapshotReceiver::SnapshotReceiver(asio::io_context& io, std::string data_dir, uint64_t generation,
@@ -47,7 +78,7 @@ bool SnapshotReceiver::begin(LinkId link, const peer::SnapshotBegin& part) {
   incoming_->generation = ++last_generation_;
   incoming_->path = storage::tree_path(data_dir_, incoming_->generation);
   system::log_info(
-      "snapshot", "receiving a whole tree",
+      "snapshot", "receiving a snapshot",
       {{"link", link.value()}, {"zxid", system::hex(part.zxid())}, {"tree", incoming_->path}});
   work(incoming_,
        [this, zxid = Zxid(part.zxid()), meta = part.meta()](const IncomingPtr& incoming) {
@@ -78,7 +109,9 @@ bool SnapshotReceiver::end(LinkId link, const peer::SnapshotEnd& part) {
   if (!incoming_ || incoming_->link != link) return true;
   if (std::exchange(incoming_->ended, true)) return false;
   const storage::SnapshotSums sums{part.chunks(), part.rows(), part.hash()};
-  work(incoming_, [this, sums](const IncomingPtr& incoming) { return finish(incoming, sums); });
+  work(incoming_, [this, sums, memory = outside_.memory()](const IncomingPtr& incoming) {
+    return finish(incoming, sums, memory);
+  });
   return true;
 }
 
@@ -116,7 +149,7 @@ void SnapshotReceiver::work(const IncomingPtr& incoming,
     if (wrong.empty()) return;
     incoming->cancelled = true;  // what still waits is not worth anything
     reply(incoming, [this, link = incoming->link, wrong] {
-      system::log_error("snapshot", "a received tree is not used", {{"why", wrong}});
+      system::log_error("snapshot", "discarded a received snapshot", {{"why", wrong}});
       cancel(link);
       outside_.broken(link, "its snapshot is broken: " + wrong);
     });
@@ -135,24 +168,29 @@ std::string SnapshotReceiver::take(const IncomingPtr& incoming,
   return {};
 }
 
-std::string SnapshotReceiver::finish(const IncomingPtr& incoming,
-                                     const storage::SnapshotSums& sums) {
+std::string SnapshotReceiver::finish(const IncomingPtr& incoming, const storage::SnapshotSums& sums,
+                                     const MemoryStats& memory) {
   if (auto done = incoming->sink->finish(sums); !done) return done.error().what;
+  const storage::CheckpointMeta meta = incoming->sink->meta();
   incoming->sink.reset();
-  auto tree = recovery::load_stored_tree(incoming->path);
-  if (!tree) return tree.error().what;
+  auto snapshot = std::make_shared<replica::ReceivedSnapshot>();
+  snapshot->zxid = meta.zxid;
+  snapshot->generation = incoming->generation;
+  snapshot->digest = system::hex(static_cast<int64_t>(meta.digest_low));
+  if (fits_beside_old_tree(meta, memory)) {
+    auto tree = recovery::load_stored_tree(incoming->path);
+    if (!tree) return tree.error().what;
+    snapshot->state = std::make_unique<state::State>(std::move(tree->state));
+  } else {
+    system::log_info("snapshot", "memory does not hold two trees, so the old one is freed first");
+    snapshot->load = [path = incoming->path] { return load_installed_tree(path); };
+  }
   if (incoming->cancelled) return {};
-  auto state = std::make_shared<state::State>(std::move(tree->state));
-  reply(incoming, [this, incoming, state, zxid = tree->meta.zxid] {
-    replica::ReceivedSnapshot snapshot;
-    snapshot.state = std::make_unique<state::State>(std::move(*state));
-    snapshot.zxid = zxid;
-    snapshot.generation = incoming->generation;
-    snapshot.digest = system::hex(static_cast<int64_t>(snapshot.state->digest.low()));
+  reply(incoming, [this, incoming, snapshot] {
     const LinkId link = incoming->link;
     received_[link] = incoming->generation;
     incoming_.reset();
-    outside_.received(link, std::move(snapshot));
+    outside_.received(link, std::move(*snapshot));
   });
   return {};
 }
@@ -162,7 +200,7 @@ void SnapshotReceiver::remove(const std::string& path) {
   const auto exists = files.exists(path);
   if (!exists || !*exists) return;
   if (const auto removed = storage::remove_folder(files, path); !removed) {
-    system::log_warn("snapshot", "a received tree cannot be removed; the next start tries again",
+    system::log_warn("snapshot", "cannot remove a received snapshot; the next start tries again",
                      {{"why", removed.error().what}});
   }
 }

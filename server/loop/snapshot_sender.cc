@@ -108,7 +108,7 @@ void SnapshotSender::produced(const std::shared_ptr<Stream>& stream, Part part) 
   if (part.kind == Part::Kind::kBegin) {
     outgoing.zxid = part.zxid;
     outside_.hold_log(stream->link, part.position);
-    system::log_info("snapshot", "streaming the stored tree to a peer",
+    system::log_info("snapshot", "sending a snapshot to a peer",
                      {{"link", stream->link.value()}, {"zxid", system::hex(part.zxid.value())}});
   }
   outgoing.ready.push_back(std::move(part));
@@ -169,7 +169,7 @@ bool SnapshotSender::pump(LinkId link, Outgoing& outgoing) {
 }
 
 void SnapshotSender::fail(LinkId link, const std::string& why) {
-  system::log_warn("snapshot", "the stream of the stored tree to a peer has ended early",
+  system::log_warn("snapshot", "the snapshot transfer to a peer was aborted",
                    {{"link", link.value()}, {"why", why}});
   finish(link, false);
 }
@@ -181,10 +181,11 @@ void SnapshotSender::finish(LinkId link, bool ok) {
 }
 
 std::string SnapshotSender::limit_reached(const Stream& stream) const {
-  if (stream.store->awaits_snapshots()) return "the tree needs a larger map";
-  if (Clock::now() - stream.began > milliseconds(limits_.max_ms)) return "it takes too long";
+  if (stream.store->awaits_snapshots()) return "the database needs a larger map";
+  if (Clock::now() - stream.began > milliseconds(limits_.max_ms))
+    return "the transfer takes too long";
   if (stream.store->used_bytes() > stream.used_bytes + limits_.max_growth_bytes) {
-    return "the tree's file has grown too far meanwhile";
+    return "the database file grew too much during the transfer";
   }
   return {};
 }

@@ -27,7 +27,7 @@ void QuotaWarning::tick(const state::State& state, int64_t now_ms) {
   const state::QuotaLimits& limits = quota->limits;
   const state::NodeSlot directory = state.tree.by_id(state.last_soft_quota_excess);
   system::log_warn(
-      "quota", "exceeded, not enforced",
+      "quota", "soft quota exceeded, not enforced",
       {{"path", state.tree.path(directory).substr(state::kQuotaPath.size(), kPathBytesShown)},
        {"znodes", quota->usage.count},
        {"znodesLimit", limit(limits.count, limits.count_hard)},

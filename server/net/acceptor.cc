@@ -31,7 +31,7 @@ void Acceptor::accept() {
     if (error == asio::error::operation_aborted || !acceptor_.is_open()) return;
     if (!error) accepted_(std::move(socket), peer_);
     if (!error || error == asio::error::connection_aborted) return accept();
-    system::log_warn(component_, "cannot accept connections for a moment",
+    system::log_warn(component_, "temporarily unable to accept connections",
                      {{"why", error.message()}});
     timer_.expires_after(kAcceptPause);
     timer_.async_wait([this](const asio::error_code& timer_error) {

@@ -51,8 +51,8 @@ Result<HostPort> listening_place(HostPort address) {
   // reach it.
   if (found.is_loopback() && address.host != "localhost") {
     system::log_warn("peer",
-                     "this server's own name leads to a loopback address, probably by /etc/hosts: "
-                     "listening for members on all addresses instead",
+                     "this server's host name resolves to a loopback address, probably through "
+                     "/etc/hosts: listening for members on all addresses instead",
                      {{"name", address.host}});
     address.host.clear();
   } else {
@@ -76,7 +76,7 @@ Result<> listen(tcp::acceptor& acceptor, const HostPort& address, int backlog) {
   acceptor.bind(endpoint, error);
   if (error) return failed("cannot bind to");
   acceptor.listen(backlog > 0 ? backlog : tcp::acceptor::max_listen_connections, error);
-  if (error) return failed("cannot listen at");
+  if (error) return failed("cannot listen on");
   acceptor.non_blocking(true, ignored);
   return {};
 }

@@ -139,7 +139,9 @@ void RecorderStore::write_until_stopped(RecordFile file) {
     const Result<> done = file.write(std::move(lines), unfinished);
     // Where another process has it, this one is about to say that it does not start.
     if (!std::exchange(has_failed, !done) && !done && done.error().code != EWOULDBLOCK) {
-      system::log_info("record", "the record is kept in memory until it can be written",
+      system::log_info("record",
+                       "cannot write the flight recorder's file; its data stays in memory until it "
+                       "can be written",
                        {{"why", done.error().what}});
     }
     lock.lock();

@@ -32,7 +32,7 @@ Result<> name_only_voter(state::State& state, const storage::DirectoryIdentity& 
   const state::ConfiguredMember* known = find_member(agreed, identity.server);
   if (known == nullptr) {
     return failure("server " + std::to_string(identity.server.value()) +
-                   " was no member of its ensemble");
+                   " was not a member of its ensemble");
   }
   state::ConfiguredMember alone = *known;
   alone.role = state::MemberRole::kParticipant;

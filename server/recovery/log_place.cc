@@ -44,12 +44,12 @@ Result<> check_log_place(const config::Config& config, storage::FileSystem& log_
   if (new_end && (!old_end || *new_end >= *old_end)) return {};
   // A directory without a note may be older than the notes.
   if (!old_end && (may_lose_log || noted == wal)) return {};
-  std::string what = "the log of this data directory is in " + noted;
+  std::string what = "the transaction log of this data directory is in " + noted;
   what += noted == wal ? " (no dataLogDir)" : " (dataLogDir)";
-  what += ", the configuration says " + configured;
+  what += ", but the configuration says " + configured;
   if (!old_end) {
-    what += ". There is no log in either: if its disk is not mounted, mount it; if it is lost, " +
-            std::string("--discard-damaged goes on without it");
+    what += ". Neither has a log: if its disk is not mounted, mount it; if it is lost, " +
+            std::string("start once with --discard-damaged to continue without it");
   } else if (new_end) {
     what += ", where there is an older copy";
   }
@@ -63,11 +63,11 @@ Result<bool> has_lost_log(const config::Config& config, storage::FileSystem& log
   const std::string log_dir = log_folder(config);
   const auto has_log = TRY(holds_log(log_files, log_dir));
   if (has_log || may_lose_log) return !has_log;
-  return damaged(
-      "the stored tree is in " + dir.path() + ", but its log is missing from " + log_dir +
-      ". If a disk is not mounted, mount it. If the log is lost, start once with "
-      "--discard-damaged: a single server goes on with its tree, a member of an ensemble with "
-      "what the others have");
+  return damaged("the on-disk database is in " + dir.path() +
+                 ", but its transaction log is missing from " + log_dir +
+                 ". If a disk is not mounted, mount it. If the log is lost, start once with "
+                 "--discard-damaged: a standalone server continues from its last checkpoint, and "
+                 "an ensemble member syncs from the others");
 }
 
 Result<> check_log_owner(storage::FileSystem& log_files, const std::string& log_dir,

@@ -136,18 +136,17 @@ storage::DirectoryIdentity fresh_identity(ServerId server, system::Entropy& entr
 Result<> begin_anew(const config::Config& config, storage::FileSystem& log_files,
                     storage::DataDir& dir, system::Entropy& entropy, const std::string& why) {
   if (config.members.empty()) {
-    return failure(why +
-                   ". The other members have these data, but only what is damaged says where " +
-                   "they reach this server: give the configuration its server." +
-                   std::to_string(config.server_id.value()) + " line, and it gets them");
+    return failure(why + ". The other members have this data, but the address where " +
+                   "they reach this server was stored only in the corrupt files: add its server." +
+                   std::to_string(config.server_id.value()) +
+                   " entry to the configuration, and it will sync from them");
   }
   storage::FileSystem& files = storage::posix_file_system();
   const auto aside = TRY(storage::make_damaged_folder(files, dir.path()));
-  system::log(
-      system::Event::kDamage, system::LogLevel::kError, "start",
-      "this server has lost what it had stored. The rest is put aside; it begins as a blank "
-      "learner, and votes again once the others have brought it up to date",
-      {{"why", why}, {"kept", aside}});
+  system::log(system::Event::kDamage, system::LogLevel::kError, "start",
+              "this server has lost its stored data. The remaining files were moved aside; it "
+              "starts empty, and votes again once it has synced from the other members",
+              {{"why", why}, {"kept", aside}});
   storage::DirectoryIdentity fresh = fresh_identity(config.server_id, entropy);
   fresh.replaces_lost = true;
   return move_data(config, log_files, dir, fresh, aside);
@@ -183,7 +182,7 @@ Result<> refuse_copy(const config::Config& config) {
 
 std::string advice_for_copy(const config::Config& config) {
   return "To use this machine, empty " + config.data_dir +
-         " and add it to the ensemble as a new server, with a number of its own";
+         " and add it to the ensemble as a new server, with its own id";
 }
 
 Result<> renounce_empty_identity(const config::Config& config, storage::FileSystem& log_files,
@@ -214,10 +213,10 @@ Result<> refuse_emptied(const config::Config& config, storage::FileSystem& log_f
       is_same_folder ? TRY(dir.log_path()) == place : !owner || owner->has_value();
   const bool is_interrupted_creation = dir.is_identified() && !is_named;
   if (is_interrupted_creation) return {};
-  return damaged("the stored tree is missing from " + dir.path() + " and the log from " + log_dir +
-                 ", but there were data here. If a disk is not mounted, mount "
-                 "it. If they are lost, restore a backup, or start once with "
-                 "--discard-damaged to begin with nothing");
+  return damaged("the on-disk database is missing from " + dir.path() +
+                 " and the transaction log from " + log_dir +
+                 ", but this server had data. If a disk is not mounted, mount it. If the data is "
+                 "lost, restore a backup, or start once with --discard-damaged to start empty");
 }
 
 }  // namespace topod::recovery

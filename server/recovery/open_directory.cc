@@ -24,9 +24,9 @@ Result<> refuse_older_log(const config::Config& config, const StartOptions& opti
   const auto has_log = TRY(holds_log(*options.log_files, log_dir));
   if (!has_log) return {};
   return damaged(config.data_dir + " is new, but " + log_dir +
-                 " holds a log already. If a disk is not mounted, mount it. If the data "
-                 "directory is lost, --discard-damaged goes on with what the log still "
-                 "holds; the log of another server needs another dataLogDir");
+                 " already holds a transaction log. If a disk is not mounted, mount it. If the "
+                 "data directory is lost, --discard-damaged recovers what the log still holds. If "
+                 "the log belongs to another server, use another dataLogDir");
 }
 
 // All but the log is lost, and the log may still reach back to the beginning.
@@ -72,8 +72,8 @@ Result<storage::DataDir> open_directory(const config::Config& config, const Star
     });
     return failure(config.data_dir +
                    (has_data
-                        ? ": a restore was interrupted, or topoctl member recover. There are "
-                          "data beside it, perhaps in the newest damaged-N: keep them"
+                        ? ": a restore or topoctl member recover was interrupted. The directory "
+                          "still contains data, possibly in the newest damaged-N: do not delete it"
                         : ": a restore was interrupted; empty the directory and restore again"));
   }
   storage::DirectoryIdentity identity = fresh_identity(config.server_id, entropy);
@@ -89,12 +89,12 @@ Result<storage::DataDir> open_directory(const config::Config& config, const Star
   auto dir = TRY(storage::DataDir::open_or_create(files, config.data_dir, identity,
                                                   {options.log_files, log_dir}));
   if (!dir.identity_damage().empty()) {
-    system::log_warn(
-        "start",
-        dir.is_identified()
-            ? "the data directory's identity is not as it was written; the log tells it"
-            : "the data directory's identity is lost, and without it its log cannot be read",
-        {{"why", dir.identity_damage()}});
+    system::log_warn("start",
+                     dir.is_identified() ? "the data directory's identity file is corrupt or "
+                                           "missing; recovering it from the transaction log"
+                                         : "the data directory's identity is lost, and the "
+                                           "transaction log cannot be read without it",
+                     {{"why", dir.identity_damage()}});
   }
   return dir;
 }

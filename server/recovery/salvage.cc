@@ -116,15 +116,16 @@ std::string Salvaged::describe() const {
                      std::to_string(znodes_before) +
                      " znodes would be lost: " + std::to_string(unreadable) + " cannot be read, " +
                      std::to_string(below) +
-                     " are below those or belong to sessions that cannot be read";
+                     " are their descendants or belong to unreadable sessions";
   if (closed > 0) {
     text += ", and " + std::to_string(closed) +
-            " others would be open to the super user alone, since their ACLs cannot be read";
+            " others would be accessible only to the superuser, because their ACLs cannot be read";
   }
   text += ".";
   // Without this row the entries behind the checkpoint name a server that is not known.
   if (tree.meta.zxid > Zxid() && tree.state.members.empty()) {
-    text += " So would all writes after the last checkpoint, about a second before the end.";
+    text +=
+        " So would all writes after the last checkpoint, about a second before the server stopped.";
   }
   return text;
 }
@@ -133,7 +134,8 @@ void Salvaged::log_losses() const {
   for (const std::string& znode : lost) system::log_warn("start", "lost", {{"znode", znode}});
   const uint64_t all = unreadable + below;
   if (all > lost.size()) {
-    system::log_warn("start", "lost, and not named here", {{"znodes", all - lost.size()}});
+    system::log_warn("start", "more znodes were lost than are listed here",
+                     {{"znodes", all - lost.size()}});
   }
 }
 

@@ -63,7 +63,7 @@ bool load_row(state::State& state, const storage::NodeRow& row, std::string& why
 bool load_row(state::State& state, const storage::AclRow& row, std::string& why) {
   auto acl = state::parse_acl(row.serialized);
   if (!acl) {
-    why = "access control list " + std::to_string(row.id.value()) + " cannot be decoded";
+    why = "ACL " + std::to_string(row.id.value()) + " cannot be decoded";
     return false;
   }
   state.load_acl(row.id, std::move(*acl));

@@ -25,9 +25,9 @@ Result<> apply_log(const storage::DataDir& dir, StoppedData& data, bool without_
   const auto has_folder = TRY(files.exists(log_dir));
   if (has_folder) scan = TRY(storage::scan_log(files, log_dir, identity, from));
   if (scan.segments.empty() && !without_damaged) {
-    return damaged("there is no log in " + log_dir +
-                   ". If it is elsewhere, name its folder; if it is lost, say that "
-                   "the backup is to do without it");
+    return damaged("there is no transaction log in " + log_dir +
+                   ". If it is elsewhere, give its directory to topoctl backup with "
+                   "--data-log-dir; if it is lost, use topoctl backup --discard-damaged");
   }
   if (scan.damage && !without_damaged) {
     return damaged(scan.damage->describe(tree.state.applied));
@@ -72,7 +72,7 @@ Result<StoppedData> read_stopped(const storage::DataDir& stopped, bool without_d
   const auto generation =
       TRY(current_generation(stopped, storage::posix_file_system(), data.log_dir));
   if (!generation) {
-    return failure(stopped.path() + " holds no stored tree");
+    return failure(stopped.path() + " holds no on-disk database");
   }
   data.tree = TRY(load_stored_tree(stopped.tree_path(*generation)));
   TRY(apply_log(stopped, data, without_damaged));

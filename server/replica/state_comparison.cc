@@ -44,9 +44,9 @@ std::string StateComparison::compare(ServerId server, Zxid zxid, const state::Di
   }
   for (const ServerId differs : verdict.differ) {
     table_.forget(differs);
-    if (differs == config_.self) return "the majority has another digest at " + text_of(zxid);
+    if (differs == config_.self) return "the majority has a different digest at " + text_of(zxid);
     note_mismatch("server " + std::to_string(differs.value()) +
-                  " has another digest than the majority at " + text_of(zxid));
+                  " has a different digest than the majority at " + text_of(zxid));
     peer::Message* message = zab_.send_to(differs);
     if (message != nullptr) message->mutable_diverged()->mutable_digest()->set_zxid(zxid.value());
   }
@@ -55,8 +55,8 @@ std::string StateComparison::compare(ServerId server, Zxid zxid, const state::Di
 
 std::string StateComparison::reason_of(const peer::Diverged& told) {
   return told.has_digest()
-             ? "the majority has another digest at " + text_of(Zxid(told.digest().zxid()))
-             : "it has applied what the majority does not have";
+             ? "the majority has a different digest at " + text_of(Zxid(told.digest().zxid()))
+             : "this server applied transactions that the majority does not have";
 }
 
 void StateComparison::note_mismatch(std::string what, bool drops_commits) {

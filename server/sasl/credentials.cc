@@ -46,7 +46,8 @@ struct JaasServer {
 
 tl::expected<JaasServer, std::string> server_of(const JaasSections& sections) {
   const auto section = sections.find(kServerSection);
-  if (section == sections.end()) return tl::unexpected(std::string("it has no section Server"));
+  if (section == sections.end())
+    return tl::unexpected(std::string("the file has no section Server"));
   JaasServer server;
   for (const JaasModule& module : section->second) {
     for (const auto& [name, value] : module.options) {

@@ -34,10 +34,10 @@ tl::expected<DigestMd5::Accepted, std::string> DigestMd5::check(std::string_view
   if (!is("nonce", nonce_)) return refused("the response is to another challenge");
   if (!is("realm", realm_)) return refused("the response is for another realm");
   if (!is("nc", "00000001")) return refused("the response was used before");
-  if (!is("qop", "auth")) return refused("the client wants another protection than auth");
+  if (!is("qop", "auth")) return refused("the client requests a protection other than auth");
   const std::string& user = fields->find("username")->second;
   // A caller is who he proved to be, never who he asks to be.
-  if (!is("authzid", user)) return refused("the client asks to be somebody else");
+  if (!is("authzid", user)) return refused("the client asks to act as another user");
   const auto known = passwords.find(user);
   // An unknown user takes as long as a wrong password.
   const Md5 secret = known == passwords.end() ? Md5{} : known->second;

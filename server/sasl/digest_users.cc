@@ -36,11 +36,11 @@ tl::expected<DigestUsers, std::string> parse_digest_users(std::string_view text,
     line = trimmed(line);
     // A user's name may hold anything but a colon.
     const size_t colon = line.find(':');
-    if (colon == std::string_view::npos) return "it is not user:BASE64(HASH(user:password))";
+    if (colon == std::string_view::npos) return "expected user:BASE64(HASH(user:password))";
     const std::string_view hash = line.substr(colon + 1);
     if (hash.size() != hash_size || !std::all_of(hash.begin(), hash.end(), is_base64)) {
-      return "behind the user stands no hash as digestAlg makes it: a password in clear, perhaps, "
-             "or a hash of another kind";
+      return "the user name is not followed by a digestAlg hash; it may be a plain-text password "
+             "or a different kind of hash";
     }
     users.emplace(line);
     return nullptr;

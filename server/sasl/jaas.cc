@@ -27,7 +27,7 @@ class Tokens {
   explicit Tokens(std::string_view text) : text_(text) {}
 
   Token next() {
-    if (!skip()) return wrong("a comment does not end");
+    if (!skip()) return wrong("unterminated comment");
     if (text_.empty()) return {Token::Kind::kEnd, "", line_};
     const char first = text_.front();
     if (is_mark(first)) return {Token::Kind::kMark, std::string(1, take()), line_};
@@ -76,7 +76,7 @@ class Tokens {
         word.text += c;
       }
     }
-    if (text_.empty() || text_.front() != quote) return wrong("a quoted text does not end");
+    if (text_.empty() || text_.front() != quote) return wrong("unterminated quoted string");
     take();
     return word;
   }
@@ -99,7 +99,7 @@ class Parser {
       expect(';');
       if (!why_.empty()) return tl::unexpected(why_);
       if (!sections_.emplace(section, std::move(modules)).second) {
-        return tl::unexpected("section " + section + " stands twice");
+        return tl::unexpected("section " + section + " appears twice");
       }
     }
     return std::move(sections_);
@@ -131,13 +131,13 @@ class Parser {
     JaasModule module{.name = word(), .options = {}};
     const std::string flag = lower_case(word());
     if (std::find(kFlags.begin(), kFlags.end(), flag) == kFlags.end()) {
-      fail("'required' is missing behind the module's name");
+      fail("'required' is missing after the module name");
     }
     while (why_.empty() && !now_.is(';')) {
       std::string name = word();
       expect('=');
       std::string value = word();
-      if (value.find("${") != std::string::npos) fail("${...} is not replaced; write its value");
+      if (value.find("${") != std::string::npos) fail("${...} is not expanded; write its value");
       module.options.insert_or_assign(std::move(name), std::move(value));
     }
     expect(';');

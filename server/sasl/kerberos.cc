@@ -47,7 +47,7 @@ tl::expected<std::string, std::string> kerberos_user(std::string_view principal,
                          std::count(name.begin(), name.end(), '/') <= 1 &&
                          principal.find('\\') == std::string_view::npos;
   if (!is_simple) return refused("is not name@REALM or name/host@REALM");
-  if (principal.substr(at + 1) != default_realm) return refused("is of another realm");
+  if (principal.substr(at + 1) != default_realm) return refused("belongs to another realm");
   std::string user(names.drop_host ? name.substr(0, slash) : name);
   if (!names.drop_realm) user += principal.substr(at);
   return user;

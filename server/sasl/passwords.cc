@@ -58,7 +58,7 @@ tl::expected<Passwords, std::string> parse_passwords(std::string_view text) {
   Passwords passwords;
   const auto take = [&](std::string_view line) -> const char* {
     const size_t colon = line.find(':');
-    if (colon == std::string_view::npos || colon == 0) return "it is not user:password";
+    if (colon == std::string_view::npos || colon == 0) return "expected user:password";
     const std::string_view user = line.substr(0, colon);
     const std::string_view password = line.substr(colon + 1);
     if (password.empty()) return "the password is empty";
@@ -69,7 +69,7 @@ tl::expected<Passwords, std::string> parse_passwords(std::string_view text) {
     }
     const bool is_new =
         passwords.emplace(user, digest ? *digest : digest_of(user, password)).second;
-    return is_new ? nullptr : "this user has a line already";
+    return is_new ? nullptr : "this user is listed twice";
   };
   if (auto taken = take_user_lines(text, take); !taken) return tl::unexpected(taken.error());
   return passwords;

@@ -57,7 +57,8 @@ bool wait_until_writable(void* address) {
       print_in_handler("topod: stopped on a full disk; the next start replays the log\n");
       _exit(0);
     } else if (!has_reported_waiting.exchange(true)) {
-      print_in_handler("topod: the stored tree cannot be written until the disk has free space\n");
+      print_in_handler(
+          "topod: the on-disk database cannot be written until the disk has free space\n");
     }
     poll(nullptr, 0, kRetryPageMs);
     code = make_writable(address);
@@ -70,7 +71,8 @@ void on_bus_error(int number, siginfo_t* info, void* /*context*/) {
   const int saved_errno = errno;
   if (info->si_code != BUS_ADRERR || !wait_until_writable(info->si_addr)) {
     print_in_handler(
-        "topod: fatal error: the disk of the stored tree cannot be read or written (SIGBUS)\n");
+        "topod: fatal error: the disk of the on-disk database cannot be read or written "
+        "(SIGBUS)\n");
     std::signal(number, SIG_DFL);
     std::raise(number);  // ends the process when the handler returns
   }

@@ -72,7 +72,7 @@ class StandardError final : public spdlog::sinks::base_sink<std::mutex> {
     spdlog::memory_buf_t lines;
     if (left_out_ > 0) {
       const std::string summary =
-          log_line(LogLevel::kWarn, "log", "left out lines for which there was no room",
+          log_line(LogLevel::kWarn, "log", "dropped log lines because the log buffer was full",
                    {{"lines", std::exchange(left_out_, 0)}});
       spdlog::details::log_msg told = message;
       told.payload = summary;
@@ -225,7 +225,7 @@ void RateLimitedLog::tick(int64_t now_ms) {
 }
 
 void RateLimitedLog::write_summary() {
-  log_of_client(LogLevel::kWarn, part_, "left out lines of the last second",
+  log_of_client(LogLevel::kWarn, part_, "suppressed log lines in the last second",
                 {{"lines", left_out_}});
   left_out_ = 0;
 }

@@ -277,8 +277,8 @@ tl::expected<KeyStore, std::string> Authority::sign_client(const std::string& na
   made.key.reset(EVP_EC_gen("P-256"));
   made.certificate = begin_certificate(made.key, days, made_s);
   if (!is_printable(name) || !set_common_name(made.certificate.get(), name)) {
-    return tl::unexpected("a certificate's name has 1 to " + std::to_string(kCommonNameMax) +
-                          " characters that can be seen");
+    return tl::unexpected("a certificate name must have 1 to " + std::to_string(kCommonNameMax) +
+                          " printable characters");
   }
   extend(made.certificate.get(), nullptr, NID_basic_constraints, "critical,CA:FALSE");
   extend(made.certificate.get(), nullptr, NID_ext_key_usage, "clientAuth");

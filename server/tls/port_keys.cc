@@ -105,9 +105,9 @@ Result<std::optional<Authority>> PortKeys::read_authority() const {
 
 Result<KeyStore> PortKeys::read_keys() const {
   if (options_.keys.path.empty()) {
-    return failure(prefix_ + kKeyStore +
-                   ": expected: the file with this server's key and "
-                   "certificate, in PEM or PKCS12");
+    return failure(
+        prefix_ + kKeyStore +
+        ": is required: the file with this server's key and certificate, in PEM or PKCS12");
   }
   const auto key_bytes = TRY(read_store(options_.keys, kKeyStore));
   const auto key_password = TRY(password_of(options_.keys, "keyStore.passwordPath"));
@@ -157,14 +157,13 @@ Result<> PortKeys::read(std::time_t now_s) {
     options.trusted = &trusted;
   } else if (options_.peer_certificate != config::PeerCertificate::kNone) {
     return failure(prefix_ + kTrustStore +
-                   ": expected: the file with the CAs of those who connect; "
-                   "or " +
-                   prefix_ + "clientAuth=none, to ask nobody for a certificate");
+                   ": is required: the file with the CAs of connecting clients; or set " + prefix_ +
+                   "clientAuth=none to request no certificates");
   }
   RevocationLists revoked;
   if (options_.checks_revocation) {
     if (options_.revocation_file.empty()) {
-      return failure(prefix_ + "crlFile: expected, for " + prefix_ +
+      return failure(prefix_ + "crlFile: is required because " + prefix_ +
                      "crl is true: a file with revocation lists; none is fetched from the "
                      "network");
     }
@@ -179,8 +178,9 @@ Result<> PortKeys::read(std::time_t now_s) {
   if (!context) {
     options.with_weak_certificates = true;
     const bool is_too_weak = make_context(options).has_value();
-    return failure(prefix_ + "*: " + context.error() +
-                   (is_too_weak ? "; " + prefix_ + "weakCertificates=true takes it for now" : ""));
+    return failure(
+        prefix_ + "*: " + context.error() +
+        (is_too_weak ? "; " + prefix_ + "weakCertificates=true accepts it temporarily" : ""));
   }
   const bool asks_others = options_.peer_certificate != config::PeerCertificate::kNone;
   Expiry expiry = expiry_of(keys, asks_others ? &trusted : nullptr, revoked);

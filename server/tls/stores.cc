@@ -72,11 +72,12 @@ tl::expected<KeyStore, std::string> pem_key_store(std::string_view bytes,
   if (store.key == nullptr) {
     const std::string why = take_error();
     if (bytes.find("PRIVATE KEY-----") == std::string_view::npos) {
-      return tl::unexpected<std::string>("has no private key; it belongs into the same file");
+      return tl::unexpected<std::string>("has no private key; the key must be in the same file");
     }
     if (bytes.find("ENCRYPTED") != std::string_view::npos) {
-      return tl::unexpected<std::string>(password.empty() ? "has a password, and none is given"
-                                                          : "has another password");
+      return tl::unexpected<std::string>(password.empty()
+                                             ? "is encrypted, and no password is given"
+                                             : "cannot be decrypted with this password");
     }
     return tl::unexpected("has no private key that can be read: " + why);
   }
@@ -126,15 +127,15 @@ tl::expected<Pkcs12, std::string> pkcs12(std::string_view bytes, const std::stri
   const bool is_read = file != nullptr && d2i_PKCS12_bio(reader.get(), &file) != nullptr;
   // Only now: a failure frees the object that was to be filled.
   const std::unique_ptr<PKCS12, Free<PKCS12_free>> owned_file(file);
-  if (!is_read) return tl::unexpected("is no PKCS12 file that can be read: " + take_error());
+  if (!is_read) return tl::unexpected("is not a readable PKCS12 file: " + take_error());
   EVP_PKEY* key = nullptr;
   X509* certificate = nullptr;
   STACK_OF(X509)* others = nullptr;
   if (PKCS12_parse(file, password.c_str(), &key, &certificate, &others) != 1) {
     const bool is_password = ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE;
     const std::string why = take_error();
-    return tl::unexpected(is_password ? std::string("has another password")
-                                      : "is no PKCS12 file that can be read: " + why);
+    return tl::unexpected(is_password ? std::string("cannot be decrypted with this password")
+                                      : "is not a readable PKCS12 file: " + why);
   }
   Pkcs12 result;
   const KeyPtr owned_key(key);

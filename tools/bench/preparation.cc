@@ -151,9 +151,9 @@ tl::expected<bool, std::string> Preparation::find_marked_root() {
     return tl::unexpected("cannot read " + options_.root + ": " + std::string(name_of(error)));
   }
   if (!is_marked) {
-    return tl::unexpected(options_.root +
-                          " exists and was not made by topobench, which would delete it: name "
-                          "another --root");
+    return tl::unexpected(
+        options_.root +
+        " exists and was not made by topobench, which would delete it: choose another --root");
   }
   return true;
 }

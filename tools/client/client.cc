@@ -123,7 +123,7 @@ Result<std::unique_ptr<Client>> Client::connect(Options options) {
     return tl::unexpected(std::move(error));
   }
   Error error{.failure = Failure::kNotSent};
-  error.detail = named + ": " + (why.empty() ? "no answer in time" : why);
+  error.detail = named + ": " + (why.empty() ? "timed out" : why);
   return tl::unexpected(std::move(error));
 }
 

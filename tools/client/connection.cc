@@ -247,7 +247,7 @@ void Connection::received(const std::shared_ptr<Link>& link) {
     const FrameReader::Next next = link->frames.next();
     if (next.verdict == FrameReader::Verdict::kNeedMore) return;
     if (next.verdict == FrameReader::Verdict::kBadLength) {
-      return broken(link, "a frame of an impossible length");
+      return broken(link, "invalid frame length");
     }
     link->has_answered = true;
     step(Session::Received{next.frame});

@@ -34,7 +34,7 @@ class Inquiry {
                               });
     }
     io_.run_for(timeout);
-    if (!trouble_) trouble_ = "no answer in time";
+    if (!trouble_) trouble_ = "timed out";
     if (!trouble_->empty()) return tl::unexpected(server_.text() + ": " + *trouble_);
     return std::move(answer_);
   }

@@ -58,7 +58,7 @@ Error error_of(const Contender::Failed& failed) {
     case Contender::Reason::kRefused: return failed.error;
     case Contender::Reason::kTimedOut: return not_obtained("not obtained in time");
     case Contender::Reason::kBroken:
-      return not_obtained("somebody has removed our place in the queue");
+      return not_obtained("another client removed this client's znode from the queue");
     case Contender::Reason::kSessionExpired:
     case Contender::Reason::kSessionOverdue: break;
   }
@@ -88,7 +88,7 @@ const char* name_of(Contender::Reason reason) {
     case Contender::Reason::kRefused: return "refused";
     case Contender::Reason::kSessionExpired: return "the session has expired";
     case Contender::Reason::kSessionOverdue: return "the session may have expired";
-    case Contender::Reason::kBroken: return "somebody has removed it";
+    case Contender::Reason::kBroken: return "another client removed the lock's znode";
   }
   return "unknown";
 }
@@ -186,7 +186,7 @@ Result<std::unique_ptr<Lock>> Lock::contend(Client& client, ContenderSettings se
   place->queue = settings.queue;
   if (!client.take_queue(place->queue)) {
     Error error{.failure = Failure::kBadArgument, .path = place->queue};
-    error.detail = "this session stands in that queue already";
+    error.detail = "this session is already in that queue";
     return tl::unexpected(std::move(error));
   }
   place->on_left = [&client, queue = place->queue] { client.give_queue(queue); };
@@ -206,7 +206,8 @@ Result<std::unique_ptr<Lock>> Lock::contend(Client& client, ContenderSettings se
   Error error = is_decided ? error_of(*place->failed) : not_obtained("given up");
   if (error.path.empty()) error.path = place->queue;
   if (is_decided && place->failed->why == Contender::Reason::kTimedOut && place->waits) {
-    error.detail += ": " + std::to_string(place->waits->ahead) + " before us, the next one is " +
+    error.detail += ": " + std::to_string(place->waits->ahead) +
+                    " ahead in the queue, the nearest is " +
                     std::string(name_of_path(place->waits->behind)) + " of " +
                     describe_contents(place->waits->contents);
   }

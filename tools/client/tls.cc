@@ -86,9 +86,9 @@ Tls::Tls(TlsFiles files) : files_(std::move(files)), keys_(std::make_unique<Keys
 Tls::~Tls() = default;
 
 tl::expected<std::shared_ptr<Tls>, std::string> Tls::load(TlsFiles files) {
-  if (files.ca.empty()) return tl::unexpected<std::string>("no CA is named for TLS");
+  if (files.ca.empty()) return tl::unexpected<std::string>("TLS requires a CA file");
   if (files.certificate.empty() && !files.key.empty()) {
-    return tl::unexpected("there is a key without its certificate: " + files.key);
+    return tl::unexpected("a key was given without its certificate: " + files.key);
   }
   auto context = read_context(files);
   if (!context) return tl::unexpected(std::move(context.error()));

@@ -17,8 +17,8 @@ namespace {
 // LMDB accesses its files through memory maps, where the kernel reports a disk error by a signal.
 void report_bus_error(int /*signal*/) {
   static constexpr char kText[] =
-      "topoctl: the stored tree cannot be accessed (SIGBUS): its disk is full or failing. Make "
-      "space or check the disk, then try again\n";
+      "topoctl: cannot access the on-disk database (SIGBUS): its disk is full or failing. Free "
+      "disk space or check the disk, then try again\n";
   [[maybe_unused]] const auto written = write(STDERR_FILENO, kText, sizeof kText - 1);
   _exit(1);
 }

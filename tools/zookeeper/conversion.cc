@@ -50,7 +50,7 @@ class Conversion {
   }
 
   Result<state::State> run() {
-    if (zxid_ <= Zxid{}) return damaged("it holds no change that ZooKeeper has made");
+    if (zxid_ <= Zxid{}) return damaged("the ZooKeeper data contains no transactions");
     make_permanent_nodes();
     std::vector<NodeSlot> slots;
     state_.tree.for_each_in_subtree(state_.tree.root(), [&](NodeSlot slot) {
@@ -140,14 +140,14 @@ class Conversion {
   void report_findings() const {
     if (!lost_sessions_.empty()) {
       report_(
-          fmt::format("{} sessions have ids that topod cannot keep, as from servers with numbers "
-                      "above 127. Their clients get new ones",
+          fmt::format("{} sessions have ids that topod cannot keep, such as those from server ids "
+                      "above 127. Their clients get new sessions",
                       lost_sessions_.size()));
     }
     if (orphans_count_ > 0) {
       report_(
-          fmt::format("{} ephemeral znodes have no session that is kept. They go {} s after the "
-                      "start",
+          fmt::format("{} ephemeral znodes have no session that is kept. They are deleted {} s "
+                      "after the server starts",
                       orphans_count_, kOrphansTimeoutMs / 1'000));
     }
     if (parents_count_ > 0) {
@@ -156,14 +156,14 @@ class Conversion {
     }
     if (closed_count_ > 0) {
       report_(
-          fmt::format("the access control lists of {} znodes are lost, of {} and others. "
-                      "Nobody but the super user may use them until they get new ones",
+          fmt::format("the ACLs of {} znodes are lost, starting with {}. Only the superuser can "
+                      "access them until they get new ACLs",
                       closed_count_, first_closed_));
     }
     if (longest_bytes_ + kRequestBytes > limits::kMaxFrameBytes) {
       report_(
-          fmt::format("{} holds {} bytes: whoever writes so much again needs a greater "
-                      "jute.maxbuffer in topod's configuration",
+          fmt::format("{} holds {} bytes: to write that much again, raise jute.maxbuffer in "
+                      "topod's configuration",
                       state_.tree.path(longest_), longest_bytes_));
     }
   }

@@ -35,7 +35,7 @@ std::optional<Zxid> zxid_in(std::string_view name, std::string_view prefix) {
 // People name dataDir, or the folder in it that holds the files.
 Result<std::string> folder_of_files(const std::string& named) {
   const auto is_there = TRY(storage::posix_file_system().exists(named));
-  if (!is_there) return failure(Error::kMissing, "there is no folder " + named);
+  if (!is_there) return failure(Error::kMissing, "there is no directory " + named);
   std::string below = named + "/" + std::string(kVersionFolder);
   const auto exists = TRY(storage::posix_file_system().exists(below));
   return exists ? below : named;

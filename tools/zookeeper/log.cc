@@ -34,7 +34,7 @@ Result<std::optional<std::string_view>> LogReader::next() {
     // The disk was full, or power failed, when it was to be written.
     if (beginning.size() < kLogBeginning.size()) return std::nullopt;
     if (beginning != kLogBeginning && !is_zero(beginning)) {
-      return damaged("it does not begin as a log of version 2");
+      return damaged("the file is not a ZooKeeper log of version 2");
     }
     next_offset_ = kLogBeginning.size();
   }

@@ -55,8 +55,8 @@ class Rebuilder {
     if (!readable_) readable_ = snapshot;
     if (snapshot.is_renamed) {
       report_("the name of " + snapshot.path +
-              " does not tell when it was begun: if changes were made while it was written, it is "
-              "a mixture of several moments");
+              " does not give its starting zxid: if the server took writes while writing it, it is "
+              "a fuzzy (inconsistent) snapshot");
     }
     return complete(std::move(begun), snapshot.is_renamed ? *shown : snapshot.zxid,
                     std::max(snapshot.zxid, *shown), accept_mixture);
@@ -74,25 +74,25 @@ class Rebuilder {
 
   Result<Rebuilt> from_mixture() {
     if (!readable_ && files_.log_dir.empty()) {
-      return damaged(files_.snapshots.front().path + " is no whole snapshot of ZooKeeper");
+      return damaged(files_.snapshots.front().path + " is not a complete ZooKeeper snapshot");
     }
     if (!readable_) {
       return damaged("no snapshot can be read, and the log does not begin with the first change");
     }
     if (!source_.without_lost && files_.log_dir.empty()) {
       return damaged("changes were made while " + readable_->path +
-                     " was written, so it is a mixture of several moments. Name the folder that "
-                     "has its log, too; or --discard-damaged takes it as it is");
+                     " was written, so it is a fuzzy (inconsistent) snapshot. Give the directory "
+                     "that has its log too, or use --discard-damaged to accept it as it is");
     }
     if (!source_.without_lost) {
       return damaged(
-          "the log does not reach the end of any snapshot, and without it they are mixtures of "
-          "several moments. Does a part of it lie elsewhere, in dataLogDir? If it is lost, "
-          "--discard-damaged takes the newest snapshot as it is");
+          "the log does not reach the end of any snapshot, so all of them are fuzzy "
+          "(inconsistent). Check whether part of the log is in dataLogDir. If it is lost, "
+          "--discard-damaged accepts the newest snapshot as it is");
     }
-    report_(readable_->path + " is taken as it is: a mixture of several moments");
+    report_(readable_->path + " is used as it is, although it is fuzzy (inconsistent)");
     auto rebuilt = TRY(from_snapshot(*readable_, true));
-    if (!rebuilt) return damaged(readable_->path + " cannot be read any more");
+    if (!rebuilt) return damaged(readable_->path + " can no longer be read");
     return std::move(*rebuilt);
   }
 
@@ -113,16 +113,16 @@ class Rebuilder {
         replay.last_read() < applied) {
       return failure(
           Error::kMissing,
-          fmt::format("{} is of zxid {:#x}, and the log in {} ends at {:#x}. If it goes "
-                      "on elsewhere, in dataLogDir of ZooKeeper's configuration, name "
-                      "that folder with --zookeeper-log-dir; if not, name this one",
+          fmt::format("{} is at zxid {:#x}, and the log in {} ends at {:#x}. If the log continues "
+                      "in ZooKeeper's dataLogDir, give that directory with --zookeeper-log-dir; if "
+                      "not, give this one",
                       begun.snapshot, applied.value(), files_.log_dir, replay.last_read().value()));
     }
     if (replay.applied() < shown && !accept_mixture) {
       if (files_.log_dir.empty()) return std::nullopt;
       report_(
-          fmt::format("{} shows changes up to zxid {:#x}, but the log ends at {:#x}: what was "
-                      "between them is lost",
+          fmt::format("{} shows changes up to zxid {:#x}, but the log ends at {:#x}: the changes "
+                      "in between are lost",
                       begun.snapshot, shown.value(), replay.applied().value()));
       return std::nullopt;
     }
@@ -142,13 +142,15 @@ class Rebuilder {
   Result<> judge_digest(const Replay& replay, const RebuiltTree& tree) {
     if (replay.differs_from() == Zxid{}) return {};
     const std::string what =
-        fmt::format("from zxid {:#x} on the tree is not the one whose digests ZooKeeper logged",
+        fmt::format("from zxid {:#x} on, the tree does not match the digests that ZooKeeper logged",
                     replay.differs_from().value());
     if (!tree.root_was_written() && !source_.without_lost) {
       return damaged(what +
-                     ": changes before it are missing. --discard-damaged goes on without them");
+                     ": changes before it are missing. --discard-damaged continues without them");
     }
-    report_(what + (tree.root_was_written() ? ". Some versions do so after a write to /" : ""));
+    report_(what + (tree.root_was_written()
+                        ? ". Some ZooKeeper versions log wrong digests after a write to /"
+                        : ""));
     return {};
   }
 
@@ -165,8 +167,8 @@ Result<Rebuilt> rebuild(const Source& source, const Report& report) {
   auto files = TRY(find_files(source.data_dir, source.log_dir));
   if (!files.logs.empty() && files.snapshots.size() == 1 && files.snapshots.front().is_renamed) {
     return failure(files.snapshots.front().path +
-                   " must have the name that ZooKeeper gave it, snapshot.ZXID, for its log to be "
-                   "followed from there");
+                   " must have the name that ZooKeeper gave it, snapshot.ZXID, so that the log can "
+                   "be replayed from that zxid");
   }
   if (files.logs.empty() && !files.log_dir.empty()) {
     // Whoever names it as the folder of the log, too, says that there is none.
@@ -175,12 +177,10 @@ Result<Rebuilt> rebuild(const Source& source, const Report& report) {
     const bool is_sure =
         !source.log_dir.empty() && std::filesystem::equivalent(own, files.log_dir, error);
     if (!is_sure) {
-      return failure(Error::kMissing,
-                     files.log_dir +
-                         " holds no log of ZooKeeper. It lies where dataLogDir of its "
-                         "configuration says: name that folder with "
-                         "--zookeeper-log-dir, or " +
-                         own + " if there is no log");
+      return failure(Error::kMissing, files.log_dir +
+                                          " holds no log of ZooKeeper. Give ZooKeeper's dataLogDir "
+                                          "with --zookeeper-log-dir, or " +
+                                          own + " if there is no log");
     }
   }
   return Rebuilder(source, std::move(files), report).run();

@@ -51,11 +51,11 @@ Result<> Replay::follow(const std::string& path) {
   }
   const auto end = TRY(log.examine_end());
   if (end == LogReader::End::kDamaged) {
-    lose("it is damaged there, and intact transactions follow");
+    lose("the log is corrupt here, and intact transactions follow");
   } else if (end == LogReader::End::kTorn) {
     report_(
-        fmt::format("{}, byte {}: the last transaction is cut short. Nobody was told that it "
-                    "was done; it is left out",
+        fmt::format("{}, byte {}: the last transaction is cut short. It was never acknowledged, "
+                    "and is left out",
                     path, log.offset()));
   }
   return {};
@@ -64,7 +64,7 @@ Result<> Replay::follow(const std::string& path) {
 std::string Replay::apply(std::string_view record) {
   const TransactionHeader header = read_header(record);
   if (!follows(header.zxid, applied_)) {
-    return fmt::format("zxid {:#x} comes after {:#x}: what was between them is missing",
+    return fmt::format("zxid {:#x} comes after {:#x}: the transactions in between are missing",
                        header.zxid.value(), applied_.value());
   }
   const auto digest = apply_transaction(record, tree_);

@@ -27,7 +27,8 @@ class SnapshotReader {
 
   Result<Zxid> read() {
     const auto beginning = TRY(take(kSnapshotBeginning.size()));
-    if (beginning != kSnapshotBeginning) return fault("this is no snapshot of version 2");
+    if (beginning != kSnapshotBeginning)
+      return fault("the file is not a ZooKeeper snapshot of version 2");
     TRY(read_sessions());
     TRY(read_acls());
     TRY(read_nodes());
@@ -123,7 +124,7 @@ class SnapshotReader {
         shown_ = std::max({shown_, fields.czxid, fields.mzxid, fields.pzxid});
       }
       if (!tree_.load_node(path, data, acl_number, fields)) {
-        return fault("a znode has no parent, or is there twice");
+        return fault("a znode has no parent, or appears twice");
       }
     }
   }
@@ -133,7 +134,7 @@ class SnapshotReader {
     const auto bytes = TRY(take(kSealBytes));
     JuteReader in(bytes);
     if (in.read_long() != expected || in.read_string() != kEndOfNodes) {
-      return fault("the check sum of what stands before it is wrong");
+      return fault("the checksum of the preceding data is wrong");
     }
     return {};
   }
@@ -149,7 +150,7 @@ class SnapshotReader {
       TRY(read_last_part(left, kDigestPartBytes));
     }
     if (left.size() == kLastZxid) TRY(read_last_part(left, kLastZxidPartBytes));
-    if (!left.empty()) return fault("its end is cut, or of an unknown version");
+    if (!left.empty()) return fault("its end is truncated or has an unknown format");
     return {};
   }
 
@@ -161,7 +162,7 @@ class SnapshotReader {
     add(rest.substr(0, size));
     JuteReader seal(rest.substr(size, kSealBytes));
     if (seal.read_long() != static_cast<int64_t>(sum_) || seal.read_string() != kEndOfNodes) {
-      return fault("its last check sum is wrong");
+      return fault("its last checksum is wrong");
     }
     add(rest.substr(size, kSealBytes));
     rest.remove_prefix(size + kSealBytes);

@@ -92,7 +92,8 @@ class SnappyStream final : public ByteStream {
       const int32_t size = in.read_int();
       if (!in.ok() || size <= 0) return damaged("its Snappy blocks are damaged");
       const auto block = TRY(packed_.take(static_cast<size_t>(size)));
-      if (block.size() < static_cast<size_t>(size)) return damaged("its last Snappy block is cut");
+      if (block.size() < static_cast<size_t>(size))
+        return damaged("its last Snappy block is truncated");
       TRY(unpack(block));
     } while (piece_.empty());
     return std::string_view(piece_);

@@ -139,12 +139,12 @@ void ClientHandshake::read() {
 
 void ClientHandshake::take(std::string_view bytes) {
   if (system::coarse_ms() - accepted_ms_ >= kHandshakeMaxMs) {
-    refuse(HandshakeFailure::kServerBusy, "it waited too long for this server");
+    refuse(HandshakeFailure::kServerBusy, "the handshake timed out while queued on this server");
     return;
   }
   if (session_ == nullptr) {
     if (bytes.front() != kHandshakeRecord) {
-      refuse(HandshakeFailure::kNotTls, "its first bytes are no TLS, which this port expects");
+      refuse(HandshakeFailure::kNotTls, "the client sent plain text to a TLS port");
       return;
     }
     session_ = std::make_unique<tls::Session>(*tls_.keys->context());
@@ -183,7 +183,7 @@ void ClientHandshake::succeed() {
         X509_check_ip_asc(certificate.get(), result_.address.c_str(), 0) != 1) {
       session_->close();
       refuse(HandshakeFailure::kWrongAddress,
-             "its certificate does not name the address that it comes from");
+             "the client's certificate does not list its source address");
       return;
     }
     result_.ids = identities_of(*certificate, tls_);
@@ -198,13 +198,14 @@ void ClientHandshake::refuse_session() {
   const tls::CertificatePtr certificate = session_->peer_certificate();
   const std::string error = session_->error();
   if (session_->has_refused_weakness()) {
-    refuse(HandshakeFailure::kCertificate, error + "; ssl.weakCertificates=true takes it for now");
+    refuse(HandshakeFailure::kCertificate,
+           error + "; set ssl.weakCertificates=true to accept it temporarily");
   } else if (certificate != nullptr) {
     refuse(HandshakeFailure::kCertificate, error);
   } else if (is_alert(error)) {
     refuse(HandshakeFailure::kRefusedByClient, error);
   } else if (error.find("did not return a certificate") != std::string::npos) {
-    refuse(HandshakeFailure::kNoCertificate, "it shows no certificate");
+    refuse(HandshakeFailure::kNoCertificate, "the client presented no certificate");
   } else {
     refuse(HandshakeFailure::kProtocol, error);
   }
@@ -245,7 +246,7 @@ void ClientHandshake::say_last_words() {
 void ClientHandshake::client_left() {
   if (!is_refused_ && answered_ms_ >= 0 && answered_ms_ - accepted_ms_ <= kPromptMs) {
     result_.failure = HandshakeFailure::kBrokenOff;
-    result_.why = "it broke off the handshake";
+    result_.why = "the client aborted the handshake";
   }
   end();
 }
@@ -266,9 +267,9 @@ void ClientHandshake::expired() {
     result_.failure = is_waiting_for_us     ? HandshakeFailure::kServerBusy
                       : session_ == nullptr ? HandshakeFailure::kSilent
                                             : HandshakeFailure::kTooSlow;
-    result_.why = is_waiting_for_us     ? "it waited too long for this server"
-                  : session_ == nullptr ? "it said nothing in time"
-                                        : "it was not through in time";
+    result_.why = is_waiting_for_us     ? "the handshake timed out while queued on this server"
+                  : session_ == nullptr ? "the client sent nothing before the timeout"
+                                        : "the client did not finish the handshake in time";
   }
   end();
 }

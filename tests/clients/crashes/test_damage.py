@@ -59,7 +59,7 @@ class DamageTest(unittest.TestCase):
     def assert_refused(self, *parts):
         done = self.run_topod('--client-port', '0')
         self.assertEqual(done.returncode, DAMAGED)
-        for part in ('topod does not start', '--discard-damaged', *parts):
+        for part in ('topod failed to start', '--discard-damaged', *parts):
             self.assertIn(part, done.stderr)
 
     def start_without(self, kept_file):
@@ -70,7 +70,7 @@ class DamageTest(unittest.TestCase):
         self.server.extra_args = []
         kept, = self.server.data_dir.glob(f'damaged-1/**/{kept_file.rpartition("/")[2]}')
         self.assertTrue(kept.read_bytes() == damaged, 'the kept file is not the damaged one')
-        self.assertIn('as ordered why="', self.server.log_text())
+        self.assertIn('--discard-damaged: continuing with', self.server.log_text())
         self.assertIn(f'kept={self.server.data_dir}/damaged-1', self.server.log_text())
         self.server.restart()
         self.assertTrue(kept.exists())
@@ -95,11 +95,12 @@ class DamageTest(unittest.TestCase):
         self.server.kill()
         segment = 'wal/0000000000000001.seg'
         self.damage(self.server.data_dir / segment)
-        lost = (f'Transactions after {self.last_intact:#x} that the stored tree does not hold '
+        lost = (f'Transactions after {self.last_intact:#x} that are not checkpointed '
                 'would be lost')
-        self.verify(DAMAGED, 'log       DAMAGED: the log is damaged at segment 1 offset', lost,
+        self.verify(DAMAGED,
+                    'log       DAMAGED: the transaction log is corrupt at segment 1 offset', lost,
                     'verdict   DAMAGED\n')
-        self.assert_refused('the log is damaged at segment 1 offset', lost)
+        self.assert_refused('the transaction log is corrupt at segment 1 offset', lost)
         self.start_without(segment)
         self.assert_left(DAMAGED_WRITE)
 
@@ -117,7 +118,7 @@ class DamageTest(unittest.TestCase):
         self.damage(self.server.data_dir / 'tree.1/data.mdb')
         self.verify(DAMAGED, 'tree.1    DAMAGED: ', 'its hash is wrong', 'verdict   DAMAGED\n')
         self.assert_refused('data.mdb', 'its hash is wrong',
-                            'The log reaches back to an empty tree and can do without it')
+                            'reaches back to an empty tree, so the database can be rebuilt')
         self.start_without('tree.1/data.mdb')
         self.assert_left(WRITES)
 
@@ -128,7 +129,7 @@ class DamageTest(unittest.TestCase):
         with WireClient(self.server) as client:
             client.set_data(f'/a/{name(DAMAGED_WRITE)}', b'new')
         self.server.stop()
-        self.assertIn('the stored tree is whole again', self.server.log_text())
+        self.assertIn('the on-disk database is repaired', self.server.log_text())
         self.verify(INTACT, 'verdict   intact\n')
         self.server.start()
         self.assert_left(WRITES)
@@ -156,7 +157,7 @@ class LogElsewhereTest(unittest.TestCase):
         for options in ((), ('--discard-damaged',)):
             done = self.run_without_log_dir('--client-port', '0', *options)
             self.assertEqual(done.returncode, 1, done.stderr)
-            self.assertIn(f'the log of this data directory is in {self.log_dir} (dataLogDir)',
+            self.assertIn(f'log of this data directory is in {self.log_dir} (dataLogDir)',
                           done.stderr)
         done = self.run_without_log_dir('--verify')
         self.assertEqual(done.returncode, INTACT, done.stdout)

@@ -33,7 +33,7 @@ class FailingDiskTest(unittest.TestCase):
     def assert_ended_by_its_disk(self, server):
         self.assertEqual(await_end(server), -signal.SIGABRT)
         self.assertRegex(server.log_text(),
-                         'error log: fatal error, the process ends why="(write|sync) '
+                         'error log: fatal error, exiting why="(write|sync) '
                          f'{re.escape(str(server.data_dir))}{LOG}[^:]*: Input/output error"\n')
 
     @staticmethod
@@ -118,6 +118,6 @@ class SlowDiskTest(unittest.TestCase):
     def test_a_slow_write_is_logged_and_counted(self):
         self.server.slow_down(SLOW_MS)
         self.writer.set_data('/a', b'new')
-        await_log(self.server, 'a flush took long')
+        await_log(self.server, 'slow fsync')
         metrics = dict(line.split('\t') for line in four_letter(self.server, 'mntr').splitlines())
         self.assertGreaterEqual(float(metrics['zk_max_fsynctime']), SLOW_MS)

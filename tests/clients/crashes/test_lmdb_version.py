@@ -27,5 +27,5 @@ class LmdbVersionTest(unittest.TestCase):
                                 env=variables, code=1)
                 for text in (done.stderr, tool.err):
                     self.assertIn(f'the LMDB library has version {version}', text)
-                    self.assertNotIn('damaged', text)
+                    self.assertNotRegex(text, 'damaged|corrupt')
                 self.assertEqual(list(server.data_dir.iterdir()), [])

@@ -149,15 +149,16 @@ class Package(unittest.TestCase):
             """)
         said = [' '.join(line.split()) for line in done.stdout.splitlines()]
         self.assertEqual((done.returncode, said), (0, [
-            'It votes when the next one has joined: two voters need each other.',
+            'Joined as an observer: with two voters, either failure would stop writes. '
+            'It becomes a voter when the next server joins.',
             'Servers 1, 2, 3 vote: any 1 of them may fail.',
             '/etc/topod/topod.cfg root:topod 640', '/etc/topod/authority.pem root:topod 640',
             '/var/lib/topod topod:topod 700', '3 topod',
             'topoctl --servers topo1:2181,topo2:2181,topo3:2181 --tls-ca ca.pem --tls-cert app.pem',
             'shop', 'refused 5', '3',
-            'Server 2 has left and is stopped. Its secrets are deleted, its data are in '
+            'Server 2 has left and is stopped. Its secrets are deleted; its data is in '
             '/var/lib/topod.',
-            'Server 3 observes until another server joins, to keep the number of voters odd.',
+            'Server 3 is an observer until another server joins, to keep the number of voters odd.',
             'Server 1 serves at topo1:2182. Clients need a certificate: topoctl client NAME',
             'refused 6']), done.stderr)
 

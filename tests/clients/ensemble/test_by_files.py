@@ -107,8 +107,8 @@ class BeforeMembersChange(FilesCase):
     def test_longer_lists_stop_nothing_and_count_once_the_level_allows_it(self):
         self.found([1, 2, 3])
         self.edit([1, 2, 3, 4, 5])
-        self.await_log(1, 'names other voters, weights or groups than the data')
-        self.assertRegex(self.doctor(), 'which count: servers 1,2,3(.|\n)*featureLevelMax')
+        self.await_log(1, 'lists other voters, weights or groups than the stored membership')
+        self.assertRegex(self.doctor(), 'takes precedence: servers 1,2,3(.|\n)*featureLevelMax')
         self.config['featureLevelMax'] = 3
         self.edit([1, 2, 3, 4, 5], order=[4, 2, 5, 1, 3])
         self.check(voters(1, 2, 3, 4, 5))
@@ -151,10 +151,10 @@ class SingleServers(FilesCase):
         self.serve_alone(1, '/kept')
         for number in (1, 2):
             self.launch(number, [1, 2, 3])
-        self.await_log(2, 'a member of an ensemble knows this server')
-        self.await_log(1, 'has data from when it was alone')
+        self.await_log(2, 'an existing ensemble knows this server')
+        self.await_log(1, 'has data from when it was standalone')
         self.assertIsNone(self.members[1].mode())
-        self.assertIn('waits until the other voters of its file have answered', self.doctor())
+        self.assertIn('waits until the other configured voters confirm', self.doctor())
         self.launch(3, [1, 2, 3])
         self.check_all_vote_and_have('/kept')
 
@@ -165,13 +165,13 @@ class SingleServers(FilesCase):
         del self.config['featureLevelMax']
         for number in (1, 2, 3):
             self.launch(number, [1, 2, 3])
-        self.await_log(2, 'a member of an ensemble knows this server')
+        self.await_log(2, 'an existing ensemble knows this server')
         await_that(lambda: any('another ensemble' in one.log_text() for one in self.running()),
                    'they refuse each other')
         await_that(lambda: all('Own data' in self.members[one].status() for one in (1, 3)),
                    'both wait')
         self.assertEqual([one.mode() for one in self.running()], [None] * 3)
-        self.assertRegex(self.doctor(), f'{self.members[3].address}.*it has data of its own')
+        self.assertRegex(self.doctor(), f'{self.members[3].address}.*has separate data')
         self.lose_disk(3)
         self.launch(3, [1, 2, 3])
         self.check_all_vote_and_have('/kept')
@@ -182,7 +182,7 @@ class SingleServers(FilesCase):
         for number in (1, 2, 3):
             self.launch(number, [1, 2, 3])
         self.await_all_serve()
-        self.assertRegex(self.doctor(), 'which count: servers 1\\b')
+        self.assertRegex(self.doctor(), 'takes precedence: servers 1\\b')
         self.config['featureLevelMax'] = 3
         for number in (1, 2, 3):
             self.launch(number, [1, 2, 3])

@@ -89,7 +89,7 @@ class CopiesTest(unittest.TestCase):
         (copy.data_dir / 'copied').unlink()
         copy.launch()
         await_log(copy, 'stop one of the two')
-        self.assertEqual(copy.log_text().count('needs a member that still has them'), 1)
+        self.assertEqual(copy.log_text().count('waiting for a member that still has it'), 1)
 
     def test_the_original_does_not_give_up_when_the_copy_came_first(self):
         self.original.stop()

@@ -32,7 +32,7 @@ class DivergenceTest(unittest.TestCase):
     def check_doctor(self, member, place):
         said = run_tool('--servers', member.address, 'doctor', code=None).out
         self.assertIn('acknowledged writes were lost', said)
-        self.assertIn(f'damaged-N folder of {place}', said)
+        self.assertIn(f'damaged-N directory of {place}', said)
         self.assertNotIn('memory', said)
 
     def test_it_is_told_kept_and_repaired(self):
@@ -51,8 +51,8 @@ class DivergenceTest(unittest.TestCase):
         self.write(others[0], '/since', 3)
         one.start()
 
-        for text in ('servers are not in the same state',
-                     'it has applied what the majority does not have'):
+        for text in ('servers have diverged',
+                     'applied transactions that the majority does not have'):
             self.ensemble.await_that(lambda t=text: t in one.log_text(), f'the alarm: {text}')
         self.ensemble.await_that(lambda: list(one.data_dir.glob('damaged-*/tree.*')), 'kept aside')
         kept, = one.data_dir.glob('damaged-*/tree.*')

@@ -22,8 +22,8 @@ class Founding(FilesCase):
         self.assertIn(f'Wrote beginsEmpty=false into {file}', added.err + added.out)
         self.assertTrue(file.read_text().endswith('\nbeginsEmpty=false\n'))
         # Until its next start.
-        self.await_log(1, 'would begin an empty tree if it lost its disk')
-        self.assertIn('it would begin empty if it lost its disk', self.doctor())
+        self.await_log(1, 'would start with an empty tree if it lost its disk')
+        self.assertIn('would start with an empty tree if it lost its disk', self.doctor())
         self.writer.finish()
         for member in self.running():
             member.kill()
@@ -35,7 +35,7 @@ class Founding(FilesCase):
         for number in (2, 3):
             self.members[number].launch()
         self.check_writes()
-        self.assertNotIn('would begin empty', self.doctor())
+        self.assertNotIn('would start with an empty tree', self.doctor())
 
     def test_emptied_former_members_found_nothing_beside_those_who_call_them(self):
         self.found([1, 2, 3])
@@ -68,8 +68,8 @@ class Founding(FilesCase):
                            f'{member.number} knows that it was given up')
 
         await_given_up()
-        self.await_log(1, 'this server serves no more')
-        self.assertIn('member recover has let another ensemble go on', self.doctor())
+        self.await_log(1, 'this server has stopped serving')
+        self.assertIn('replaced by another one through topoctl member recover', self.doctor())
         with WireClient(survivor) as client:
             client.create('/later')
         # With an empty disk it joins the new ensemble; with its own it remembers what it was told.

@@ -46,7 +46,7 @@ def can_mount():
 def lacks_space(server):
     """By the last that it has said of it."""
     text = server.log_text()
-    return text.rfind('no space on the disk') > text.rfind('there is space on the disk again')
+    return text.rfind('the disk is full') > text.rfind('disk space is available again')
 
 
 class Disk:
@@ -115,7 +115,7 @@ class FullDiskTest(unittest.TestCase):
                 return
             if error := client.exchange(records.create(f'/large/{number}', DATA)).err:
                 self.assertEqual(error, Err.SYSTEM_ERROR)
-                self.assertIn('no space on the disk', member.log_text())
+                self.assertIn('the disk is full', member.log_text())
                 return
             self.keep_in_step(member)
         self.fail(f'{WRITES_MAX} writes, and the disk of {member.number} has still space')
@@ -186,8 +186,8 @@ class FullDiskTest(unittest.TestCase):
                        and not first_segment.exists(), 'the leader drops what the follower lacks')
         self.disks[full.number].fill()
         full.launch()
-        await_log(full, lambda text: 'a received tree is not used' in text or not full.is_alive())
-        self.assertRegex(full.log_text(), 'a received tree is not used.*No space left')
+        await_log(full, lambda text: 'discarded a received snapshot' in text or not full.is_alive())
+        self.assertRegex(full.log_text(), 'discarded a received snapshot.*No space left')
         self.disks[full.number].free()
         self.ensemble.await_all_serve()
         with WireClient(full) as own:
@@ -262,18 +262,18 @@ class OneServerTest(unittest.TestCase):
     def assert_says(self, refuses_writes):
         """What the server and its tools say is what is so now."""
         status, text = self.ready()
-        self.assertEqual((status, 'writes are refused but for deletes' in text),
+        self.assertEqual((status, 'all writes except deletes are refused' in text),
                          (200, refuses_writes), text)
         self.assertEqual(self.tool('status', '-o', 'json').json[0]['refusesWrites'],
                          refuses_writes)
         self.assertEqual(', no writes' in self.tool('status').out, refuses_writes)
-        self.assertEqual('it refuses writes, but for deletes' in self.tool('doctor', code=7).out,
+        self.assertEqual('refuses all writes except deletes' in self.tool('doctor', code=7).out,
                          refuses_writes)
 
     def fill_for_good(self, client):
         """As fill_with_data; None if it has found space again, as it may behind a checkpoint."""
         def times_found():
-            return self.server.log_text().count('there is space on the disk again')
+            return self.server.log_text().count('disk space is available again')
 
         before = times_found()
         written = fill_with_data(client)
@@ -284,7 +284,7 @@ class OneServerTest(unittest.TestCase):
             if times_found() == before:
                 raise
             return None
-        self.assertIn('as on a full disk: see `topoctl doctor`', refused)
+        self.assertIn('a disk is full: run `topoctl doctor`', refused)
         return written
 
     def test_filled_by_clients_is_emptied_by_clients_without_a_restart(self):

@@ -277,4 +277,4 @@ class FilesDecide(RefusalCase):
         with self.data_unchanged(one):
             one.launch()
             self.assertEqual(one.process.wait(STOP_DEADLINE), 1)
-        self.assertIn('the data of a member of an ensemble', one.log_text())
+        self.assertIn('the data of an ensemble member', one.log_text())

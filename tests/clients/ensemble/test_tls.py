@@ -103,7 +103,7 @@ class TlsTest(unittest.TestCase):
         away.start()
         self.await_progress(writer)
         writer.finish()
-        self.assertTrue(any('streaming the stored tree' in member.log_text()
+        self.assertTrue(any('sending a snapshot' in member.log_text()
                             for member in (leader, other)))
         self.ensemble.await_that(lambda: len({member.zxid() for member in members}) == 1,
                                  'all are at the same transaction')

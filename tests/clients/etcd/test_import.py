@@ -31,7 +31,7 @@ class Import(EtcdCase):
             part = etcdctl(other.address, 'get', '--prefix', f'{self.root}/a', '-w', 'json').stdout
         done = self.tool('import', '-', stdin=everything.encode())
         self.assertIn(f'{self.root}: 8 created', done.out + done.err)
-        self.assertIn('1 ephemerals left out', done.out + done.err)
+        self.assertIn('1 ephemerals skipped', done.out + done.err)
         for key, value in files.items():
             self.assertEqual(self.run_command('get', key), f'{key}\n{value}\n')
         self.assertEqual(self.run_command('get', '--prefix', '--keys-only', self.root).split(),

@@ -55,7 +55,7 @@ class DigestUsers(unittest.TestCase):
         # What cannot be used changes nothing.
         self.write('vitess:secret\n')
         self.server.process.send_signal(signal.SIGHUP)
-        await_log(self.server, 'line 1: behind the user stands no hash')
+        await_log(self.server, 'line 1: the user name is not followed by a digestAlg hash')
         self.assertEqual(self.log_in('eve', 'secret'), Err.OK)
 
     def test_a_file_that_others_can_read_is_refused(self):

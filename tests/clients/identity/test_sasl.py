@@ -168,7 +168,7 @@ class Passwords(SaslCase):
             self.assertEqual((reply.zxid, reply.err, reply.body), (0, Err.AUTH_FAILED, NULL_TOKEN))
             with self.assertRaises(Closed):
                 client.receive()
-        self.assertIn('refused a login by SASL reason="the password is wrong"',
+        self.assertIn('refused a SASL login reason="the password is wrong"',
                       self.server.log_text())
         self.assertNotIn('b"ob', self.server.log_text())
 
@@ -192,12 +192,12 @@ class Passwords(SaslCase):
     def test_a_new_user_can_log_in_without_a_restart(self):
         self.assertEqual(self.log_in(self.connect(), 'new', 'comer').err, Err.AUTH_FAILED)
         # Counted before the change, for the server may find it by itself before it is told.
-        read = self.server.log_text().count('read again who may log in')
+        read = self.server.log_text().count('reloaded the login files')
         with open(self.passwords, 'a', encoding='utf-8') as file:
             file.write('new:comer\n')
         self.server.process.send_signal(signal.SIGHUP)
         # Refused attempts would crowd the log, in which other tests look for theirs.
-        await_log(self.server, lambda text: text.count('read again who may log in') > read)
+        await_log(self.server, lambda text: text.count('reloaded the login files') > read)
         await_that(lambda: self.log_in(self.connect(), 'new', 'comer').err == Err.OK,
                    'it may log in')
 
@@ -299,7 +299,7 @@ class Kerberos(SaslCase):
         self.assertEqual(listed[0]['acl'], [f'sasl:alice/host1.example.com@{REALM}:cdrwa'])
         without = self.kdc.environment | {'KRB5CCNAME': str(self.kdc.folder / 'none')}
         refused = self.topoctl('kerberos:', 'get', '/', env=without, code=5)
-        self.assertIn('no login by Kerberos: No Kerberos credentials available', refused.err)
+        self.assertIn('Kerberos login failed: No Kerberos credentials available', refused.err)
 
     def test_what_is_no_ticket_is_refused(self):
         client = self.connect()

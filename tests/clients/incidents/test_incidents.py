@@ -151,17 +151,22 @@ class Quick(Incidents):
         self.assertLessEqual({'link.lost', 'quorum.thin', 'cell.at_risk'},
                              {one['id'] for one in found['with']})
         line, = [line for line in scene.tool('doctor', '-q', '-o', 'text', code=7).out.splitlines()
-                 if 'does not serve' in line]
+                 if 'is down or unreachable' in line]
         self.assertEqual(line.count('\t'), 3)
+        self.assertIn('does not vote', found['impact'])
+        self.assertRegex(scene.tool('doctor', '-q', code=7).out,
+                         r'is down or unreachable: .*\n +Impact: .*does not vote\n'
+                         r' +Next: .*systemctl status topod.*\n +Related: ')
         # Its own disk does not know that it is dead; with those of the others it is known.
         alone = run_tool('doctor', '--record', leader.data_dir, code=None).out
-        self.assertIn('its record ends then, without a stop', alone)
+        self.assertIn('data ends here without a shutdown', alone)
         leader.start()
         scene.expect_afterwards(f'server.died {leader.number}')
         died, = scene.told['afterwards']
+        self.assertEqual(bool(died['impact']), died['to'] is None, 'only while it lasts')
         self.assertIn('leader.changed', [one['id'] for one in died['with']])
-        self.assertRegex(scene.tool('doctor').out, 'note .* ended without being asked')
-        self.assertNotIn('ended without', scene.tool('doctor', '--quiet').out)
+        self.assertRegex(scene.tool('doctor').out, 'note .* crashed or was killed')
+        self.assertNotIn('crashed or was killed', scene.tool('doctor', '--quiet').out)
 
     @incident
     def test_all_are_restarted_one_after_the_other(self, scene):
@@ -214,7 +219,7 @@ class Servers(Incidents):
         leader.stop()
         scene.expect_row(leader, is_down)
         scene.expect(f'server.silent {leader.number}')
-        self.assertIn('it was stopped, and has not begun again',
+        self.assertIn('was stopped and has not been restarted',
                       run_tool('doctor', '--record', leader.data_dir, code=7).out)
         await_lost(scene, leader, 2)
         leader.start()
@@ -328,7 +333,7 @@ class Servers(Incidents):
         scene.expect_row(dead, is_down)
         scene.expect(f'server.silent {dead.number}')
         self.assertIn('past is not in its', scene.tool('record', code=1).err)
-        self.assertIn('tells nothing of that time', scene.tool('doctor', '--at', '-1m').out)
+        self.assertIn('no recorded data for that time', scene.tool('doctor', '--at', '-1m').out)
         self.assertNotIn('nothing was wrong', scene.tool('doctor', '--at', '-1m').out)
 
     @unittest.skipUnless(shutil.which('java'), 'there is no Java')
@@ -341,7 +346,7 @@ class Servers(Incidents):
                              {one['id'] for one in found})
         scene.note_found([one for one in found if one['severity'] != 'good'])
         refused = run_tool('--servers', server.address, 'record', code=1)
-        self.assertIn('keeps no record', refused.err)
+        self.assertIn('has no flight recorder', refused.err)
 
 
 class Disks(Incidents):
@@ -372,8 +377,8 @@ class Disks(Incidents):
         member.fail(errno.EIO, '.seg')
         await_that(lambda: not member.is_alive(), 'it ends')
         scene.expect(f'server.silent {member.number}')
-        self.assertIn('it ended by itself', run_tool('doctor', '--record', member.data_dir,
-                                                     code=7).out)
+        self.assertIn('exited with a fatal error', run_tool('doctor', '--record', member.data_dir,
+                                                            code=7).out)
         member.kill()
         member.recover()
         member.start()
@@ -390,7 +395,7 @@ class Disks(Incidents):
         disk.fill()
         client = scene.client(CULPRIT, scene.ensemble[2])
         for number in range(WRITES_MAX):
-            if 'no space on the disk' in member.log_text():
+            if 'the disk is full' in member.log_text():
                 break
             client.create(f'/large{number}', DATA)
         client.close_session()

@@ -14,6 +14,7 @@ KEY = r'"([a-z]+(?:\.[a-z_]+)?(?:/[a-z]+)?)"'
 CAUSES = {
     'TopodDown': 'server.silent', 'TopodLoopStuck': 'server.paused', 'TopodRestarts': 'server.died',
     'TopodNotServing': 'server.waits', 'TopodNoLeader': 'quorum.lost',
+    'TopodWriteOutage': 'quorum.lost',
     'TopodQuorumAtRisk': 'quorum.thin', 'TopodSlowDisk': 'disk.slow',
     'TopodNoDiskSpace': 'disk.full', 'TopodFollowerLags': 'server.lags',
     'TopodPeerUnlinked': 'link.lost', 'TopodLeaderChanges': 'leader.changed',

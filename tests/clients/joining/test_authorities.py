@@ -69,7 +69,7 @@ class Authorities(MachinesCase):
 
     @unittest.skipUnless(FAKETIME, 'libfaketime is not installed')
     def test_a_ca_that_is_not_valid_now_is_named_and_rekey_replaces_it(self):
-        for offset, error, logged in (('-20d', 'expired at', 'a certificate has ended'),
+        for offset, error, logged in (('-20d', 'expired at', 'a certificate has expired'),
                                       ('+20d', 'not valid before', 'is not valid yet')):
             with self.subTest(offset):
                 authority = self.authority(days=10, env=with_clock(FAKETIME=offset))

@@ -76,7 +76,7 @@ class Clients(MachinesCase):
             with self.assertRaises(NoAuthError):
                 self.kazoo([first], other, 'other').delete(path)
         first.tool('client', 'app', '--revoke')
-        await_log(second, 'its certificate no longer holds: certificate revoked')
+        await_log(second, 'certificate is no longer valid: certificate revoked')
         new = self.files(second, 'app')
         second.kill()
         second.start()
@@ -118,13 +118,14 @@ class Clients(MachinesCase):
         first.tool('client', 'app', '--days', 20, '--context', '--out', self.folder, env=home)
         run_tool('put', '/mine', '', '--acl', 'auth::cdrwa', env=home)
         self.assertIn('CN=app', run_tool('acl', 'get', '/mine', env=home).out)
-        self.assertIn('client app: its certificate ends at', first.tool('doctor', code=7).out)
+        self.assertIn("client app: the client's certificate expires at",
+                      first.tool('doctor', code=7).out)
         first.kill()
         first.start()
-        await_log(first, "certificate ends soon: topoctl client makes a new one client=app")
+        await_log(first, "certificate expires soon: renew it with topoctl client client=app")
         other = self.machine()
         other.init()
-        self.assertIn('is of another ensemble',
+        self.assertIn('belongs to another ensemble',
                       other.tool('client', 'app', '--out', self.folder, code=6).err)
 
     def test_a_lost_ensemble_comes_back_with_its_saved_ca_and_a_backup(self):
@@ -162,8 +163,8 @@ class Clients(MachinesCase):
         line = began.stdout.readline().split()[2:]
         first.tool('rekey', *line)
         self.assertIn('All 3 members have the new secret', third.tool('rekey', *line).out)
-        self.assertIn('All 3 members have the new secret. When all clients have new files: '
-                      'topoctl rekey --finish\n', began.stdout.read())
+        self.assertIn('All 3 members have the new secret. When all clients have new '
+                      'certificates, run: topoctl rekey --finish\n', began.stdout.read())
         self.assertEqual(began.wait(DEADLINE), 0)
         for name in ('peer.secret', 'authority.pem'):
             self.assertEqual(len({(one.folder / name).read_text() for one in machines}), 1)
@@ -171,14 +172,14 @@ class Clients(MachinesCase):
                                 (thief.folder / name).read_text())
         await_that(lambda: 'linked' not in thief.tool('four', 'srvr').out, 'the thief is cut off')
         self.assertIn('does not know this token', self.machine().join(unused, code=5).err)
-        self.assertIn('too old', self.machine().join(line, code=5).err)
+        self.assertIn('has expired', self.machine().join(line, code=5).err)
 
         new = self.files(third, 'new')
         for machine in machines:
             await_that(lambda: not self.is_refused(machine, new), 'it shows the new CA')
             self.as_client(machine, old, 'ls', '/')
         count = counter.finish()
-        self.assertIn('shut out: app', first.tool('rekey', '--finish').out)
+        self.assertIn('get new certificates: app', first.tool('rekey', '--finish').out)
         for machine in machines:
             machine.tool('member', 'list')  # it has seen that
             self.assertTrue(self.is_refused(machine, old))

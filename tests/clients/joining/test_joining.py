@@ -21,9 +21,10 @@ class Joining(MachinesCase):
         line = first.init('--cell', 'zone1')
         counter = Counter(self.kazoo([first], self.files(first, 'app'), 'app'))
         self.assertRegex(second.join(line, '--cell', 'zone2').out,
-                         r'^Server 2 has all data after [\d.]+ s and serves at '
+                         r'^Server 2 caught up in [\d.]+ s and serves at '
                          rf'{second.address}\.\n'
-                         r'It votes when the next one has joined: two voters need each other\.\n$')
+                         r'Joined as an observer: with two voters, either failure would stop '
+                         r'writes\. It becomes a voter when the next server joins\.\n$')
         self.assertEqual(first.members(), {1: True, 2: False})
         self.assertIn('Servers 1, 2, 3 vote: any 1 of them may fail.',
                       third.join(line, '--cell', 'zone3').out)
@@ -46,7 +47,8 @@ class Joining(MachinesCase):
         ends = sorted((join.wait(DEADLINE), join.stderr.read()) for join in joins)
         self.assertEqual([code for code, _ in ends], [0, 0, 5], ends)
         self.assertEqual(ends[2][1], f'topoctl: {first.door}: this token was used by 127.0.0.1, '
-                                     '127.0.0.1. A new one: topoctl invite, on a member\n')
+                                     '127.0.0.1. To get a new one, run topoctl invite on a '
+                                     'member\n')
         self.assertEqual(first.members(), ALL_VOTE)
 
     def test_a_lost_server_is_replaced_and_another_one_leaves(self):
@@ -54,16 +56,17 @@ class Joining(MachinesCase):
         first.kill()
         fourth = self.machine()
         self.assertIn('Servers 2, 3, 4 vote', fourth.join(second.invite('--replace', 1)).out)
-        self.assertIn('of 3 voters one may fail now, of 1 then none; --yes does it all the same',
+        self.assertIn('with 3 voters one may fail, with 1 none. Use --yes to proceed',
                       third.tool('leave', code=2).err)
         self.assertRegex(third.tool('leave', '--yes').out,
-                         '^Server 3 has left and is stopped. Its secrets are deleted, its data are '
-                         f'in {third.data_dir}.\nServer [24] observes until another server joins')
+                         '^Server 3 has left and is stopped. Its secrets are deleted; its data is '
+                         f'in {third.data_dir}.\nServer [24] is an observer until another '
+                         'server joins')
         self.assertEqual(third.pids(), [])
         self.assertEqual({path.name for path in third.folder.iterdir()},
                          {'data', 'topod.cfg.left', 'topod.log'})
         self.assertIn(fourth.members(), ({2: True, 4: False}, {2: False, 4: True}))
-        self.assertIn('holds data: move them away', third.join(second.invite(), code=6).err)
+        self.assertIn('holds data: move it away', third.join(second.invite(), code=6).err)
         shutil.rmtree(third.data_dir)
         self.assertIn('Servers 2, 4, 5 vote', third.join(fourth.invite()).out)
 
@@ -152,7 +155,7 @@ class Joining(MachinesCase):
         self.assertIn(f'lacks:\npeerSecretFile={first.folder}/peer.secret\nsslQuorum=true\n'
                       'beginsEmpty=false\n', first.tool('invite', code=2).err)
         self.assertEqual(first.config.read_text(), written)
-        self.assertIn('Start the server again', first.tool('invite', '--yes', code=1).err)
+        self.assertIn('Restart the server', first.tool('invite', '--yes', code=1).err)
         first.kill()
         first.start()
         first.await_serving()
@@ -169,7 +172,7 @@ class Joining(MachinesCase):
         self.assertIn(b'*' * 44,
                       pathlib.Path(f'/proc/{join.pid}/cmdline').read_bytes().split(b'\0'))
         second.join(line)
-        await_log(first, 'let in a newcomer from=127.0.0.1 server=2')
+        await_log(first, 'accepted a join request from=127.0.0.1 server=2')
         first.tool('backup', '--data-dir', first.data_dir, self.folder / 'backup')
         seen = b''.join(path.read_bytes() for path in (
             first.folder / 'topod.log', second.folder / 'topod.log', first.config, second.config,

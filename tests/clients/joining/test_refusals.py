@@ -26,53 +26,56 @@ class Refusals(MachinesCase):
         first = self.machine()
         door, token = first.init()
         self.assertEqual(first.join([door, token], code=6).err,
-                         f'topoctl: this machine has a server already: {first.config}. To let '
+                         f'topoctl: this machine already has a server: {first.config}. To let '
                          'others join it: topoctl invite\n')
         run_tool('init', *first.place, code=6)
         self.assertEqual(self.refused([door, token[:-1]], 2),
-                         'this is no whole token: it has 43 characters, not 44. Copy the line '
+                         'the token has the wrong length: 43 characters, not 44. Copy the command '
                          'again')
         self.assertEqual(self.refused([door, token[:-1] + ('a' if token[-1] != 'a' else 'b')], 2),
-                         'the token has a wrong character. Copy the line again')
+                         'the token has a wrong character. Copy the command again')
         nobody = f'{LOOPBACK}:{free_port()}'
         self.assertEqual(self.refused([nobody, token], 3),
                          f'{nobody} cannot be reached: Connection refused')
-        self.assertIn('no join was begun here', self.refused([], 2))
+        self.assertIn('no interrupted join to resume', self.refused([], 2))
         self.assertEqual(self.refused([door, token], 2, '--number', 1),
-                         'server 1 is a member: name another --number')
+                         'server 1 is already a member: choose another --number')
         other_door, other_token = self.machine().init()
         self.assertEqual(self.refused([door, other_token], 5),
-                         f'{door} does not know this token: it is no member of the ensemble')
+                         f'{door} does not know this token: it is not a member of the ensemble '
+                         'that issued the token')
         self.assertIn('does not know this token',
                       first.tool('rekey', other_door, other_token, code=5).err)
-        self.assertIn('server 7 is no member', first.tool('invite', '--replace', 7, code=4).err)
+        self.assertIn('server 7 is not a member', first.tool('invite', '--replace', 7, code=4).err)
         self.assertIn('only server', first.tool('leave', '--yes', code=2).err)
         self.assertEqual(first.tool('invite', '--list', '-o', 'json').json[0]['machines'], 2)
         first.tool('invite', '--cancel')
         self.assertEqual(self.refused([door, token], 5),
-                         f'{door}: this token is too old. A new one: topoctl invite, on a member')
+                         f'{door}: this token has expired or was cancelled. To get a new one, '
+                         'run topoctl invite on a member')
 
     def test_a_port_that_is_taken_is_told_by_whom(self):
         machine = self.machine()
         self.enterContext(socket.create_server((LOOPBACK, machine.port)))
         self.assertRegex(run_tool('init', *machine.place, code=1).err,
-                         rf'port {machine.port} is in use by \S+ \(process {os.getpid()}\): name '
+                         rf'port {machine.port} is in use by \S+ \(process {os.getpid()}\): choose '
                          'another with --client-port')
 
     def test_without_a_quorum_nobody_is_let_in(self):
         first, second, third = self.three()
         line = first.invite()
         third.kill()
-        self.assertIn('server 3 does not run: start or remove it first',
+        self.assertIn('server 3 is down: start or remove it first',
                       first.tool('rekey', code=3).err)
         second.kill()
         self.assertEqual(self.refused(line, 3, wait=0),
-                         f'{first.door} has no quorum, and lets nobody in')
+                         f'{first.door} has no quorum, so no server can join. '
+                         'Run topoctl doctor there')
         # Who has time is let in when the quorum is back.
-        refusals = first.log_text().count('refused a newcomer')
+        refusals = first.log_text().count('refused a join request')
         with concurrent.futures.ThreadPoolExecutor(1) as beside:
             joining = beside.submit(self.machine().join, line)
-            await_log(first, lambda log: log.count('refused a newcomer') > refusals)
+            await_log(first, lambda log: log.count('refused a join request') > refusals)
             second.start()
             third.start()
             joining.result()
@@ -110,9 +113,10 @@ class Refusals(MachinesCase):
         first, second = self.machine(), self.machine()
         line = first.init('--key-store', authority.issue('server').both,
                           '--trust-store', authority.certificate)
-        self.assertEqual(self.refused(line, 2), "your own CA signs here: name this machine's "
-                                                'certificate with --key-store')
+        self.assertEqual(self.refused(line, 2),
+                         "this ensemble uses your own CA: give this machine's "
+                         'certificate with --key-store')
         second.join(line, '--key-store', authority.issue('second').both)
         run_tool('--servers', second.address, '--tls-ca', authority.certificate,
                  '--tls-cert', authority.issue('app').both, 'put', '/owner', 'shop')
-        self.assertIn('ask your own CA', second.tool('client', 'app', code=2).err)
+        self.assertIn('from your own CA', second.tool('client', 'app', code=2).err)

@@ -86,7 +86,7 @@ class Rekey(MachinesCase):
                             'rekey', '--finish')
         self.addCleanup(terminal.close)
         terminal.await_text('[y/N]')
-        self.assertIn('of the new CA: app; and it closes 1 connection', terminal.text)
+        self.assertIn('from the new CA: app; and it closes 1 connection', terminal.text)
         terminal.type('n\n')
         self.assertEqual(terminal.process.wait(DEADLINE), 1)
         self.assertTrue(self.gets_in(machine, old))
@@ -94,7 +94,7 @@ class Rekey(MachinesCase):
 
         in_script = machine.tool('rekey', '--finish', '-o', 'json')
         self.assertEqual(in_script.json['shutOut'], ['app'])
-        self.assertIn('of the new CA: app', in_script.err)
+        self.assertIn('from the new CA: app', in_script.err)
         await_figure(machine, 'tls_retired_cas', 0)
         self.assertFalse(self.gets_in(machine, old))
         self.assertTrue(self.gets_in(machine, password))

@@ -139,7 +139,8 @@ class Restoring(MachinesCase):
         run_tool('restore', self.backup, '--data-dir', self.first.data_dir)
         self.first.start()
         self.first.await_serving()
-        self.assertIn('token is too old', self.machine().join(line, code=None).err)
+        self.assertIn('token has expired or was cancelled',
+                      self.machine().join(line, code=None).err)
 
     def test_an_empty_tree_under_a_trusted_ca_is_warned_of(self):
         self.lose()

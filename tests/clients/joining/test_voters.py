@@ -26,7 +26,7 @@ class Voters(MachinesCase):
     def test_the_standby_votes_when_the_leader_leaves(self):
         machines = self.grown_to(4)
         leader = self.leader_seen_by(machines[1])
-        self.assertIn('Server 4 votes now.', machines.pop(leader).tool('leave').out)
+        self.assertIn('Server 4 is now a voter.', machines.pop(leader).tool('leave').out)
         self.assertEqual(voters_seen_by(machines[4]), set(machines))
         machines[min(machines)].kill()
         machines[4].await_serving()
@@ -56,7 +56,7 @@ class Voters(MachinesCase):
     def test_an_observer_that_the_operator_chose_stays_one(self):
         machines = self.grown_to(4)
         machines[1].tool('member', 'demote', 4)
-        self.assertIn('when the next one has joined', self.machine().join(machines[1].invite()).out)
+        self.assertIn('when the next server joins', self.machine().join(machines[1].invite()).out)
         machines[2].tool('leave')
         self.assertEqual(machines[1].members(), {1: True, 3: True, 4: False, 5: True})
         self.machine().join(machines[1].invite('--replace', 4))

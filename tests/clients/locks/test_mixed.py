@@ -236,7 +236,7 @@ class Pauses(MixedCase):
                                        sequence=True), f'{directory}/locks/0000000002')
         # By Vitess's rule it is not first; whoever removes the place of the first breaks its lock.
         client.delete(f'{directory}/locks/0000000001')
-        self.assertIn('lost: somebody has removed it', self.await_loss(worker))
+        self.assertIn('lost: another client removed', self.await_loss(worker))
 
     def test_a_lock_outlives_the_server_its_holder_talks_to(self):
         holder = self.start_ours('steady', *FOR_GOOD, 'curator', STEADY_SESSION_S)

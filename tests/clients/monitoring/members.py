@@ -8,7 +8,7 @@ from harness.server import LOOPBACK, START_DEADLINE, free_ports
 from harness.slow_disk import SlowDiskMember
 
 # What is said in the place of an answer if the server's loop has not answered for 0.9 s, or 3 s.
-STATUS_WITHOUT_LOOP = 'the event loop does not answer\n'
+STATUS_WITHOUT_LOOP = 'the event loop is not responding\n'
 METRICS_WITHOUT_LOOP = '\ntopod_loop_answered 0\n'
 
 

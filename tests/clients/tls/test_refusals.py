@@ -55,7 +55,7 @@ class Refusals(SecureCase):
         self.certificates.revoke(thief.certificate)
         self.server.process.send_signal(1)
         self.assertTrue(lost.wait(DEADLINE))
-        self.wait_for_log('no longer holds: certificate revoked')
+        self.wait_for_log('is no longer valid: certificate revoked')
         self.assert_refused(self.context(thief.certificate, thief.key), 'certificate revoked',
                             'CN=thief')
 
@@ -75,10 +75,10 @@ class Refusals(SecureCase):
     def new_lists(self):
         """What is revoked meanwhile counts at the end."""
         # Counted before the change, for the server may find it by itself before it is told.
-        told = self.server.log_text().count('new keys are in use')
+        told = self.server.log_text().count('loaded new TLS keys')
         yield
         self.server.process.send_signal(1)
-        await_log(self.server, lambda text: text.count('new keys are in use') > told)
+        await_log(self.server, lambda text: text.count('loaded new TLS keys') > told)
 
     def test_nobody_who_leaves_when_he_is_through(self):
         """As a probe does. After ten failures its whole address would be slowed down."""
@@ -88,7 +88,7 @@ class Refusals(SecureCase):
             with self.plain() as connection:
                 context.wrap_socket(connection, server_hostname='localhost').close()
         self.assert_serves()
-        self.assertNotIn('broke off', self.server.log_text())
+        self.assertNotIn('aborted the handshake', self.server.log_text())
 
     def test_a_client_that_speaks_no_tls(self):
         with self.plain() as connection:
@@ -106,7 +106,7 @@ class PlainPort(SecureCase):
 
     def test_tls_is_refused(self):
         self.assertEqual(self.word(self.context()), b'')
-        self.wait_for_log('first bytes are a TLS handshake, and this port is a plain one')
+        self.wait_for_log('first bytes are a TLS handshake, but this is a plain-text port')
 
     def test_unless_it_is_configured(self):
         with SecureServer(self.certificates, {'clientPort': 0, 'client.portUnification': 'true',
@@ -127,7 +127,7 @@ class Starting(SecureCase):
     def test_without_keys_it_names_the_key_to_set(self):
         server = SecureServer(self.certificates, {'ssl.keyStore.location': ''})
         self.addCleanup(server.close)
-        with self.assertRaisesRegex(Exception, 'ssl.keyStore.location: expected'):
+        with self.assertRaisesRegex(Exception, 'ssl.keyStore.location: is required'):
             server.start()
 
     def test_a_check_finds_files_that_cannot_be_used(self):

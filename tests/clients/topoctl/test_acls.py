@@ -113,7 +113,7 @@ class AccessControlLists(ToolCase):
                                             'set', f'{self.root}/c', '--user', 'vitess:cdrwa'])
             shown = b''
             for word in (PASSWORD, second):
-                while not shown.endswith((b'vitess: ', b'more: ')):
+                while not shown.endswith((b'vitess: ', b'the password: ')):
                     shown += os.read(terminal, 1)
                 os.write(terminal, word.encode() + b'\n')
                 shown += os.read(terminal, 1)

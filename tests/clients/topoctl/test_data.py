@@ -104,7 +104,7 @@ class Data(ToolCase):
         value = self.tool('get', path, '-o', 'json').json
         self.assertEqual((value['value'], value['stat']['version']),
                          ({'server_address': 'h:2', 'root': '/z'}, 1))
-        self.assertIn('left as it was', self.tool('edit', path, env={'EDITOR': 'true'}).out)
+        self.assertIn('was not changed', self.tool('edit', path, env={'EDITOR': 'true'}).out)
         self.tool('edit', path, env={'EDITOR': 'sed -i s/root/rot/'}, code=2)
         self.tool('edit', path, env={'EDITOR': 'false'}, code=1)
         overtake = f'{topoctl_binary()} put --json {path} "{{}}"; sed -i s/h:2/h:3/'
@@ -123,7 +123,7 @@ class Data(ToolCase):
 
     def test_removes(self):
         self.tool('put', '/gone/a/b', 'x')
-        self.assertIn('-r removes them', self.tool('rm', '/gone', code=6).err)
+        self.assertIn('-r to remove them', self.tool('rm', '/gone', code=6).err)
         self.tool('rm', '--version', '7', '/gone/a/b', code=6)
         dry = self.tool('rm', '-r', '--dry-run', '/gone', '-o', 'json').json
         self.assertEqual(dry, {'wouldRemove': ['/gone/a/b', '/gone/a', '/gone']})
@@ -347,7 +347,8 @@ class Copies(ToolCase):
             found = self.tool('diff', 'here:/cells/here', 'there:', '-o', 'json', code=7).json
             self.assertEqual([one['path'] for one in found], ['/b', '/b/deep'])
         said = self.tool('diff', 'here:', 'their:', code=4).err
-        self.assertIn('the configuration file has no toposphere their, and for a cell: ', said)
+        self.assertIn('the configuration file has no toposphere their, and the cell lookup failed: ',
+                      said)
         self.assertIn('(`topoctl cells` lists them)', said)
 
     def test_what_is_no_export_is_refused(self):

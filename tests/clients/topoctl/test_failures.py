@@ -26,24 +26,24 @@ class Failures(ToolCase):
                                 (['nonsense'], 'there is no command nonsense'),
                                 (['cell', 'nonsense'], 'there is no command nonsense'),
                                 (['get'], 'path is required'),
-                                (['get', 'relative'], 'a path begins with /'),
+                                (['get', 'relative'], 'a path must start with /'),
                                 (['ls', '/', '/', '/'], 'not expected'),
                                 (['ls', '--nonsense', '/'], '--nonsense'),
                                 (['ls', '/', '-o', 'xml'], 'xml'),
                                 (['--request-timeout', 'soon', 'ls', '/'], 'soon'),
-                                (['put', '/a//b', 'x'], 'no valid path'),
-                                (['put', '/a/./b', 'x'], 'no valid path'),
-                                (['lock', '/a/..', '--', 'true'], 'no valid path'),
-                                (['copy', '/zookeeper', '/a//b'], 'no valid path'),
-                                (['--root', 'vitess', 'cells'], 'a path begins with /'),
-                                (['locks', 'brake', '/a'], 'a path begins with /: brake'),
+                                (['put', '/a//b', 'x'], 'invalid path'),
+                                (['put', '/a/./b', 'x'], 'invalid path'),
+                                (['lock', '/a/..', '--', 'true'], 'invalid path'),
+                                (['copy', '/zookeeper', '/a//b'], 'invalid path'),
+                                (['--root', 'vitess', 'cells'], 'a path must start with /'),
+                                (['locks', 'brake', '/a'], 'a path must start with /: brake'),
                                 (['watch', '/', '--timeout', '-1'], '-1'),
                                 (['watch', '/', '-n', '-1'], '-1'),
                                 (['du', '--top', '-1'], '-1'),
-                                (['tablets', '-t', 'bogus'], 'there is no type of tablet BOGUS'),
+                                (['tablets', '-t', 'bogus'], 'unknown tablet type BOGUS'),
                                 (['help', 'nonsense'], 'there is no command nonsense'),
                                 (['--config', '/dev/null', '--sphere', 'x', 'ls', '/'], 'no toposphere x'),
-                                (['put', '-f', '', '/x'], 'this one is empty'),
+                                (['put', '-f', '', '/x'], 'the file name is empty'),
                                 ):
             answer = self.tool(*arguments, code=2)
             self.assertEqual(answer.out, '', arguments)
@@ -53,9 +53,9 @@ class Failures(ToolCase):
     def test_help_is_there_for_every_command_with_examples(self):
         overview = self.tool('--help').out
         self.assertIn('Exit codes:', overview)
-        listed = overview[overview.index('\nData:'):overview.index('Which servers:')]
+        listed = overview[overview.index('\nData:'):overview.index('topoctl takes the servers')]
         commands = [line.split()[0] for line in listed.splitlines() if line.startswith('  ')]
-        groups = {'acl': 'get set copy', 'cell': 'add update delete',
+        groups = {'acl': 'get set copy', 'cell': 'add update delete', 'leader': 'move',
                   'member': 'list add remove promote demote move set recover', 'locks': 'break'}
         parts = [f'{group} {part}' for group, named in groups.items() for part in named.split()]
         commands = [command for command in commands if command not in groups or command == 'locks']
@@ -169,7 +169,7 @@ class Failures(ToolCase):
         client = self.client()
         client.auth('digest', b'op:secret')
         client.call(records.create('/closed', b'x', (Acl(Perms.ALL, 'auth', ''),)))
-        self.assertIn('does not permit', self.tool('get', '/closed', code=5).err)
+        self.assertIn('permission denied', self.tool('get', '/closed', code=5).err)
         with tempfile.NamedTemporaryFile('w', suffix='.auth') as auth:
             auth.write('# operator\ndigest:op:secret\n')
             auth.flush()
@@ -222,14 +222,14 @@ class Failures(ToolCase):
         for command in (['tree', '/part'], ['find', '/part'], ['du', '/part'], ['ls', '-l', '/part'],
                         ['locks', '/part']):
             answer = self.tool(*command, code=5)
-            self.assertIn('/part/closed is missing here', answer.err)
+            self.assertIn('/part/closed was skipped', answer.err)
             if command[0] != 'locks':
                 self.assertIn('open', answer.out)
         for command in (['keyspaces'], ['shards'], ['show', 'commerce'], ['locks']):
             answer = self.tool(*command, code=5)
-            self.assertIn('/vitess/global/keyspaces/closed is missing here', answer.err)
+            self.assertIn('/vitess/global/keyspaces/closed was skipped', answer.err)
         self.assertIn('commerce', self.tool('keyspaces', code=5).out)
-        self.assertIn('closed is missing', self.tool('validate', code=5).err)
+        self.assertIn('closed was skipped', self.tool('validate', code=5).err)
         # What is to be whole is not written in part.
         self.tool('export', '/part', code=5)
         self.tool('copy', '/part', '/part-copy', code=5)

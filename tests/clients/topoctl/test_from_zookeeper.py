@@ -242,7 +242,7 @@ class Broken(unittest.TestCase):
         copy.write_bytes(pathlib.Path(self.check().json['snapshot']).read_bytes())
         target = self.folder / 'new'
         answer = run_tool('restore', '--from-zookeeper', copy, '--data-dir', target)
-        self.assertIn('does not tell when it was begun', answer.err)
+        self.assertIn('does not give its starting zxid', answer.err)
         with Topod(data_dir=target) as new, WireClient(new) as client:
             self.assertEqual(client.get_children('/lists'), ['0', '1', '2'])
             # The snapshot may lack writes, so its sessions are not kept.

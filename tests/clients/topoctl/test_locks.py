@@ -191,7 +191,8 @@ class Locks(ToolCase):
             self.assertEqual(answer.out, 'held\n')
         self.hold('lock', self.path, '--reason', 'Reparent')
         answer = self.tool('lock', self.path, '--timeout', '0', '--', 'true', code=6)
-        self.assertRegex(answer.err, r'not obtained in time: 1 before us.* of .*@.* \(Reparent\)\n$')
+        self.assertRegex(answer.err,
+                         r'not obtained in time: 1 ahead in the queue.* of .*@.* \(Reparent\)\n$')
         self.assertEqual(len(self.locks()[self.path]['waiters']), 0)
 
     def test_a_signal_ends_who_waits_and_its_place_is_gone(self):
@@ -242,7 +243,7 @@ class Locks(ToolCase):
         client.auth('digest', b'op:secret')
         client.call(records.create('/closed-election', b'', (Acl(Perms.ALL, 'auth', ''),)))
         answer = self.tool('elect', '--watch', '--queue', '/closed-election', code=5)
-        self.assertIn('does not permit', answer.err)
+        self.assertIn('permission denied', answer.err)
         self.tool('elect', '--watch', '--queue', 'relative', code=2)
         self.tool('elect', 'a//b', code=2)
 
@@ -254,7 +255,7 @@ class Locks(ToolCase):
         self.tool('rm', place)
         self.tool('locks', 'break', self.path)
         self.assertEqual(waiting.wait(DEADLINE), 6)
-        self.assertIn('somebody has removed our place', waiting.stderr.read())
+        self.assertIn('znode from the queue', waiting.stderr.read())
 
     def test_what_is_not_there_has_no_locks(self):
         self.assertIn('no such znode', self.tool('locks', '/nothing', code=4).err)

@@ -53,7 +53,7 @@ class MembersOfZookeeper(unittest.TestCase):
 
     def test_a_voter_observes_and_votes_again(self):
         number = self.follower.number
-        self.assertIn('may fail now', self.member('demote', number, code=2).err)
+        self.assertIn('fault tolerance drops', self.member('demote', number, code=2).err)
         self.assertEqual(self.voters(), [1, 2, 3])
         self.member('demote', number, '--yes')
         self.assertNotIn(number, self.voters())
@@ -78,4 +78,4 @@ class MembersOfZookeeper(unittest.TestCase):
 
     def test_strangers_change_nothing(self):
         refused = self.member('demote', self.follower.number, '--yes', auth='digest:a:b\n', code=5)
-        self.assertIn('must be super', refused.err)
+        self.assertIn('requires the superuser', refused.err)

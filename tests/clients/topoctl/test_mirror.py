@@ -218,7 +218,7 @@ class Following(unittest.TestCase):
         self.assertEqual(self.new.get_children(self.root), ['a', 'extra'])
         ended, err = self.mirror('--cut-over', '--overwrite').end()
         self.assertTrue(ended['equal'])
-        self.assertIn(f'{self.root}/extra is there, but not in the source', err)
+        self.assertIn(f'{self.root}/extra exists, but not in the source', err)
         self.assertEqual(self.differences(), [])
 
     def test_what_somebody_else_changes_meanwhile_is_left_and_said(self):
@@ -231,7 +231,7 @@ class Following(unittest.TestCase):
         self.assertEqual(self.new.get_data(f'{self.root}/a/b')[0], b'mine')
         mirror.signal(signal.SIGUSR2)
         _, err = mirror.end(code=7)
-        self.assertIn(f'{self.root}/a/b has other content, somebody else has done that', err)
+        self.assertIn(f'{self.root}/a/b has different content (changed by another client)', err)
         self.assertEqual(self.new.get_data(f'{self.root}/a')[0], b'three')
 
     def test_a_comparison_finds_what_no_event_tells(self):

@@ -32,7 +32,7 @@ class Mistakes(ToolCase):
             answer = self.tool('--cell', 'lost', *command, code=1)
             self.assertIn('cell lost has no address', answer.err)
         self.assertIn('has no address', self.tool('cells', '--check', code=7).out)
-        self.assertIn('cell lost is missing here', self.tool('tablets', code=3).err)
+        self.assertIn('cell lost was skipped', self.tool('tablets', code=3).err)
 
     def test_who_names_what_is_not_there_is_told_where_to_look(self):
         for command, list_command in ((['shards', 'odl'], 'keyspaces'),
@@ -48,7 +48,7 @@ class Mistakes(ToolCase):
     def test_a_path_behind_each_server_is_refused(self):
         here = self.server.address
         for target in (f'{here}/copy,{here}/copy', f'{here}/copy,{here}'):
-            self.assertIn(f'{target} names a server behind a path',
+            self.assertIn(f'{target} has a server after the path',
                           self.tool('copy', '/vitess', target, code=2).err)
             self.tool('diff', '/vitess', target, code=2)
         self.assertNotIn('copy', self.tool('ls', '/').out)
@@ -58,7 +58,7 @@ class Mistakes(ToolCase):
             path = pathlib.Path(folder) / 'vitess.json'
             self.tool('export', '/vitess', path)
             self.assertIn(f'file:{path}', self.tool('diff', path, '/vitess', code=4).err)
-            self.assertIn('do not differ', self.tool('diff', f'file:{path}', '/vitess').err)
+            self.assertIn('no differences', self.tool('diff', f'file:{path}', '/vitess').err)
 
     def test_locks_say_where_they_were_looked_for(self):
         with self.client() as client:
@@ -66,7 +66,7 @@ class Mistakes(ToolCase):
             client.create('/jobs/locks/lock-', flags=Flags.EPHEMERAL_SEQUENTIAL)
             said = self.tool('locks')
             self.assertEqual(said.out, '')
-            self.assertIn('below /vitess/global; `topoctl locks /` looks at everything', said.err)
+            self.assertIn('below /vitess/global; `topoctl locks /` searches everything', said.err)
             self.assertEqual(self.tool('locks', '/').err, '')
             self.assertIn('/jobs', self.tool('locks', '/').out)
 

@@ -14,7 +14,7 @@ COMMANDS = {
     'cell delete': ['z'], 'keyspaces': [], 'shards': [], 'tablets': [], 'show': ['k'],
     'validate': [], 'locks': [], 'locks break': ['/x'], 'lock': ['/x', '--', 'true'],
     'init': [], 'join': [], 'invite': [], 'client': [], 'leave': [], 'rekey': [],
-    'ui': [], 'member list': [],
+    'ui': [], 'member list': [], 'member can-stop': ['1'], 'leader move': [],
     'elect': ['x'], 'status': [], 'doctor': [], 'record': [], 'top': [],
     'backup': ['/tmp/x', '--data-dir', '/nonexistent'],
     'restore': ['/nonexistent', '--check'], 'four': ['ruok'], 'help': [], 'completion': ['bash'],
@@ -26,7 +26,7 @@ class Options(ToolCase):
 
     def test_no_command_ignores_the_cell_that_is_asked_for(self):
         overview = self.tool('--help').out
-        listed = overview[overview.index('\nData:'):overview.index('Which servers:')]
+        listed = overview[overview.index('\nData:'):overview.index('topoctl takes the servers')]
         names = {line.split()[0] for line in listed.splitlines() if line.startswith('  ')}
         self.assertEqual(names, {command.split()[0] for command in COMMANDS})
         for command, arguments in COMMANDS.items():
@@ -77,7 +77,7 @@ class Options(ToolCase):
     def test_a_kind_that_an_old_znode_does_not_take_is_said(self):
         self.tool('put', '/stays', 'x')
         answer = self.tool('put', '/stays', 'y', '--ttl', '1')
-        self.assertIn('stays of the kind that it was', answer.err)
+        self.assertIn('keeps its type', answer.err)
         self.assertEqual(self.tool('get', '/stays').out, 'y\n')
 
     def test_a_dry_run_says_what_the_removal_would(self):
@@ -105,7 +105,7 @@ class LockedNames(ToolCase):
             self.tool('put', f'{top}/{record}')
         for name in ('comerce', 'commerce/shards/-80'):
             answer = self.tool('lock', f'{top}/{name}', *lock, code=4)
-            self.assertIn(f'{top}/{name} is no ', answer.err)
+            self.assertIn(f'{top}/{name} is not a ', answer.err)
             self.assertEqual(answer.out, '')
         make_path(self.client(), f'{top}/left/locks')
         self.tool('lock', f'{top}/left', *lock, code=4)

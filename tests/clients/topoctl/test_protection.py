@@ -83,7 +83,7 @@ class Protection(ToolCase):
 
     def test_where_the_acl_above_is_not_shown_it_is_said(self):
         self.owner.set_acl(self.top, [OWNERS, Acl(Perms.CREATE, 'world', 'anyone')])
-        self.assertIn(f'{self.top}: its access control list cannot be read',
+        self.assertIn(f'{self.top}: its ACL cannot be read',
                       self.tool('put', f'{self.top}/a', 'x').err)
         self.owner.set_acl(self.top, [OWNERS, Acl(Perms.CREATE | Perms.READ, 'world', 'anyone')])
         with tempfile.NamedTemporaryFile('w') as file:
@@ -117,7 +117,7 @@ class Protection(ToolCase):
         export = {'format': 'topoctl export 1', 'znodes': [
             {'path': '', 'encoding': 'text', 'value': '', 'acl': ['digest:op:secret:cdrwa']}]}
         said = self.tool('import', '-', f'{self.top}-y', stdin=json.dumps(export).encode()).err
-        self.assertIn(f'{self.top}-y: its access control list has no hash for digest:op', said)
+        self.assertIn(f'{self.top}-y: its ACL has no hash for digest:op', said)
         self.assertNotIn('secret', said)
         scheme, name = self.acl[0].scheme, self.acl[0].id
         self.tool('put', f'{self.top}-x', 'x', '--acl', f'{scheme}:{name}:cdrwa')

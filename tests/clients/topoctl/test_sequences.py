@@ -113,5 +113,5 @@ class Sequences(ToolCase):
         done = self.tool('import', '-', '/kept/emptied', '-o', 'json',
                          stdin=json.dumps(export).encode())
         self.assertIn('/kept/emptied: the next sequential child gets number 0, ', done.err)
-        self.assertIn('does not permit', done.err)
+        self.assertIn('permission denied', done.err)
         self.assertEqual(done.json['lowCounts'], [{'path': '/kept/emptied', 'next': 0}])

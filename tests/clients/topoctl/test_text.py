@@ -125,7 +125,7 @@ class Output(PrintableCase, ToolCase):
             self.assert_printable(self.shown('-o', output, 'top', '--rounds', '1'))
         self.assert_printable(self.shown('record'))
         with OnTerminal(self.server, 'top') as tool:
-            self.assert_printable(tool.read('q ends').replace('\x1b[H\x1b[J', ''))
+            self.assert_printable(tool.read('q quits').replace('\x1b[H\x1b[J', ''))
 
     def test_a_lock_holder_is_escaped_for_those_who_wait(self):
         with OnTerminal(self.server, 'lock', KEYSPACE, '--', 'true') as tool:
@@ -160,7 +160,7 @@ class Commands(ToolCase):
         """The words of each command in the advice that begins with the pattern."""
         text = decoded(self.tool(command, code=7).stdout)
         self.assertNotRegex(text, UNPRINTABLE)
-        return [pasted(found) for found in re.findall(f'-> .*?({pattern} .*)', text)]
+        return [pasted(found) for found in re.findall(f'Next: .*?({pattern} .*)', text)]
 
     def setUp(self):
         super().setUp()

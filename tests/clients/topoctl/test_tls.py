@@ -71,8 +71,8 @@ class Tls(ToolCase):
             run_tool('cell', 'add', cell, '--cell-servers', servers, '--cell-root', '/', env=env)
             self.assertEqual(run_tool('--cell', cell, 'get', '/sphere/x', env=env).out, 'y\n')
         # What the command line says counts.
-        self.assertIn('no CA of', run_tool('--tls-ca', self.others.certificate, 'get', '/sphere/x',
-                                           env=env, code=5).err)
+        self.assertIn('not signed by any CA in', run_tool(
+            '--tls-ca', self.others.certificate, 'get', '/sphere/x', env=env, code=5).err)
 
     def test_servers_without_tls_have_a_section_of_their_own(self):
         config = self.folder / 'two.conf'
@@ -85,45 +85,47 @@ class Tls(ToolCase):
             run_tool('copy', 'old:/moved', 'here:/moved', env=env)
             self.assertEqual(run_tool('get', '/moved', env=env).out, 'x\n')
             # Named by their address they are taken for some of the default toposphere.
-            self.assertIn('instead of speaking TLS', run_tool(
+            self.assertIn('a plain-text port', run_tool(
                 *BRIEF, 'copy', f'{other.address}/moved', 'here:/other', env=env, code=3).err)
 
     def test_a_server_that_does_not_prove_itself_is_not_spoken_with(self):
         said = self.refused(5, *self.options(ca=self.others.certificate))
-        self.assertIn(f"the server's certificate is signed by no CA of {self.others.certificate}",
+        self.assertIn("the server's certificate is not signed by any CA in "
+                      f'{self.others.certificate}',
                       said)
         elsewhere = f'localhost:{self.secure_port}'
-        self.assertIn("the server's certificate is not for localhost",
+        self.assertIn("the server's certificate is not valid for localhost",
                       self.refused(5, *self.options(servers=elsewhere)))
         status = run_tool(*self.options(ca=self.others.certificate), 'status', code=3)
-        self.assertIn('no CA of', status.err)
+        self.assertIn('not signed by any CA in', status.err)
         self.assertIn('unknown', status.out)
 
     def test_a_refused_certificate_is_told(self):
-        self.assertIn('the server does not accept our certificate: it has expired',
+        self.assertIn('the server rejected the client certificate: it has expired',
                       self.refused(5, *self.options(own=self.expired)))
         stranger = self.others.issue('stranger')
         self.assertIn('it does not trust the CA that signed it',
                       self.refused(5, *self.options(own=stranger)))
         without = ('--servers', self.secure, '--tls-ca', self.ca)
-        self.assertIn('the server wants a certificate from its clients',
+        self.assertIn('the server requires a client certificate',
                       self.refused(5, *without))
-        self.assertIn('the server wants a certificate from its clients',
+        self.assertIn('the server requires a client certificate',
                       run_tool(*without, 'four', 'ruok', code=3).err)
 
     def test_a_port_of_the_other_kind_is_told(self):
         with ThreadPoolExecutor() as pool:
             plain = pool.submit(self.refused, 3, *self.options(servers=self.server.address))
             closed = pool.submit(self.refused, 3, '--servers', self.secure)
-        self.assertIn('instead of speaking TLS', plain.result())
-        self.assertIn('name the CA of its certificate', closed.result())
+        self.assertIn('a plain-text port', plain.result())
+        self.assertIn('give the CA of', closed.result())
         for word in ('srvr', 'hash', 'xxxx'):
             said = run_tool('--servers', self.secure, 'four', word, code=1).err
-            self.assertIn('if this is its port for TLS, name the CA', said)
+            self.assertIn('if this is a TLS port, give the CA', said)
 
     def test_a_certificate_that_has_expired_is_what_is_to_be_mended(self):
         found = run_tool(*self.options(own=self.expired), 'doctor', '-o', 'json', code=3).json
-        self.assertEqual([one['advice'] for one in found], ['mend the certificate, and ask again'])
+        self.assertEqual([one['advice'] for one in found],
+                         ['fix the certificate, then run `topoctl doctor` again'])
 
     def test_wrong_files_are_wrong_usage(self):
         self.assertIn('--tls-ca', self.refused(2, '--tls-cert', self.operator.certificate))
@@ -181,7 +183,7 @@ class Tls(ToolCase):
         done = subprocess.run([topobench, 'reads', '--servers', self.secure], timeout=DEADLINE,
                               capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertIn('name the CA', done.stderr)
+        self.assertIn('give the CA', done.stderr)
 
 
 class ClosedCell(unittest.TestCase):

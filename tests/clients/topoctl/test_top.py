@@ -79,7 +79,7 @@ class Top(ToolCase):
         # Earlier in that minute others may have asked more.
         clients = self.tool('top', '--at', then, '--json').json['clients']
         self.assertIn(REPORT, [client['who'] for client in clients])
-        self.assertIn('nothing is recorded of that time', self.tool('top', '--at=-3h', code=4).err)
+        self.assertIn('nothing is recorded for that time', self.tool('top', '--at=-3h', code=4).err)
         file = self.server.folder / 'saved'
         file.write_bytes(self.tool('record').stdout)
         for path in file, self.server.data_dir:
@@ -88,7 +88,7 @@ class Top(ToolCase):
     def test_an_address_shows_its_connections(self):
         listed = self.tool('top', REPORT, '-o', 'json').json
         self.assertIn(hex(self.asker.session_id), [one['session'] for one in listed])
-        self.assertIn('nobody is connected from 10.0.0.1', self.tool('top', '10.0.0.1').err)
+        self.assertIn('no client is connected from 10.0.0.1', self.tool('top', '10.0.0.1').err)
 
     def test_cells_on_the_same_servers_count_once(self):
         told = self.tool('top', '--cells', '--json').json

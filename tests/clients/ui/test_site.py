@@ -129,7 +129,7 @@ class Site(PageCase, ToolCase):
         server.restart(graceful=False)
         page = self.page(self.site(environment={'TOPOCTL_SERVERS': server.address}), 'servers')
         page.await_text('p99, until a majority')
-        page.await_text('ended without being asked to')
+        page.await_text('crashed or was killed')
         began = json.loads((server.data_dir / 'record').read_text().splitlines()[0])['t']
         day = time.strftime('%Y-%m-%d', time.gmtime(began // 1000))
         page.ask(f'''{{ const day = document.querySelector("input[type=date]");

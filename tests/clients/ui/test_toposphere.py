@@ -57,7 +57,7 @@ class Toposphere(PageCase):
         # Also what is folded away, as all that is good is beside any warning.
         shown = page.ask('document.body.textContent')
         return [what for what in found
-                if what not in shown and not what.startswith('the members agree within')]
+                if what not in shown and not what.startswith('a round trip to a quorum')]
 
     def await_one_problem(self, page):
         """A member that the machine holds up may be another one for a moment."""
@@ -134,7 +134,7 @@ class Toposphere(PageCase):
         self.tool('put', SHARD, '--json', '--file', '-', stdin=json.dumps(record).encode())
         page.await_text('zone2-210', PROMISED_S)
         # Its tablets do not say so yet, which is one incident and not two.
-        page.await_text('customer/-80: its primary zone2-0000000210 says that it is REPLICA')
+        page.await_text('customer/-80: its primary zone2-0000000210 reports its type as REPLICA')
         self.await_one_problem(page)
 
     def test_follows_a_member_and_a_cell_that_die(self):
@@ -146,7 +146,7 @@ class Toposphere(PageCase):
         page.await_text('server 3 of zone2')
         self.local('toposphere', 'kill', 'zone2')
         page.await_text('cell zone2: none of its 3 servers answers')
-        page.await_text('global topology: the loss of one more voter would stop it')
+        page.await_text('global topology: one more voter failure loses quorum')
         self.await_one_problem(page)
         # What was known of it stays.
         self.assertIn('zone2-0000000220 PRIMARY', page.ask(MARKS))

@@ -58,7 +58,7 @@ class ComplaintCase(ServerCase):
             return len(re.findall(line, self.server.log_text()))
 
         def left_out():
-            found = re.findall(r'client: left out lines of the last second lines=(\d+)',
+            found = re.findall(r'client: suppressed log lines in the last second lines=(\d+)',
                                self.server.log_text())
             return sum(map(int, found))
 
@@ -81,7 +81,7 @@ class GarbageIsTold(ComplaintCase):
         for connection in connections:
             self.assert_closed_silently(connection)
         self.assert_told('client: closed connection reason="first bytes are neither a connect '
-                         'request nor a known word" peer=127.0.0.1',
+                         'request nor a known four-letter command" peer=127.0.0.1',
                          'large_requests_rejected', 'bad_frame')
 
 

@@ -21,7 +21,7 @@ class Hangup(ServerCase):
         for count in (1, 2):
             os.kill(self.server.pid, signal.SIGHUP)
             give_up = time.monotonic() + DEADLINE
-            while len(re.findall('config: read again changed=nothing',
+            while len(re.findall('config: configuration reloaded changed=nothing',
                                  self.server.log_text())) < count:
                 self.assertLess(time.monotonic(), give_up, self.server.log_text()[-2000:])
                 self.assert_alive(client)
@@ -56,10 +56,10 @@ class ChangedConfiguration(unittest.TestCase):
 
     def test_what_needs_a_restart_is_said(self):
         self.read_again('tickTime=2000', 'tickTime=3000',
-                        'no effect before the next start keys=tickTime')
+                        'only after a restart keys=tickTime')
 
     def test_a_mistake_changes_nothing(self):
-        self.read_again('maxClientCnxns=0', 'maxClientCnxns=one', 'nothing has changed')
+        self.read_again('maxClientCnxns=0', 'maxClientCnxns=one', 'nothing was changed')
         with WireClient(self.server) as client:
             client.ping()
 

@@ -64,13 +64,15 @@ TEST_F(CertificateExpiryTest, OfANewOneAreWarnedOfAnew) {
 
 TEST_F(CertificateExpiryTest, OfRevocationListsAreWarnedOfWhenLittleOfTheirTimeIsLeft) {
   EXPECT_THAT(logged_of_list(2 * kDay), IsEmpty());
-  EXPECT_THAT(logged_of_list(kDay), AllOf(HasSubstr("warn"), HasSubstr("a revocation list ends")));
+  EXPECT_THAT(logged_of_list(kDay),
+              AllOf(HasSubstr("warn"), HasSubstr("a revocation list expires soon")));
   EXPECT_THAT(logged_of_list(kDay / 2), IsEmpty());
-  EXPECT_THAT(logged_of_list(0), AllOf(HasSubstr("error"), HasSubstr("revocation list has ended")));
+  EXPECT_THAT(logged_of_list(0),
+              AllOf(HasSubstr("error"), HasSubstr("revocation list has expired")));
   EXPECT_THAT(logged_of_list(-1), IsEmpty());
   // It has been replaced, and the next one grows old, too.
   EXPECT_THAT(logged_of_list(9 * kDay), IsEmpty());
-  EXPECT_THAT(logged_of_list(kDay), HasSubstr("a revocation list ends"));
+  EXPECT_THAT(logged_of_list(kDay), HasSubstr("a revocation list expires soon"));
 }
 
 }  // namespace

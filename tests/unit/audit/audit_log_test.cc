@@ -77,7 +77,7 @@ TEST(AuditLog, WhatIsLeftOutIsTold) {
     (*log)->audited(too_many, 0);
   }
   system::start_logging(system::LogLevel::kError);
-  EXPECT_THAT(told.str(), HasSubstr("some changes are not written down missing=7"));
+  EXPECT_THAT(told.str(), HasSubstr("some changes are missing from the audit log missing=7"));
 }
 
 TEST(AuditLog, APlaceThatCannotBeWrittenIsNamed) {

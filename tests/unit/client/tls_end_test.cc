@@ -92,17 +92,17 @@ TEST_F(TlsEndTest, AServerOfAnotherCaIsRefused) {
   const tls::TrustStore others = trust(stranger_);
   own_options_.trusted = &others;
   connect();
-  expect_refusal("is signed by no CA of ca.pem");
+  expect_refusal("is not signed by any CA in ca.pem");
 }
 
 TEST_F(TlsEndTest, AServerWithAnotherNameIsRefused) {
   connect("topo2.example.com");
-  expect_refusal("is not for topo2.example.com");
+  expect_refusal("is not valid for topo2.example.com");
 }
 
 TEST_F(TlsEndTest, AnAddressMustStandInTheCertificate) {
   connect("127.0.0.1");
-  expect_refusal("is not for 127.0.0.1");
+  expect_refusal("is not valid for 127.0.0.1");
 }
 
 TEST_F(TlsEndTest, AnExpiredServerIsRefused) {
@@ -121,11 +121,11 @@ TEST_F(TlsEndTest, SaysWhyTheServerDoesNotAcceptOurCertificate) {
     server_options_.with_tls_1_3 = with_tls_1_3;
     own_keys_ = make_certificate({.common_name = "operator"}, &stranger_);
     connect();
-    expect_refusal("does not accept our certificate: it does not trust the CA that signed it");
+    expect_refusal("rejected the client certificate: it does not trust the CA that signed it");
     own_keys_ = make_certificate({.common_name = "operator", .begins_in_s = -100, .ends_in_s = -10},
                                  &authority_);
     connect();
-    expect_refusal("does not accept our certificate: it has expired");
+    expect_refusal("rejected the client certificate: it has expired");
   }
 }
 
@@ -134,23 +134,23 @@ TEST_F(TlsEndTest, SaysThatTheServerWantsACertificate) {
   for (const bool with_tls_1_3 : {true, false}) {
     server_options_.with_tls_1_3 = with_tls_1_3;
     connect();
-    expect_refusal("wants a certificate from its clients");
+    expect_refusal("requires a client certificate");
   }
 }
 
 TEST_F(TlsEndTest, AServerWithoutTlsIsNoRefusal) {
   connect();
   end_.emplace(*own_context_, TlsEnd::Facts{"topo1.example.com", "ca.pem", true});
-  EXPECT_THAT(end_->ending().why, HasSubstr("instead of speaking TLS"));
+  EXPECT_THAT(end_->ending().why, HasSubstr("a plain-text port"));
   EXPECT_FALSE(end_->receive("Zookeeper version: 3.8", at_us_));
-  EXPECT_THAT(end_->ending().why, HasSubstr("no TLS with this server"));
+  EXPECT_THAT(end_->ending().why, HasSubstr("TLS handshake failed"));
   EXPECT_FALSE(end_->ending().is_refused);
 }
 
 TEST(WhyUnanswered, KnowsAServerThatSpeaksTls) {
   EXPECT_THAT(why_unanswered(std::string_view("\x15\x03\x03\x00\x02\x02\x28", 7)),
-              HasSubstr("speaks TLS"));
-  EXPECT_THAT(why_unanswered(""), HasSubstr("for TLS, name the CA"));
+              HasSubstr("uses TLS"));
+  EXPECT_THAT(why_unanswered(""), HasSubstr("a TLS port, give the CA"));
 }
 
 }  // namespace

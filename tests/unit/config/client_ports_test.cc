@@ -31,7 +31,10 @@ TEST(ClientPorts, WithTlsAreClosedWithoutAKeyStoreIfThereIsAnother) {
     ASSERT_TRUE(result) << line;
     EXPECT_EQ(result->config.secure_client_port, -1);
     EXPECT_FALSE(result->config.client_port_takes_tls);
-    EXPECT_THAT(remarks_of(line), ElementsAre(HasSubstr("ssl.keyStore.location is missing")));
+    EXPECT_THAT(
+        remarks_of(line),
+        ElementsAre(HasSubstr(
+            "ssl.keyStore.location, the file with this server's key and certificate, is missing")));
     EXPECT_THAT(errors_of(std::string(kKeys) + line), IsEmpty());
   }
   EXPECT_FALSE(read("dataDir=/d\nsecureClientPort=2281"));
@@ -57,7 +60,7 @@ TEST(ClientPorts, MayStandInTheServersOwnLine) {
   EXPECT_EQ(result->config.secure_client_port, 2281);
   EXPECT_EQ(result->config.secure_client_address, "10.0.0.1");
   EXPECT_THAT(errors_of(lines + kKeys + "secureClientPort=9", first),
-              ElementsAre(HasSubstr("secureClientPort: expected 2281, the port of")));
+              ElementsAre(HasSubstr("secureClientPort: expected 2281, the port in")));
 }
 
 }  // namespace

@@ -60,8 +60,9 @@ TEST(Config, ALostIdIsFoundInTheData) {
       ASSERT_TRUE(result) << to_string(result.error().front());
       EXPECT_EQ(result->config.server_id, ServerId(2));
     }
-    EXPECT_THAT(remarks_of(kThree, {{name, identity}}),
-                Contains(HasSubstr("/d/myid: it gives no id; the data here are of server 2")));
+    EXPECT_THAT(
+        remarks_of(kThree, {{name, identity}}),
+        Contains(HasSubstr("/d/myid: has no server id; the data directory belongs to server 2")));
     EXPECT_THAT(errors_of(kThree, {{name, identity}, {"/d/myid", "4"}}), SizeIs(1));
   }
 }
@@ -125,7 +126,7 @@ TEST(Config, MembersOnOneMachineNeedNoSecret) {
 
 TEST(Config, MembersOnSeveralMachinesNeedASecretOrAWordThatTheyDoNot) {
   EXPECT_THAT(errors_of(kThreeMachines, kFirst),
-              ElementsAre(AllOf(HasSubstr("peerSecretFile: expected, for server.2 at b"),
+              ElementsAre(AllOf(HasSubstr("peerSecretFile: is required because server.2 at b"),
                                 HasSubstr("peerAuth=none"))));
   const std::string lines = kThreeMachines;
   EXPECT_THAT(remarks_of(lines + "peerAuth=none", kFirst), ElementsAre(HasSubstr("peerAuth: ")));
@@ -198,7 +199,7 @@ TEST(Config, TheEnsemblesOwnKeysAreRead) {
 TEST(Config, AnEvenNumberOfVotersIsAWarning) {
   EXPECT_THAT(
       remarks_of("server.1=[::1]:1:2\nserver.2=[::1]:3:4\ninitLimit=5\nsyncLimit=2\n", kFirst),
-      ElementsAre(HasSubstr("2 voting servers survive the loss of 0, no more than 1 would")));
+      ElementsAre(HasSubstr("2 voters tolerate the loss of 0, no more than 1 would")));
 }
 
 TEST(Config, ClientPortAndServerLineMustAgree) {

@@ -35,13 +35,13 @@ TEST(PeerTrust, TheSecretIsEnoughForTls) {
 
 TEST(PeerTrust, WithoutASecretCertificatesAreRequired) {
   EXPECT_THAT(errors("peerAuth=none\nsslQuorum=true"),
-              Contains(HasSubstr("ssl.quorum.keyStore.location: expected, for sslQuorum")));
+              Contains(HasSubstr("ssl.quorum.keyStore.location: is required because sslQuorum")));
   EXPECT_THAT(errors(std::string("sslQuorum=true\n") + kStores), IsEmpty());
   EXPECT_THAT(errors("sslQuorum=true\nssl.quorum.keyStore.location=/k"),
-              ElementsAre(HasSubstr("ssl.quorum.trustStore.location: expected")));
+              ElementsAre(HasSubstr("ssl.quorum.trustStore.location: is required")));
   // While plain links are taken, too, certificates keep nobody out.
   EXPECT_THAT(errors(std::string("sslQuorum=true\nportUnification=true\n") + kStores),
-              ElementsAre(HasSubstr("peerSecretFile: expected")));
+              ElementsAre(HasSubstr("peerSecretFile: is required")));
 }
 
 TEST(PeerTrust, AKeyThatHadNoEffectWithoutASecretStillHasNone) {
@@ -59,7 +59,7 @@ TEST(PeerTrust, ANextSecretIsReadAndNeedsOneThatIsShown) {
   EXPECT_EQ(result->config.peer_secret.reveal(), "the secret");
   EXPECT_EQ(result->config.peer_secret_next.reveal(), "the next one");
   EXPECT_THAT(errors("peerAuth=none\npeerSecretNextFile=/n"),
-              Contains(HasSubstr("peerSecretNextFile: expected a peerSecretFile, too")));
+              Contains(HasSubstr("peerSecretNextFile: requires a peerSecretFile")));
 }
 
 // So the key can stay in the configuration, and the file comes when it is needed.
@@ -72,9 +72,9 @@ TEST(PeerTrust, ANextSecretMayBeMissing) {
 TEST(PeerTrust, WhatCertificatesDoNotTellIsSaid) {
   const std::string lines = std::string("sslQuorum=true\n") + kStores;
   EXPECT_THAT(remarks(lines + "ssl.quorum.hostnameVerification=false"),
-              ElementsAre(HasSubstr("ssl.quorum.hostnameVerification: whoever has any")));
+              ElementsAre(HasSubstr("ssl.quorum.hostnameVerification: anybody with a")));
   EXPECT_THAT(remarks(lines + "ssl.quorum.clientAuth=none"),
-              ElementsAre(HasSubstr("ssl.quorum.clientAuth: is taken as need")));
+              ElementsAre(HasSubstr("ssl.quorum.clientAuth: is treated as need")));
 }
 
 }  // namespace

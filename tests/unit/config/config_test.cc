@@ -98,8 +98,9 @@ TEST(Config, WhatOpensSomethingUpIsOnOnlyWhereZooKeeperHasItOn) {
     const std::string key = one.key;
     EXPECT_TRUE(config_of(key + "=" + one.on).*one.place) << key;
     EXPECT_FALSE(config_of(key + "=" + one.off).*one.place) << key;
-    EXPECT_THAT(remarks_of(key + "=" + one.off),
-                ElementsAre(AllOf(HasSubstr("topod.cfg:3: " + key), HasSubstr("leaves it off"))));
+    EXPECT_THAT(
+        remarks_of(key + "=" + one.off),
+        ElementsAre(AllOf(HasSubstr("topod.cfg:3: " + key), HasSubstr("leaves this setting off"))));
     EXPECT_THAT(remarks_of(key + "=no"), IsEmpty()) << key;
   }
 }
@@ -112,7 +113,7 @@ TEST(Config, OnlyTheProviderForPrometheusOpensThePortOfTheMetrics) {
   }
   EXPECT_EQ(config_of("metricsProvider.className=com.example.Ours").metrics_port, -1);
   EXPECT_THAT(remarks_of("metricsProvider.className=com.example.Ours"),
-              ElementsAre(HasSubstr("\"com.example.Ours\" provides nothing here")));
+              ElementsAre(HasSubstr("\"com.example.Ours\" has no effect")));
 }
 
 TEST(Config, WhatZooKeepersOwnToolsAskIsAnsweredWhateverTheListSays) {
@@ -153,15 +154,15 @@ TEST(Config, WhatIsMissingIsNamed) {
   const LoadResult result = read("");
   ASSERT_FALSE(result);
   EXPECT_THAT(texts(result.error()),
-              AllOf(Contains(HasSubstr("topod.cfg: dataDir: expected")),
-                    Contains(HasSubstr("topod.cfg: clientPort: expected")), SizeIs(2)));
+              AllOf(Contains(HasSubstr("topod.cfg: dataDir: is required")),
+                    Contains(HasSubstr("topod.cfg: clientPort: is required")), SizeIs(2)));
 }
 
 TEST(Config, WhatIsMissingMayBeMisspelt) {
   const LoadResult result = read("dataDir=/d\nclientport=2181\n");
   ASSERT_FALSE(result);
-  EXPECT_THAT(texts(result.error()), ElementsAre(HasSubstr("topod.cfg: clientPort: expected"),
-                                                 HasSubstr("is clientPort meant?")));
+  EXPECT_THAT(texts(result.error()), ElementsAre(HasSubstr("topod.cfg: clientPort: is required"),
+                                                 HasSubstr("did you mean clientPort?")));
 }
 
 TEST(Config, ABadValueIsNotCalledMissingToo) {
@@ -217,9 +218,9 @@ TEST(Config, TheLeastSessionTimeoutCannotExceedTheGreatest) {
 TEST(Config, AnUnknownKeyIsAWarningWithAGuessAndAnErrorIfStrict) {
   EXPECT_THAT(remarks_of("tickTme=5"),
               ElementsAre("topod.cfg:3: \"tickTme\": is not a key that topod or ZooKeeper knows; "
-                          "is tickTime meant?"));
-  EXPECT_THAT(remarks_of("CLIENTPORT=5"), ElementsAre(HasSubstr("is clientPort meant?")));
-  EXPECT_THAT(remarks_of("somethingElse=5"), ElementsAre(Not(HasSubstr("meant"))));
+                          "did you mean tickTime?"));
+  EXPECT_THAT(remarks_of("CLIENTPORT=5"), ElementsAre(HasSubstr("did you mean clientPort?")));
+  EXPECT_THAT(remarks_of("somethingElse=5"), ElementsAre(Not(HasSubstr("did you mean"))));
   ConfigOptions strict;
   strict.strict = true;
   EXPECT_THAT(errors_of("tickTme=5", {}, strict), SizeIs(1));
@@ -229,13 +230,14 @@ TEST(Config, AnUnknownKeyIsAWarningWithAGuessAndAnErrorIfStrict) {
 TEST(Config, APathThatAShellWouldReadOtherwiseIsAWarningAndAnErrorIfStrict) {
   for (const auto& [value, doubt] : std::vector<std::pair<std::string, std::string>>{
            {"/tmp/x # data", "a comment needs a line of its own"},
-           {"\"/tmp/x\"", "quotes belong to the path"},
-           {"~/x", "~ is not a home directory here"},
-           {"${HOME}/x", "variables are not replaced"},
-           {"x", "it is relative to where topod is started; begin it with ./ if that is meant"}}) {
+           {"\"/tmp/x\"", "quotes are part of the path"},
+           {"~/x", "~ is not expanded"},
+           {"${HOME}/x", "variables are not expanded"},
+           {"x",
+            "it is relative to the working directory; start it with ./ if that is intended"}}) {
     const std::string line = "dataLogDir=" + value;
     EXPECT_THAT(remarks_of(line), ElementsAre("topod.cfg:3: dataLogDir: \"" + value +
-                                              "\" is taken as it stands: " + doubt));
+                                              "\" is used literally: " + doubt));
     ConfigOptions strict;
     strict.strict = true;
     EXPECT_THAT(errors_of(line, {}, strict), SizeIs(1)) << line;
@@ -252,8 +254,7 @@ TEST(Config, JavasKeysAreNamedAndIgnored) {
   ASSERT_THAT(result->remarks, SizeIs(1));
   EXPECT_EQ(level_of(result->remarks[0]), system::LogLevel::kInfo);
   EXPECT_EQ(to_string(result->remarks[0]),
-            "topod.cfg:3: commitProcessor.numWorkerThreads: ignored: means something to a JVM "
-            "only");
+            "topod.cfg:3: commitProcessor.numWorkerThreads: ignored: applies only to a JVM");
 }
 
 TEST(Config, AskingForNoFlushIsNotObeyedAndSaid) {
@@ -261,7 +262,7 @@ TEST(Config, AskingForNoFlushIsNotObeyedAndSaid) {
   ASSERT_TRUE(result);
   ASSERT_THAT(result->remarks, SizeIs(1));
   EXPECT_EQ(level_of(result->remarks[0]), system::LogLevel::kWarn);
-  EXPECT_THAT(remarks_of("forceSync=yes"), ElementsAre(HasSubstr("ignored: every change")));
+  EXPECT_THAT(remarks_of("forceSync=yes"), ElementsAre(HasSubstr("ignored: every write")));
 }
 
 TEST(Config, ProtectionThatCannotBeGivenIsRefused) {
@@ -272,7 +273,7 @@ TEST(Config, ProtectionThatCannotBeGivenIsRefused) {
 TEST(Config, TheLastOfTwoLinesCounts) {
   EXPECT_EQ(config_of("tickTime=1\nzookeeper.tickTime=5").tick_time_ms, 5);
   EXPECT_THAT(remarks_of("tickTime=x\ntickTime=5"),
-              ElementsAre("topod.cfg:3: tickTime: written again in line 4, which is what counts"));
+              ElementsAre("topod.cfg:3: tickTime: is set again in line 4, which takes precedence"));
 }
 
 TEST(Config, AMalformedFileIsAnErrorWithItsLine) {
@@ -302,8 +303,9 @@ TEST(Config, ASuperDigestIsKept) {
   const Config config =
       config_of("DigestAuthenticationProvider.superDigest=super:xQJmxLMiHGwaqBvst5y6rkB6HQs=");
   EXPECT_EQ(config.super_digest.reveal(), "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=");
-  EXPECT_THAT(remarks_of("DigestAuthenticationProvider.superDigest=super:hunter2"),
-              ElementsAre(AllOf(HasSubstr("*** lets nobody be super"), Not(HasSubstr("hunter2")))));
+  EXPECT_THAT(
+      remarks_of("DigestAuthenticationProvider.superDigest=super:hunter2"),
+      ElementsAre(AllOf(HasSubstr("*** makes nobody the superuser"), Not(HasSubstr("hunter2")))));
 }
 
 TEST(Config, EnforcedSchemesMustBeNamedAndKnown) {
@@ -320,7 +322,7 @@ TEST(Config, EnforcedSchemesMustLetSomebodyIn) {
   for (const std::string& lines :
        {enforced + "sasl", enforced + "x509,sasl", enforced + "digest" + no_digest}) {
     EXPECT_THAT(remarks_of(lines),
-                ElementsAre(HasSubstr("topod.cfg:4: enforce.auth.schemes: lets nobody in")))
+                ElementsAre(HasSubstr("topod.cfg:4: enforce.auth.schemes: locks out all clients")))
         << lines;
   }
   EXPECT_THAT(remarks_of(enforced + "x509,digest"), IsEmpty());
@@ -336,7 +338,7 @@ TEST(Config, ARevocationListThatNobodyReadsIsAWarning) {
 TEST(Config, TwoPortsAreNotOne) {
   EXPECT_THAT(
       errors_of("etcdPort=2181"),
-      ElementsAre("topod.cfg:3: etcdPort: expected another port than 2181, which is that of "
+      ElementsAre("topod.cfg:3: etcdPort: expected a port other than 2181, which is used by "
                   "clientPort"));
   EXPECT_THAT(errors_of("metricsProvider.httpPort=2181"), SizeIs(1));
   EXPECT_THAT(remarks_of("admin.serverPort=2181"), ElementsAre(HasSubstr("admin.serverPort")));

@@ -44,7 +44,7 @@ TEST(HttpKeys, WithoutAKeyStoreHttpsIsNotServedAndAnErrorWhereItIsDemanded) {
     EXPECT_THAT(remarks_of(line), ElementsAre(HasSubstr("is ignored"))) << line;
   }
   EXPECT_THAT(errors_of("admin.forceHttps=true"),
-              ElementsAre(HasSubstr("ssl.quorum.keyStore.location: expected")));
+              ElementsAre(HasSubstr("ssl.quorum.keyStore.location: is required")));
 }
 
 TEST(HttpKeys, ACertificateThatNobodyCouldShowIsNotDemanded) {
@@ -52,7 +52,7 @@ TEST(HttpKeys, ACertificateThatNobodyCouldShowIsNotDemanded) {
               ElementsAre(HasSubstr("topod.cfg:3: admin.needClientAuth: expected false")));
   EXPECT_THAT(errors_of("admin.needClientAuth=true\nadmin.forceHttps=true\n"
                         "ssl.quorum.keyStore.location=/k.pem"),
-              ElementsAre(HasSubstr("ssl.quorum.trustStore.location: expected")));
+              ElementsAre(HasSubstr("ssl.quorum.trustStore.location: is required")));
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ TEST(TlsPort, SpeaksTheProtocolsThatAreNamed) {
 TEST(TlsPort, LeavesOutOldProtocolsWithAWarning) {
   EXPECT_EQ(spoken("ssl.enabledProtocols=TLSv1.2,TLSv1.1,TLSv1"), "1.2");
   EXPECT_THAT(remarks_of("ssl.enabledProtocols=TLSv1.3,TLSv1.2,TLSv1.1,SSLv3"),
-              ElementsAre(HasSubstr("ssl.enabledProtocols: \"TLSv1.1,SSLv3\" is left out")));
+              ElementsAre(HasSubstr("ssl.enabledProtocols: \"TLSv1.1,SSLv3\" is ignored")));
   EXPECT_EQ(spoken("ssl.enabledProtocols=TLSv1.1"), "both");
   EXPECT_EQ(spoken("ssl.protocol=SSL"), "both");
   // What does not count is not complained of.
@@ -42,7 +42,7 @@ TEST(TlsPort, LeavesOutOldProtocolsWithAWarning) {
 
 TEST(TlsPort, TellsWhomOneProtocolKeepsOut) {
   EXPECT_THAT(remarks_of("ssl.enabledProtocols=TLSv1.2"),
-              ElementsAre(HasSubstr("ssl.enabledProtocols: keeps clients out")));
+              ElementsAre(HasSubstr("ssl.enabledProtocols: locks out some clients")));
   EXPECT_THAT(remarks_of("ssl.quorum.enabledProtocols=TLSv1.2"), IsEmpty());
   EXPECT_THAT(remarks_of("metricsProvider.ssl.enabledProtocols=TLSv1.2"), IsEmpty());
 }
@@ -55,19 +55,20 @@ TEST(TlsPort, TakesTheCiphersThatItKnows) {
               ElementsAre("ECDHE-RSA-AES128-GCM-SHA256", "ECDHE-ECDSA-AES256-GCM-SHA384",
                           "TLS_AES_128_GCM_SHA256"));
   EXPECT_THAT(remarks_of(lines),
-              ElementsAre(HasSubstr("\"TLS_OF_TOMORROW,TLS_RSA_WITH_NULL_SHA256\" is left out")));
+              ElementsAre(HasSubstr("\"TLS_OF_TOMORROW,TLS_RSA_WITH_NULL_SHA256\" is ignored")));
 }
 
 TEST(TlsPort, SpeaksNoProtocolWithoutACipherForIt) {
   const std::string earlier = "ssl.ciphersuites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256";
   EXPECT_EQ(spoken(earlier), "1.2");
   EXPECT_EQ(spoken("ssl.ciphersuites=TLS_AES_128_GCM_SHA256"), "1.3");
-  EXPECT_THAT(remarks_of(earlier), ElementsAre(HasSubstr("ssl.ciphersuites: keeps clients out")));
+  EXPECT_THAT(remarks_of(earlier),
+              ElementsAre(HasSubstr("ssl.ciphersuites: locks out some clients")));
   // Where that would leave nothing, the ciphers are today's safe ones.
   for (const std::string& lines :
        {earlier + "\nssl.enabledProtocols=TLSv1.3", std::string("ssl.ciphersuites=ROT13")}) {
     EXPECT_THAT(config_of(lines).client_tls.ciphers, IsEmpty());
-    EXPECT_THAT(remarks_of(lines), testing::Contains(HasSubstr("today's safe ones are taken")));
+    EXPECT_THAT(remarks_of(lines), testing::Contains(HasSubstr("the secure defaults are used")));
   }
   // Members of earlier versions speak the newer one in any case.
   const TlsOptions members =

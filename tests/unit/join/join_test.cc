@@ -61,9 +61,9 @@ TEST(Invitations, EndWithTheirLastUseOrTheirTime) {
   EXPECT_EQ(all.use(request, "192.0.2.2", {1}).replaces, 1U);
   EXPECT_EQ(all.use(request, "[2001:db8::3]", {1}).verdict, kAccepted);
   all = Invitations::parse(all.text(), 999);
-  EXPECT_EQ(
-      all.use(request, "192.0.2.4", {1}).why,
-      "this token was used by 192.0.2.2, [2001:db8::3]. A new one: topoctl invite, on a member");
+  EXPECT_EQ(all.use(request, "192.0.2.4", {1}).why,
+            "this token was used by 192.0.2.2, [2001:db8::3]. To get a new one, run topoctl invite "
+            "on a member");
   EXPECT_EQ(Invitations::parse(made.text(), 1'000).use(request, "192.0.2.2", {1}).verdict,
             kNotInvited);
 }

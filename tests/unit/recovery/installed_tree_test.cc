@@ -146,7 +146,7 @@ TEST_F(BackupAfterInstallation, IsRefusedIfTheLogDoesNotGoOnFromTheTree) {
   fs::remove_all(config_.data_dir + "/tree.2");
   const auto backup = back_up();
   ASSERT_FALSE(backup.has_value());
-  EXPECT_THAT(backup.error().what, HasSubstr("what is stored before it ends at 0x0"));
+  EXPECT_THAT(backup.error().what, HasSubstr("the data before it ends at 0x0"));
 }
 
 // Nobody looks for it while the rows are loaded.

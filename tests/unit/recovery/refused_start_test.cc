@@ -78,13 +78,13 @@ class RefusedStart : public MemberStart {
 
 TEST_F(RefusedStart, OfALoneServerChangesNothing) {
   expect_refused(
-      0, {{"its log is missing", lose_log},
+      0, {{"its transaction log is missing", lose_log},
           {"this is server 3", change_server},
           {"the configuration says", change_log_dir},
           {"a restore was interrupted", interrupt_restore},
           {"is new, but", keep_only_log},
-          {"there were data here", lose_tree_and_log},
-          {"the log is damaged",
+          {"this server had data", lose_tree_and_log},
+          {"the transaction log is corrupt",
            [](config::Config& config) {
              flip(storage::segment_path(config.data_dir + "/wal", 1), 4'300);
            }},
@@ -102,7 +102,7 @@ TEST_F(RefusedStart, OfALoneServerChangesNothing) {
 }
 
 TEST_F(RefusedStart, OfAMemberChangesNothing) {
-  expect_refused(3, {{"its log is missing", lose_log},
+  expect_refused(3, {{"its transaction log is missing", lose_log},
                      {"this is server 3", change_server},
                      {"the configuration says", change_log_dir},
                      {"a restore was interrupted", interrupt_restore},

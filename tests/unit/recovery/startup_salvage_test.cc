@@ -95,7 +95,9 @@ TEST(StartupSalvage, OfARottenTreeOnlyTheRottenZnodeIsLost) {
   write_history(node);
   rot(node, row_with(node, "smallsmall data"));
   const std::string why = refusal(node);
-  EXPECT_THAT(why, HasSubstr("1 of its 38 znodes would be lost: 1 cannot be read, 0 are below"));
+  EXPECT_THAT(
+      why,
+      HasSubstr("1 of its 38 znodes would be lost: 1 cannot be read, 0 are their descendants"));
   EXPECT_THAT(why, HasSubstr("--discard-damaged"));
   ASSERT_TRUE(node.try_start(true).has_value());
   EXPECT_FALSE(node.has_node("/small"));
@@ -114,7 +116,7 @@ TEST(StartupSalvage, WhatLiesBelowARottenZnodeIsLostWithIt) {
   write_history(node);
   rot(node, row_with(node, "parent"));
   EXPECT_THAT(refusal(node), HasSubstr("31 of its 38 znodes would be lost: 1 cannot be read, 30 "
-                                       "are below"));
+                                       "are their descendants"));
   ASSERT_TRUE(node.try_start(true).has_value());
   EXPECT_FALSE(node.has_node("/parent"));
   EXPECT_TRUE(node.has_node("/small"));

@@ -179,8 +179,8 @@ TEST_F(Startup, ALogThatIsGoneIsRefusedAndByOrderTheTreeIsServed) {
   write_history();
   node_.crash();
   remove_log();
-  EXPECT_THAT(refusal(),
-              HasSubstr("is in " + node_.config.data_dir + ", but its log is missing from /log"));
+  EXPECT_THAT(refusal(), HasSubstr("is in " + node_.config.data_dir +
+                                   ", but its transaction log is missing from /log"));
   start_by_order();
   EXPECT_TRUE(node_.has_node("/stored0"));
   EXPECT_FALSE(node_.has_node("/logged0"));
@@ -208,7 +208,7 @@ TEST_F(Startup, ADamagedTreeIsRefusedEvenWhereTheLogCouldDoWithoutIt) {
   create_some("logged", 5);
   node_.crash();
   damage_tree();
-  EXPECT_THAT(refusal(), HasSubstr("can do without it"));
+  EXPECT_THAT(refusal(), HasSubstr("can be rebuilt from it"));
   start_by_order();
   EXPECT_TRUE(node_.has_node("/logged4"));
   EXPECT_TRUE(fs::exists(node_.config.data_dir + "/damaged-1/tree.1"));
@@ -263,8 +263,9 @@ TEST_F(Startup, WithAnotherFolderForTheLogItIsRefusedAndBothAreNamed) {
     const auto started = node_.try_start(ordered);
     ASSERT_FALSE(started.has_value());
     EXPECT_NE(started.error().kind, Error::kDamaged);
-    EXPECT_THAT(started.error().what, HasSubstr("is in /log (dataLogDir), the configuration says "
-                                                "/other"));
+    EXPECT_THAT(started.error().what,
+                HasSubstr("is in /log (dataLogDir), but the configuration says "
+                          "/other"));
   }
   node_.config.log_dir = "/log";
   node_.start();

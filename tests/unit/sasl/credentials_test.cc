@@ -67,7 +67,7 @@ TEST_F(CredentialsTest, AnErrorNamesTheKeyTheFileAndTheLine) {
   EXPECT_THAT(why(), HasSubstr("cannot be read: No such file"));
   config_ = {};
   config_.jaas_file = write("jaas", "Client { a.b required; };");
-  EXPECT_THAT(why(), HasSubstr("it has no section Server"));
+  EXPECT_THAT(why(), HasSubstr("the file has no section Server"));
   config_ = {};
   config_.sasl_keytab = write("keytab", "");
   EXPECT_THAT(why(), HasSubstr("saslKeytab: "));

@@ -35,13 +35,12 @@ TEST(Jaas, NamesTheLineThatIsWrong) {
     return sections ? std::string("nothing") : sections.error();
   };
   EXPECT_EQ(why("Server {\n a.B required x=\"1\";\n}"), "line 3: ';' is missing");
-  EXPECT_EQ(why("Server {\n a.B x=1;\n};"),
-            "line 2: 'required' is missing behind the module's name");
+  EXPECT_EQ(why("Server {\n a.B x=1;\n};"), "line 2: 'required' is missing after the module name");
   EXPECT_EQ(why("Server {\n a.B required x=\"${home}\";\n};"),
-            "line 2: ${...} is not replaced; write its value");
-  EXPECT_EQ(why("Server { a.B required x=\"1\n;};"), "line 1: a quoted text does not end");
-  EXPECT_EQ(why("Server /* "), "line 1: a comment does not end");
-  EXPECT_EQ(why("A {};A {};"), "section A stands twice");
+            "line 2: ${...} is not expanded; write its value");
+  EXPECT_EQ(why("Server { a.B required x=\"1\n;};"), "line 1: unterminated quoted string");
+  EXPECT_EQ(why("Server /* "), "line 1: unterminated comment");
+  EXPECT_EQ(why("A {};A {};"), "section A appears twice");
   EXPECT_EQ(why("Server {"), "line 1: a name is missing");
   EXPECT_EQ(why(""), "nothing");
 }

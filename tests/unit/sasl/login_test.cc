@@ -73,8 +73,8 @@ TEST(DigestMd5, RefusesWhatIsNotForThisLogin) {
   EXPECT_THAT(why("OA6MG9tEQGm2hh", "replayed"), HasSubstr("another challenge"));
   EXPECT_THAT(why("realm=\"elwood", "realm=\"other"), HasSubstr("another realm"));
   EXPECT_THAT(why("nc=00000001", "nc=00000002"), HasSubstr("used before"));
-  EXPECT_THAT(why("qop=auth", "qop=auth-conf"), HasSubstr("another protection"));
-  EXPECT_THAT(why("qop=auth", "authzid=\"super\""), HasSubstr("somebody else"));
+  EXPECT_THAT(why("qop=auth", "qop=auth-conf"), HasSubstr("a protection other than auth"));
+  EXPECT_THAT(why("qop=auth", "authzid=\"super\""), HasSubstr("as another user"));
   EXPECT_THAT(why("chris", "nobody"), HasSubstr("no such user"));
   EXPECT_THAT(why("nonce=", "once="), HasSubstr("has no nonce"));
   EXPECT_THAT(why("\"chris\"", "\"chris"), HasSubstr("cannot be read"));
@@ -109,10 +109,10 @@ TEST(Passwords, AWrongLineIsNamedAndNotShown) {
     const auto passwords = parse_passwords(text);
     return passwords ? std::string("nothing") : passwords.error();
   };
-  EXPECT_EQ(why("a:b\ns3cret"), "line 2: it is not user:password");
+  EXPECT_EQ(why("a:b\ns3cret"), "line 2: expected user:password");
   EXPECT_EQ(why("a:"), "line 1: the password is empty");
   EXPECT_EQ(why("a:{md5}12"), "line 1: {md5} is not followed by 32 hexadecimal digits");
-  EXPECT_EQ(why("a:b\na:c"), "line 2: this user has a line already");
+  EXPECT_EQ(why("a:b\na:c"), "line 2: this user is listed twice");
 }
 
 }  // namespace

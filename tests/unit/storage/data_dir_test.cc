@@ -121,7 +121,7 @@ TEST_F(DataDirTest, ADirectoryOfApacheZooKeeperIsLeftAlone) {
   std::filesystem::create_directories(dir_ + "/version-2");
   write_file(dir_ + "/version-2/log.1", "ZKLG");
   write_file(dir_ + "/myid", "3\n");
-  expect_refused(Error::kForeign, dir_ + " is no data directory of topod");
+  expect_refused(Error::kForeign, dir_ + " is not a topod data directory");
   expect_refused(Error::kForeign, "\"version-2\" looks like the data of an Apache");
 }
 

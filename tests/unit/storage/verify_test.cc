@@ -168,7 +168,7 @@ TEST_F(VerifyTest, ADirectoryInUseIsNotExamined) {
 TEST_F(VerifyTest, AForeignDirectoryIsNotExaminedNorChanged) {
   const VerifyReport report = verify(folder_.path());
   EXPECT_FALSE(report.examined);
-  EXPECT_THAT(joined(report), HasSubstr("is no data directory of topod"));
+  EXPECT_THAT(joined(report), HasSubstr("is not a topod data directory"));
   EXPECT_FALSE(std::filesystem::exists(folder_ / "lock"));
 }
 

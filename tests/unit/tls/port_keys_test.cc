@@ -81,7 +81,7 @@ TEST_F(PortKeysTest, AFileThatOthersCouldReadIsTakenOnceTheyCannot) {
 TEST_F(PortKeysTest, ThePasswordOfAFileWins) {
   options_.keys.path = write("keys.p12", pkcs12_of(server_, "right"));
   options_.keys.password = config::Secret("wrong");
-  EXPECT_THAT(error_of_load(), HasSubstr("has another password"));
+  EXPECT_THAT(error_of_load(), HasSubstr("cannot be decrypted with this password"));
   options_.keys.password_path = write("password", "right\n");
   EXPECT_EQ(error_of_load(), "");
 }
@@ -119,15 +119,15 @@ TEST_F(PortKeysTest, WhatIsMissingIsNamed) {
   options_.peer_certificate = config::PeerCertificate::kNone;
   EXPECT_EQ(error_of_load(), "");
   options_.checks_revocation = true;
-  EXPECT_THAT(error_of_load(), HasSubstr("ssl.crlFile: expected"));
+  EXPECT_THAT(error_of_load(), HasSubstr("ssl.crlFile: is required"));
   options_.keys.path.clear();
-  EXPECT_THAT(error_of_load(), HasSubstr("ssl.keyStore.location: expected"));
+  EXPECT_THAT(error_of_load(), HasSubstr("ssl.keyStore.location: is required"));
 }
 
 TEST_F(PortKeysTest, AWeakCertificateIsTakenForTheTimeOfMoving) {
   const KeyStore old = make_certificate({.common_name = "old", .is_weak = true}, &authority_);
   options_.keys.path = write("keys.pem", pem_of(old));
-  EXPECT_THAT(error_of_load(), HasSubstr("ssl.weakCertificates=true takes it"));
+  EXPECT_THAT(error_of_load(), HasSubstr("ssl.weakCertificates=true accepts it"));
   options_.takes_weak_certificates = true;
   EXPECT_EQ(error_of_load(), "");
 }

@@ -39,7 +39,7 @@ TEST_F(Stores, ReadsPkcs12) {
   expect_server(parse_key_store(pkcs12_of(server_, "s3cret"), "s3cret"));
   const auto wrong = parse_key_store(pkcs12_of(server_, "s3cret"), "other");
   ASSERT_FALSE(wrong);
-  EXPECT_EQ(wrong.error(), "has another password");
+  EXPECT_EQ(wrong.error(), "cannot be decrypted with this password");
 }
 
 TEST_F(Stores, ReadsWhomToTrust) {
@@ -74,7 +74,7 @@ TEST_F(Stores, SaysWhatIsWrong) {
   KeyStore mixed = make_certificate({.common_name = "mixed"}, &authority_);
   mixed.key = std::move(server_.key);
   EXPECT_THAT(why(pem_of(mixed)), HasSubstr("does not belong to its first certificate"));
-  EXPECT_THAT(why("\x30\x82garbage"), HasSubstr("is no PKCS12 file"));
+  EXPECT_THAT(why("\x30\x82garbage"), HasSubstr("is not a readable PKCS12 file"));
 }
 
 }  // namespace

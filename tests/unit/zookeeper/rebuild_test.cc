@@ -95,10 +95,10 @@ TEST_F(Rebuild, ASnapshotThatShowsMoreThanTheLogHasGivesWayToTheOneBefore) {
 TEST_F(Rebuild, WithoutACompleteOneAMixtureIsTakenOnRequestOnly) {
   write_snapshot("snapshot.2", {1, 2, 9});
   write_log("log.2", {2, 3});
-  EXPECT_THAT(rebuilt(), ElementsAre(HasSubstr("mixtures of several moments")));
+  EXPECT_THAT(rebuilt(), ElementsAre(HasSubstr("all of them are fuzzy")));
   EXPECT_THAT(rebuilt(true), ElementsAre("1", "2", "3", "9"));
   EXPECT_EQ(zxid_, Zxid(9));
-  EXPECT_THAT(said_, Contains(HasSubstr("is taken as it is")));
+  EXPECT_THAT(said_, Contains(HasSubstr("is used as it is")));
 }
 
 TEST_F(Rebuild, AGapIsNamedAndWhatFollowsItIsLeftOutOnRequest) {
@@ -137,17 +137,17 @@ TEST_F(Rebuild, ASingleSnapshotIsEnoughWhateverItIsCalled) {
   data_dir_ = folder + "/before-upgrade.bak";
   EXPECT_THAT(rebuilt(), ElementsAre("1", "2"));
   EXPECT_EQ(zxid_, Zxid(2));
-  EXPECT_THAT(said_, ElementsAre(HasSubstr("does not tell when it was begun")));
+  EXPECT_THAT(said_, ElementsAre(HasSubstr("does not give its starting zxid")));
   log_dir_ = folder;
   EXPECT_THAT(rebuilt(), ElementsAre(HasSubstr("must have the name that ZooKeeper gave it")));
   // With changes of the time while it was written.
   data_dir_ = folder + "/snapshot.3";
   EXPECT_THAT(rebuilt(), ElementsAre("1", "2", "3", "4", "5"));
   log_dir_.clear();
-  EXPECT_THAT(rebuilt(), ElementsAre(HasSubstr("Name the folder that has its log")));
+  EXPECT_THAT(rebuilt(), ElementsAre(HasSubstr("Give the directory that has its log")));
   EXPECT_THAT(rebuilt(true), ElementsAre("1", "2", "3", "4"));
   data_dir_ = folder + "/log.1";
-  EXPECT_THAT(rebuilt(), ElementsAre(HasSubstr("log.1 is no whole snapshot of ZooKeeper")));
+  EXPECT_THAT(rebuilt(), ElementsAre(HasSubstr("log.1 is not a complete ZooKeeper snapshot")));
 }
 
 TEST_F(Rebuild, AFolderOfSomebodyElseIsNamed) {

@@ -6,14 +6,14 @@ const char* name_of(Failure failure) {
   switch (failure) {
     case Failure::kRefused: return "refused";
     case Failure::kConnectionLost: return "connection lost, outcome unknown";
-    case Failure::kTimedOut: return "no answer in time, outcome unknown";
+    case Failure::kTimedOut: return "timed out, outcome unknown";
     case Failure::kNotSent: return "no server could be reached in time";
     case Failure::kSessionExpired: return "session expired";
     case Failure::kAuthenticationFailed: return "authentication failed";
     case Failure::kClosed: return "session closed";
     case Failure::kNotObtained: return "not obtained";
     case Failure::kBadArgument: return "bad argument";
-    case Failure::kProtocol: return "the server's answer makes no sense";
+    case Failure::kProtocol: return "malformed response from the server";
   }
   return "unknown";
 }

@@ -125,7 +125,7 @@ void Session::take_connect_response(std::string_view frame) {
   JuteReader in(frame);
   ConnectResponse response;
   response.read(in);
-  if (!in.ok()) return lose_connection("the answer to connect makes no sense");
+  if (!in.ok()) return lose_connection("malformed connect response");
   if (response.session == 0 || response.timeout_ms <= 0) {
     if (close_by_ms_) return end(SessionState::kClosed);
     if (id_ != SessionId{}) return end(SessionState::kExpired);
@@ -196,7 +196,7 @@ void Session::take_reply(std::string_view frame) {
 void Session::take_event(JuteReader& in, Zxid zxid) {
   WatchEvent event;
   event.read(in);
-  if (!in.ok()) return lose_connection("a watch event makes no sense");
+  if (!in.ok()) return lose_connection("malformed watch event");
   WatchNews news{event.type, std::string(event.path.value_or(std::string_view{})), zxid};
   watches_.fired(news.type, news.path);
   out_.notices.emplace_back(std::move(news));

@@ -96,7 +96,7 @@ void Session::take_login(ErrorCode error, std::string_view body) {
   }
   JuteReader in(body);
   const NullableBytes token = in.read_buffer();
-  if (!in.ok() || login_ == nullptr) return lose_connection("the answer to a login makes no sense");
+  if (!in.ok() || login_ == nullptr) return lose_connection("malformed login response");
   go_on_with_login(token.value_or(std::string_view{}));
 }
 

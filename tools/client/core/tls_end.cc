@@ -51,14 +51,15 @@ bool is_of_unknown_ca(const std::string& error) {
 std::string objection(const std::string& error, const TlsEnd::Facts& facts) {
   const std::string subject = "the server's certificate ";
   if (is_of_unknown_ca(error)) {
-    return subject + "is signed by no CA of " + facts.trusted + ": name the one that has signed it";
+    return subject + "is not signed by any CA in " + facts.trusted + ": give the CA that signed it";
   }
   if (is_verdict(error, X509_V_ERR_HOSTNAME_MISMATCH) ||
       is_verdict(error, X509_V_ERR_IP_ADDRESS_MISMATCH)) {
-    return subject + "is not for " + facts.host + ": connect to a name or address that it has";
+    return subject + "is not valid for " + facts.host +
+           ": connect to a name or address that it lists";
   }
   if (is_verdict(error, X509_V_ERR_CERT_HAS_EXPIRED))
-    return subject + "has expired: it must be renewed there";
+    return subject + "has expired: renew it on the server";
   if (is_verdict(error, X509_V_ERR_CERT_NOT_YET_VALID)) {
     return subject + "is not valid yet: compare the clocks";
   }
@@ -68,7 +69,7 @@ std::string objection(const std::string& error, const TlsEnd::Facts& facts) {
 }
 
 constexpr const char* kWantsCertificate =
-    "the server wants a certificate from its clients, and none was given: name one";
+    "the server requires a client certificate, and none was given";
 
 }  // namespace
 
@@ -99,14 +100,16 @@ void TlsEnd::send(std::string_view plaintext) {
 TlsEnd::Ending TlsEnd::ending() const {
   if (has_failed()) return failed();
   if (!session_.is_established()) {
-    return {"the server closed the connection instead of speaking TLS: is this its port without?"};
+    return {
+        "TLS handshake failed: the server closed the connection, so this seems to be a plain-text "
+        "port"};
   }
   if (!has_answered_) {
     // Under TLS 1.3 it looks at our certificate when we are through, and what it says of that may
     // be lost with the connection.
     return {
-        "the server closed the connection at once: its log says whether it was for our "
-        "certificate"};
+        "the server closed the connection after the handshake: its log shows whether it rejected "
+        "the client certificate"};
   }
   return {"closed by the server"};
 }
@@ -117,14 +120,14 @@ TlsEnd::Ending TlsEnd::failed() const {
   for (const Refusal& refusal : kRefusals) {
     if (!is_alert(error, refusal.alert)) continue;
     if (!facts_.has_certificate) return {kWantsCertificate, true};
-    return {std::string("the server does not accept our certificate") + refusal.why, true};
+    return {std::string("the server rejected the client certificate") + refusal.why, true};
   }
   // So TLS 1.2 says it.
   if (is_alert(error, SSL_AD_HANDSHAKE_FAILURE) && !facts_.has_certificate) {
     return {kWantsCertificate, true};
   }
   if (session_.is_established()) return {"TLS: " + error};
-  return {"no TLS with this server: " + error};
+  return {"TLS handshake failed: " + error};
 }
 
 // An alert, or a step of the handshake.
@@ -133,8 +136,8 @@ bool is_tls(std::string_view answer) {
 }
 
 std::string why_unanswered(std::string_view answer) {
-  if (is_tls(answer)) return "the server speaks TLS at this port: name the CA of its certificate";
-  return "closed without an answer; if this is its port for TLS, name the CA of its certificate";
+  if (is_tls(answer)) return "the server uses TLS on this port: give the CA of its certificate";
+  return "closed without an answer; if this is a TLS port, give the CA of the server's certificate";
 }
 
 }  // namespace topod::client

@@ -16,34 +16,30 @@ namespace topod::ctl {
 namespace {
 
 constexpr const char* kIntroduction =
-    "topoctl looks after a topology kept by topod, or by any server that speaks ZooKeeper's\n"
-    "protocol: its data, its cells, keyspaces, shards and tablets, its locks, its servers.";
+    "topoctl manages topod and other servers that speak the ZooKeeper protocol: their data, locks\n"
+    "and members, and the cells, keyspaces, shards and tablets of a Vitess topology.";
 
 constexpr const char* kFooter =
-    "Which servers: --servers, else those of the toposphere that --sphere or TOPOCTL_SPHERE "
-    "names,\n"
-    "else TOPOCTL_SERVERS, else the default toposphere of the configuration file, else\n"
-    "127.0.0.1:2181. A server of this machine that does not serve there in plain text is asked\n"
-    "by the socket in its data directory, where root is super.\n"
-    "\n"
+    "topoctl takes the servers from the first of these that is set: --servers, the toposphere (a\n"
+    "named deployment) in --sphere or TOPOCTL_SPHERE, TOPOCTL_SERVERS, the default toposphere of\n"
+    "the configuration file, 127.0.0.1:2181. If the local server has no plain-text port there,\n"
+    "topoctl connects to the socket in its data directory, where root is the superuser.\n\n"
     "The configuration file, ~/.config/topoctl/config or TOPOCTL_CONFIG:\n"
     "  default = production\n"
     "  [production]\n"
-    "  # of the global topology, and where it lies there\n"
+    "  # the servers and the root path of the global topology\n"
     "  servers = topo1:2181,topo2:2181,topo3:2181\n"
     "  root = /vitess/global\n"
-    "  # lines such as digest:user:password\n"
+    "  # a file with lines such as digest:user:password\n"
     "  auth-file = ~/.config/topoctl/auth\n"
-    "  # as --tls-ca; also tls-cert and tls-key\n"
+    "  # same as --tls-ca; tls-cert and tls-key work likewise\n"
     "  tls-ca = ~/.config/topoctl/ca.pem\n"
-    "Cells are not named in it: --cell NAME reads their addresses in the global topology.\n"
-    "\n"
+    "The file does not list cells: --cell NAME reads their addresses from the global topology.\n\n"
     "Examples:\n"
     "  topoctl tree /vitess\n"
     "  topoctl --sphere production tablets --keyspace commerce\n"
     "  topoctl status -o json | jq .\n"
-    "  topoctl get --help\n"
-    "\n";
+    "  topoctl get --help\n\n";
 
 // They ask the global topology, or no server at all. What describes a toposphere (--servers, --root
 // and the like) may stand before every command, as in an alias; --cell says what is asked.
@@ -60,15 +56,15 @@ bool ignores_cell(const std::string& command) {
 std::string useless_option(const GlobalOptions& options, const CLI::App& program,
                            const CLI::App& app, const std::string& command) {
   if (!options.cell.empty() && ignores_cell(command)) {
-    return "`" + command + "` asks no cell's servers: leave --cell out";
+    return "`" + command + "` does not connect to a cell: remove --cell";
   }
   // "locks PATH break PATH": what is said to the first word is not for the second.
   const CLI::App* parent = app.get_parent();
   if (parent == &program) return "";
   for (const CLI::Option* option : parent->get_options()) {
     if (option->count() == 0) continue;
-    return option->results().front() + " stands before \"" + app.get_name() +
-           "\", where it has no effect: write it behind, or leave it out";
+    return option->results().front() + " has no effect before \"" + app.get_name() +
+           "\": move it after the command, or remove it";
   }
   return "";
 }
@@ -103,7 +99,7 @@ CLI::Option* takes_paths(CLI::Option* option) {
 }
 
 CLI::Option* add_path(CLI::App& app, std::string& path) {
-  return takes_paths(app.add_option("path", path, "such as /vitess/global"));
+  return takes_paths(app.add_option("path", path, "znode path, such as /vitess/global"));
 }
 
 std::vector<Command> all_commands() {
@@ -122,6 +118,7 @@ std::vector<Command> all_commands() {
   add_group(all, ensemble_commands());
   all.push_back(top_command());
   add_group(all, member_commands());
+  add_group(all, maintenance_commands());
   add_group(all, backup_commands());
   add_group(all, help_commands());
   return all;
@@ -141,33 +138,43 @@ CommandLine::CommandLine() : app_(std::make_unique<CLI::App>(kIntroduction, "top
 
 void CommandLine::add_global_options(CLI::App& app) {
   app.set_version_flag("--version", "topoctl " + std::string(config::topod_version()));
-  app.add_option("--servers", options_.servers, "addresses, with commas between")
+  app.add_option("--servers", options_.servers,
+                 "comma-separated server addresses (default: 127.0.0.1:2181)")
       ->type_name("HOST:PORT,...");
-  app.add_option("--sphere", options_.sphere, "a toposphere of the configuration file")
+  app.add_option("--sphere", options_.sphere,
+                 "use this toposphere (named deployment) from the configuration file")
       ->type_name("NAME");
-  app.add_option("--cell", options_.cell, "speak with the servers of this cell, not with global")
+  app.add_option("--cell", options_.cell,
+                 "connect to the servers of this cell instead of the global topology")
       ->type_name("NAME");
-  takes_paths(
-      app.add_option("--root", options_.root, "where the global topology lies: /vitess/global"));
-  app.add_option("--config", options_.config_file, "configuration file")->type_name(kFileType);
+  takes_paths(app.add_option("--root", options_.root,
+                             "root path of the global topology (default: /vitess/global)"));
+  app.add_option("--config", options_.config_file,
+                 "configuration file (default: ~/.config/topoctl/config)")
+      ->type_name(kFileType);
   app.add_option("--topod-config", options_.topod_config,
-                 "speak with this machine's server that has this file")
+                 "connect to the local server that uses this configuration file")
       ->type_name(kFileType);
-  app.add_option("--auth-file", options_.auth_file, "credentials, also TOPOCTL_AUTH_FILE")
+  app.add_option("--auth-file", options_.auth_file,
+                 "file with credentials (default: $TOPOCTL_AUTH_FILE)")
       ->type_name(kFileType);
-  app.add_option("--tls-ca", options_.tls.ca, "speak TLS with servers whose CA is in this file")
+  app.add_option("--tls-ca", options_.tls.ca, "use TLS, and trust the CA certificates in this file")
       ->type_name(kFileType);
-  app.add_option("--tls-cert", options_.tls.certificate, "our certificate, in PEM")
+  app.add_option("--tls-cert", options_.tls.certificate, "client certificate in PEM format")
       ->type_name(kFileType);
-  app.add_option("--tls-key", options_.tls.key, "its key, if it is not in the same file")
+  app.add_option("--tls-key", options_.tls.key,
+                 "private key of the client certificate (default: the --tls-cert file)")
       ->type_name(kFileType);
-  app.add_option("--request-timeout", options_.timeout_s, "seconds to wait for any answer: 10")
+  app.add_option("--request-timeout", options_.timeout_s,
+                 "seconds to wait for each response (default: 10)")
       ->type_name("S")
       ->check(CLI::Range(0.05, 3'600.0).description(""));
-  app.add_option("-o,--output", options_.output, "table for people, json or text for programs")
+  app.add_option("-o,--output", options_.output,
+                 "table for people, json or text for scripts (default: table)")
       ->type_name("FORMAT")
       ->check(CLI::IsMember({"table", "json", "text"}));
-  app.add_option("--color", options_.colour, "auto: only on a terminal")
+  app.add_option("--color", options_.colour,
+                 "when to use color; auto means only on a terminal (default: auto)")
       ->type_name("WHEN")
       ->check(CLI::IsMember({"auto", "always", "never"}));
 }
@@ -204,7 +211,9 @@ void CommandLine::add(const Command& command) {
   for (const std::string& line : split(trimmed(command.examples), '\n')) {
     examples += "  " + line + "\n";
   }
-  app->footer(examples + "\nOptions of every command, such as -o json: topoctl --help\n");
+  app->footer(examples +
+              "\n"
+              "For global options, such as -o json, see topoctl --help\n");
   bound_.push_back({app, command.name, command.configure(*app)});
 }
 
@@ -222,7 +231,7 @@ int CommandLine::complain(const CLI::ParseError& error) const {
   if (error.get_name() == "RequiredError" && at->get_require_subcommand_min() > 0) {
     what = rest.empty() ? "a command is missing" : "there is no command " + rest.front();
   }
-  if (error.get_name() == "ExcludesError") what += ": leave one of them out";
+  if (error.get_name() == "ExcludesError") what += ": remove one of them";
   std::fprintf(stderr, "topoctl: %s; see `%s --help`\n", escaped(what).c_str(), name.c_str());
   return static_cast<int>(ExitCode::kUsage);
 }

@@ -23,22 +23,23 @@ Result<ConfigFile> parse_config_file(std::string_view bytes, const std::string& 
     const std::string_view line = trimmed(raw);
     if (line.empty() || line.starts_with('#') || line.starts_with(';')) continue;
     if (line.starts_with('[')) {
-      if (!line.ends_with(']')) return wrong(name, number, "a section looks like [name]");
+      if (!line.ends_with(']'))
+        return wrong(name, number, "expected a section header such as [name]");
       const std::string sphere(trimmed(line.substr(1, line.size() - 2)));
-      if (sphere.empty()) return wrong(name, number, "a section looks like [name]");
-      if (config.spheres.contains(sphere)) return wrong(name, number, sphere + " is there twice");
+      if (sphere.empty()) return wrong(name, number, "expected a section header such as [name]");
+      if (config.spheres.contains(sphere)) return wrong(name, number, sphere + " is defined twice");
       section = &config.spheres[sphere];
       section->name = sphere;
       continue;
     }
     const size_t equals = line.find('=');
-    if (equals == std::string_view::npos) return wrong(name, number, "key = value is expected");
+    if (equals == std::string_view::npos) return wrong(name, number, "expected key = value");
     const std::string_view key = trimmed(line.substr(0, equals));
     const std::string value(trimmed(line.substr(equals + 1)));
     if (section == nullptr && key == "default") {
       config.default_sphere = value;
     } else if (section == nullptr) {
-      return wrong(name, number, "only \"default\" may stand before the first [name]");
+      return wrong(name, number, "only \"default\" is allowed before the first [name]");
     } else if (key == "servers") {
       section->servers = value;
     } else if (key == "root") {
@@ -54,7 +55,7 @@ Result<ConfigFile> parse_config_file(std::string_view bytes, const std::string& 
     } else {
       return wrong(name, number,
                    "unknown key " + std::string(key) +
-                       "; there are servers, root, auth-file, tls-ca, tls-cert and tls-key");
+                       "; valid keys are servers, root, auth-file, tls-ca, tls-cert and tls-key");
     }
   }
   if (!config.default_sphere.empty() && !config.spheres.contains(config.default_sphere)) {
@@ -74,11 +75,11 @@ Result<std::vector<Credentials>> parse_auth_file(std::string_view bytes, const s
     if (line.empty() || line.starts_with('#')) continue;
     const size_t colon = line.find(':');
     if (colon == std::string_view::npos || colon == 0) {
-      return wrong(name, number, "a line looks like digest:user:password");
+      return wrong(name, number, "expected a line such as digest:user:password");
     }
     all.push_back({std::string(line.substr(0, colon)), std::string(line.substr(colon + 1))});
     if (all.back().scheme == kSasl && all.back().secret.find(':') == std::string::npos) {
-      return wrong(name, number, "a login by SASL looks like sasl:user:password");
+      return wrong(name, number, "expected sasl:user:password for a SASL login");
     }
   }
   return all;

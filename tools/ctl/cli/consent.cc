@@ -11,10 +11,9 @@ namespace topod::ctl {
 Result<void> accept_cost(const std::string& cost, bool yes) {
   if (cost.empty() || yes) return {};
   if (isatty(STDIN_FILENO) != 1) {
-    return failure(ExitCode::kUsage,
-                   "nothing was changed: " + cost + "; --yes does it all the same");
+    return failure(ExitCode::kUsage, "nothing was changed: " + cost + ". Use --yes to proceed");
   }
-  std::cerr << "Attention: " << escaped(cost) << ". Go on? [y/N] " << std::flush;
+  std::cerr << "Warning: " << escaped(cost) << ". Continue? [y/N] " << std::flush;
   std::string answer;
   std::getline(std::cin, answer);
   if (answer == "y" || answer == "yes") return {};

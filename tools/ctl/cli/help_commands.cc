@@ -30,7 +30,8 @@ struct HelpOptions {
 };
 
 void declare_help(CLI::App& app, HelpOptions& options) {
-  app.add_option("command", options.command, "such as: cell add")->type_name("COMMAND");
+  app.add_option("command", options.command, "command to describe, such as: cell add")
+      ->type_name("COMMAND");
 }
 
 Result<int> run_help(Context& context, const HelpOptions& options) {
@@ -51,11 +52,11 @@ Result<int> run_help(Context& context, const HelpOptions& options) {
 }  // namespace
 
 std::vector<Command> help_commands() {
-  return {{"help", "Help", "what this program or one of its commands does", "",
+  return {{"help", "Help", "show help for topoctl or one of its commands", "",
            "topoctl help\n"
            "topoctl help cell add",
            with_options(declare_help, run_help)},
-          {"completion", "Help", "a script that makes the shell complete commands and paths", "",
+          {"completion", "Help", "print a shell completion script for commands and paths", "",
            "source <(topoctl completion bash)\n"
            "topoctl completion bash > /etc/bash_completion.d/topoctl",
            with_options(declare_completion, run_completion)}};

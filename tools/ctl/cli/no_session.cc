@@ -13,16 +13,14 @@ Failure no_session(const client::Error& error, const client::Options& options) {
   const int64_t patience_ms = std::min<int64_t>(options.call_timeout_ms, kPatienceMs);
   for (const MemberReport& report : ask_members(*servers, {patience_ms, options.tls.get()})) {
     if (report.is_waiting) {
-      return {ExitCode::kUnreachable,
-              "no server serves: " + report.address +
-                  " runs, but has no leader, for want of a quorum perhaps: `topoctl doctor` says "
-                  "what to do"};
+      return {ExitCode::kUnreachable, "no server is available: " + report.address +
+                                          " is running but has no leader, possibly because quorum "
+                                          "is lost. Run `topoctl doctor`"};
     }
     if (report.number("sessions_refused").value_or(0) != 0) {
-      return {ExitCode::kUnreachable,
-              "no server serves: " + report.address +
-                  " takes no new sessions, for its disk is full, or those of too many members are: "
-                  "make space there"};
+      return {ExitCode::kUnreachable, "no server is available: " + report.address +
+                                          " refuses new sessions because its disk, or the disks of "
+                                          "too many members, are full. Free disk space there"};
     }
   }
   return error;

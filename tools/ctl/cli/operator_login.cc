@@ -26,7 +26,7 @@ tl::expected<config::Secret, std::string> read_secret(const std::string& topod_c
   const auto text = config::read_small_file(topod_config).and_then(config::decoded_text);
   if (!text) return tl::unexpected(topod_config + " cannot be read: " + text.error());
   const auto properties = config::parse_properties(*text);
-  if (!properties) return tl::unexpected(topod_config + " is no configuration of topod");
+  if (!properties) return tl::unexpected(topod_config + " is not a topod configuration file");
   std::string path;
   for (const config::Property& property : *properties) {
     if (property.key == "peerSecretFile") path = property.value;
@@ -43,16 +43,16 @@ Result<bool> log_in_as_operator(Znodes& znodes, const std::string& topod_config)
   if (!was_named && !std::filesystem::exists(file, error)) return false;
   if (!is_local(znodes.addresses())) {
     if (!was_named) return false;
-    return failure(ExitCode::kUsage, "the secret of " + file +
-                                         " counts only on the machine of a member: name that one's "
-                                         "address as --servers 127.0.0.1:2181");
+    return failure(ExitCode::kUsage, "the peer secret of " + file +
+                                         " is accepted only on a member's own machine: connect to "
+                                         "the local member, as in --servers 127.0.0.1:2181");
   }
   const auto secret = read_secret(file);
   if (!secret) {
-    return failure(ExitCode::kForbidden,
-                   "the secret of the members would permit it, but " + secret.error() +
-                       ". Run this as a user who may read it, or name credentials with "
-                       "--auth-file");
+    return failure(
+        ExitCode::kForbidden,
+        "the peer secret would authorize this, but " + secret.error() +
+            ". Run this as a user who can read it, or give credentials with --auth-file");
   }
   const config::Secret key = config::operator_key(*secret);
   if (key.empty()) return false;

@@ -75,17 +75,17 @@ Result<std::vector<std::string>> typed_passwords(const std::vector<std::string>&
   const File terminal(std::fopen("/dev/tty", "r+"));
   if (!terminal) {
     return failure(ExitCode::kUsage,
-                   "there is no terminal to ask for a password: name a file with --password-file");
+                   "there is no terminal to ask for a password: use --password-file");
   }
   const Unseen unseen(fileno(terminal.get()));
   std::vector<std::string> passwords;
   for (const std::string& user : users) {
-    passwords.push_back(ask_unseen(terminal.get(), "Password of " + user));
+    passwords.push_back(ask_unseen(terminal.get(), "Password for " + user));
     if (passwords.back().empty()) {
-      return failure(ExitCode::kUsage, "no password of " + user + " was typed");
+      return failure(ExitCode::kUsage, "no password for " + user + " was entered");
     }
-    if (ask_unseen(terminal.get(), "Once more") != passwords.back()) {
-      return failure(ExitCode::kUsage, "these were two different passwords; nothing was done");
+    if (ask_unseen(terminal.get(), "Repeat the password") != passwords.back()) {
+      return failure(ExitCode::kUsage, "the passwords do not match; nothing was done");
     }
   }
   return passwords;
@@ -116,7 +116,7 @@ Result<std::vector<std::string>> passwords_of(const std::vector<std::string>& us
   }
   if (passwords.size() == users.size()) return passwords;
   return failure(ExitCode::kUsage, file + " has " + std::to_string(passwords.size()) +
-                                       " passwords, one a line; there are " +
+                                       " passwords, one per line, but there are " +
                                        std::to_string(users.size()) + " users");
 }
 

@@ -29,14 +29,14 @@ class PasswordLogin : public client::Login {
     if (!std::exchange(has_begun_, true)) return "";
     if (proof_of_server_.empty()) return respond(token);
     if (token == proof_of_server_) return std::nullopt;
-    return tl::unexpected(std::string("the server does not know the password itself"));
+    return tl::unexpected(std::string("the server could not prove that it knows the password"));
   }
 
  private:
   Token respond(std::string_view challenge) {
     const auto offered = sasl::parse_digest_fields(challenge);
     if (!offered || !offered->contains("nonce")) {
-      return tl::unexpected(std::string("the server offers no login by password"));
+      return tl::unexpected(std::string("the server does not offer password login"));
     }
     const auto realm = offered->find("realm");
     DigestFields fields = {

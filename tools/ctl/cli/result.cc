@@ -31,15 +31,16 @@ ExitCode exit_code_of(const client::Error& error) {
 std::string sentence_of(const client::Error& error) {
   const std::string path = error.path.empty() ? "" : error.path + ": ";
   if (error.failure == client::Failure::kNotSent) {
-    return error.detail.empty() ? "no server serves" : "no server serves: " + error.detail;
+    return error.detail.empty() ? "no server is available"
+                                : "no server is available: " + error.detail;
   }
   if (error.failure == client::Failure::kConnectionLost) {
     return path +
-           "the connection was lost before the answer came; what was asked may have "
-           "happened or not";
+           "the connection was lost before the response arrived; the request may or may not have "
+           "been applied";
   }
   if (error.failure == client::Failure::kTimedOut) {
-    return path + "no answer in time; what was asked may have happened, or may happen yet";
+    return path + "the request timed out; it may have been applied, or may still be";
   }
   if (error.failure == client::Failure::kNotObtained) return path + error.detail;
   if (error.failure == client::Failure::kAuthenticationFailed) {
@@ -47,30 +48,29 @@ std::string sentence_of(const client::Error& error) {
   }
   switch (error.code) {
     case ErrorCode::kNoNode: return path + "there is no such znode";
-    case ErrorCode::kNoAuth: return path + "the access control list does not permit it";
-    case ErrorCode::kBadVersion: return path + "it has been changed meanwhile (other version)";
-    case ErrorCode::kNodeExists: return path + "it exists already";
-    case ErrorCode::kNotEmpty: return path + "it has children";
+    case ErrorCode::kNoAuth: return path + "permission denied by the ACL";
+    case ErrorCode::kBadVersion:
+      return path + "version mismatch: the znode was changed in the meantime";
+    case ErrorCode::kNodeExists: return path + "the znode already exists";
+    case ErrorCode::kNotEmpty: return path + "the znode has children";
     case ErrorCode::kNoChildrenForEphemerals:
       return path + "an ephemeral znode cannot have children";
-    case ErrorCode::kBadArguments: return path + "this is no valid path";
+    case ErrorCode::kBadArguments: return path + "invalid path";
     case ErrorCode::kInvalidAcl:
-      return path +
-             "the server does not accept this access control list; auth::cdrwa is for who has "
-             "credentials (--auth-file)";
+      return path + "the server rejected this ACL; auth::cdrwa requires credentials (--auth-file)";
     case ErrorCode::kSessionClosedRequireAuth:
-      return "the servers let in only who has credentials: name them with --auth-file, or a "
+      return "the servers require authentication: give credentials with --auth-file, or a "
              "certificate with --tls-cert";
-    case ErrorCode::kNotReadOnly: return path + "the server has no quorum and serves reads only";
+    case ErrorCode::kNotReadOnly: return path + "the server has no quorum and is read-only";
     case ErrorCode::kQuotaExceeded:
-      return path + "a quota is used up: see `topoctl tree -v /zookeeper/quota`";
+      return path + "a quota is exceeded: see `topoctl tree -v /zookeeper/quota`";
     case ErrorCode::kThrottledOp:
-      return path + "the server has too much to do, or too many watches: try again later";
+      return path + "the server is overloaded or has too many watches: try again later";
     // What a server says that has no room for it.
     case ErrorCode::kSystemError:
       return path +
-             "the server cannot write it, as on a full disk: see `topoctl doctor`. Deletes may go "
-             "on";
+             "the server cannot write, probably because a disk or its memory is full: run `topoctl "
+             "doctor`. Deletes may still work";
     default: return error.text();
   }
 }

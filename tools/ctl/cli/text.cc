@@ -191,11 +191,11 @@ std::string_view name_in(std::string_view path) {
 
 std::string path_trouble(std::string_view path) {
   const std::string text(path);
-  if (!path.starts_with('/')) return "a path begins with /: " + text;
+  if (!path.starts_with('/')) return "a path must start with /: " + text;
   if (path == "/") return "";
   for (const std::string& name : split(path.substr(1), '/')) {
     if (name.empty() || name == "." || name == "..") {
-      return "this is no valid path, it has an empty name, . or .. in it: " + text;
+      return "invalid path, a component is empty, . or ..: " + text;
     }
   }
   return "";

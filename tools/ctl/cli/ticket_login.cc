@@ -68,7 +68,7 @@ class TicketLogin : public client::Login {
   }
 
   static tl::unexpected<std::string> failed(OM_uint32 major, OM_uint32 minor) {
-    return tl::unexpected("no login by Kerberos: " + sasl::gss_text(major, minor));
+    return tl::unexpected("Kerberos login failed: " + sasl::gss_text(major, minor));
   }
 
   sasl::GssName service_;

@@ -19,7 +19,8 @@ Result<Json> written_json(std::string bytes, const std::string& name) {
     return Json::parse(text);
   } catch (const Json::parse_error& error) {
     const std::string what = error.what();  // "[its number] parse error at line 1, column 2: ..."
-    return failure(ExitCode::kUsage, name + " is no JSON: " + what.substr(what.find("] ") + 2));
+    return failure(ExitCode::kUsage,
+                   name + " is not valid JSON: " + what.substr(what.find("] ") + 2));
   }
 }
 

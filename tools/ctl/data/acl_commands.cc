@@ -43,7 +43,7 @@ struct AclGetOptions {
 
 void declare_acl_get(CLI::App& app, AclGetOptions& options) {
   add_path(app, options.path)->required();
-  app.add_flag("-r,--recursive", options.recursive, "of everything below, too");
+  app.add_flag("-r,--recursive", options.recursive, "include all descendants");
 }
 
 Result<int> run_acl_get(Context& context, const AclGetOptions& options) {
@@ -103,8 +103,9 @@ struct AclChangeOptions {
 };
 
 void declare_acl_change(CLI::App& app, AclChangeOptions& options) {
-  app.add_flag("-n,--dry-run", options.dry_run, "say what would be changed");
-  app.add_flag("--yes", options.yes, "also if we cannot change the list again; else it is asked");
+  app.add_flag("-n,--dry-run", options.dry_run, "show what would change, and change nothing");
+  app.add_flag("--yes", options.yes,
+               "do not ask, even if you could no longer change the ACL afterwards");
 }
 
 Result<int> change_acls(Context& context, Znodes& znodes, const std::vector<AclChange>& changes,
@@ -135,10 +136,11 @@ Result<int> change_acls(Context& context, Znodes& znodes, const std::vector<AclC
       refused = &reply.error();
     }
   }
-  const std::string counted = std::to_string(done) + " access control lists changed";
+  const std::string counted = std::to_string(done) + " ACLs changed";
   if (refused != nullptr) {
     const Failure why = *refused;
-    return failure(why.code, why.what + "; " + counted + ", doing the same again goes on");
+    return failure(why.code,
+                   why.what + "; " + counted + "; run the same command again to continue");
   }
   context.out().print_done(counted, changes_json(changes, true));
   return kDone;
@@ -158,22 +160,23 @@ struct AclSetOptions {
 
 void declare_acl_set(CLI::App& app, AclSetOptions& options) {
   add_path(app, options.path)->required();
-  app.add_option("entry", options.entries, "world:anyone:r, auth::cdrwa, ip:10.0.0.0/8:r, ...")
+  app.add_option("entry", options.entries,
+                 "ACL entries, such as world:anyone:r, auth::cdrwa or ip:10.0.0.0/8:r")
       ->type_name("SCHEME:ID:PERMS");
   app.add_option("--user", options.users,
-                 "an entry of scheme digest, whose password is asked for; may be repeated")
+                 "add a digest entry and prompt for its password; can be repeated")
       ->type_name("NAME:PERMS")
       ->allow_extra_args(false);
   app.add_option("--password-file", options.password_file,
-                 "read the passwords here, one a line in the order of --user; - is standard input")
+                 "file with one password per line, in --user order; - is standard input")
       ->type_name(kFileType);
   app.add_option("--digest-algorithm", options.algorithm,
-                 "of the servers (DigestAuthenticationProvider.digestAlg): SHA1")
+                 "the servers' DigestAuthenticationProvider.digestAlg (default: SHA1)")
       ->type_name("NAME")
       ->transform(CLI::IsMember(std::vector<std::string>(state::kDigestAlgorithms.begin(),
                                                          state::kDigestAlgorithms.end()),
                                 CLI::ignore_case));
-  app.add_flag("-r,--recursive", options.recursive, "of everything below, too");
+  app.add_flag("-r,--recursive", options.recursive, "apply to all descendants too");
   declare_acl_change(app, options.change);
 }
 
@@ -184,22 +187,23 @@ Result<Acls> wanted_acls(const AclSetOptions& options) {
   for (const std::string& text : options.users) {
     // Of a name with a password behind it nothing is shown.
     if (std::ranges::count(text, ':') != 1 || text.front() == ':') {
-      return failure(ExitCode::kUsage,
-                     "--user is a name and permissions, such as alice:cdrwa; the "
-                     "password is asked for");
+      return failure(
+          ExitCode::kUsage,
+          "--user takes a name and permissions, such as alice:cdrwa; the password is prompted for");
     }
     auto acl = TRY(parse_acl("digest:" + text));
     names.push_back(acl.id);
     acls.push_back(std::move(acl));
   }
   if (names.empty() && !options.password_file.empty()) {
-    return failure(ExitCode::kUsage, "--password-file is for --user: leave it out");
+    return failure(ExitCode::kUsage, "--password-file requires --user");
   }
   const auto passwords = TRY(passwords_of(names, options.password_file));
   for (size_t i = 0; i < names.size(); ++i) {
     acls[first_user + i].id = state::digest_id(names[i] + ":" + passwords[i], options.algorithm);
   }
-  if (acls.empty()) return failure(ExitCode::kUsage, "which list? Give entries, or --user");
+  if (acls.empty())
+    return failure(ExitCode::kUsage, "no ACL was given: list its entries, or use --user");
   return acls;
 }
 
@@ -232,9 +236,9 @@ void declare_acl_copy(CLI::App& app, AclCopyOptions& options) {
                  "backup")
       ->type_name("SOURCE")
       ->required();
-  takes_paths(app.add_option("path", options.to, "whose list is replaced"))->required();
+  takes_paths(app.add_option("path", options.to, "znode whose ACL is replaced"))->required();
   app.add_flag("-r,--recursive", options.recursive,
-               "of everything below that has the same name on both sides, too");
+               "also copy to descendants that exist on both sides");
   declare_acl_change(app, options.change);
 }
 
@@ -274,25 +278,25 @@ Result<int> run_acl_copy(Context& context, const AclCopyOptions& options) {
 
 std::vector<Command> acl_commands() {
   return {
-      {"acl get", group::kData, "access control lists: who may do what",
-       "Rights are c (create children), d (delete children), r (read), w (write), a (change this\n"
-       "list). A list holds for its znode alone, not for those below it.",
+      {"acl get", group::kData, "show or change access control lists (ACLs)",
+       "The permissions are c (create children), d (delete children), r (read), w (write) and a\n"
+       "(change the ACL). An ACL applies only to its own znode, not to descendants.",
        "topoctl acl get /vitess/global\n"
        "topoctl acl get -r /vitess -o text | grep -v world:anyone",
        reading(declare_acl_get, run_acl_get)},
-      {"acl set", group::kData, "replace them, also of whole subtrees",
-       "The entries given are the whole new list. A password is never an argument, which others "
-       "on\n"
-       "the machine could read: it is asked for, or read from a file, and only its hash is sent.\n"
-       "With -r a list that somebody changes meanwhile is left, and the exit code is 6.",
+      {"acl set", group::kData, "replace the ACL of a znode or a subtree",
+       "The given entries replace the whole ACL. Passwords are never arguments, which other local\n"
+       "users could read: topoctl prompts for them or reads them from a file, and sends only "
+       "their\n"
+       "hashes. With -r, an ACL that changes concurrently is left alone, and the exit code is 6.",
        "topoctl acl set -r --dry-run /vitess --user vitess:cdrwa world:anyone:r\n"
        "topoctl acl set /vitess/global/secret --user vitess:cdrwa --password-file vitess.password\n"
        "topoctl --auth-file me.auth acl set /app auth::cdrwa",
        with_options(declare_acl_set, run_acl_set)},
-      {"acl copy", group::kData, "copy them from another znode, server, export or backup",
-       "Data stay as they are. What the source does not have keeps its list. From a file each "
-       "znode\n"
-       "takes the list of its own path.",
+      {"acl copy", group::kData, "copy ACLs from another znode, server, export or backup",
+       "Data is not changed. A znode that the source lacks keeps its ACL. If the source is a "
+       "file,\n"
+       "each znode gets the ACL stored for its own path.",
        "topoctl acl copy /vitess/zone1 /vitess/zone2\n"
        "topoctl acl copy -r --dry-run file:/backup/2026-12-19 /",
        with_options(declare_acl_copy, run_acl_copy)},

@@ -39,8 +39,8 @@ Result<std::string> make_temporary_file() {
     return name;
   }
   return failure(ExitCode::kFailed,
-                 "no temporary file can be made in /tmp, /var/tmp, /dev/shm or here: name a folder "
-                 "in the environment variable TMPDIR");
+                 "cannot create a temporary file in /tmp, /var/tmp, /dev/shm or the current "
+                 "directory: set TMPDIR to a writable directory");
 }
 
 std::string editor_command() {
@@ -56,7 +56,7 @@ Result<void> run_editor(const std::string& file) {
   const std::string command = editor_command() + " '" + file + "'";
   if (std::system(command.c_str()) != 0) {
     return failure(ExitCode::kFailed,
-                   "the editor failed: " + command + " (VISUAL or EDITOR names another one)");
+                   "the editor failed: " + command + " (set VISUAL or EDITOR to use another one)");
   }
   return {};
 }
@@ -111,15 +111,15 @@ Result<bool> edit_value(const std::string& path, const client::Data& data,
       if (written) return true;
       const std::string kept = file.keep();
       const auto lasts = make_durable(kept);
-      return failure(written.error().code, written.error().what + "; what was typed is kept in " +
+      return failure(written.error().code, written.error().what + "; your edit is saved in " +
                                                kept + (lasts ? "" : ", " + lasts.error().what));
     }
     if (isatty(STDIN_FILENO) != 1) return failure(ExitCode::kUsage, result.error());
-    std::fprintf(stderr, "topoctl: %s; Enter opens the editor again, ^C gives up\n",
+    std::fprintf(stderr, "topoctl: %s; press Enter to edit again, or Ctrl-C to cancel\n",
                  escaped(result.error()).c_str());
     for (int c = std::getchar(); c != '\n' && c != EOF;) c = std::getchar();
   }
-  return failure(ExitCode::kUsage, "given up");
+  return failure(ExitCode::kUsage, "cancelled");
 }
 
 }  // namespace topod::ctl

@@ -23,7 +23,7 @@ Result<Above> find_above(Znodes& znodes, const std::string& path) {
     if (!found && !found.error().is(ErrorCode::kNoAuth)) {
       return tl::unexpected(found.error());
     }
-    if (!found) return Above{{}, above + ": its access control list cannot be read"};
+    if (!found) return Above{{}, above + ": its ACL cannot be read"};
     const std::string mask = mask_text(found->acls);
     return Above{std::move(found->acls), mask.empty() ? "" : above + ": " + mask};
   }
@@ -35,7 +35,7 @@ Result<Above> find_above(Znodes& znodes, const std::string& path) {
 Result<Acls> inherited_acls(Context& context, Znodes& znodes, const std::string& path) {
   auto above = TRY(find_above(znodes, path));
   if (above.why.empty()) return std::move(above.acls);
-  context.warn(above.why + "; so " + path + " does not take it, and is open to " +
+  context.warn(above.why + "; so " + path + " does not inherit it, and is open to " +
                (znodes.has_identity() ? "these credentials alone" : "everybody"));
   return znodes.own_acls();
 }
@@ -43,7 +43,7 @@ Result<Acls> inherited_acls(Context& context, Znodes& znodes, const std::string&
 Result<Acls> queue_acls(Context& context, Znodes& znodes, const std::string& queue) {
   auto above = TRY(find_above(znodes, join_path(queue, "place")));
   if (above.why.empty()) return std::move(above.acls);
-  context.warn(above.why + "; so our place in " + queue + " is open to everybody");
+  context.warn(above.why + "; so this client's znode in " + queue + " is open to everybody");
   return Acls();
 }
 

@@ -52,7 +52,8 @@ std::string lockout(const Acls& was, const Acls& becomes, const std::vector<stat
   if (std::ranges::any_of(ids, is_super)) return "";
   if (std::ranges::none_of(becomes,
                            [](const client::Acl& acl) { return (acl.perms & kPermAdmin) != 0; })) {
-    return "nobody has the right a in the new list: only the superuser can change it again";
+    return "nobody has the admin permission (a) in the new ACL: only the superuser can change it "
+           "again";
   }
   const auto before = as_stored(was, ids);
   const auto after = as_stored(becomes, ids);
@@ -68,7 +69,8 @@ std::string lockout(const Acls& was, const Acls& becomes, const std::vector<stat
         id.id.substr(0, id.scheme == state::kSchemeDigest ? id.id.find(':') : std::string::npos);
     who += (who.empty() ? "" : ", ") + id.scheme + ":" + name;
   }
-  return "the new list gives the right a to others: you (" + who + ") cannot change it again";
+  return "the new ACL gives the admin permission (a) only to others: you (" + who +
+         ") cannot change it again";
 }
 
 }  // namespace topod::ctl

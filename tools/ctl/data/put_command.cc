@@ -37,40 +37,43 @@ struct PutOptions {
 
 void declare_put(CLI::App& app, PutOptions& options) {
   // A sequential znode's path may end in "/".
-  app.add_option("path", options.path, "such as /vitess/global/metadata/owner")
+  app.add_option("path", options.path, "znode path, such as /vitess/global/metadata/owner")
       ->type_name(kPathType)
       ->check([](const std::string& path) { return path_trouble(without_slash(path)); })
       ->required();
-  auto* value =
-      app.add_option("value", options.value, "the new data; else those of --file, else none")
-          ->type_name("VALUE");
-  app.add_option("-f,--file", options.file, "read the data here; - is standard input")
+  auto* value = app.add_option("value", options.value,
+                               "the new data (default: the contents of --file, or empty)")
+                    ->type_name("VALUE");
+  app.add_option("-f,--file", options.file, "read the data from this file; - is standard input")
       ->type_name(kFileType)
       // A script with a variable that is not set would empty the znode.
       ->check([](const std::string& name) -> std::string {
-        return name.empty() ? "a file's name is expected, and this one is empty" : "";
+        return name.empty() ? "the file name is empty" : "";
       })
       ->excludes(value);
-  app.add_flag("--json", options.json, "the data are JSON of a record, to be encoded");
-  app.add_option("--type", options.type, "the record, if the path does not tell")
+  app.add_flag("--json", options.json, "encode the data, given as JSON, as a Vitess record");
+  app.add_option("--type", options.type, "record type for --json (default: inferred from the path)")
       ->type_name("RECORD");
-  auto* version = app.add_option("--version", options.version, "only if the znode has this version")
-                      ->type_name("N");
-  auto* create = app.add_flag("--create", options.create, "only if it does not exist");
-  auto* update = app.add_flag("--update", options.update, "only if it exists");
+  auto* version =
+      app.add_option("--version", options.version, "write only if the znode has this version")
+          ->type_name("N");
+  auto* create = app.add_flag("--create", options.create, "fail if the znode already exists");
+  auto* update = app.add_flag("--update", options.update, "fail if the znode does not exist");
   auto* sequential =
-      app.add_flag("--sequential", options.sequential, "append the next number to the name");
-  auto* mode = app.add_option("--mode", options.mode, "kind of a new znode")
+      app.add_flag("--sequential", options.sequential, "append a sequence number to the name");
+  auto* mode = app.add_option("--mode", options.mode, "type of a new znode (default: persistent)")
                    ->type_name("MODE")
                    ->check(CLI::IsMember({"persistent", "container", "ttl"}));
   auto* ttl = app.add_option("--ttl", options.ttl_ms,
-                             "a new znode goes when nobody has written it for so many milliseconds")
+                             "delete the new znode after this many milliseconds without a write")
                   ->type_name("MS")
                   ->check(CLI::Range(int64_t{1}, kTtlMaxMs).description(""));
-  app.add_option("--acl", options.acls, "world:anyone:cdrwa, auth::cdrwa, ...; may be repeated")
+  app.add_option("--acl", options.acls,
+                 "ACL entry, such as world:anyone:cdrwa or auth::cdrwa; can be repeated")
       ->type_name("SCHEME:ID:PERMS")
       ->allow_extra_args(false);
-  app.add_flag("--yes", options.yes, "--acl also if we cannot change the list again");
+  app.add_flag("--yes", options.yes,
+               "do not ask, even if you could no longer change the ACL afterwards");
   // What only a new znode has, and what only one that exists.
   for (auto* of_old : {version, update}) {
     for (auto* of_new : {create, sequential, mode, ttl}) of_old->excludes(of_new);
@@ -85,18 +88,17 @@ Result<std::string> new_data(const Context& context, const PutOptions& options) 
       options.type.empty() ? record_type_of(options.path) : record_type_named(options.type);
   if (!is_record) {
     if (decoded_if_marked(bytes) != bytes) {
-      context.warn(options.path + " gets " + options.file +
-                   " as it stands, with the byte-order mark at its beginning: a text is better "
-                   "saved as UTF-8 without one");
+      context.warn(options.path + " receives " + options.file +
+                   " unchanged, including its byte-order mark: save text as UTF-8 without one");
     }
     if (type && !decode_record(*type, bytes)) {
-      context.warn("Vitess cannot read this in " + options.path +
-                   ": its record is written there, which --json makes of JSON");
+      context.warn("Vitess cannot read this data in " + options.path +
+                   ": it expects an encoded record. Use --json to encode one from JSON");
     }
     return bytes;
   }
   if (!type) {
-    return failure(ExitCode::kUsage, "which record is it? The path does not tell; give --type");
+    return failure(ExitCode::kUsage, "cannot infer the record type from the path: give --type");
   }
   const auto json = TRY(written_json(bytes, options.file.empty() ? "the value" : options.file));
   auto encoded = encode_record(*type, json);
@@ -110,13 +112,13 @@ Result<CreateMode> create_mode(const PutOptions& options) {
   }
   if (options.ttl_ms > 0) {
     if (options.mode != "ttl" && !options.mode.empty()) {
-      return failure(ExitCode::kUsage, "--ttl makes a znode of mode ttl, not " + options.mode +
-                                           ": leave one of the two out");
+      return failure(ExitCode::kUsage, "--ttl creates a znode of mode ttl, not " + options.mode +
+                                           ": remove --ttl or --mode");
     }
     return options.sequential ? CreateMode::kPersistentSequentialTtl : CreateMode::kPersistentTtl;
   }
   if (options.mode == "container") {
-    if (options.sequential) return failure(ExitCode::kUsage, "containers are not sequential");
+    if (options.sequential) return failure(ExitCode::kUsage, "a container cannot be sequential");
     return CreateMode::kContainer;
   }
   return options.sequential ? CreateMode::kPersistentSequential : CreateMode::kPersistent;
@@ -169,7 +171,7 @@ Result<Stat> update_znode(Znodes& znodes, const std::string& path, const std::st
   if (!acls_first) {
     TRY(znodes.set(path, data, version));
     auto stat = protect_znode(znodes, path, acls);
-    if (!stat) stat.error().what += "; its data are written, its access control list is not";
+    if (!stat) stat.error().what += "; the data was written, but the ACL was not";
     return stat;
   }
   if (version != kAnyVersion) {
@@ -180,13 +182,13 @@ Result<Stat> update_znode(Znodes& znodes, const std::string& path, const std::st
   }
   TRY(protect_znode(znodes, path, acls));
   auto stat = znodes.set(path, data, version);
-  if (!stat) stat.error().what += "; its access control list is written, its data are not";
+  if (!stat) stat.error().what += "; the ACL was written, but the data was not";
   return stat;
 }
 
 Result<int> run_put(Context& context, const PutOptions& options) {
   if (!options.path.starts_with('/')) {
-    return failure(ExitCode::kUsage, "a path begins with /: " + options.path);
+    return failure(ExitCode::kUsage, "a path must start with /: " + options.path);
   }
   const auto data = TRY(new_data(context, options));
   const auto create = TRY(create_options(options));
@@ -205,9 +207,9 @@ Result<int> run_put(Context& context, const PutOptions& options) {
     if (stat || only_update || stat.error().code != ExitCode::kNotFound) {
       if (!stat) return tl::unexpected(stat.error());
       if (!options.mode.empty() || options.ttl_ms > 0) {
-        context.warn(path +
-                     " existed already and stays of the kind that it was: --mode and --ttl "
-                     "are of new znodes");
+        context.warn(
+            path +
+            " already existed and keeps its type: --mode and --ttl apply only to new znodes");
       }
       context.out().print_done(path + " updated, version " + std::to_string(stat->version),
                                {{"path", path}, {"done", "updated"}, {"version", stat->version}});
@@ -229,10 +231,10 @@ Command put_command() {
   return {
       "put",
       group::kData,
-      "write a znode, creating it and what is missing above it",
-      "With --json the data are the JSON that `get` shows of a record. --version makes it fail\n"
-      "with exit code 6 if somebody else has written meanwhile. What is new takes the access\n"
-      "control list of the znode above it; --acl sets another, also of a znode that exists.",
+      "write a znode, creating it and its parents if needed",
+      "With --json, the data is a record in the JSON form that `get` prints. With --version, the\n"
+      "command fails with exit code 6 if another client wrote in the meantime. New znodes inherit\n"
+      "their parent's ACL. --acl sets a different one, also on an existing znode.",
       "topoctl put /vitess/global/metadata/owner team-db\n"
       "topoctl put --json /vitess/global/cells/zone1/CellInfo \\\n"
       "    '{\"server_address\": \"topo1:2181\", \"root\": \"/vitess/zone1\"}'\n"

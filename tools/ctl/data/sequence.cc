@@ -39,11 +39,12 @@ std::optional<client::Request> counting_request(const std::string& path, int64_t
 Result<std::optional<LowCount>> count_up(Znodes& znodes, const std::string& path, int64_t wanted) {
   for (int64_t before = -1;;) {
     const auto stat = TRY(znodes.exists(path));
-    if (!stat) return LowCount{0, "it has been removed meanwhile"};
+    if (!stat) return LowCount{0, "the znode was removed in the meantime"};
     const int64_t count = children_created(*stat);
     if (count >= wanted) return std::optional<LowCount>();
     if (wanted - count > kCountedUpMax) return LowCount{count, kTooFarToCount};
-    if (count <= before) return LowCount{count, "the server does not count as ZooKeeper does"};
+    if (count <= before)
+      return LowCount{count, "the server does not assign sequence numbers as ZooKeeper does"};
     before = count;
     const int64_t step = std::min(wanted - count, children_per_multi(path));
     const auto done = znodes.client().multi(passing_children(path, step));

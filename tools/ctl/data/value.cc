@@ -47,11 +47,11 @@ bool has_hash(const client::Acl& acl) {
 
 tl::unexpected<Failure> no_hash(const client::Acl& acl) {
   const std::string user = acl.id.substr(0, acl.id.find(':'));
-  return failure(ExitCode::kUsage,
-                 "digest:" + user + ":... holds no hash, which is what a server compares. For " +
-                     user + ", write auth::" + permissions_text(acl.perms) +
-                     " and name its credentials with --auth-file; or copy the hash of another "
-                     "znode's list (topoctl stat)");
+  return failure(ExitCode::kUsage, "digest:" + user +
+                                       ":... must contain a hash, not a password. For " + user +
+                                       ", write auth::" + permissions_text(acl.perms) +
+                                       " and give its credentials with --auth-file, or copy the "
+                                       "hash from another znode's ACL (topoctl stat)");
 }
 
 // ZooKeeper and topod below feature level 4 compare letter by letter. What is written as they do it
@@ -106,7 +106,7 @@ Result<client::Data> value_in(const Json& object) {
   if (encoding == "text") return client::Data(value.get<std::string>());
   if (encoding != "base64") return wrong("unknown encoding \"" + encoding + "\"");
   auto bytes = from_base64(value.get<std::string>());
-  if (!bytes) return wrong("\"value\" is no base64");
+  if (!bytes) return wrong("\"value\" is not valid base64");
   return client::Data(std::move(*bytes));
 }
 
@@ -165,9 +165,9 @@ Result<client::Acl> parse_acl(std::string_view text, bool may_give_nothing) {
   const auto wrong = [&] {
     // What follows may be a password.
     const std::string shown(text.starts_with(kDigest) ? "digest:..." : text);
-    return failure(ExitCode::kUsage, "\"" + shown +
-                                         "\" is no entry of an access control list, such as "
-                                         "world:anyone:cdrwa or digest:user:HASH:r");
+    return failure(
+        ExitCode::kUsage,
+        "\"" + shown + "\" is not an ACL entry such as world:anyone:cdrwa or digest:user:HASH:r");
   };
   if (first == std::string_view::npos || last == first) return wrong();
   client::Acl acl{.perms = 0,
@@ -201,8 +201,8 @@ Result<client::Acls> parse_typed_acls(const std::vector<std::string>& texts) {
 std::string hash_trouble(const client::Acls& acls) {
   for (const client::Acl& acl : acls) {
     if (acl.scheme != kDigest || has_hash(acl)) continue;
-    return "its access control list has no hash for digest:" + acl.id.substr(0, acl.id.find(':')) +
-           ", to whom it will give nothing";
+    return "its ACL has no hash for digest:" + acl.id.substr(0, acl.id.find(':')) +
+           ", so that user will have no access";
   }
   return "";
 }
@@ -241,8 +241,8 @@ std::string mask_text(const client::Acls& acls) {
     const std::string id = is_masked(acl) ? acl.id.substr(0, acl.id.find(':')) : acl.id;
     who += acl.scheme + ":" + id + " or ";
   }
-  return "the access control list shows x instead of hashes, except with the credentials of " +
-         who + "the superuser";
+  return "the ACL shows x instead of hashes, except with the credentials of " + who +
+         "the superuser";
 }
 
 Json stat_json(const Stat& stat) {

@@ -24,11 +24,11 @@ struct WatchOptions {
 
 void declare_watch(CLI::App& app, WatchOptions& options) {
   add_path(app, options.path)->required();
-  app.add_flag("-r,--recursive", options.recursive, "everything below, too");
-  app.add_option("-n,--count", options.count, "end after so many changes")
+  app.add_flag("-r,--recursive", options.recursive, "also watch all descendants");
+  app.add_option("-n,--count", options.count, "exit after this many changes (default: no limit)")
       ->type_name("N")
       ->check(not_negative());
-  app.add_option("--timeout", options.timeout_s, "end after so many seconds")
+  app.add_option("--timeout", options.timeout_s, "exit after this many seconds (default: no limit)")
       ->type_name("S")
       ->check(CLI::Range(0.0, 1e9).description(""));
 }
@@ -99,10 +99,10 @@ void show_interruption(Context& context, const std::string& path, Zxid since) {
   } else if (out.format() == Format::kText) {
     out.print_data(at + "\tinterrupted\t" + escaped_field(path) + "\t\n");
   } else {
-    out.print_coloured_line(
-        {at + "  ", Cell("interrupted", Colour::kBad),
-         "  " + path + "  the connection was lost for a while: what exists and has changed since " +
-             hex_number(since.value()) + " follows, what was deleted does not"});
+    out.print_coloured_line({at + "  ", Cell("interrupted", Colour::kBad),
+                             "  " + path +
+                                 "  the connection was lost for a while: znodes changed since " +
+                                 hex_number(since.value()) + " follow, but deletions were missed"});
   }
   out.flush();
 }
@@ -145,13 +145,14 @@ Result<int> run_watch(Context& context, const WatchOptions& options) {
     if (left_ms <= 0) {
       return failure(ExitCode::kFailed, options.path + ": " + std::to_string(shown) + " of " +
                                             std::to_string(options.count) +
-                                            " changes in the time given");
+                                            " changes arrived before the timeout");
     }
     if (const auto interrupted = signals.exit_code()) return *interrupted;
     constexpr int64_t kLookMs = 100;
     const auto news = client.next_news(std::chrono::milliseconds(std::min(left_ms, kLookMs)));
     if (!news && is_final(client.state())) {
-      return failure(ExitCode::kUnreachable, "the session has ended, changes may be missed");
+      return failure(ExitCode::kUnreachable,
+                     "the session has expired or was closed, so changes may have been missed");
     }
     if (const auto since = interruption->over()) {
       interruption->forget();
@@ -169,12 +170,11 @@ Result<int> run_watch(Context& context, const WatchOptions& options) {
 
 std::vector<Command> watch_commands() {
   return {
-      {"watch", "Data", "changes of a znode as they happen, decoded",
-       "Goes on until ^C. Each change is shown with the value that the znode has when it is read:\n"
-       "of changes in quick succession the last value may be shown for several. When its server\n"
-       "dies it goes on with another one: \"interrupted\" is shown, and what has changed "
-       "meanwhile\n"
-       "and still exists. With -n the exit code is 1 if there were fewer changes in the time of\n"
+      {"watch", "Data", "print the changes of a znode as they happen",
+       "Runs until Ctrl-C. Each change is shown with the value that the znode has when topoctl\n"
+       "reads it, so rapid changes may all show the last value. If the server fails, topoctl\n"
+       "connects to another one, prints \"interrupted\", and shows the znodes that changed in the\n"
+       "meantime and still exist. With -n, the exit code is 1 if fewer changes arrived within\n"
        "--timeout.",
        "topoctl watch /vitess/zone1/SrvVSchema\n"
        "topoctl watch -r /vitess/global -o json\n"

@@ -1,19 +1,19 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 #include <set>
 
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/finders.h"
 #include "tools/ctl/doctor/moments.h"
+#include "tools/ctl/members/member.h"
 
 namespace topod::ctl::past {
 
 namespace {
 
-// An election is over by then, and clients were held meanwhile.
-constexpr int64_t kElectionMs = 3'000;
 // A link that is back by then was only replaced.
 constexpr int64_t kLinkReplacedMs = 1'000;
 // Between what two servers write of the same thing.
@@ -22,6 +22,9 @@ constexpr int64_t kSameMomentMs = 1'000;
 bool tells_role(const Event& event) {
   return event.name == "leading" || event.name == "following" || event.name == "looking";
 }
+
+// A server notices a silent leader late. These events say how long ago the silence began.
+int64_t true_start_of(const Event& event) { return event.at_ms - event.number("sinceMs"); }
 
 // The life of one process.
 struct Run {
@@ -109,6 +112,10 @@ std::vector<Signal> signals_of_leader(const Record& record, bool has_one) {
   std::vector<Signal> signals;
   for (const Event& event : record.events) {
     if (event.name == "start") signals.push_back({event.at_ms, !has_one, "it had just started"});
+    if (event.name.starts_with("outage.")) {
+      signals.push_back({true_start_of(event), !has_one, "its leader or its quorum was lost"});
+    }
+    if (event.name == "outage.ended") signals.push_back({event.at_ms, has_one});
     if (!tells_role(event)) continue;
     signals.push_back({event.at_ms, event.holds("serving") == has_one, event.word("why"),
                        event.number("previous")});
@@ -121,10 +128,27 @@ std::vector<Signal> signals_of_leader(const Record& record, bool has_one) {
     if (minute.role == "standalone" || (minute.no_leader_ms == 0 && minute.role != "looking")) {
       signals.push_back({at_ms, has_one});
     } else if (minute.no_leader_ms + kSameMomentMs / 2 > length_ms) {
-      signals.push_back({at_ms, !has_one, "it looked for one"});
+      signals.push_back({at_ms, !has_one, "an election was in progress"});
     }
   }
   return signals;
+}
+
+// A process that stands still serves nobody, although its role does not change.
+std::vector<Interval> without_pauses(const std::vector<Interval>& served, const Record& record) {
+  std::vector<Interval> rest;
+  auto event = record.events.begin();
+  for (Interval interval : served) {
+    for (; event != record.events.end(); ++event) {
+      if (event->name != "paused" || event->at_ms <= interval.from_ms) continue;
+      const int64_t paused_ms = event->at_ms - event->number("ms");
+      if (paused_ms >= interval.to_ms) break;
+      if (paused_ms > interval.from_ms) rest.push_back({interval.from_ms, paused_ms});
+      interval.from_ms = event->at_ms;
+    }
+    if (interval.from_ms <= interval.to_ms) rest.push_back(std::move(interval));
+  }
+  return rest;
 }
 
 bool names(const Event& change, int64_t member) {
@@ -194,9 +218,9 @@ class Absences : RecordedFindings {
     std::set<int64_t> lost_ms;
     for (const Record& other : records_) {
       for (const Event& event : other.events) {
-        if (event.name == "link.lost" && event.number("member") == record.server) {
-          lost_ms.insert(event.at_ms);
-        }
+        if (event.number("member") != record.server) continue;
+        if (event.name == "link.lost") lost_ms.insert(event.at_ms);
+        if (event.name == "leader.suspected") lost_ms.insert(true_start_of(event));
       }
     }
     for (size_t i = 0; i < runs.size(); ++i) {
@@ -219,7 +243,7 @@ class Absences : RecordedFindings {
   Life life_of(const Record& record) {
     Life life{&record, runs_of(record), {}, {}, {}};
     find_ends_of_runs(record, life.runs);
-    life.served = intervals_of(signals_of_leader(record, true), life.runs);
+    life.served = without_pauses(intervals_of(signals_of_leader(record, true), life.runs), record);
     life.waited = intervals_of(signals_of_leader(record, false), life.runs);
     for (auto& [member, signals] : signals_of_links(record)) {
       life.unlinked[member] = intervals_of(std::move(signals), life.runs);
@@ -252,8 +276,10 @@ class Absences : RecordedFindings {
       } else if (run.stop != nullptr) {
         add_past("server.stopped/still", record, run.to_ms, to_ms).is_over = false;
       } else if (!record.silent.empty() || lost_at(records_, record.server) >= record.until_ms) {
-        add_silent(record, record.silent.empty() ? "its record ends, and the others have lost it"
-                                                 : record.silent);
+        add_silent(record,
+                   record.silent.empty()
+                       ? "its flight recorder ends, and the other members lost contact with it"
+                       : record.silent);
       } else {
         add_past("record.short/ends", record, record.until_ms, record.until_ms);
       }
@@ -351,11 +377,26 @@ class Absences : RecordedFindings {
     }
   }
 
+  // The outage that the leader of this epoch ended. A member that was cut off reports a longer one
+  // than the ensemble had, so the shortest counts.
+  [[nodiscard]] std::optional<Interval> pause_before(int64_t epoch, int64_t elected_ms) const {
+    std::optional<Interval> pause;
+    const auto [first, last] = outage_ends_.equal_range(epoch);
+    for (auto found = first; found != last; ++found) {
+      const Event& end = *found->second;
+      const Interval outage{true_start_of(end), true_start_of(end) + end.number("ms")};
+      if (std::abs(end.at_ms - elected_ms) > kSameMomentMs) continue;
+      if (!pause || outage.length_ms() < pause->length_ms()) pause = outage;
+    }
+    return pause;
+  }
+
   // Followers tell of it too, and the leader may be silent by now.
   void find_new_leaders() {
     std::map<int64_t, const Event*> first_of_epoch;
     for (const Record& record : records_) {
       for (const Event& event : record.events) {
+        if (event.name == "outage.ended") outage_ends_.emplace(event.number("epoch"), &event);
         if (!tells_role(event) || !event.holds("serving")) continue;
         const Event*& first = first_of_epoch[event.number("epoch")];
         if (first == nullptr || event.at_ms < first->at_ms) first = &event;
@@ -369,10 +410,19 @@ class Absences : RecordedFindings {
       if (previous == 0) continue;
       const auto record = std::find_if(records_.begin(), records_.end(),
                                        [&](const Record& one) { return one.server == leader; });
-      Finding& finding =
-          add_past(previous == leader ? "leader.changed/again" : "leader.changed",
-                   record == records_.end() ? fmt::format("server {}", leader) : name_of(*record),
-                   event->at_ms, event->at_ms, {{"times", 1}, {"previous", previous}});
+      const char* key = previous == leader ? "leader.changed/again" : "leader.changed";
+      Json numbers = {{"times", 1}, {"previous", previous}};
+      int64_t from_ms = event->at_ms;
+      // A longer pause is reported as a lost quorum.
+      const auto pause = pause_before(epoch, event->at_ms);
+      if (pause && pause->length_ms() < kElectionMs && previous != leader) {
+        key = "leader.changed/pause";
+        numbers = {{"pauseMs", pause->length_ms()}, {"times", 1}, {"previous", previous}};
+        from_ms = pause->from_ms;
+      }
+      Finding& finding = add_past(
+          key, record == records_.end() ? fmt::format("server {}", leader) : name_of(*record),
+          from_ms, event->at_ms, std::move(numbers));
       finding.servers = {leader};
       // Who leads again has not gone: it had lost too many of the others.
       if (previous != leader) finding.blames = {previous};
@@ -386,6 +436,7 @@ class Absences : RecordedFindings {
   const int64_t end_ms_;
   size_t members_;
   std::vector<Life> lives_;
+  std::multimap<int64_t, const Event*> outage_ends_;  // by epoch
 };
 
 }  // namespace

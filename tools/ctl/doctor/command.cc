@@ -12,6 +12,7 @@
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/judgement.h"
 #include "tools/ctl/doctor/sources.h"
+#include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/setup/commands.h"
 
 namespace topod::ctl {
@@ -24,29 +25,41 @@ struct DoctorOptions {
   bool quiet = false;
   past::SpanOptions when;
   std::vector<std::string> records;
+  double wait_s = -1;  // negative: not given
 };
 
 void declare_doctor(CLI::App& app, DoctorOptions& options) {
-  app.add_flag("-q,--quiet", options.quiet, "only what is wrong");
+  app.add_flag("-q,--quiet", options.quiet, "show only problems and warnings");
   // A script with a variable that is not set must not be told of another time.
   const auto not_empty = [](const std::string& text) -> std::string {
-    return text.empty() ? "a time is expected, and this one is empty" : "";
+    return text.empty() ? "the time is empty" : "";
   };
-  auto* at = app.add_option("--at", options.when.at, "five minutes before and after it")
-                 ->type_name("TIME")
-                 ->check(not_empty);
-  auto* since = app.add_option("--since", options.when.since, "from then on, and how things stand")
+  auto* at =
+      app.add_option("--at", options.when.at, "examine the five minutes before and after TIME")
+          ->type_name("TIME")
+          ->check(not_empty);
+  auto* since = app.add_option("--since", options.when.since,
+                               "examine everything since TIME, and the current state")
                     ->type_name("TIME")
                     ->check(not_empty)
                     ->excludes(at);
-  app.add_option("--between", options.when.between, "from the first to the next such second one")
-      ->type_name("TIME")
-      ->expected(2)
-      ->excludes(at)
-      ->excludes(since);
-  app.add_option("--record", options.records,
-                 "ask no server: a file of `topoctl record`, or the dataDir of each")
-      ->type_name(kFileType);
+  auto* between =
+      app.add_option("--between", options.when.between, "examine the period between two times")
+          ->type_name("TIME")
+          ->expected(2)
+          ->excludes(at)
+          ->excludes(since);
+  auto* record =
+      app.add_option("--record", options.records,
+                     "work offline on a `topoctl record` file, or on each member's dataDir")
+          ->type_name(kFileType);
+  app.add_option("--wait", options.wait_s,
+                 "first wait up to S seconds until all members have rejoined")
+      ->type_name("S")
+      ->expected(0, 1)
+      ->default_str("600")
+      ->check(not_negative())
+      ->excludes(at, since, between, record);
 }
 
 // The quickest of a few: what the way takes, not what it waits for.
@@ -134,7 +147,7 @@ int tell(Context& context, const DoctorOptions& options, std::vector<Finding> fi
 
 Result<int> judge_files(Context& context, const DoctorOptions& options) {
   if (!context.options().cell.empty()) {
-    return failure(ExitCode::kUsage, "--record asks no server, so --cell means nothing with it");
+    return failure(ExitCode::kUsage, "--record works offline, so --cell has no effect: remove it");
   }
   const auto records = TRY(past::load_records(options.records));
   const past::Span span = TRY(past::parse_span(options.when, past::end_of(records)));
@@ -145,7 +158,9 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   if (!options.records.empty()) return judge_files(context, options);
   past::Span span = TRY(past::parse_span(options.when, wall_ms()));
   const auto servers = TRY(find_servers(context));
-  auto reports = ask_members(servers.addresses, servers.asking);
+  const auto have_rejoined = [](const auto& latest) { return why_not_rejoined(latest).empty(); };
+  auto reports = poll_members(servers, options.wait_s, have_rejoined);
+  const std::string missing = why_not_rejoined(reports);
   const bool is_unreachable = nobody_runs(reports);
   const bool is_of_now =
       is_unreachable || (options.when.at.empty() && options.when.between.empty());
@@ -166,7 +181,14 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
     for (Finding& finding : ending_clients(context)) findings.push_back(std::move(finding));
   }
   if (!options.when.is_given()) findings = past::as_of_now(std::move(findings));
-  const int code = tell(context, options, std::move(findings));
+  const bool has_problem =
+      std::ranges::count(findings, Finding::Severity::kProblem, &Finding::severity) > 0;
+  int code = tell(context, options, std::move(findings));
+  if (options.wait_s >= 0) {
+    // A warning, such as that versions differ during an upgrade, must not end a rolling restart.
+    code = has_problem || !missing.empty() ? kFound : kDone;
+    if (!missing.empty()) context.warn("not all members have rejoined: " + missing);
+  }
   return is_unreachable ? static_cast<int>(ExitCode::kUnreachable) : code;
 }
 
@@ -177,7 +199,8 @@ struct RecordOptions {
 };
 
 void declare_record(CLI::App& app, RecordOptions& options) {
-  app.add_option("--since", options.since, "03:00, '2026-12-24 03:00Z', -2h: not what is older")
+  app.add_option("--since", options.since,
+                 "export only data since TIME: 03:00, '2026-12-24 03:00Z' or -2h")
       ->type_name("TIME");
 }
 
@@ -192,7 +215,7 @@ Result<int> run_record(Context& context, const RecordOptions& options) {
     is_told = is_told || record.is_told;
     if (record.is_told) continue;
     const std::string why = record.silent + record.untold;
-    context.warn(record.address + ": " + (why.empty() ? "it keeps no record" : why));
+    context.warn(record.address + ": " + (why.empty() ? "the server has no flight recorder" : why));
   }
   if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
   context.out().print_json_text(text);
@@ -205,16 +228,19 @@ Command doctor_command() {
   return {
       "doctor",
       group::kServers,
-      "what is wrong with the ensemble, or was, and what to do",
-      "Members, leader, how many failures it survives and whether that of any one cell (cell.N\n"
-      "in the configuration), clocks, versions, disks, clients that take too much. Exit code 7 if\n"
-      "anything is wrong; what was in the last 15 minutes and is over is a note. With a TIME, 7 "
-      "if\n"
-      "anything was wrong then: 03:00, 03:00:15Z for UTC, '2026-12-24 03:00', -2h. With --cell "
-      "the\n"
-      "cell's own ensemble.",
+      "diagnose current or past problems of the ensemble, and suggest fixes",
+      "Checks the members, the leader, fault tolerance (including the loss of any one cell, from\n"
+      "cell.N in the configuration), clocks, versions, disks, and clients that use too many\n"
+      "resources. Each finding says what is wrong, the impact, and what to do next. With --cell,\n"
+      "checks that cell's own ensemble.\n\n"
+      "The exit code is 7 if there is a problem or a warning. An incident of the last 15 minutes\n"
+      "that is over is only a note. With a TIME, the exit code is 7 if anything was wrong then.\n"
+      "TIME is 03:00, 03:00:15Z for UTC, '2026-12-24 03:00' or -2h.\n\n"
+      "With --wait, the exit code is 0 once every member serves, votes and is up to date, unless\n"
+      "there is a problem. Warnings are shown but do not count.",
       "topoctl doctor\n"
       "topoctl --cell zone1 doctor --quiet\n"
+      "topoctl doctor --wait 120\n"
       "topoctl doctor --at 03:00\n"
       "topoctl doctor --between 02:50 03:20\n"
       "topoctl doctor --record /var/lib/topod --since -2h",
@@ -222,15 +248,15 @@ Command doctor_command() {
 }
 
 Command record_command() {
-  return {"record",
-          group::kServers,
-          "what all members have recorded, for somebody who helps from afar",
-          "One to three days, a JSON object a line; it also says who was silent. It has names of "
-          "users\n"
-          "and lines of the log, but no data, passwords or keys.",
-          "topoctl record > zone1.record\n"
-          "topoctl doctor --record zone1.record --since 03:00",
-          with_options(declare_record, run_record)};
+  return {
+      "record",
+      group::kServers,
+      "export a diagnostics bundle from the flight recorders of all members",
+      "Prints the last one to three days as JSON lines, and notes which members did not respond.\n"
+      "The output contains user names and log lines, but no znode data, passwords or keys.",
+      "topoctl record > zone1.record\n"
+      "topoctl doctor --record zone1.record --since 03:00",
+      with_options(declare_record, run_record)};
 }
 
 }  // namespace topod::ctl

@@ -18,16 +18,11 @@ namespace {
 
 constexpr int64_t kFreeWarningBytes = int64_t{2} * 1024 * 1024 * 1024;
 constexpr double kFreeWarningShare = 0.1;
+// Of the memory limit, which is 80 % of the usable memory.
+constexpr int64_t kMemoryWarningPercent = 75;
 constexpr double kFlushWarningMs = 50;
-constexpr int64_t kLagWarning = 10'000;
 constexpr int64_t kDayS = 24 * 3'600;
 constexpr int64_t kCertificateWarningDays = 30;
-
-bool is_short_of_space(const MemberReport& report) {
-  return std::min(report.number("data_disk_free_bytes").value_or(kFreeProblemBytes),
-                  report.number("log_disk_free_bytes").value_or(kFreeProblemBytes)) <
-         kFreeProblemBytes;
-}
 
 // It names other members, and is linked with none.
 bool is_cut_off(const MemberReport& report) {
@@ -225,7 +220,7 @@ class Diagnosis : past::Findings {
       return report.has_agreed() && report.version.find("topod") != std::string::npos;
     };
     return any(takes_them)
-               ? "`topoctl member move cell.N=NAME` says it for server N"
+               ? "set the cell of each server N: `topoctl member move cell.N=NAME`"
                : "add cell.N=NAME for each server.N to the configuration of every member";
   }
 
@@ -300,13 +295,18 @@ class Diagnosis : past::Findings {
   void judge_member(const MemberReport& report) {
     if (report.voters_differ) add("voters.differ", report);
     judge_links(report);
-    if (report.mode == "read-only") add("server.waits/reads", report);
+    if (report.mode == "read-only") {
+      add("server.waits/reads", report);
+    } else if (report.is_stalled()) {
+      add("server.waits", report, {{"why", "its leader does not respond"}});
+    }
     if (report.mntr.empty()) {
       add("server.unasked/mntr", report);
       return;
     }
     judge_vote(report);
     judge_refusals(report);
+    judge_memory(report);
     judge_disk(report, "data");
     judge_disk(report, "log");
     judge_load(report);
@@ -331,6 +331,26 @@ class Diagnosis : past::Findings {
     } else {
       add("writes.refused", report).blames = voters_but(who_is_able());
     }
+  }
+
+  void judge_memory(const MemberReport& report) {
+    const auto is_full = [](const MemberReport& one) { return one.number("memory_full") > 0; };
+    if (report.number("memory_refuses_writes") > 0 && !any(is_full))
+      add("memory.full/other", report);
+    const int64_t limit = report.number("memory_limit_bytes").value_or(0);
+    const int64_t used = report.number("memory_used_bytes").value_or(0);
+    if (limit <= 0 || (!is_full(report) && used < limit / 100 * kMemoryWarningPercent)) return;
+    constexpr std::string_view kKey = "memory_used_bytes_";
+    std::pair<int64_t, std::string> largest;
+    for (const auto& [key, value] : report.mntr) {
+      if (!key.starts_with(kKey)) continue;
+      largest = std::max(largest, {parse_number(value).value_or(0), key.substr(kKey.size())});
+    }
+    add(is_full(report) ? "memory.full" : "memory.high", report,
+        {{"usedBytes", used},
+         {"limitBytes", limit},
+         {"largest", largest.second},
+         {"largestBytes", largest.first}});
   }
 
   void judge_disk(const MemberReport& report, const std::string& disk) {

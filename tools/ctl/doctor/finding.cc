@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/doctor/impacts.h"
 #include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl {
@@ -33,8 +34,8 @@ std::string what_and_when(const Finding& finding) {
   return finding.what + (when.empty() ? "" : " (" + when + ")");
 }
 
-std::string with_it(const Finding& effect) {
-  return "with it: " + effect.where + ": " + what_and_when(effect);
+std::string where_what_and_when(const Finding& effect) {
+  return effect.where + ": " + what_and_when(effect);
 }
 
 void print_for_people(Output& out, const Finding& finding) {
@@ -44,13 +45,17 @@ void print_for_people(Output& out, const Finding& finding) {
       {Cell(severity, colour_of(finding.severity)), std::string(8 - severity.size(), ' ') +
                                                         (when.empty() ? "" : when + "  ") +
                                                         finding.where + ": " + finding.what});
-  if (!finding.advice.empty()) out.print_line("        -> " + finding.advice);
-  for (const Finding& effect : finding.with) out.print_line("        " + with_it(effect));
+  const std::string impact(impact_of(finding));
+  if (!impact.empty()) out.print_line("        Impact:  " + impact);
+  if (!finding.advice.empty()) out.print_line("        Next:    " + finding.advice);
+  for (const Finding& effect : finding.with) {
+    out.print_line("        Related: " + where_what_and_when(effect));
+  }
 }
 
 void print_as_text(Output& out, const Finding& finding) {
   std::string what = what_and_when(finding);
-  for (const Finding& effect : finding.with) what += "; " + with_it(effect);
+  for (const Finding& effect : finding.with) what += "; related: " + where_what_and_when(effect);
   out.print_data(std::string(name_of(finding.severity)) + "\t" + escaped_field(finding.where) +
                  "\t" + escaped_field(what) + "\t" + escaped_field(finding.advice) + "\n");
 }
@@ -74,6 +79,7 @@ Json to_json(const Finding& finding) {
                {"advice", finding.advice}};
   if (finding.key.empty()) return json;
   json["id"] = finding.id();
+  json["impact"] = impact_of(finding);
   json["from"] = finding.from_ms == 0 ? Json() : Json(finding.from_ms);
   json["to"] = finding.is_over ? Json(finding.to_ms) : Json();
   json["servers"] = finding.servers;

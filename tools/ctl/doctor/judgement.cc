@@ -20,9 +20,9 @@ constexpr int64_t kFollowsWithinMs = 15'000;
 constexpr int64_t kClocksWithinMs = 2'000;
 
 // Whether these last, members say themselves. Their records may have missed the end.
-constexpr std::array<std::string_view, 9> kSeenInReports = {
+constexpr std::array<std::string_view, 10> kSeenInReports = {
     "server.silent", "server.cut_off", "server.waits", "link.lost",        "quorum.lost",
-    "quorum.unseen", "members.refuse", "diverged",     "certificate.ended"};
+    "quorum.unseen", "members.refuse", "diverged",     "certificate.ended", "memory.full"};
 
 bool share(const std::vector<int64_t>& a, const std::vector<int64_t>& b) {
   return std::find_first_of(a.begin(), a.end(), b.begin(), b.end()) != a.end();
@@ -211,11 +211,13 @@ void add_gaps(const std::vector<Record>& records, Span span, std::vector<Finding
     const int64_t needed_ms = is_from_its_birth ? span.to_ms : span.from_ms;
     if (record.is_told && record.since_ms <= needed_ms) continue;
     const std::string why = record.silent + record.untold;
-    Finding gap = !record.is_told ? finding_of("record.short/none", name_of(record),
-                                               {{"why", why.empty() ? "it keeps no record" : why}})
-                  : record.file.empty()
-                      ? finding_of("record.short/file", name_of(record))
-                      : finding_of("record.short", name_of(record), {{"file", record.file}});
+    Finding gap =
+        !record.is_told
+            ? finding_of("record.short/none", name_of(record),
+                         {{"why", why.empty() ? "the server has no flight recorder" : why}})
+        : record.file.empty()
+            ? finding_of("record.short/file", name_of(record))
+            : finding_of("record.short", name_of(record), {{"file", record.file}});
     gap.servers = {record.server};
     gap.is_over = record.is_told;
     if (record.is_told) gap.from_ms = gap.to_ms = record.since_ms;

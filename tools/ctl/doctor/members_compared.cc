@@ -63,7 +63,7 @@ std::string how_to_follow_file(const MemberReport& report) {
     commands += fmt::format("{}topoctl member {}", commands.empty() ? "" : "; ", command);
     for (const std::string& id : split(ids, ',')) {
       commands +=
-          " " + shell_word(id) + (command == std::string_view("move") ? "=WHAT_ITS_LINE_SAYS" : "");
+          " " + shell_word(id) + (command == std::string_view("move") ? "=VALUE_IN_THE_FILE" : "");
     }
   }
   return commands.empty() ? "" : "if the file is right: " + commands;

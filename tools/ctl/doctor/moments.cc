@@ -111,12 +111,13 @@ Result<int64_t> parse_moment(std::string_view text, int64_t now_ms) {
   if (!typed) {
     return failure(
         ExitCode::kUsage,
-        fmt::format("'{}' is no time: write 03:00, 03:00:15Z, '2026-12-24 03:00' or -15m", text));
+        fmt::format("'{}' is not a valid time: use 03:00, 03:00:15Z, '2026-12-24 03:00' or -15m",
+                    text));
   }
   const int64_t today_ms = moment_of(*typed, now_ms, 0);
   if (today_ms <= now_ms) return today_ms;
   if (!typed->has_date) return moment_of(*typed, now_ms, -1);
-  return failure(ExitCode::kUsage, fmt::format("{} is after {}, where the record ends", text,
+  return failure(ExitCode::kUsage, fmt::format("{} is after {}, where the recorded data ends", text,
                                                moment_text(now_ms, 0)));
 }
 
@@ -132,7 +133,7 @@ Result<Span> parse_span(const SpanOptions& options, int64_t now_ms) {
   if (options.between.empty()) return Span{now_ms - kRecentMs, now_ms};
   const int64_t from_ms = TRY(parse_moment(options.between.front(), now_ms));
   const int64_t to_ms = TRY(parse_end(options.between.back(), from_ms, now_ms));
-  if (to_ms < from_ms) return failure(ExitCode::kUsage, "--between ends before it begins");
+  if (to_ms < from_ms) return failure(ExitCode::kUsage, "--between ends before it starts");
   return Span{from_ms, std::min(to_ms, now_ms)};
 }
 

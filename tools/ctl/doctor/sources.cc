@@ -39,7 +39,7 @@ std::string ask_one(const MemberReport& member, int64_t since_ms, const Asking& 
   if (answer && answer->find("not in the whitelist") != std::string::npos) {
     asked.untold = "past is not in its 4lw.commands.whitelist";
   } else if (asked.received_ms - asked.sent_ms >= asking.timeout_ms) {
-    asked.untold = "no answer in time";
+    asked.untold = "timed out";
   }
   return line_of(asked);
 }
@@ -76,8 +76,9 @@ Result<std::vector<Record>> load_records(const std::vector<std::string>& paths) 
     const std::string text = TRY(text_at(path));
     std::vector<Record> read = read_records(text);
     if (read.empty()) {
-      return failure(ExitCode::kUsage,
-                     path + " has no record: name a file of `topoctl record`, or a dataDir");
+      return failure(ExitCode::kUsage, path +
+                                           " has no flight recorder data: give a file written by "
+                                           "`topoctl record`, or a dataDir");
     }
     for (Record& record : read) {
       // The disk of one that was silent tells what it could not.

@@ -28,7 +28,8 @@ struct LocksOptions {
 
 void declare_locks(CLI::App& app, LocksOptions& options) {
   app.require_subcommand(0);
-  takes_paths(app.add_option("path", options.paths, "look below these only; / is everything"));
+  takes_paths(app.add_option("path", options.paths,
+                             "search only below these paths; / searches everything"));
 }
 
 // Where the sessions of an ensemble are connected, as far as its members tell.
@@ -88,7 +89,7 @@ Result<int> list_everywhere(Context& context, Found& found) {
     const auto done =
         znodes ? look_below(**znodes, cell.root, found) : tl::unexpected(znodes.error());
     if (!done) {
-      context.warn("cell " + name + " is missing here: " + done.error().what);
+      context.warn("cell " + name + " was skipped: " + done.error().what);
       code = static_cast<int>(ExitCode::kUnreachable);
       continue;
     }
@@ -105,9 +106,9 @@ Result<int> list_everywhere(Context& context, Found& found) {
 void tell_where(Output& out, const Found& found, bool was_chosen) {
   const bool is_part = !was_chosen && found.where != "/";
   if (!found.queues.empty() && !is_part) return;
-  out.note((found.queues.empty() ? "there are no locks and no elections: looked below "
-                                 : "looked below ") +
-           found.where + (is_part ? "; `topoctl locks /` looks at everything" : ""));
+  out.note((found.queues.empty() ? "there are no locks and no elections: searched below "
+                                 : "searched below ") +
+           found.where + (is_part ? "; `topoctl locks /` searches everything" : ""));
 }
 
 Result<int> run_locks(Context& context, const LocksOptions& options) {
@@ -142,12 +143,14 @@ struct BreakOptions {
 
 void declare_break(CLI::App& app, BreakOptions& options) {
   add_path(app, options.path)->required();
-  auto* dry_run = app.add_flag("--dry-run", options.dry_run, "say whose it is, and leave it");
-  app.add_option("--token", options.token, "only if its holder has this token, as `locks` shows it")
+  auto* dry_run =
+      app.add_flag("--dry-run", options.dry_run, "show the holder without breaking the lock");
+  app.add_option("--token", options.token,
+                 "break only if the holder has this token, as shown by `locks`")
       ->type_name("TOKEN")
       ->excludes(dry_run)
       ->check([](const std::string& token) -> std::string {
-        return parse_number(token) ? "" : "a token is a number: " + token;
+        return parse_number(token) ? "" : "the token must be a number: " + token;
       });
 }
 
@@ -189,13 +192,15 @@ Result<int> run_break(Context& context, const BreakOptions& options) {
       holder.path + " of " + who + ", session " + hex_number(holder.stat.ephemeral_owner);
   if (options.dry_run) {
     context.out().print_done("would break " + whose + "; --token " + token +
-                                 " instead of --dry-run breaks this one and no later one",
+                                 " instead of --dry-run breaks only this holder's lock",
                              json);
     return kDone;
   }
   TRY(znodes->remove(holder.path, holder.stat.version));
-  context.out().print_done("broken: " + whose + ". Its session lives on and may not notice at once",
-                           json);
+  context.out().print_done(
+      "broken: " + whose +
+          ". The holder's session is still open, and the holder may not notice at once",
+      json);
   return kDone;
 }
 
@@ -214,21 +219,25 @@ struct LockCommandOptions {
 
 void declare_lock(CLI::App& app, LockCommandOptions& options) {
   add_path(app, options.path)->required();
-  auto* queue = app.add_flag("--queue", options.queue, "the path is the queue itself");
-  auto* shared = app.add_flag("--shared", options.shared, "a reader among readers, in a queue");
+  auto* queue = app.add_flag("--queue", options.queue, "treat the path as the lock queue itself");
+  auto* shared =
+      app.add_flag("--shared", options.shared, "take a shared (read) lock; requires --queue");
   shared->needs(queue);
-  app.add_flag("--write", options.write, "a writer whom Curator's readers wait for, in a queue")
+  app.add_flag("--write", options.write, "take the write lock of a Curator read/write lock")
       ->needs(queue)
       ->excludes(shared);
-  app.add_option("--style", options.style, "names in a queue: curator or kazoo")
+  app.add_option("--style", options.style, "naming scheme of the queue's znodes (default: curator)")
       ->type_name("STYLE")
       ->check(CLI::IsMember({"curator", "kazoo"}))
       ->needs(queue);
-  app.add_option("--reason", options.reason, "what others see")->type_name("TEXT");
-  app.add_option("--timeout", options.timeout_s, "seconds to wait for it: 45")
+  app.add_option("--reason", options.reason,
+                 "reason shown to other clients (default: topoctl lock)")
+      ->type_name("TEXT");
+  app.add_option("--timeout", options.timeout_s, "seconds to wait for the lock (default: 45)")
       ->type_name("S")
       ->check(CLI::Range(0.0, 1e6).description(""));
-  app.add_option("command", options.command, "behind --, run while the lock is held")
+  app.add_option("command", options.command,
+                 "command to run while the lock is held; put it after --")
       ->type_name("COMMAND")
       ->required();
 }
@@ -251,11 +260,11 @@ Result<void> must_have_record(Znodes& znodes, const std::string& root, const std
   if (!others) return tl::unexpected(others.error());
   for (const std::string& name : *others) {
     if (!TRY(has(join_path(keyspaces, name), "Keyspace"))) continue;
-    return failure(ExitCode::kNotFound, path + " is no " + (is_shard ? "shard" : "keyspace") +
-                                            ": it has no record " +
-                                            (is_shard ? "Shard" : "Keyspace") +
-                                            ". Nobody else would ask for this lock; see `topoctl " +
-                                            (is_shard ? "shards" : "keyspaces") + "`");
+    return failure(ExitCode::kNotFound,
+                   path + " is not a " + (is_shard ? "shard" : "keyspace") + ": it has no record " +
+                       (is_shard ? "Shard" : "Keyspace") +
+                       ". No other client would take this lock; see `topoctl " +
+                       (is_shard ? "shards" : "keyspaces") + "`");
   }
   return {};
 }
@@ -289,7 +298,8 @@ Result<int> run_under(Context& context, Znodes& znodes, Wanted wanted, double ti
     return static_cast<int>(ExitCode::kLockLost);
   }
   if (!lock.release(std::chrono::milliseconds(context.timeout_ms()))) {
-    context.warn("the release is not confirmed; it goes with the session at the latest");
+    context.warn(
+        "the release was not confirmed; the lock is freed when the session expires at the latest");
   }
   return ended;
 }
@@ -324,18 +334,19 @@ struct ElectOptions {
 };
 
 void declare_elect(CLI::App& app, ElectOptions& options) {
-  app.add_option("post", options.post, "its name: ROOT/elections/NAME is the queue")
+  app.add_option("post", options.post, "election name; its queue is ROOT/elections/NAME")
       ->type_name("NAME")
       ->required();
-  app.add_flag("--queue", options.queue, "the name is the path of the queue itself");
-  auto* command = app.add_option("command", options.command, "behind --, run while leading")
-                      ->type_name("COMMAND");
-  app.add_option("--id", options.id, "how others know this candidate: host:pid")
+  app.add_flag("--queue", options.queue, "treat the name as the path of the queue itself");
+  auto* command =
+      app.add_option("command", options.command, "command to run while leading; put it after --")
+          ->type_name("COMMAND");
+  app.add_option("--id", options.id, "candidate id shown to other clients (default: host:pid)")
       ->type_name("ID")
       ->needs(command);
-  app.add_flag("-w,--watch", options.follow, "without a command: show every change of leader")
+  app.add_flag("-w,--watch", options.follow, "without a command, print every leader change")
       ->excludes(command);
-  app.add_option("--timeout", options.timeout_s, "seconds to wait for the post: a day")
+  app.add_option("--timeout", options.timeout_s, "seconds to wait for leadership (default: 86400)")
       ->type_name("S")
       ->check(CLI::Range(0.0, 1e6).description(""))
       ->needs(command);
@@ -374,7 +385,7 @@ Result<int> follow_leader(Context& context, Znodes& znodes, const std::string& q
   const bool is_refused = error->failure == client::Failure::kRefused ||
                           error->failure == client::Failure::kAuthenticationFailed;
   if (is_refused) return tl::unexpected(*error);
-  return failure(ExitCode::kUnreachable, "the session has ended");
+  return failure(ExitCode::kUnreachable, "the session has expired or was closed");
 }
 
 Result<int> run_elect(Context& context, const ElectOptions& options) {
@@ -408,42 +419,45 @@ Result<int> run_elect(Context& context, const ElectOptions& options) {
 
 std::vector<Command> lock_commands() {
   return {
-      {"locks", group::kLocks, "every lock and election: who holds it, why, since when, who waits",
-       "Without a path: of the global topology and of all its cells; or of everything, where\n"
-       "there is no topology of Vitess's. Whatever sequential ephemeral child stands in a queue\n"
-       "counts, whoever made it. TOKEN grows from holder to holder.",
+      {"locks", group::kLocks, "list locks and elections with their holders, reasons and waiters",
+       "Without a path, searches the global topology and all its cells, or the whole tree if "
+       "there\n"
+       "is no Vitess topology. Every sequential ephemeral child of a queue counts as a contender,\n"
+       "whichever client created it. TOKEN is a fencing token: it increases with each holder.",
        "topoctl locks\n"
        "topoctl locks / -o json | jq '.[] | select(.waiters != [])'\n"
        "topoctl locks break /vitess/global/keyspaces/commerce",
        reading_with_gaps(declare_locks, run_locks)},
-      {"locks break", group::kLocks, "remove the holder's znode, so that the next one has the lock",
-       "The path is that of the locked directory, of the queue, or of a contender. The holder's\n"
-       "session lives on: a holder that does not watch its lock goes on as if it had it, unless\n"
-       "what it writes to refuses its token. So see first that it is dead. With its token nobody\n"
-       "else loses the lock who has got it since.",
+      {"locks break", group::kLocks,
+       "delete the holder's znode, so that the next waiter gets the lock",
+       "The path is the locked directory, its queue, or a contender. Warning: the holder's "
+       "session\n"
+       "stays open. A holder that does not watch its lock keeps working, unless the systems that\n"
+       "it writes to reject its token, so first make sure that it is dead. --token protects a\n"
+       "client that acquired the lock after you looked.",
        "topoctl locks break --dry-run /vitess/global/keyspaces/commerce/shards/0\n"
        "topoctl locks break --token 0x1630a00000012 /vitess/global/keyspaces/commerce/shards/0",
        with_options(declare_break, run_break)},
-      {"lock", group::kLocks, "run a command under a lock",
-       "The lock is Vitess's of the directory PATH, whose queue is PATH/locks. PATH may be new, "
-       "but\n"
-       "a keyspace or a shard must exist: under a mistyped name nobody shares it. With --queue "
-       "PATH\n"
-       "is the queue, as Curator and kazoo take it: Curator's mutex without more, kazoo's Lock\n"
-       "with --style kazoo, read/write locks with --shared or --write. In the command's "
-       "environment\n"
-       "TOPOCTL_LOCK_PATH and TOPOCTL_LOCK_TOKEN, which grows from holder to holder. If the lock\n"
-       "is lost, it is stopped with all that it has started, and the exit code is 8. Exit code 6:\n"
-       "not obtained in time. Else the command's own. If topoctl is killed, the command is\n"
-       "asked to end, and the lock is free once the session has expired.",
+      {"lock", group::kLocks, "run a command while holding a lock",
+       "Takes the Vitess lock on the directory PATH, whose queue is PATH/locks. PATH may be new,\n"
+       "but a keyspace or shard must exist, because a mistyped name would exclude nobody. With\n"
+       "--queue, PATH is the queue itself, as in Curator and kazoo: Curator's mutex by default,\n"
+       "kazoo's Lock with --style kazoo, and read/write locks with --shared or --write.\n\n"
+       "The command gets TOPOCTL_LOCK_PATH and the fencing token TOPOCTL_LOCK_TOKEN in its\n"
+       "environment. If the lock is lost, the command and its child processes are stopped, and "
+       "the\n"
+       "exit code is 8. The exit code is 6 if the lock was not obtained in time, and otherwise\n"
+       "that of the command. If topoctl is killed, the command is asked to terminate, and the "
+       "lock\n"
+       "is freed when the session expires.",
        "topoctl lock /vitess/global/keyspaces/commerce --reason Reparent -- ./reparent.sh\n"
        "topoctl lock --queue /jobs/nightly --timeout 0 -- sh -c 'echo token $TOPOCTL_LOCK_TOKEN'",
        with_options(declare_lock, run_lock)},
       {"elect", group::kLocks,
-       "who leads; with a command: stand for election and run it while leading",
-       "Vitess's way: candidates stand in ROOT/elections/NAME, the first one leads. Exit code 4 "
-       "if\n"
-       "nobody leads, 8 if the post was lost while the command ran.",
+       "show an election's leader, or campaign and run a command while leading",
+       "As in Vitess, candidates queue in ROOT/elections/NAME, and the first one is the leader.\n"
+       "The exit code is 4 if there is no leader, and 8 if leadership was lost while the command\n"
+       "ran.",
        "topoctl elect vtctld\n"
        "topoctl elect vtctld --watch\n"
        "topoctl elect backups --id $(hostname) -- ./backup-loop.sh",

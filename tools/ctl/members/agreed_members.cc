@@ -11,7 +11,7 @@ Result<state::Configuration> read_members(Znodes& znodes) {
   const auto node = TRY(znodes.get(path));
   auto members = state::parse_configuration(node.bytes());
   if (members) return std::move(*members);
-  return failure(ExitCode::kFailed, path + " cannot be read: expected is " + members.error());
+  return failure(ExitCode::kFailed, path + " cannot be read: expected " + members.error());
 }
 
 client::Result<client::Reply> ask_for_members(Znodes& znodes, const state::Configuration& wanted) {

@@ -27,11 +27,11 @@ Result<ServerWord> parse_word(const std::string& text) {
   if (rest.starts_with(kPrefix)) rest.remove_prefix(kPrefix.size());
   const size_t equals = rest.find('=');
   const auto id = state::MembershipReader::id_in(rest.substr(0, equals));
-  if (!id) return failure(ExitCode::kUsage, "the number of a server was expected, not " + text);
+  if (!id) return failure(ExitCode::kUsage, "expected a server id, not " + text);
   ServerWord word{ServerId(*id), std::nullopt};
   if (equals == std::string_view::npos) return word;
   auto line = state::parse_member(word.id, rest.substr(equals + 1));
-  if (!line) return failure(ExitCode::kUsage, text + ": expected is " + line.error());
+  if (!line) return failure(ExitCode::kUsage, text + ": expected " + line.error());
   word.line = std::move(*line);
   return word;
 }
@@ -77,19 +77,20 @@ Result<void> apply(MemberAction action, const Members& present, const ServerWord
                           (action == MemberAction::kSet && word.line) ||
                           (action == MemberAction::kMove && present.empty());
   if (action == MemberAction::kAdd && is_member) {
-    return failure(ExitCode::kConflict, name_of_id(word.id) + " is a member already");
+    return failure(ExitCode::kConflict, name_of_id(word.id) + " is already a member");
   }
   if (!is_member && !may_be_new) {
-    return failure(ExitCode::kNotFound, name_of_id(word.id) + " is no member");
+    return failure(ExitCode::kNotFound, name_of_id(word.id) + " is not a member");
   }
   if (takes_line && !word.line) {
     const std::string id = std::to_string(word.id.value());
-    return failure(ExitCode::kUsage, "say where " + name_of_id(word.id) +
-                                         " is, as its line in zoo.cfg does: '" + id +
+    return failure(ExitCode::kUsage, "the address of " + name_of_id(word.id) +
+                                         " is missing. Give it as in zoo.cfg: '" + id +
                                          "=host:2888:3888;2181'");
   }
   if (!takes_line && action != MemberAction::kSet && word.line) {
-    return failure(ExitCode::kUsage, "only the number of " + name_of_id(word.id) + " is needed");
+    return failure(ExitCode::kUsage,
+                   "give only the id of " + name_of_id(word.id) + ", without an address");
   }
   if (action == MemberAction::kRemove) {
     wanted.erase(word.id);
@@ -173,9 +174,9 @@ Result<state::Configuration> checked_members(const state::Configuration& present
   auto checked = state::changed(present, {.members = lines});
   if (!checked) return failure(ExitCode::kUsage, "the ensemble needs " + checked.error());
   if (tells_clients(present) && !tells_clients(*checked)) {
-    return failure(ExitCode::kUsage,
-                   "say of each server where its clients connect, as the members do: "
-                   "'4=host:2888:3888;2181'");
+    return failure(
+        ExitCode::kUsage,
+        "give each server a client address, as the current members have: '4=host:2888:3888;2181'");
   }
   return std::move(*checked);
 }
@@ -184,11 +185,11 @@ std::string cost_of(const state::Configuration& present, const state::Configurat
   const Tolerance before = tolerance_of(present);
   const Tolerance after = tolerance_of(wanted);
   if (after.failures < before.failures) {
-    return "of " + std::to_string(before.voters) + " voters " + before.text + " may fail now, of " +
-           std::to_string(after.voters) + " then " + after.text;
+    return "fault tolerance drops: with " + std::to_string(before.voters) + " voters " +
+           before.text + " may fail, with " + std::to_string(after.voters) + " " + after.text;
   }
   if (before.voters < 2 && after.voters == 2) {
-    return "two voters need each other: if either fails, nothing can be written";
+    return "with two voters, the failure of either one stops all writes";
   }
   return "";
 }

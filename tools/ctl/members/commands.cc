@@ -24,14 +24,14 @@ constexpr auto kRepeatAfter = std::chrono::milliseconds(500);
 
 // ---- list --------------------------------------------------------------------------------------
 
-constexpr const char* kServesAlone = "A single server serves alone: it names no members.";
+constexpr const char* kServesAlone = "This is a standalone server: it has no member list.";
 
 struct ListOptions {
   bool as_lines = false;
 };
 
 void declare_list(CLI::App& app, ListOptions& options) {
-  app.add_flag("--lines", options.as_lines, "as lines of a configuration file");
+  app.add_flag("--lines", options.as_lines, "print the members as configuration file lines");
 }
 
 std::string address_text(const std::optional<HostPort>& address) {
@@ -97,53 +97,54 @@ struct ChangeOptions {
 
 void declare_change(CLI::App& app, ChangeOptions& options, const char* help) {
   app.add_option("server", options.servers, help)->type_name("SERVER")->required();
-  app.add_flag("-y,--yes", options.yes, "even if fewer servers may fail afterwards");
-  app.add_option("--wait", options.wait_s, "seconds for new members to catch up: 60")
+  app.add_flag("-y,--yes", options.yes,
+               "proceed even if the ensemble tolerates fewer failures afterwards");
+  app.add_option("--wait", options.wait_s,
+                 "seconds to wait for new members to catch up (default: 60)")
       ->type_name("S")
       ->check(not_negative());
-  app.add_option("--topod-config", options.topod_config,
-                 "of this machine's member, whose peerSecretFile permits it: " +
-                     std::string(kUsualTopodConfig))
+  app.add_option(
+         "--topod-config", options.topod_config,
+         "authorize with the peer secret of this file (default: " + std::string(kUsualTopodConfig))
       ->type_name(kFileType);
 }
 
 void declare_numbers(CLI::App& app, ChangeOptions& options) {
-  declare_change(app, options, "their numbers");
+  declare_change(app, options, "server ids");
 }
 void declare_lines(CLI::App& app, ChangeOptions& options) {
-  declare_change(app, options, "such as '4=host:2888:3888;2181' or cell.4=zone2, as in zoo.cfg");
+  declare_change(app, options, "zoo.cfg entries, such as '4=host:2888:3888;2181' or cell.4=zone2");
 }
 void declare_newcomers(CLI::App& app, ChangeOptions& options) {
   declare_change(app, options,
-                 "numbers of servers that run, or lines such as '4=host:2888:3888;2181'");
+                 "ids of running servers, or entries such as '4=host:2888:3888;2181'");
 }
 void declare_both(CLI::App& app, ChangeOptions& options) {
-  declare_change(app, options, "numbers of members, and lines such as '4=host:2888:3888;2181'");
+  declare_change(app, options, "ids of members, or entries such as '4=host:2888:3888;2181'");
 }
 
 // What to do about a refusal that does not pass by itself.
 Failure refusal_of(const client::Error& error) {
   switch (error.code) {
     case ErrorCode::kReconfigDisabled:
-      return {
-          ExitCode::kForbidden,
-          "these servers do not let their members be changed, or not by us. On the machine of a "
-          "member, name its configuration with --topod-config; elsewhere name credentials of the "
-          "super user with --auth-file. ZooKeeper needs reconfigEnabled=true, topod "
-          "featureLevelMax=3 on every server of the ensemble"};
+      return {ExitCode::kForbidden,
+              "membership changes are disabled, or you are not authorized. On a member's machine, "
+              "give its configuration file with --topod-config; elsewhere, give superuser "
+              "credentials with --auth-file. ZooKeeper needs reconfigEnabled=true; topod needs "
+              "featureLevelMax=3 or higher on every member"};
     case ErrorCode::kNoAuth:
-      return {ExitCode::kForbidden, "who changes the members must be super, or may write " +
-                                        std::string(state::kConfigPath) +
-                                        ": name credentials with --auth-file"};
+      return {ExitCode::kForbidden,
+              "changing the membership requires the superuser, or write permission on " +
+                  std::string(state::kConfigPath) + ": give credentials with --auth-file"};
     case ErrorCode::kUnimplemented:
       return {ExitCode::kFailed,
-              "a server that serves alone has no address at which others could find it: give it "
-              "one first, such as topoctl member move 1=host:2888:3888"};
+              "a standalone server has no peer address, so other servers cannot reach it: set one "
+              "first, as in topoctl member move 1=host:2888:3888"};
     case ErrorCode::kBadVersion:
       return {ExitCode::kConflict,
-              "somebody else has changed the members meanwhile: see `topoctl member list`"};
+              "another client changed the membership in the meantime: see `topoctl member list`"};
     case ErrorCode::kBadArguments:
-      return {ExitCode::kUsage, "the servers do not accept these members: see their log"};
+      return {ExitCode::kUsage, "the servers rejected this membership: their logs have the reason"};
     default: return error;
   }
 }
@@ -183,9 +184,9 @@ Result<void> change_members(Context& context, Znodes& znodes, const state::Confi
     if (steady_clock::now() >= deadline) {
       if (lost || !is_early) return tl::unexpected(lost.value_or(error));
       return failure(ExitCode::kUnreachable,
-                     "nothing was changed: some of the voters that there would be do not run, or "
-                     "have not caught up. `topoctl status` tells which. The configuration file of "
-                     "a new one names the present members and itself");
+                     "nothing was changed: some voters of the new membership are down or have not "
+                     "caught up. `topoctl status` shows which. A new server's configuration file "
+                     "must list the current members and the server itself");
     }
     if (is_early && !std::exchange(has_told, true)) {
       context.out().note("Waiting until enough voters have caught up.");
@@ -215,7 +216,7 @@ Result<std::optional<Roster>> roster_of(Context& context, Znodes& znodes,
   }
   if (!is_forbidden()) return TRY(std::move(roster));
   context.out().note(
-      "Only the super user can read which observers are standbys, so no other role changes.");
+      "Only the superuser can read which observers are standbys, so no other role changes.");
   return std::nullopt;
 }
 
@@ -260,9 +261,8 @@ Result<int> run_change(Context& context, const ChangeOptions& options) {
   }
   if (is_new && present.members.empty()) {
     context.out().note(
-        "Write its line into the configuration file of that server, too, or it begins with an "
-        "empty "
-        "tree if it loses its disk: " +
+        "Add this entry to that server's configuration file too, or it starts with an empty tree "
+        "if it loses its disk: " +
         lines.substr(0, lines.find('\n')));
   }
   if (is_new && wanted.members.size() > std::max<size_t>(present.members.size(), 1)) {
@@ -272,8 +272,8 @@ Result<int> run_change(Context& context, const ChangeOptions& options) {
   }
   if (is_new && wanted.members.size() < present.members.size()) {
     context.out().note(
-        "Who is no member any more can be stopped. Never start such servers again with empty "
-        "directories and a file that names only them: they would found an ensemble of their own.");
+        "The removed servers can be stopped. Never restart them with empty data directories and a "
+        "configuration that lists only them: they would bootstrap a separate ensemble.");
   }
   return kDone;
 }
@@ -282,30 +282,32 @@ Result<int> run_change(Context& context, const ChangeOptions& options) {
 
 std::vector<Command> member_commands() {
   constexpr const char* kWaits =
-      "Returns when it is done: a majority of the old and of the new voters have it on disk.\n"
-      "Who asks must be super, or may write /zookeeper/config. On the machine of a member whoever\n"
-      "can read its peerSecretFile is super.";
+      "Returns when a majority of both the old and the new voters has the change on disk.\n"
+      "Requires the superuser, or write permission on /zookeeper/config. On a member's machine,\n"
+      "any user who can read its peerSecretFile is the superuser.";
   return {
-      {"member list", group::kServers, "who belongs to the ensemble",
-       "`topoctl status` asks each of them how it is.",
+      {"member list", group::kServers, "list or change the members of the ensemble",
+       "`topoctl status` shows the health of each member.",
        "topoctl member list\n"
        "topoctl member list --lines >> zoo.cfg",
        reading(declare_list, run_list)},
-      {"member add", group::kServers, "add servers", kWaits,
+      {"member add", group::kServers, "add servers to the ensemble", kWaits,
        "topoctl member add 4 5\n"
        "topoctl member add '4=topo4:2888:3888;2181' '5=topo5:2888:3888:observer;2181'",
        with_options(declare_newcomers, run_change<MemberAction::kAdd>)},
-      {"member remove", group::kServers, "take servers out", kWaits, "topoctl member remove 4 5",
+      {"member remove", group::kServers, "remove servers from the ensemble", kWaits,
+       "topoctl member remove 4 5",
        with_options(declare_numbers, run_change<MemberAction::kRemove>)},
-      {"member promote", group::kServers, "let observers vote", kWaits, "topoctl member promote 5",
+      {"member promote", group::kServers, "turn observers into voters", kWaits,
+       "topoctl member promote 5",
        with_options(declare_numbers, run_change<MemberAction::kPromote>)},
-      {"member demote", group::kServers, "make voters observers", kWaits, "topoctl member demote 5",
-       with_options(declare_numbers, run_change<MemberAction::kDemote>)},
-      {"member move", group::kServers, "give servers other addresses or cells", kWaits,
+      {"member demote", group::kServers, "turn voters into observers", kWaits,
+       "topoctl member demote 5", with_options(declare_numbers, run_change<MemberAction::kDemote>)},
+      {"member move", group::kServers, "change the addresses or cells of members", kWaits,
        "topoctl member move 3=topo9:2888:3888\n"
        "topoctl member move cell.3=zone2",
        with_options(declare_lines, run_change<MemberAction::kMove>)},
-      {"member set", group::kServers, "name all that are to be members", kWaits,
+      {"member set", group::kServers, "replace the whole member list", kWaits,
        "topoctl member set 1 2 '6=topo6:2888:3888;2181'",
        with_options(declare_both, run_change<MemberAction::kSet>)},
       recover_command(),

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cmath>
 #include <functional>
+#include <map>
 
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
@@ -74,6 +75,34 @@ Cell mode_cell(const std::vector<MemberReport>& reports, const MemberReport& rep
   return Cell(role_of(reports, report), report.mode == "leader" ? Colour::kGood : Colour::kNone);
 }
 
+// From this member to each of the others, by their ids, as far as it has measured them.
+std::map<uint32_t, double> round_trips_ms(const MemberReport& report) {
+  std::map<uint32_t, double> trips_ms;
+  for (const PeerReport& peer : report.peers) {
+    const auto trip_us = report.number(fmt::format("peer_round_trip_us_{}", peer.id));
+    if (trip_us) trips_ms[static_cast<uint32_t>(peer.id)] = static_cast<double>(*trip_us) / 1000;
+  }
+  return trips_ms;
+}
+
+// Each pair once. A busy member makes a measurement too long, so the shorter of the two counts.
+std::string round_trips_text(const std::vector<MemberReport>& reports) {
+  std::map<std::pair<uint32_t, uint32_t>, double> pairs;
+  for (const MemberReport& report : reports) {
+    if (!report.id) continue;
+    for (const auto& [peer, trip_ms] : round_trips_ms(report)) {
+      double& shortest_ms = pairs.emplace(std::minmax(*report.id, peer), trip_ms).first->second;
+      shortest_ms = std::min(shortest_ms, trip_ms);
+    }
+  }
+  std::string text;
+  for (const auto& [pair, trip_ms] : pairs) {
+    text += fmt::format("{}{}-{} {:.1f} ms", text.empty() ? "Round trips between members: " : ", ",
+                        pair.first, pair.second, trip_ms);
+  }
+  return text;
+}
+
 Json report_json(const std::vector<MemberReport>& reports, const MemberReport& report) {
   Json json;
   json["id"] = report.id ? Json(*report.id) : Json();
@@ -100,6 +129,9 @@ Json report_json(const std::vector<MemberReport>& reports, const MemberReport& r
     if (const auto value = report.number(key)) json[name] = *value;
   }
   if (report.number("writes_refused")) json["refusesWrites"] = report.refuses_writes();
+  for (const auto& [peer, trip_ms] : round_trips_ms(report)) {
+    json["roundTripsMs"][std::to_string(peer)] = trip_ms;
+  }
   return json;
 }
 
@@ -125,8 +157,12 @@ Result<int> run_status(Context& context, const NoOptions& options) {
     json.push_back(report_json(reports, report));
   }
   context.out().print(table, json);
+  const std::string round_trips = round_trips_text(reports);
+  if (!round_trips.empty() && context.out().format() == Format::kTable) {
+    context.out().print_line(round_trips);
+  }
   if (std::any_of(reports.begin(), reports.end(), changes_members)) {
-    context.out().note("A change of the members is under way.");
+    context.out().note("A membership change is in progress.");
   }
   for (const MemberReport& report : reports) {
     if (!report.answers()) context.warn(report.address + ": " + report.unreachable);
@@ -142,11 +178,12 @@ struct FourOptions {
 };
 
 void declare_four(CLI::App& app, FourOptions& options) {
-  app.add_option("word", options.word, "ruok, srvr, mntr, conf, cons, wchs, ...")
+  app.add_option("word", options.word,
+                 "four-letter command: ruok, srvr, mntr, conf, cons, wchs, ...")
       ->type_name("WORD")
       ->required()
       ->check([](const std::string& word) {
-        return word.size() == 4 ? "" : "a four-letter word has four letters: " + word;
+        return word.size() == 4 ? "" : "a four-letter command must have four letters: " + word;
       });
 }
 
@@ -161,7 +198,7 @@ std::string why_refused(const std::string& word, const std::string& answer, cons
   if (!answer.empty()) return "";
   const auto known = ask("srvr");  // which all know
   if (!known || known->empty()) return client::why_unanswered({});
-  return word == "hash" ? "" : word + " is a word that it does not know";
+  return word == "hash" ? "" : word + " is not a command that the server knows";
 }
 
 Result<int> run_four(Context& context, const FourOptions& options) {
@@ -202,16 +239,19 @@ Result<int> run_four(Context& context, const FourOptions& options) {
 
 std::vector<Command> ensemble_commands() {
   return {
-      {"status", group::kServers, "every member: role, zxid, lag, sessions, version, disk",
-       "Members that the servers know of are asked as well. Exit code 0 if all answer and one\n"
-       "leads, 7 if not, 3 if nobody answers.",
+      {"status", group::kServers,
+       "show each member's role, zxid, lag, sessions, version and free disk",
+       "Also queries the members that the given servers know of, and shows the round trips "
+       "between\n"
+       "them. The exit code is 0 if all respond and one is the leader, 3 if none responds, and 7\n"
+       "otherwise.",
        "topoctl status\n"
        "topoctl --cell zone1 status\n"
        "topoctl status -o json | jq '.[] | select(.role == \"leader\").address'",
        with_options(declare_nothing, run_status)},
       doctor_command(),
       record_command(),
-      {"four", group::kServers, "a four-letter word to each server", "",
+      {"four", group::kServers, "send a four-letter command to each server", "",
        "topoctl four ruok\n"
        "topoctl --servers topo1:2181 four mntr | grep zk_synced",
        with_options(declare_four, run_four)},

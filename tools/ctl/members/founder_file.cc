@@ -28,7 +28,8 @@ std::string keep_from_founding(const std::string& file, const state::Configurati
       std::ranges::count(members.members, (*identity)->server, &state::ConfiguredMember::id) == 0) {
     return {};
   }
-  const std::string why = ", so that this server begins no empty tree if it loses its disk.";
+  const std::string why =
+      ", so that this server does not start with an empty tree if it loses its disk.";
   // In another encoding the line would be none. The empty one ends what a backslash has continued.
   if (bytes->ends_with(*text)) {
     std::ofstream out(file, std::ios::app);

@@ -143,7 +143,7 @@ MemberReport ask(const client::Address& server, const Asking& asking) {
   if (!read_srvr(*srvr, report)) {
     const std::string line(trimmed(srvr->substr(0, srvr->find('\n'))));
     report.unreachable = line.empty() ? client::why_unanswered({}) : line;
-    if (report.is_waiting) report.unreachable = "it runs, but has no leader to serve under";
+    if (report.is_waiting) report.unreachable = "it is running but has no leader";
   }
   const int64_t sent_us = wall_us();
   const auto mntr = client::four_letter_word(server, "mntr", timeout, asking.tls);
@@ -232,7 +232,7 @@ bool is_one_server(const MemberReport& a, const MemberReport& b) {
 MemberReport nowhere(const ConfiguredMember& member) {
   MemberReport report;
   report.address = "server." + std::to_string(member.id);
-  report.unreachable = "nobody tells where its clients connect: name it with --servers";
+  report.unreachable = "its client address is unknown: give it with --servers";
   report.is_guess = true;
   return report;
 }
@@ -268,7 +268,9 @@ std::optional<int64_t> MemberReport::number(const std::string& mntr_key) const {
   return parse_number(found->second.substr(0, found->second.find('.')));
 }
 
-bool MemberReport::has_leader() const { return answers() && !mode.empty() && mode != "read-only"; }
+bool MemberReport::has_leader() const {
+  return answers() && !mode.empty() && mode != "read-only" && !is_stalled();
+}
 
 bool MemberReport::is_unknown() const {
   if (answers() || is_waiting || link == Link::kDown) return false;
@@ -289,6 +291,12 @@ bool is_guest(const std::vector<MemberReport>& reports, const MemberReport& repo
 
 bool changes_members(const MemberReport& report) {
   return report.number("members_changing").value_or(0) != 0;
+}
+
+bool is_short_of_space(const MemberReport& report) {
+  return std::min(report.number("data_disk_free_bytes").value_or(kFreeProblemBytes),
+                  report.number("log_disk_free_bytes").value_or(kFreeProblemBytes)) <
+         kFreeProblemBytes;
 }
 
 std::string name_of(const MemberReport& report) {

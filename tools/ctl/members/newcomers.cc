@@ -79,9 +79,10 @@ Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
     }
     if (std::chrono::steady_clock::now() >= deadline) {
       return failure(ExitCode::kUnreachable,
-                     "nothing was changed: the ensemble has not heard where server " + *missing +
-                         " is. Start it, with its own server line and those of the members; or say "
-                         "it here: '" +
+                     "nothing was changed: the ensemble does not know the address of server " +
+                         *missing +
+                         ". Start it with its own server.N entry and those of the members, or give "
+                         "the address here: '" +
                          *missing + "=host:2888:3888;2181'" + refusals_in(reports));
     }
     if (!std::exchange(has_told, true)) {

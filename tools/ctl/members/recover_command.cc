@@ -33,12 +33,13 @@ void declare_recover(CLI::App& app, RecoverOptions& options) {
   app.add_option("--data-dir", options.data_dir, "dataDir of a stopped server on this machine")
       ->type_name(kDirectoryType)
       ->required();
-  auto* show = app.add_flag("--show", options.show, "only what this server has, to compare");
-  app.add_option("--lost", options.lost, "the numbers of those that are gone for good: 1,3")
+  auto* show =
+      app.add_flag("--show", options.show, "only print this server's epoch, zxid and members");
+  app.add_option("--lost", options.lost, "ids of the permanently lost servers, such as 1,3")
       ->type_name("N,...")
       ->delimiter(',')
       ->excludes(show);
-  app.add_flag("-y,--yes", options.yes, "without a question");
+  app.add_flag("-y,--yes", options.yes, "do not ask for confirmation");
 }
 
 bool names(const std::vector<uint32_t>& ids, ServerId id) {
@@ -62,9 +63,10 @@ Result<int> show(Context& context, const recovery::ForcedRecovery& survivor) {
   }
   json["hasUndecidedChange"] = survivor.has_undecided_change;
   context.out().print_done(
-      fmt::format("server {}: epoch {}, zxid {}, members {}{}", survivor.server.value(),
-                  survivor.epoch.value(), hex_number(survivor.last.value()), ids,
-                  survivor.has_undecided_change ? ", of which the last change is undecided" : ""),
+      fmt::format(
+          "server {}: epoch {}, zxid {}, members {}{}", survivor.server.value(),
+          survivor.epoch.value(), hex_number(survivor.last.value()), ids,
+          survivor.has_undecided_change ? " (the last membership change is undecided)" : ""),
       json);
   return kDone;
 }
@@ -80,7 +82,7 @@ bool is_quorum_left(const state::Configuration& agreed, const std::vector<uint32
 }
 
 bool answers(const state::PeerAddress& address) {
-  constexpr auto kPatience = std::chrono::seconds(2);
+  constexpr auto kProbeTimeout = std::chrono::seconds(2);
   asio::io_context io;
   asio::ip::tcp::resolver resolver(io);
   asio::ip::tcp::socket socket(io);
@@ -93,7 +95,7 @@ bool answers(const state::PeerAddress& address) {
                                                  is_connected = !error;
                                                });
                          });
-  io.run_for(kPatience);
+  io.run_for(kProbeTimeout);
   return is_connected;
 }
 
@@ -101,22 +103,24 @@ Result<void> check(const recovery::ForcedRecovery& survivor, const std::vector<u
   const std::vector<state::ConfiguredMember>& members = survivor.agreed.members;
   if (members.empty()) {
     return failure(ExitCode::kUsage,
-                   "this ensemble had not agreed on its members: restore it with topoctl backup "
-                   "and topoctl restore");
+                   "this ensemble never committed a membership: restore it with topoctl backup and "
+                   "topoctl restore");
   }
   for (const uint32_t id : lost) {
     const bool is_member = std::any_of(members.begin(), members.end(),
                                        [&](const auto& one) { return one.id == ServerId(id); });
-    if (!is_member) return failure(ExitCode::kUsage, fmt::format("server {} is no member", id));
+    if (!is_member) return failure(ExitCode::kUsage, fmt::format("server {} is not a member", id));
   }
   if (names(lost, survivor.server)) {
-    return failure(ExitCode::kUsage,
-                   fmt::format("these are the data of server {}", survivor.server.value()));
+    return failure(
+        ExitCode::kUsage,
+        fmt::format("this data directory belongs to server {}, so --lost cannot include it",
+                    survivor.server.value()));
   }
   if (is_quorum_left(survivor.agreed, lost)) {
     return failure(ExitCode::kUsage,
-                   "the others are a majority: start them, and they go on by themselves. Then take "
-                   "the lost ones out with topoctl member remove");
+                   "the remaining servers are a majority: start them, and they recover on their "
+                   "own. Then remove the lost ones with topoctl member remove");
   }
   for (const state::ConfiguredMember& member : members) {
     if (member.id == survivor.server) continue;
@@ -124,8 +128,8 @@ Result<void> check(const recovery::ForcedRecovery& survivor, const std::vector<u
       if (!answers(address)) continue;
       return failure(
           ExitCode::kConflict,
-          fmt::format("server {} answers at {}: stop it, or do without recover", member.id.value(),
-                      to_string(HostPort{address.host, address.quorum_port})));
+          fmt::format("server {} still responds at {}: stop it, or do not use recover",
+                      member.id.value(), to_string(HostPort{address.host, address.quorum_port})));
     }
   }
   return {};
@@ -145,15 +149,16 @@ Result<int> run_recover(Context& context, const RecoverOptions& options) {
   const auto survivor = TRY(recovery::plan_forced_recovery(options.data_dir));
   if (options.show) return show(context, survivor);
   if (options.lost.empty()) {
-    return failure(ExitCode::kUsage,
-                   "--lost names the servers that are gone for good; --show only examines");
+    return failure(
+        ExitCode::kUsage,
+        "give the permanently lost servers with --lost, or use --show to inspect the data");
   }
   TRY(check(survivor, options.lost));
   const std::string id = std::to_string(survivor.server.value());
-  TRY(accept_cost("what only servers " + text_of_ids(options.lost) + " had is lost, and server " +
-                      id +
-                      " goes on alone; all sessions and leases expire. Its epoch and zxid must be "
-                      "the greatest (--show)",
+  TRY(accept_cost("writes that only servers " + text_of_ids(options.lost) +
+                      " had will be lost, and server " + id +
+                      " continues alone; all sessions and leases expire. It must have the highest "
+                      "epoch and zxid (--show)",
                   options.yes));
   system::SystemEntropy entropy;
   const auto kept = TRY(recovery::force_recovery(options.data_dir, wall_ms(), entropy));
@@ -162,11 +167,12 @@ Result<int> run_recover(Context& context, const RecoverOptions& options) {
   Json json;
   json["id"] = survivor.server.value();
   json["kept"] = kept;
-  context.out().print_done("server " + id + " is the only member now; its old data are in " + kept,
+  context.out().print_done("server " + id + " is now the only member; its old data is in " + kept,
                            json);
   context.out().note(
-      "Start it. Then start the others with empty data directories, and topoctl member add them. "
-      "Give new machines new numbers: then the lost ones hear of it if they come back.");
+      "Start it. Then start the others with empty data directories, and add them with topoctl "
+      "member add. Give new machines new ids, so that the lost servers learn of the recovery if "
+      "they come back.");
   return kDone;
 }
 
@@ -176,11 +182,12 @@ Command recover_command() {
   return {
       "member recover",
       group::kServers,
-      "go on alone when a majority is gone for good",
-      "Stop the servers that are left, and compare what --show says on each. On the one with\n"
-      "the greatest epoch, and of these the greatest zxid, name the lost ones. What nobody else\n"
-      "had is lost with them; if they come back, they hear it from this one and serve no more.\n"
-      "All sessions and leases expire, as after a restore. Stop the holders of locks first.",
+      "recover from the permanent loss of a majority",
+      "Stop the surviving servers, and compare the output of --show on each. Run --lost on the\n"
+      "one with the highest epoch and, among those, the highest zxid. Warning: writes that only\n"
+      "the lost servers had are lost. If those servers come back, they learn of the recovery and\n"
+      "stop serving. All sessions and leases expire, as after a restore, so stop lock holders\n"
+      "first.",
       "topoctl member recover --data-dir /var/lib/topod --show\n"
       "topoctl member recover --data-dir /var/lib/topod --lost 1,3 --yes",
       with_options(declare_recover, run_recover)};

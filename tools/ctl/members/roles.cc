@@ -64,18 +64,17 @@ std::string role_changes(const Roster& before, const Roster& after) {
     const bool is_standby = after.standby.contains(member.id);
     if (is_standby) waiting.push_back(member.id.value());
     if (was_standby && member.role == state::MemberRole::kParticipant) {
-      sentences.push_back(fmt::format("Server {} votes now.", member.id.value()));
+      sentences.push_back(fmt::format("Server {} is now a voter.", member.id.value()));
     } else if (is_standby && !was_standby) {
-      sentences.push_back(
-          fmt::format("Server {} observes until another server joins, to keep the number of "
-                      "voters odd.",
-                      member.id.value()));
+      sentences.push_back(fmt::format(
+          "Server {} is an observer until another server joins, to keep the number of voters odd.",
+          member.id.value()));
     }
   }
   if (waiting.size() > 1) {
     waiting.resize(waiting.size() - waiting.size() % 2);
     sentences.push_back(
-        fmt::format("More servers can vote once all of them run: topoctl member promote {}",
+        fmt::format("More servers can vote once all of them are running: topoctl member promote {}",
                     fmt::join(waiting, " ")));
   }
   return fmt::format("{}", fmt::join(sentences, " "));

@@ -40,27 +40,28 @@ struct MirrorCommandOptions {
 };
 
 void declare_mirror(CLI::App& app, MirrorCommandOptions& options) {
-  const char* place = "HOST:PORT,... or SPHERE:, with a path if it is not to be /";
+  const char* place = "HOST:PORT,... or SPHERE:, optionally followed by a path (default: /)";
   app.add_option("from", options.from, place)->type_name("FROM")->required();
   app.add_option("to", options.to, place)->type_name("TO")->required();
-  takes_paths(app.add_option("path", options.paths, "below both: only these subtrees"));
+  takes_paths(
+      app.add_option("path", options.paths, "mirror only these subtrees (default: everything)"));
   app.add_flag("--overwrite", options.overwrite,
-               "replace and remove what is in TO and differs, with a warning");
-  app.add_flag("--cut-over", options.cut_over, "end when both are equal and nobody writes to FROM");
+               "replace or remove znodes in TO that differ, with a warning");
+  app.add_flag("--cut-over", options.cut_over,
+               "exit once both sides are equal and writes to FROM have stopped");
   const auto seconds = CLI::Range(0.05, 1e9).description("");
   app.add_option("--timeout", options.timeout_s,
-                 "seconds that a cut-over waits for the writers to stop: 60")
+                 "seconds that a cut-over waits for writes to stop (default: 60)")
       ->type_name("S")
       ->check(seconds);
-  app.add_option("--every", options.every_s, "seconds from report to report: 10")
+  app.add_option("--every", options.every_s, "seconds between progress reports (default: 10)")
       ->type_name("S")
       ->check(seconds);
   app.add_option("--look-every", options.look_every_s,
-                 "seconds from one look through all Stats of FROM to the next: 60, without "
-                 "watches 5")
+                 "seconds between full scans of FROM (default: 60, or 5 without watches)")
       ->type_name("S")
       ->check(seconds);
-  app.add_flag("--poll", options.poll, "set no watches, only look");
+  app.add_flag("--poll", options.poll, "do not set watches; rely on scans only");
 }
 
 // ---- where -------------------------------------------------------------------------------------
@@ -85,7 +86,7 @@ Result<void> must_be_two(MirrorSide& from, MirrorSide& to) {
   const auto target = TRY(to.connected());
   if (source != target) return {};
   return failure(ExitCode::kUsage, from.name() + " and " + to.name() +
-                                       " are the same servers; within them there is copy");
+                                       " are the same servers: use topoctl copy instead");
 }
 
 // Swapped arguments, or a source that was set up anew, would empty TO.
@@ -102,9 +103,9 @@ Result<void> must_not_empty(MirrorSide& from, MirrorSide& to,
     has_target = has_target || (target && to.has_any_below(roots[i], *target));
   }
   if (!has_source && has_target) {
-    return failure(ExitCode::kConflict, from.name() + " has nothing there, and " + to.name() +
-                                            " has: nothing was removed. Is it the right source? " +
-                                            "If TO shall be empty, empty it with topoctl rm");
+    return failure(ExitCode::kConflict, from.name() + " is empty at that path, but " + to.name() +
+                                            " is not: nothing was removed. Check the source. " +
+                                            "To empty TO on purpose, use topoctl rm");
   }
   return {};
 }
@@ -175,7 +176,7 @@ Result<void> MirrorRun::check() {
   mirror_.begin();
   while (true) {
     if (const auto signal = take_signal()) {
-      return failure(static_cast<ExitCode>(*signal), "ended before anything was written");
+      return failure(static_cast<ExitCode>(*signal), "interrupted before anything was written");
     }
     if (!TRY(mirror_.step())) break;
   }
@@ -183,8 +184,8 @@ Result<void> MirrorRun::check() {
   mirror_.ledger().end_of_period();
   return failure(ExitCode::kConflict,
                  std::to_string(mirror_.ledger().left()) + " znodes of " + to_.name() +
-                     " are not as in the source; nothing was done. `topoctl diff` shows them, "
-                     "--overwrite replaces them, also when a mirror is started again");
+                     " differ from the source; nothing was done. `topoctl diff` shows them. Use "
+                     "--overwrite to replace them, also when you restart a mirror");
 }
 
 Result<int> MirrorRun::follow() {
@@ -237,11 +238,11 @@ void MirrorRun::trouble(const std::string& what) {
   if (trouble_since_ms_ == 0) trouble_since_ms_ = now_ms;
   if (is_trouble_told_ || now_ms < trouble_since_ms_ + kTroubleMs) return;
   is_trouble_told_ = true;
-  context_.warn(what + "; tried again until it works");
+  context_.warn(what + "; retrying");
 }
 
 void MirrorRun::no_trouble() {
-  if (is_trouble_told_) context_.warn("both sides answer again");
+  if (is_trouble_told_) context_.warn("both sides are reachable again");
   is_trouble_told_ = false;
   trouble_since_ms_ = 0;
 }
@@ -363,19 +364,20 @@ int MirrorRun::end_equal() {
 Failure MirrorRun::not_equal() {
   const std::string begin = "not cut over: ";
   if (mirror_.ledger().left() > 0) {
-    return {ExitCode::kFindings,
-            begin + std::to_string(mirror_.ledger().left()) +
-                " znodes differ, one of them: " + mirror_.ledger().stats().first_left};
+    return {ExitCode::kFindings, begin + std::to_string(mirror_.ledger().left()) +
+                                     " znodes differ, for example " +
+                                     mirror_.ledger().stats().first_left};
   }
   if (trouble_since_ms_ != 0) {
     return {ExitCode::kUnreachable,
             begin + from_.name() + " or " + to_.name() + " could not be reached in time"};
   }
   if (mirror_.ledger().stats().seen != seen_before_) {
-    return {ExitCode::kFindings, begin + from_.name() + " is still written to, last " +
+    return {ExitCode::kFindings, begin + from_.name() +
+                                     " is still being written to, most recently " +
                                      mirror_.ledger().stats().last_seen};
   }
-  return {ExitCode::kFindings, begin + to_.name() + " was not complete in time"};
+  return {ExitCode::kFindings, begin + to_.name() + " did not catch up in time"};
 }
 
 Result<int> run_mirror(Context& context, const MirrorCommandOptions& options) {
@@ -400,22 +402,22 @@ Result<int> run_mirror(Context& context, const MirrorCommandOptions& options) {
 
 std::vector<Command> mirror_commands() {
   return {
-      {"mirror", group::kCopies, "copies a tree to other servers and follows every change",
-       "For moving from one ensemble to another while everything runs; the way back is the same\n"
-       "command. FROM and TO may each be topod or ZooKeeper. It goes on when servers on either\n"
-       "side die, until it is ended or cut over. Ephemeral znodes are left out, containers and "
-       "TTL\n"
-       "nodes become permanent, and numbers of sequential names come along, as with `copy`.\n"
-       "\n"
-       "If TO has anything below these paths that differs, nothing is done without --overwrite.\n"
-       "What somebody else changes in TO meanwhile is left as it is, with a warning, and with\n"
-       "--overwrite it is replaced, with a warning.\n"
-       "\n"
-       "SIGUSR1 compares both sides completely, SIGUSR2 cuts over: stop the writers of FROM "
-       "first.\n"
-       "It tells its PID when it begins.\n"
-       "The exit code is 0 only if both were equal and FROM was not written to meanwhile, 7 if\n"
-       "that was not so within --timeout.",
+      {"mirror", group::kCopies,
+       "copy a tree to other servers and keep it in sync, for live migration",
+       "Migrates from one ensemble to another while both run. To roll back, swap FROM and TO. "
+       "Each\n"
+       "side can be topod or ZooKeeper. The mirror survives server failures on either side, and\n"
+       "runs until it is stopped or cut over. As with `copy`, ephemeral znodes are skipped,\n"
+       "containers and TTL nodes become persistent, and sequence counters are carried over.\n\n"
+       "If TO already has different data below these paths, nothing is done without --overwrite. "
+       "A\n"
+       "change that another client makes in TO causes a warning; it is kept by default, and\n"
+       "reverted with --overwrite.\n\n"
+       "The mirror prints its PID at startup. SIGUSR1 compares both sides completely. SIGUSR2 "
+       "cuts\n"
+       "over: stop the writers of FROM first. The exit code is 0 only if both sides were equal "
+       "and\n"
+       "FROM received no writes in the meantime, and 7 if that did not happen within --timeout.",
        "topoctl mirror old1:2181,old2:2181 production: /vitess\n"
        "kill -USR2 PID    # once the writers have stopped\n"
        "topoctl mirror --overwrite --cut-over production: old1:2181,old2:2181 /vitess",

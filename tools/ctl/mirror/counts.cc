@@ -77,7 +77,7 @@ Result<void> MirrorCounts::raise_one(const std::string& relative, Known& known, 
   known.is_low = low->has_value();
   if (!known.is_low || std::exchange(known.is_low_told, true)) return {};
   ledger_.warn(to_.name() + ": " + path + ": the next sequential child gets number " +
-               std::to_string((*low)->count) + ", in " + from_.name() + " it is " +
+               std::to_string((*low)->count) + ", but in " + from_.name() + " it is " +
                std::to_string(next) + ": " + (*low)->why);
   return {};
 }

@@ -141,10 +141,9 @@ Result<void> Mirror::must_not_have_lost_data(Znodes& znodes) {
   const int64_t zxid = znodes.client().last_zxid().value();
   const std::string kept = "; nothing was removed from " + to_.name();
   if (zxid < writer_.newest_zxid()) {
-    return failure(ExitCode::kFailed, from_.name() + " has gone back from zxid " +
-                                          hex_number(writer_.newest_zxid()) + " to " +
-                                          hex_number(zxid) +
-                                          ": it has lost data, or others were restored" + kept);
+    return failure(ExitCode::kFailed,
+                   from_.name() + " has gone back from zxid " + hex_number(writer_.newest_zxid()) +
+                       " to " + hex_number(zxid) + ": it has lost data or was restored" + kept);
   }
   const auto stats = TRY(from_.stats(options_.roots));
   for (size_t i = 0; i < stats.size(); ++i) {
@@ -159,8 +158,8 @@ Result<void> Mirror::must_not_have_lost_data(Znodes& znodes) {
     const bool had_some = below != ledger_.znodes().end() && below->first.starts_with(root + "/");
     if (session_ > 0 && had_some && !from_.has_any_below(root, *stat)) {
       return failure(ExitCode::kFailed, from_.name() + ": " + from_.path_of(root) +
-                                            " is empty in a new session, it was not before: has "
-                                            "it lost its data?" +
+                                            " is empty after reconnecting but was not before, so "
+                                            "the source may have lost its data" +
                                             kept);
     }
   }
@@ -174,7 +173,7 @@ Result<void> Mirror::add_watches(Znodes& znodes) {
     const auto added = znodes.client().add_watch(from_.path_of(root), true);
     if (!added && added.error().is(ErrorCode::kUnimplemented)) {
       if (session_ == 0) {
-        context_.warn(from_.name() + " has no recursive watches: everything is looked at every " +
+        context_.warn(from_.name() + " has no recursive watches: scanning everything every " +
                       std::to_string(options_.look_every_ms.value_or(kPollEveryMs) / 1'000) + " s");
       }
       return {};

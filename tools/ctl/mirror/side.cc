@@ -17,9 +17,10 @@ Result<MirrorSide> MirrorSide::parse(Context& context, const std::string& word) 
   const bool has_path = word.find('/') != std::string::npos;
   Source source = parse_source(has_path ? word : word + "/");
   if (source.kind == Source::Kind::kFile) {
-    return failure(ExitCode::kUsage, word +
-                                         " names no servers: HOST:PORT,... or a toposphere with a "
-                                         "colon (production:), with a path if you wish");
+    return failure(ExitCode::kUsage,
+                   word +
+                       " names no servers: expected HOST:PORT,... or a toposphere with a colon "
+                       "(production:), optionally followed by a path");
   }
   if (const std::string trouble = path_trouble(source.path); !trouble.empty()) {
     return failure(ExitCode::kUsage, word + ": " + trouble);

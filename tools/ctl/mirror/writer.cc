@@ -160,7 +160,8 @@ void MirrorWriter::plan_looked_up(const std::string& relative, Item& item, Known
       known.from_mzxid == wanted.stat.mzxid && known.from_aversion == wanted.stat.aversion;
   if (is_unchanged && !(same_data && same_acls)) ++ledger_.stats().differing;
   const bool is_ours = (same_data && same_acls) || is_as_left(known, item.to);
-  if (!is_ours && !may_replace(relative, known, item.to ? "has other content" : "was removed")) {
+  if (!is_ours &&
+      !may_replace(relative, known, item.to ? "has different content" : "was removed")) {
     return;
   }
   if (!item.to) return add_creation(relative, wanted);
@@ -191,7 +192,7 @@ void MirrorWriter::plan_removal(const std::string& relative, Item& item) {
     }
     if (!is_as_left(known, item.to)) {
       ++ledger_.stats().differing;
-      if (!may_replace(relative, known, "is there, but not in the source")) return;
+      if (!may_replace(relative, known, "exists, but not in the source")) return;
     }
     // If the answer to this is lost too, the earlier doubt is forgotten.
     adopt(known, item.to->stat);
@@ -210,13 +211,13 @@ bool MirrorWriter::is_as_left(const Known& known, const std::optional<Seen>& to)
 
 bool MirrorWriter::may_replace(const std::string& relative, Known& known, const char* what) {
   const std::string path = to_.name() + ": " + to_.path_of(relative) + " " + what +
-                           (known.to_czxid == 0 ? "" : ", somebody else has done that");
+                           (known.to_czxid == 0 ? "" : " (changed by another client)");
   if (!overwrite_) {
-    ledger_.leave(relative, path + "; it is left so (see --overwrite)");
+    ledger_.leave(relative, path + "; left unchanged (see --overwrite)");
     return false;
   }
   ++ledger_.stats().replaced;
-  ledger_.warn(path + "; it is made as in " + from_.name());
+  ledger_.warn(path + "; overwritten to match " + from_.name());
   return true;
 }
 
@@ -303,7 +304,7 @@ void MirrorWriter::take_answer(const Step& step, const Item& item,
   if (known.to_czxid != stat.czxid && step.kind != Step::Kind::kCreate) {
     ++ledger_.stats().replaced;
     ledger_.warn(to_.name() + ": " + to_.path_of(step.relative) +
-                 " was made anew by somebody else; it is made as in " + from_.name());
+                 " was recreated by another client; overwritten to match " + from_.name());
   }
   adopt(known, stat);
   if (step.kind != Step::Kind::kSetAcls) known.from_mzxid = wanted.mzxid;
@@ -331,8 +332,8 @@ void MirrorWriter::take_refusal(const Step& step, const client::Error& error) {
     Known* parent = ledger_.find(relative_parent(relative));
     const bool is_left = parent != nullptr && parent->state != State::kBrought;
     if (is_root(relative) || is_left) {
-      return ledger_.leave(relative, to_.name() + ": " + to_.path_of(relative) +
-                                         ": what stands above it is not there");
+      return ledger_.leave(
+          relative, to_.name() + ": " + to_.path_of(relative) + ": its parent does not exist");
     }
     if (parent != nullptr) ledger_.need_look(*parent);
     ledger_.again(relative_parent(relative));
@@ -359,9 +360,10 @@ Result<void> MirrorWriter::look_below(const std::string& relative) {
   if (is_new || !children.front()) {
     ledger_.again(relative);
   } else {
-    ledger_.leave(relative, to_.name() + ": " + to_.path_of(relative) +
-                                " cannot be removed: below it is something that stays, such as an "
-                                "ephemeral znode");
+    ledger_.leave(
+        relative,
+        to_.name() + ": " + to_.path_of(relative) +
+            " cannot be removed: it has a descendant that must stay, such as an ephemeral znode");
   }
   return {};
 }

@@ -24,7 +24,7 @@ namespace topod::ctl {
 
 namespace {
 
-constexpr int64_t kDayS = 86'400;
+constexpr int64_t kSecondsPerDay = 86'400;
 
 struct ClientOptions {
   Where where;
@@ -46,26 +46,29 @@ std::string trouble_with_name(const std::string& name) {
                        std::isalnum(static_cast<unsigned char>(name.front())) != 0 && name != "ca";
   return is_fine
              ? ""
-             : "a client's name has up to 64 letters, digits, dots, @, - and _, and is not \"ca\"";
+             : "a client name has up to 64 letters, digits, dots, @, - and _, and cannot be \"ca\"";
 }
 
 void declare_client(CLI::App& app, ClientOptions& options) {
-  CLI::Option* name =
-      app.add_option("client", options.name, "without it: who has access, and until when")
-          ->type_name("NAME")
-          ->check(trouble_with_name);
-  CLI::Option* days = app.add_option("--days", options.days, "that its certificate lasts: 365")
-                          ->type_name("N")
-                          ->check(CLI::Range(1, 3'650).description(""));
+  CLI::Option* name = app.add_option("client", options.name,
+                                     "client name; omit it to list clients and their expiry dates")
+                          ->type_name("NAME")
+                          ->check(trouble_with_name);
+  CLI::Option* days =
+      app.add_option("--days", options.days, "days until the certificate expires (default: 365)")
+          ->type_name("N")
+          ->check(CLI::Range(1, 3'650).description(""));
   CLI::Option* out =
-      app.add_option("--out", options.out, "the folder of its files: .")->type_name(kDirectoryType);
-  CLI::Option* password =
-      app.add_flag("--password", options.has_password, "write a name and a password, NAME.auth")
-          ->excludes(days);
-  CLI::Option* context =
-      app.add_flag("--context", options.adds_context, "add it to your ~/.config/topoctl/config");
-  CLI::Option* revoke = app.add_flag("--revoke", options.revokes, "let NAME in no more")
-                            ->excludes(days, out, password, context);
+      app.add_option("--out", options.out, "directory for the generated files (default: .)")
+          ->type_name(kDirectoryType);
+  CLI::Option* password = app.add_flag("--password", options.has_password,
+                                       "issue a password in NAME.auth instead of a certificate")
+                              ->excludes(days);
+  CLI::Option* context = app.add_flag("--context", options.adds_context,
+                                      "also add the client to ~/.config/topoctl/config");
+  CLI::Option* revoke =
+      app.add_flag("--revoke", options.revokes, "revoke all certificates and the password of NAME")
+          ->excludes(days, out, password, context);
   for (CLI::Option* option : {days, out, password, context, revoke}) option->needs(name);
   declare_where(app, options.where);
 }
@@ -102,7 +105,8 @@ Result<int> list_clients(Context& context, const config::Config& settings,
                     {"oldCa", is_old}});
   }
   context.out().print(table, json);
-  if (table.empty()) context.out().note("No client has been let in: topoctl client NAME");
+  if (table.empty())
+    context.out().note("No client has been authorized. To add one: topoctl client NAME");
   return kDone;
 }
 
@@ -114,7 +118,7 @@ Result<int> revoke_client(Context& context, const RunningServer& server, const s
               .digest = "",
               .authority = ""};
   }));
-  say(context, name + " is let in no more.");
+  say(context, name + " is revoked: its certificates and password no longer work.");
   return done_with(context, {{"name", name}, {"revoked", true}});
 }
 
@@ -156,7 +160,7 @@ void say_flags(Context& context, const std::vector<std::string>& addresses,
             "         auth_data=[open({py_own}).read().strip().split(':', 1)])\n" +
                 std::string(kJava) +
                 "         -Dzookeeper.ssl.trustStore.location={ca}\n"
-                "         and addAuthInfo(\"digest\", ...) with what stands behind \"digest:\" in "
+                "         and addAuthInfo(\"digest\", ...) with the text after \"digest:\" in "
                 "{own}\n"
                 "topoctl  --servers {servers} --tls-ca {ca} --auth-file {own}"
           : "Vitess   --topo-implementation=etcd2 --topo-global-server-address={servers}\n"
@@ -197,7 +201,7 @@ Result<void> add_context(const std::string& name, const std::vector<std::string>
   const auto known = TRY(parse_config_file(text, path));
   if (known.spheres.contains(name)) {
     return failure(ExitCode::kConflict,
-                   "its files are written, but " + path + " has [" + name + "] already");
+                   "the client's files were written, but " + path + " has [" + name + "] already");
   }
   if (known.spheres.empty()) text = "default = " + name + "\n" + text;
   text += fmt::format("\n[{}]\nservers = {}\ntls-ca = {}\n{} = {}\n", name,
@@ -220,7 +224,7 @@ Result<void> write_ca(const config::Config& settings, const tls::Authority& auth
   if (there != ca && !there.empty() &&
       !(known && std::ranges::all_of(known->certificates, is_ours))) {
     return failure(ExitCode::kConflict,
-                   path + " is of another ensemble: name another folder with --out");
+                   path + " belongs to another ensemble: choose another directory with --out");
   }
   return write_owned(path, ca, of_who_typed(0644));
 }
@@ -240,12 +244,12 @@ Result<std::string> new_certificate(Context& context, const RunningServer& serve
   TRY(change_client(server, options.name, [&](join::ListedClient& client) {
     made_s = std::max(wall_ms() / 1'000, client.revoked_s + 1);
     client.made_s = std::max(client.made_s, made_s);
-    client.until_s = std::min(made_s + options.days * kDayS, ca_until_s);
+    client.until_s = std::min(made_s + options.days * kSecondsPerDay, ca_until_s);
     client.authority = authority.name();
   }));
-  if (made_s + options.days * kDayS > ca_until_s) {
+  if (made_s + options.days * kSecondsPerDay > ca_until_s) {
     context.warn("the certificate expires with its CA, at " + time_text(ca_until_s) +
-                 ": topoctl rekey makes a new CA");
+                 ": run topoctl rekey to create a new CA");
   }
   const auto keys = *authority.sign_client(options.name, options.days, made_s);
   const int64_t from_s = tls::seconds_of(X509_get0_notBefore(keys.certificate.get()));
@@ -264,8 +268,9 @@ Result<int> let_client_in(Context& context, const RunningServer& server,
   const auto authority = TRY(authority_of(settings));
   const std::string invalid = authority.why_invalid(wall_ms() / 1'000);
   if (!invalid.empty() && settings.client_tls.trusted.path.empty()) {
-    return failure(ExitCode::kFailed,
-                   path + " " + invalid + ": check the clock, or make a new CA with topoctl rekey");
+    return failure(
+        ExitCode::kFailed,
+        path + " " + invalid + ": check the clock, or create a new CA with topoctl rekey");
   }
   const auto addresses = TRY(client_addresses(server));
   const std::string folder = options.out == "." ? "" : without_slash(options.out) + "/";
@@ -274,7 +279,8 @@ Result<int> let_client_in(Context& context, const RunningServer& server,
                           options.has_password};
   std::error_code ignored;
   if (std::filesystem::equivalent(files.own, path, ignored)) {
-    return failure(ExitCode::kConflict, files.own + " is the CA: name another folder with --out");
+    return failure(ExitCode::kConflict,
+                   files.own + " is the CA: choose another directory with --out");
   }
   if (std::filesystem::create_directories(options.out, ignored)) {
     const FileOwner owner = of_who_typed(0);
@@ -297,13 +303,14 @@ Result<void> must_be_possible(const config::Config& settings, const ClientOption
   if (settings.client_tls.authority_file.empty() ||
       (needs_own_ca && !settings.client_tls.trusted.path.empty())) {
     return failure(ExitCode::kUsage,
-                   "no authority.pem here: run this on a member, or ask your own CA");
+                   "there is no authority.pem on this machine: run this on a member, or get a "
+                   "certificate from your own CA");
   }
   const auto& schemes = settings.enforce_auth_schemes;
   if (options.has_password && (!settings.enforce_auth ||
                                std::ranges::find(schemes, state::kSchemeDigest) == schemes.end())) {
     return failure(ExitCode::kUsage,
-                   "no password lets anybody in here: all members need ssl.clientAuth=want, "
+                   "password login is not enabled: all members need ssl.clientAuth=want, "
                    "enforce.auth.enabled=true and enforce.auth.schemes=x509,digest");
   }
   return {};
@@ -346,9 +353,10 @@ Command client_command() {
   return {
       "client",
       group::kSetup,
-      "what a client needs; without NAME, who has access",
-      "It writes NAME.pem and ca.pem, and prints the flags of each kind of client. In ACLs the\n"
-      "client is x509:CN=NAME. Typed again it renews: the files from before go on until they end.",
+      "issue, renew, revoke or list client credentials",
+      "Writes NAME.pem and ca.pem, and prints the connection flags for each kind of client. In\n"
+      "ACLs the client is x509:CN=NAME. Run it again to renew; earlier certificates stay valid\n"
+      "until they expire.",
       "topoctl client vtctld\n"
       "topoctl client vtctld --revoke\n"
       "topoctl client",

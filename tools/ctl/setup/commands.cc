@@ -13,9 +13,11 @@ std::vector<Command> setup_commands() {
 
 void declare_where(CLI::App& app, Where& where) {
   CLI::Option* name =
-      app.add_option("--name", where.name, "one of several here: /etc/topod/NAME.cfg, topod@NAME")
+      app.add_option("--name", where.name,
+                     "instance name, for several on a machine: /etc/topod/NAME.cfg, topod@NAME")
           ->type_name("NAME");
-  app.add_option("--dir", where.dir, "all files below DIR, and no service: for containers")
+  app.add_option("--dir", where.dir,
+                 "keep all files in DIR and install no service, as in a container")
       ->type_name(kDirectoryType)
       ->excludes(name);
 }
@@ -23,15 +25,21 @@ void declare_where(CLI::App& app, Where& where) {
 void declare_new_server(CLI::App& app, NewServer& server) {
   const auto is_port = CLI::Range(1, 65'535).description("");
   app.add_option("--address", server.address,
-                 "where others reach it; else its name, or its address if no name leads here")
+                 "address that others use to reach this server (default: host name or IP)")
       ->type_name("HOST");
-  app.add_option("--client-port", server.client_port, "2181")->type_name("PORT")->check(is_port);
-  app.add_option("--peer-port", server.peer_port, "2888")->type_name("PORT")->check(is_port);
+  app.add_option("--client-port", server.client_port, "port for clients (default: 2181)")
+      ->type_name("PORT")
+      ->check(is_port);
+  app.add_option("--peer-port", server.peer_port, "port for other members (default: 2888)")
+      ->type_name("PORT")
+      ->check(is_port);
   app.add_option("--names", server.names,
-                 "more names for its certificate, such as one for the whole cell")
+                 "additional names for the certificate, such as a DNS name for the cell")
       ->type_name("NAME,...");
-  app.add_option("--cell", server.cell, "the cell it stands in")->type_name("NAME");
-  app.add_option("--key-store", server.key_store, "its key and certificate, of your own CA")
+  app.add_option("--cell", server.cell, "cell (failure domain) that this server is in")
+      ->type_name("NAME");
+  app.add_option("--key-store", server.key_store,
+                 "this server's key and certificate, issued by your own CA")
       ->type_name(kFileType);
   app.add_flag("--no-backups", server.skips_backups, "do not enable nightly backups under systemd");
   declare_where(app, server.where);
@@ -60,8 +68,8 @@ void schedule_backups(Context& context, const Service& service) {
 
 void tell_if_unmanaged(Context& context, const Installation& place, const Service& service) {
   if (service.has_systemd()) return;
-  context.out().note("No service starts it again: topod --config " + shell_word(place.config_file) +
-                     " does. Its log is " + place.log_file);
+  context.out().note("No service manages this server. To restart it: topod --config " +
+                     shell_word(place.config_file) + " (its log is " + place.log_file);
 }
 
 std::string new_secret() {

@@ -31,20 +31,21 @@ struct InitOptions {
 void declare_init(CLI::App& app, InitOptions& options) {
   declare_new_server(app, options.server);
   app.add_flag("--passwords", options.takes_passwords,
-               "clients may show a name and a password instead");
+               "let clients log in with a password instead of a certificate");
   CLI::Option* key_store = app.get_option("--key-store");
-  key_store->needs(app.add_option("--trust-store", options.trust_store, "your own CA")
-                       ->type_name(kFileType)
-                       ->needs(key_store));
+  key_store->needs(
+      app.add_option("--trust-store", options.trust_store, "certificate of your own CA")
+          ->type_name(kFileType)
+          ->needs(key_store));
   CLI::Option* authority =
       app.add_option("--authority", options.authority,
-                     "the saved CA of a lost ensemble, so that its clients keep their certificates")
+                     "reuse the saved CA of a lost ensemble, so client certificates stay valid")
           ->type_name(kFileType);
   app.add_flag("--trust-old-ca", options.trusts_old_authorities,
                "also accept the earlier CAs in that file, after a rekey that was not finished")
       ->needs(authority);
   CLI::Option* backup =
-      app.add_option("--from-backup", options.backup, "start with the data of this backup")
+      app.add_option("--from-backup", options.backup, "restore the data of this backup")
           ->type_name(kDirectoryType)
           ->check(CLI::ExistingDirectory.description(""));
   app.add_option("--revocations-from", options.revocations_from, kRevocationsHelp)
@@ -52,7 +53,7 @@ void declare_init(CLI::App& app, InitOptions& options) {
       ->check(CLI::ExistingDirectory.description(""))
       ->needs(backup);
   app.add_option("--secrets", options.secrets,
-                 "only write a secret and a CA there, for files of your own")
+                 "only write a peer secret and a CA to DIR, for a static configuration")
       ->type_name(kDirectoryType)
       ->excludes("--address", "--name", "--dir", "--passwords", "--key-store", "--from-backup");
 }
@@ -79,7 +80,7 @@ Result<int> write_secrets(Context& context, const std::string& folder,
   for (const std::string& path : {place.secret_file(), place.authority_file()}) {
     std::error_code ignored;
     if (std::filesystem::exists(path, ignored)) {
-      return failure(ExitCode::kConflict, path + " exists already");
+      return failure(ExitCode::kConflict, path + " already exists");
     }
   }
   TRY(storage::make_dirs(storage::posix_file_system(), storage::parent_of(place.secret_file())));
@@ -144,7 +145,7 @@ Result<int> run_init(Context& context, const InitOptions& options) {
   const auto server = TRY(RunningServer::await(context, place, service, std::chrono::minutes(1)));
 
   const std::string clients = to_string(HostPort{wanted.address, wanted.client_port});
-  const char* const access = !trust_store.empty()        ? "need a certificate of your CA."
+  const char* const access = !trust_store.empty()        ? "need a certificate from your CA."
                              : options.authority.empty() ? "need a certificate: topoctl client NAME"
                                                          : "keep their certificates.";
   say(context, fmt::format("Server 1 serves at {}. Clients {}", clients, access));
@@ -163,13 +164,12 @@ Command init_command() {
   return {
       "init",
       group::kSetup,
-      "the first server of a new ensemble, on this machine",
-      "It makes a secret, a CA and an empty tree, writes the configuration, starts the server,\n"
-      "and prints the line by which two more machines join. It is for people: keep it out of\n"
-      "scripts and containers that run again.\n"
-      "\n"
-      "With --from-backup it restores a lost ensemble: no port opens before the data is there.\n"
-      "All sessions and leases of the backup expire. Stop every old member first.",
+      "bootstrap a new ensemble with its first server on this machine",
+      "Creates a peer secret, a CA and an empty tree, writes the configuration, starts the\n"
+      "server, and prints the join command for two more machines. Run it once, by hand: do not\n"
+      "put it in scripts or containers that run repeatedly.\n\n"
+      "With --from-backup it restores a lost ensemble, and opens no port until the data is in\n"
+      "place. All sessions and leases of the backup expire. Stop every old member first.",
       "topoctl init\n"
       "topoctl init --from-backup /backup/2026-11-23 --authority /backup/authority.pem\n"
       "topoctl init --name global --client-port 2182 --peer-port 2889 --cell zone1",

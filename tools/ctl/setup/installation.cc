@@ -66,13 +66,14 @@ Result<Installation> Installation::at(const Where& where) {
     return std::isalnum(one) != 0 || one == '-' || one == '_';
   };
   if (!std::ranges::all_of(name, is_plain) || name == "topod") {
-    return failure(ExitCode::kUsage, "--name has letters, digits, - and _, and is not \"topod\"");
+    return failure(ExitCode::kUsage,
+                   "--name may contain only letters, digits, - and _, and cannot be \"topod\"");
   }
   if (geteuid() != 0) return failure(ExitCode::kForbidden, "run this as root");
   const passwd* user = getpwnam(kServerUser);
   if (user == nullptr) {
     return failure(ExitCode::kFailed,
-                   "there is no user topod: install the package, or name a folder with --dir");
+                   "there is no user topod: install the package, or give a directory with --dir");
   }
   const std::string stem = name.empty() ? "topod" : name;
   return Installation{.config_file = "/etc/topod/" + stem + ".cfg",
@@ -93,7 +94,7 @@ bool Installation::has_server() const {
 
 Result<void> Installation::must_be_free() const {
   if (has_server()) {
-    return failure(ExitCode::kConflict, "this machine has a server already: " + config_file +
+    return failure(ExitCode::kConflict, "this machine already has a server: " + config_file +
                                             ". To let others join it: topoctl invite");
   }
   storage::FileSystem& files = storage::posix_file_system();
@@ -102,7 +103,7 @@ Result<void> Installation::must_be_free() const {
     const bool is_new = TRY(storage::DataDir::is_new(files, data_dir));
     const bool has_remains = TRY(storage::holds_remains(files, data_dir));
     if (!is_new || has_remains || !storage::refuse_foreign(files, data_dir)) {
-      return failure(ExitCode::kConflict, data_dir + " holds data: move them away");
+      return failure(ExitCode::kConflict, data_dir + " already holds data: move it away first");
     }
   }
   // Found out now, for a token can be used only once.

@@ -39,22 +39,26 @@ struct InviteOptions {
 void declare_invite(CLI::App& app, InviteOptions& options) {
   constexpr int kMachinesMax = 100;
   constexpr int kMinutesMax = 366 * 24 * 60;
-  CLI::Option* machines = app.add_option("machines", options.who.machines, "how many may join: 1")
+  CLI::Option* machines = app.add_option("machines", options.who.machines,
+                                         "number of machines that may join (default: 1)")
                               ->type_name("MACHINES")
                               ->check(CLI::Range(1, kMachinesMax).description(""));
   CLI::Option* replace =
-      app.add_option("--replace", options.who.replaces, "the newcomer takes the place of server N")
+      app.add_option("--replace", options.who.replaces, "let the joining server replace server N")
           ->type_name("N");
-  CLI::Option* minutes = app.add_option("--minutes", options.who.minutes, "for so long: 60")
+  CLI::Option* minutes = app.add_option("--minutes", options.who.minutes,
+                                        "minutes until the invitation expires (default: 60)")
                              ->type_name("N")
                              ->check(CLI::Range(1, kMinutesMax).description(""));
-  CLI::Option* list = app.add_flag("--list", options.lists, "what is open");
-  CLI::Option* cancel = app.add_flag("--cancel", options.cancels, "end all that is open");
+  CLI::Option* list = app.add_flag("--list", options.lists, "list open invitations");
+  CLI::Option* cancel = app.add_flag("--cancel", options.cancels, "cancel all open invitations");
   for (CLI::Option* flag : {list, cancel}) flag->excludes(machines, replace, minutes);
   list->excludes(cancel);
-  app.add_option("--address", options.address, "of a server whose file does not say where it is")
+  app.add_option("--address", options.address,
+                 "this server's address, if its configuration has none")
       ->type_name("HOST");
-  app.add_flag("-y,--yes", options.yes, "write what a file that was made by hand lacks");
+  app.add_flag("-y,--yes", options.yes,
+               "add missing settings to a hand-written configuration without asking");
   declare_where(app, options.where);
 }
 
@@ -64,9 +68,9 @@ Result<std::string> lacking_settings(const Installation& place, const config::Co
   const bool is_alone = settings.members.size() < 2;
   if (settings.peer_secret_file.empty()) {
     if (!is_alone) {
-      return failure(ExitCode::kUsage,
-                     "newcomers are told from strangers by a secret: give all members the same "
-                     "peerSecretFile first");
+      return failure(
+          ExitCode::kUsage,
+          "joining requires a peer secret: first give all members the same peerSecretFile");
     }
     lines += setting("peerSecretFile", place.secret_file());
     if (settings.peer_auth_off) lines += "peerAuth=secret\n";
@@ -76,7 +80,8 @@ Result<std::string> lacking_settings(const Installation& place, const config::Co
   }
   if (settings.members.empty()) {
     const auto address = TRY(given_address.empty() ? address_of_this_machine() : given_address);
-    if (!is_host(address)) return failure(ExitCode::kUsage, "--address is a name or an address");
+    if (!is_host(address))
+      return failure(ExitCode::kUsage, "--address must be a host name or an IP address");
     lines += fmt::format("server.{}={}\n", settings.server_id.value(),
                          peer_place(address, NewServer{}.peer_port));
   }
@@ -93,15 +98,16 @@ Result<void> complete_file(const Installation& place, const InviteOptions& optio
   std::error_code ignored;
   if (!std::filesystem::exists(settings.data_dir + "/" + std::string(storage::kIdentityName),
                                ignored)) {
-    return failure(ExitCode::kUsage, "this machine has no server yet. To make one: topoctl init");
+    return failure(ExitCode::kUsage, "this machine has no server yet. To create one: topoctl init");
   }
   std::fprintf(stderr, "%s lacks:\n%s", escaped(place.config_file).c_str(),
                escaped_lines(lines).c_str());
-  TRY(accept_cost("this is written into it, and the server has to start again", options.yes));
+  TRY(accept_cost("these settings will be added to the file, and the server must restart",
+                  options.yes));
   const auto text = TRY(read_file(place.config_file));
   if (!config::other_encoding(text).empty()) {
     return failure(ExitCode::kFailed,
-                   place.config_file + " is not saved as UTF-8: add them yourself");
+                   place.config_file + " is not saved as UTF-8: add the settings yourself");
   }
   if (settings.peer_secret_file.empty() && !std::filesystem::exists(place.secret_file(), ignored)) {
     const FileOwner owner = place.unit.empty() ? owner_of(settings.data_dir) : place.of_files;
@@ -111,7 +117,8 @@ Result<void> complete_file(const Installation& place, const InviteOptions& optio
   TRY(write_owned(std::filesystem::canonical(place.config_file), text + "\n" + lines,
                   owner_of(place.config_file)));
   if (TRY(Service(place).restart())) return {};
-  return failure(ExitCode::kFailed, "it is written. Start the server again, and then this command");
+  return failure(ExitCode::kFailed,
+                 "the settings were added. Restart the server, then run this command again");
 }
 
 // A server that was alone agrees on its members and opens their port a moment after its start.
@@ -121,7 +128,8 @@ Result<state::Configuration> await_peer_port(Context& context, const RunningServ
       std::chrono::steady_clock::now() + std::chrono::milliseconds(context.timeout_ms());
   const auto door = client::parse_addresses(address);
   if (!door)
-    return failure(ExitCode::kUsage, "its file has no line of its own: run this on a member");
+    return failure(ExitCode::kUsage,
+                   "the configuration has no server.N entry for this server: run this on a member");
   while (true) {
     auto members = TRY(read_members(server.znodes()));
     asio::io_context io;
@@ -135,9 +143,9 @@ Result<state::Configuration> await_peer_port(Context& context, const RunningServ
     if (std::chrono::steady_clock::now() > deadline) {
       return failure(ExitCode::kFailed,
                      has_agreed
-                         ? "nobody could join at " + address + ": " + error.message()
-                         : fmt::format("the members of this ensemble cannot change: all need "
-                                       "featureLevelMax={}, and a restart",
+                         ? "cannot reach the join port at " + address + ": " + error.message()
+                         : fmt::format("the membership of this ensemble cannot change: set "
+                                       "featureLevelMax={} on all members and do a rolling restart",
                                        state::kFeatureLevel));
     }
     std::this_thread::sleep_for(kSetupPoll / 5);
@@ -162,13 +170,13 @@ Result<int> list_invitations(Context& context, const RunningServer& server) {
                     {"usedBy", one.used_by}});
   }
   context.out().print(table, json);
-  if (table.empty()) context.out().note("Nobody is invited.");
+  if (table.empty()) context.out().note("There are no open invitations.");
   return kDone;
 }
 
 Result<int> run_invite(Context& context, const InviteOptions& options) {
   if (options.who.replaces && options.who.machines != 1) {
-    return failure(ExitCode::kUsage, "one machine replaces one server");
+    return failure(ExitCode::kUsage, "--replace invites exactly one machine");
   }
   const auto place = TRY(installation_meant(context, options.where));
   if (!options.lists && !options.cancels) TRY(complete_file(place, options));
@@ -181,7 +189,7 @@ Result<int> run_invite(Context& context, const InviteOptions& options) {
   TRY(server.change(join::kInvitationsPath, [](std::string_view text) {
     return join::Invitations{join::Invitations::parse(text, 0).last_server, {}}.text();
   }));
-  say(context, "Nobody is invited any more.");
+  say(context, "All invitations are cancelled.");
   return done_with(context, Json::array());
 }
 
@@ -190,7 +198,7 @@ Result<int> run_invite(Context& context, const InviteOptions& options) {
 Result<Json> invite(Context& context, const RunningServer& server, const Invited& who) {
   const auto members = TRY(await_peer_port(context, server));
   if (who.replaces && member_of(members, ServerId(*who.replaces)) == nullptr) {
-    return failure(ExitCode::kNotFound, fmt::format("server {} is no member", *who.replaces));
+    return failure(ExitCode::kNotFound, fmt::format("server {} is not a member", *who.replaces));
   }
   // Before the first invitation, all observers are the operator's choice.
   const auto roster = TRY(read_roster(server.znodes(), members));
@@ -209,8 +217,8 @@ Result<Json> invite(Context& context, const RunningServer& server, const Invited
   }));
   const std::string address = peer_address_of(server.settings());
   say(context, fmt::format("{} may join within {}. As root:",
-                           who.machines == 1 ? "One further machine"
-                                             : fmt::format("{} further machines", who.machines),
+                           who.machines == 1 ? "One more machine"
+                                             : fmt::format("{} more machines", who.machines),
                            who.minutes == 60 ? "an hour" : fmt::format("{} min", who.minutes)));
   say(context, "topoctl join " + shell_word(address) + " " + text_of(token));
   return Json{{"address", address},
@@ -223,9 +231,10 @@ Command invite_command() {
   return {
       "invite",
       group::kSetup,
-      "a line by which machines may join",
-      "Whoever has the line in time can join, and then has everything. If the server was set up\n"
-      "by hand, it shows what its file lacks, asks, writes it and restarts the server once.",
+      "print a join command for new machines",
+      "Keep the command secret: until it expires, anybody who has it can join and gets full\n"
+      "access. If the server was configured by hand, topoctl shows the missing settings, asks for\n"
+      "confirmation, adds them, and restarts the server once.",
       "topoctl invite 2\n"
       "topoctl invite --replace 1",
       with_options(declare_invite, run_invite)};

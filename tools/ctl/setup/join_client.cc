@@ -43,7 +43,7 @@ class JoinConnection {
     session_.receive({}, nothing);
     while (!session_.is_established()) {
       if (const auto more = exchange(kConnectPatience); !more) {
-        return tl::unexpected("it speaks no TLS with members, or is no such port (" + more.error() +
+        return tl::unexpected("this is not a peer port, or it does not use TLS (" + more.error() +
                               ")");
       }
     }
@@ -113,7 +113,8 @@ Failure refusal_of(const std::string& address, const join::JoinResponse& respons
     case join::JoinResponse::Verdict::kNotInvited:
       return {ExitCode::kForbidden, address + ": " + response.why};
     case join::JoinResponse::Verdict::kNoQuorum:
-      return {ExitCode::kUnreachable, address + " has no quorum, and lets nobody in"};
+      return {ExitCode::kUnreachable,
+              address + " has no quorum, so no server can join. Run topoctl doctor there"};
     case join::JoinResponse::Verdict::kAskOtherwise: return {ExitCode::kUsage, response.why};
     default: return {ExitCode::kFailed, address + ": " + response.why};
   }
@@ -124,7 +125,8 @@ Result<Admission> request_join_once(const std::string& address, const join::Toke
                                     join::JoinRequest request, const std::string& key_store) {
   auto members = client::parse_addresses(address);
   if (!members || members->size() != 1 || members->front().is_local()) {
-    return failure(ExitCode::kUsage, "the address of a member is HOST:PORT. Copy the line again");
+    return failure(ExitCode::kUsage,
+                   "the member's address must be HOST:PORT. Copy the command again");
   }
   if (!address.ends_with(":" + members->front().port)) members->front().port = "2888";
   const auto own =
@@ -137,8 +139,9 @@ Result<Admission> request_join_once(const std::string& address, const join::Toke
   const auto unreachable = [&](const std::string& why) {
     const bool wants_one = why.find("certificate required") != std::string::npos;
     if (!wants_one) return failure(ExitCode::kUnreachable, address + " cannot be reached: " + why);
-    return failure(ExitCode::kUsage,
-                   "your own CA signs here: name this machine's certificate with --key-store");
+    return failure(
+        ExitCode::kUsage,
+        "this ensemble uses your own CA: give this machine's certificate with --key-store");
   };
   JoinConnection connection(**context);
   if (const auto opened = connection.open(members->front()); !opened)
@@ -148,10 +151,11 @@ Result<Admission> request_join_once(const std::string& address, const join::Toke
   if (!answer) return unreachable(answer.error());
   auto response = join::decode_join_response(answer->value_or(""), token.key, connection.binding());
   if (!response) {
-    return failure(ExitCode::kForbidden,
-                   address + " does not know this token: " +
-                       (request.is_rekey ? "topoctl rekey, there, prints one that it knows"
-                                         : "it is no member of the ensemble"));
+    return failure(
+        ExitCode::kForbidden,
+        address + " does not know this token: " +
+            (request.is_rekey ? "run topoctl rekey there to get a valid one"
+                              : "it is not a member of the ensemble that issued the token"));
   }
   return Admission{std::move(*response), connection.own_address()};
 }

@@ -31,13 +31,16 @@ struct JoinOptions {
 };
 
 void declare_join(CLI::App& app, JoinOptions& options) {
-  app.add_option("member", options.member, "as `topoctl invite` has printed it")
+  app.add_option("member", options.member, "a member's address, as printed by `topoctl invite`")
       ->type_name("ADDRESS");
-  app.add_option("token", options.token, "without it, it is asked for unseen")->type_name("TOKEN");
-  app.add_option("--number", options.number, "of the server; else the next one")->type_name("N");
+  app.add_option("token", options.token, "join token (default: prompt for it without echo)")
+      ->type_name("TOKEN");
+  app.add_option("--number", options.number, "id of the new server (default: the next unused id)")
+      ->type_name("N");
   app.add_flag("--run", options.runs,
-               "become the server, now and at each later start: for containers");
-  app.add_option("--wait", options.wait_s, "seconds for a quorum, and for it to get all data: 60")
+               "run the server in the foreground, also on later starts; for containers");
+  app.add_option("--wait", options.wait_s,
+                 "seconds to wait for a quorum and for the initial sync (default: 60)")
       ->type_name("S")
       ->check(CLI::Range(0, 1'000'000).description(""));
   declare_new_server(app, options.server);
@@ -56,7 +59,8 @@ Result<void> get_files(const Installation& place, const JoinOptions& options) {
   TRY(place.must_be_free());
   if (options.member.empty()) {
     return failure(ExitCode::kUsage,
-                   "no join was begun here. `topoctl invite`, on a member, prints the whole line");
+                   "there is no interrupted join to resume. Run `topoctl invite` on a member to "
+                   "get the full command");
   }
   const auto token = TRY(token_from(options.token));
   NewServer wanted = options.server;
@@ -84,7 +88,8 @@ Result<Roster> become_member(const RunningServer& server, std::optional<ServerId
   const std::vector<state::ConfiguredMember> listed = config::published_members(server.settings());
   const auto self =
       std::ranges::find(listed, server.settings().server_id, &state::ConfiguredMember::id);
-  if (self == listed.end()) return failure(ExitCode::kUsage, "its file has no line of its own");
+  if (self == listed.end())
+    return failure(ExitCode::kUsage, "the configuration has no server.N entry for this server");
   const auto deadline = std::chrono::steady_clock::now() + patience;
   while (true) {
     auto present = read_members(server.znodes()).and_then([&](state::Configuration members) {
@@ -104,7 +109,7 @@ Result<Roster> become_member(const RunningServer& server, std::optional<ServerId
       }
       present = tl::unexpected(Failure(asked.error()));
       if (asked.error().is(ErrorCode::kNewConfigNoQuorum)) {
-        present.error().what = "some who are to vote do not run: topoctl status tells which";
+        present.error().what = "some of the future voters are down: topoctl status shows which";
       } else if (asked.error().is(ErrorCode::kBadArguments) ||
                  asked.error().is(ErrorCode::kReconfigDisabled)) {
         return present;
@@ -125,8 +130,8 @@ Result<int> finish_joining(Context& context, const Installation& place, Service&
     return tl::unexpected(server.error());
   if (!server) {
     return failure(ExitCode::kFailed,
-                   fmt::format("server {} was let in, and lacks data after {} s. It goes on; "
-                               "topoctl join waits again",
+                   fmt::format("server {} was accepted but has not caught up after {} s. It keeps "
+                               "syncing; run topoctl join to wait again",
                                number, patience.count()));
   }
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
@@ -134,7 +139,7 @@ Result<int> finish_joining(Context& context, const Installation& place, Service&
       settings.client_port < 0 ? settings.secure_client_port : settings.client_port;
   const std::string peer = peer_address_of(settings);
   const std::string clients = fmt::format("{}:{}", peer.substr(0, peer.rfind(':')), port);
-  say(context, fmt::format("Server {} has all data after {:.1f} s and serves at {}.", number,
+  say(context, fmt::format("Server {} caught up in {:.1f} s and serves at {}.", number,
                            took.count(), clients));
 
   std::optional<ServerId> replaces;
@@ -143,17 +148,17 @@ Result<int> finish_joining(Context& context, const Installation& place, Service&
   }
   const auto members = become_member(*server, replaces, patience);
   if (!members) {
-    return failure(ExitCode::kFailed, fmt::format("server {} is no member yet, and topoctl join "
-                                                  "tries again: {}",
-                                                  number, members.error().what));
+    return failure(ExitCode::kFailed,
+                   fmt::format("server {} is not a member yet; run topoctl join to retry: {}",
+                               number, members.error().what));
   }
   std::error_code ignored;
   std::filesystem::remove(place.joining_file(), ignored);
   say(context, standing_of(*members, settings.server_id));
   if (replaces) {
-    say(context,
-        fmt::format("Server {} is no member any more. If it still runs: topoctl leave, there.",
-                    replaces->value()));
+    say(context, fmt::format("Server {} is no longer a member. If it is still running, run topoctl "
+                             "leave on its machine.",
+                             replaces->value()));
   }
   const bool votes = !is_observer(members->ensemble, settings.server_id);
   return done_with(context, {{"server", number}, {"clients", clients}, {"votes", votes}});
@@ -187,10 +192,10 @@ Command join_command() {
   return {
       "join",
       group::kSetup,
-      "one more server of an ensemble, on this machine",
-      "It gets the secrets and the settings of that member, and starts the server. All vote as\n"
-      "soon as they are odd in number. Without ADDRESS it goes on with a join that was\n"
-      "interrupted.",
+      "add a server on this machine to an existing ensemble",
+      "Copies the secrets and settings from the given member and starts the server. If the number\n"
+      "of voters would become even, the server stays an observer until the next one joins.\n"
+      "Without ADDRESS, resumes an interrupted join.",
       "topoctl join topo1:2888 TOKEN\n"
       "topoctl join topo1:2888 TOKEN --dir /var/lib/topod --run",
       with_options(declare_join, run_join)};

@@ -40,12 +40,14 @@ std::string standing_of(const Roster& roster, ServerId id) {
     voters.push_back(member.id.value());
     is_plain_majority &= member.weight == 1 && !member.group;
   }
-  if (!is_plain_majority) return "Voters have weights or groups here: topoctl member list";
+  if (!is_plain_majority) return "This ensemble uses weights or groups: see topoctl member list";
   if (std::ranges::find(voters, id.value()) == voters.end()) {
-    if (!roster.standby.contains(id)) return "It observes: topoctl member promote lets it vote.";
-    return voters.size() == 1
-               ? "It votes when the next one has joined: two voters need each other."
-               : "It votes when the next one has joined: one more voter would survive no more.";
+    if (!roster.standby.contains(id))
+      return "Joined as an observer. To make it a voter, use topoctl member promote.";
+    return voters.size() == 1 ? "Joined as an observer: with two voters, either failure would stop "
+                                "writes. It becomes a voter when the next server joins."
+                              : "Joined as an observer: an even number of voters tolerates no more "
+                                "failures. It becomes a voter when the next server joins.";
   }
   if (voters.size() == 1) return "It is the only voter.";
   const size_t failures = (voters.size() - 1) / 2;

@@ -24,7 +24,8 @@ struct LeaveOptions {
 };
 
 void declare_leave(CLI::App& app, LeaveOptions& options) {
-  app.add_flag("-y,--yes", options.yes, "even if fewer servers may fail afterwards");
+  app.add_flag("-y,--yes", options.yes,
+               "proceed even if the ensemble tolerates fewer failures afterwards");
   declare_where(app, options.where);
 }
 
@@ -60,7 +61,8 @@ Result<std::string> take_out(Context& context, const RunningServer& server, bool
     const bool lacks_quorum = asked.error().is(ErrorCode::kNewConfigNoQuorum);
     if (lacks_quorum && waited > kCatchUpPatience) {
       return failure(ExitCode::kUnreachable,
-                     "nothing was changed: too few of the others run. topoctl status tells which");
+                     "nothing was changed: too few of the other members are running. topoctl "
+                     "status shows which");
     }
     const bool passes = lacks_quorum || asked.error().outcome_is_unknown() ||
                         asked.error().is(ErrorCode::kBadVersion) ||
@@ -94,9 +96,9 @@ Result<int> run_leave(Context& context, const LeaveOptions& options) {
                                "be deleted",
                                number, kept));
   }
-  say(context, fmt::format("Server {} has left and is stopped. Its secrets are deleted, its data "
-                           "are in {}.",
-                           number, settings.data_dir));
+  say(context,
+      fmt::format("Server {} has left and is stopped. Its secrets are deleted; its data is in {}.",
+                  number, settings.data_dir));
   if (!changes.empty()) say(context, changes);
   return done_with(context, {{"server", number}, {"dataDir", settings.data_dir}});
 }
@@ -104,13 +106,14 @@ Result<int> run_leave(Context& context, const LeaveOptions& options) {
 }  // namespace
 
 Command leave_command() {
-  return {"leave",
-          group::kSetup,
-          "take this server out, stop it, delete its secrets",
-          "Its data stay, and its configuration as FILE.left. One that is lost is taken out on\n"
-          "another machine, by `topoctl member remove`.",
-          "topoctl leave --yes",
-          with_options(declare_leave, run_leave)};
+  return {
+      "leave",
+      group::kSetup,
+      "decommission this server: remove it, stop it and delete its secrets",
+      "The data is kept, and the configuration is renamed to FILE.left. To remove a server whose\n"
+      "machine is lost, run `topoctl member remove` on another member.",
+      "topoctl leave --yes",
+      with_options(declare_leave, run_leave)};
 }
 
 }  // namespace topod::ctl

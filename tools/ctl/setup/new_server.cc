@@ -57,7 +57,7 @@ std::string by_whom(const std::string& socket) {
 Result<void> must_be_unused(uint16_t port, const char* option) {
   const std::string socket = listener_at(port);
   if (socket.empty()) return {};
-  return failure(ExitCode::kFailed, fmt::format("port {} is in use{}: name another with {}", port,
+  return failure(ExitCode::kFailed, fmt::format("port {} is in use{}: choose another with {}", port,
                                                 by_whom(socket), option));
 }
 
@@ -79,7 +79,7 @@ bool is_of_this_machine(const std::string& address) {
 Result<void> must_lead_here(const std::string& host) {
   if (!is_host(host) || is_any_address(host)) {
     return failure(ExitCode::kUsage,
-                   "--address is a name or an address without a port, not " + host);
+                   "--address must be a host name or an IP address without a port, not " + host);
   }
   asio::error_code error;
   const std::vector<std::string> addresses = resolved(host, error);
@@ -88,7 +88,7 @@ Result<void> must_lead_here(const std::string& host) {
       std::ranges::any_of(addresses, is_loopback)) {
     return {};
   }
-  return failure(ExitCode::kUsage, "--address " + host + " leads to another machine");
+  return failure(ExitCode::kUsage, "--address " + host + " resolves to another machine");
 }
 
 }  // namespace
@@ -98,14 +98,15 @@ Result<void> check_new_server(NewServer& server) {
   for (const std::string& name : split(server.names, ',')) {
     const std::string_view host = std::string_view(name).substr(name.starts_with("*.") ? 2 : 0);
     if (!server.names.empty() && !is_host(host)) {
-      return failure(ExitCode::kUsage, "--names has names and addresses, not \"" + name + "\"");
+      return failure(ExitCode::kUsage,
+                     "--names must list host names or IP addresses, not \"" + name + "\"");
     }
   }
   if (!server.cell.empty() && !is_host(server.cell)) {
-    return failure(ExitCode::kUsage, "--cell has letters, digits, dots, - and _");
+    return failure(ExitCode::kUsage, "--cell may contain only letters, digits, dots, - and _");
   }
   if (server.client_port == server.peer_port) {
-    return failure(ExitCode::kUsage, "clients and members need a port each");
+    return failure(ExitCode::kUsage, "--client-port and --peer-port must differ");
   }
   if (!server.key_store.empty()) {
     TRY(read_option_file(server.key_store));
@@ -129,8 +130,8 @@ Result<std::string> address_of_this_machine() {
   if (!std::ranges::all_of(addresses, is_ipv6)) std::erase_if(addresses, is_ipv6);
   if (addresses.size() <= 1) return addresses.empty() ? "127.0.0.1" : addresses.front();
   return failure(ExitCode::kUsage,
-                 fmt::format("this machine has {} addresses ({}) and no name that leads to it: "
-                             "choose with --address",
+                 fmt::format("this machine has {} addresses ({}) and no host name that resolves to "
+                             "it: choose one with --address",
                              addresses.size(), fmt::join(addresses, ", ")));
 }
 

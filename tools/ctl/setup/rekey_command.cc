@@ -38,11 +38,13 @@ struct RekeyOptions {
 };
 
 void declare_rekey(CLI::App& app, RekeyOptions& options) {
-  CLI::Option* member = app.add_option("member", options.member, "as the first one has printed it")
+  CLI::Option* member = app.add_option("member", options.member,
+                                       "address printed by `topoctl rekey` on the first member")
                             ->type_name("ADDRESS");
-  app.add_option("token", options.token, "without it, it is asked for unseen")->type_name("TOKEN");
+  app.add_option("token", options.token, "rekey token (default: prompt for it without echo)")
+      ->type_name("TOKEN");
   CLI::Option* finish =
-      app.add_flag("--finish", options.finishes, "retire the old CAs")->excludes(member);
+      app.add_flag("--finish", options.finishes, "stop trusting the old CAs")->excludes(member);
   app.add_flag("--dry-run", options.is_dry_run, "only show which clients --finish would lock out")
       ->needs(finish);
   app.add_flag("-y,--yes", options.yes, "do not ask, even if clients are locked out");
@@ -75,11 +77,12 @@ std::vector<std::string> clients_of_old_cas(const join::ClientList& list, const 
 std::string cost_of_finish(const std::vector<std::string>& clients, int64_t connections) {
   std::vector<std::string> costs;
   if (!clients.empty()) {
-    costs.push_back(fmt::format("locks out the clients that have no certificate of the new CA: {}",
-                                fmt::join(clients, ", ")));
+    costs.push_back(
+        fmt::format("locks out the clients that have no certificate from the new CA: {}",
+                    fmt::join(clients, ", ")));
   }
   if (connections > 0) {
-    costs.push_back(fmt::format("closes {} connection{} with a certificate of an old CA",
+    costs.push_back(fmt::format("closes {} connection{} with a certificate from an old CA",
                                 connections, connections == 1 ? "" : "s"));
   }
   return costs.empty() ? "" : fmt::format("--finish {}", fmt::join(costs, "; and it "));
@@ -91,7 +94,8 @@ Result<void> must_be_complete(const Context& context, const Installation& place,
   if (!rekeying) return {};
   const auto progress = TRY(rekeying->run(context, place, kLastStepsPatience, needs_no_operator));
   if (progress.is_done) return {};
-  return failure(ExitCode::kConflict, "not all members have the new CA: topoctl rekey goes on");
+  return failure(ExitCode::kConflict,
+                 "not all members have the new CA: run topoctl rekey to continue");
 }
 
 Result<int> retire_old_cas(Context& context, const RunningServer& server, const Installation& place,
@@ -99,7 +103,8 @@ Result<int> retire_old_cas(Context& context, const RunningServer& server, const 
   const config::Config& settings = server.settings();
   const std::string& path = settings.client_tls.authority_file;
   if (path.empty()) {
-    return failure(ExitCode::kUsage, "no authority.pem here: there is no old CA to forget");
+    return failure(ExitCode::kUsage,
+                   "there is no authority.pem on this machine, so there is no old CA to retire");
   }
   TRY(must_be_complete(context, place, settings));
   const auto authority = TRY(authority_of(settings));
@@ -124,7 +129,7 @@ Result<int> retire_old_cas(Context& context, const RunningServer& server, const 
   TRY(accept_or_tell(context, cost, options.yes));
   // Another rekey may have run while the operator was asked.
   if (TRY(authority_of(settings)).name() != ca) {
-    return failure(ExitCode::kConflict, "nothing was changed: the CA was replaced meanwhile");
+    return failure(ExitCode::kConflict, "nothing was changed: the CA was replaced in the meantime");
   }
   TRY(server.change(join::kClientsPath, [&](std::string_view text) {
     auto list = join::ClientList::parse(text);
@@ -136,9 +141,10 @@ Result<int> retire_old_cas(Context& context, const RunningServer& server, const 
     for (const std::string& name : shut_out) list.clients[name].until_s = 0;
     return list.text();
   }));
-  say(context, "Certificates of the old CA count no more.");
+  say(context, "Certificates from the old CA are no longer accepted.");
   if (!shut_out.empty()) {
-    say(context, fmt::format("Without new files, and so shut out: {}", fmt::join(shut_out, ", ")));
+    say(context,
+        fmt::format("Locked out until they get new certificates: {}", fmt::join(shut_out, ", ")));
   }
   // The restore of an older backup undoes the change to the tree, but not this one.
   if (authority.has_predecessors()) {
@@ -162,7 +168,7 @@ Result<void> all_must_run(const Context& context, const RunningServer& server) {
     if (report.answers() || report.is_unknown()) continue;
     return failure(
         ExitCode::kUnreachable,
-        fmt::format("server {} does not run: start or remove it first", report.id.value_or(0)));
+        fmt::format("server {} is down: start or remove it first", report.id.value_or(0)));
   }
   return {};
 }
@@ -183,7 +189,7 @@ Result<Rekeying> own_rekey(const Context& context, const RunningServer& server, 
   }
   if (!authority.can_cross_sign()) {
     TRY(accept_or_tell(context,
-                       "a path length constraint forbids the old CA to sign the new one, so "
+                       "a path length constraint prevents the old CA from signing the new one, so "
                        "clients cannot connect until they have the new ca.pem",
                        yes));
   }
@@ -219,7 +225,7 @@ Result<void> continue_in_background(const Installation& place, const Where& wher
 }
 
 std::string progress_text(const Rekeying::Progress& progress) {
-  if (progress.step == 0) return "Waiting for this server to answer.";
+  if (progress.step == 0) return "Waiting for this server to respond.";
   if (progress.step > 1) {
     return "Waiting for " + servers_text(progress.missing) + " to switch to the new secret.";
   }
@@ -282,15 +288,17 @@ Result<int> run_rekey(Context& context, const RekeyOptions& options) {
   if (progress.is_done) {
     const bool has_authority = !settings.client_tls.authority_file.empty();
     say(context,
-        fmt::format(
-            "{} the new secret.{}",
-            progress.members == 1 ? "The server has"
-                                  : fmt::format("All {} members have", progress.members),
-            has_authority ? " When all clients have new files: topoctl rekey --finish" : ""));
+        fmt::format("{} the new secret.{}",
+                    progress.members == 1 ? "The server has"
+                                          : fmt::format("All {} members have", progress.members),
+                    has_authority
+                        ? " When all clients have new certificates, run: topoctl rekey --finish"
+                        : ""));
   } else if (is_first) {
     return failure(ExitCode::kFailed,
-                   "not all members have the new secret, and the old one may still count. " +
-                       progress_text(progress) + " topoctl rekey prints a new line for them");
+                   "not all members have the new secret, and the old one may still be accepted. " +
+                       progress_text(progress) +
+                       " Run topoctl rekey to print a new command for them");
   } else {
     say(context, progress_text(progress) + " The rekey continues in the background.");
   }
@@ -305,17 +313,18 @@ Result<int> run_rekey(Context& context, const RekeyOptions& options) {
 }  // namespace
 
 Command rekey_command() {
-  return {"rekey",
-          group::kSetup,
-          "a new secret and a new CA, without a restart",
-          "It prints a command for the other members, and shows which of them are missing. That\n"
-          "command returns at once and continues in the background. Certificates of all old CAs,\n"
-          "a thief's too, are accepted until --finish, which first names the clients that it\n"
-          "locks out, and asks on a terminal.",
-          "topoctl rekey\n"
-          "topoctl rekey --finish --dry-run\n"
-          "topoctl rekey --finish",
-          with_options(declare_rekey, run_rekey)};
+  return {
+      "rekey",
+      group::kSetup,
+      "rotate the peer secret and the CA without a restart",
+      "Prints a command to run on the other members, and shows which of them are still missing.\n"
+      "That command returns at once and continues in the background. Certificates from all old\n"
+      "CAs, including stolen ones, stay valid until --finish. --finish first lists the clients\n"
+      "that it would lock out, and asks for confirmation on a terminal.",
+      "topoctl rekey\n"
+      "topoctl rekey --finish --dry-run\n"
+      "topoctl rekey --finish",
+      with_options(declare_rekey, run_rekey)};
 }
 
 }  // namespace topod::ctl

@@ -23,7 +23,8 @@ client::Options by_socket(const Context& context, const config::Config& settings
 Result<Installation> installation_meant(const Context& context, const Where& where) {
   const GlobalOptions& options = context.options();
   if (!options.servers.empty() || !options.sphere.empty()) {
-    return failure(ExitCode::kUsage, "this is about the server of this machine: name no others");
+    return failure(ExitCode::kUsage,
+                   "this command acts on the local server: remove --servers and --sphere");
   }
   if (!where.name.empty() || !where.dir.empty()) return Installation::at(where);
   const std::string file =
@@ -42,7 +43,7 @@ Result<config::Config> settings_of(const Installation& place) {
   std::error_code hidden;
   if (!std::filesystem::exists(place.config_file, hidden) && !hidden) {
     return failure(ExitCode::kNotFound, "this machine has no server: there is no " +
-                                            place.config_file + ". To make one: topoctl init");
+                                            place.config_file + ". To create one: topoctl init");
   }
   auto loaded = config::load_config(place.config_file, {}, {.requires_client_port = false});
   if (!loaded) return failure(ExitCode::kUsage, to_string(loaded.error().front()));
@@ -59,7 +60,7 @@ Result<RunningServer> RunningServer::open(const Context& context, const Installa
   const client::Options options = by_socket(context, settings);
   if (access(options.servers.c_str(), F_OK) != 0) {
     return failure(ExitCode::kUnreachable, "the server of " + place.config_file +
-                                               " does not run: there is no " + options.servers);
+                                               " is not running: there is no " + options.servers);
   }
   auto client = client::Client::connect(options);
   if (!client) return tl::unexpected(no_session(client.error(), options));

@@ -74,8 +74,8 @@ Result<void> Service::start() {
   if (has_systemd_) {
     if (systemctl({"enable", "--now", place_.unit})) return {};
     return failure(ExitCode::kFailed,
-                   "its files are written, but the server does not start: journalctl -u " +
-                       shell_word(place_.unit) + " tells why");
+                   "the files were written, but the server failed to start: journalctl -u " +
+                       shell_word(place_.unit) + " shows why");
   }
   if (process_at(place_.data_dir + "/" + kOperatorSocketName) != 0) return {};
   TRY(storage::make_dirs(storage::posix_file_system(), storage::parent_of(place_.log_file)));
@@ -97,7 +97,7 @@ Result<void> Service::start() {
     _exit(1);
   }
   close(log);
-  return started_ > 0 ? Result<void>() : failure(ExitCode::kFailed, "no process can be started");
+  return started_ > 0 ? Result<void>() : failure(ExitCode::kFailed, "cannot start a process");
 }
 
 // The instance is the data directory below /var/lib, escaped as by systemd-escape.
@@ -115,7 +115,7 @@ Result<void> Service::must_run() {
   if (started_ <= 0 || waitpid(started_, nullptr, WNOHANG) == 0) return {};
   const std::string log = read_file(place_.log_file).value_or("");
   const std::string_view lines = trimmed(log);
-  return failure(ExitCode::kFailed, "its files are written, but the server does not start: " +
+  return failure(ExitCode::kFailed, "the files were written, but the server failed to start: " +
                                         std::string(lines.substr(lines.rfind('\n') + 1)));
 }
 
@@ -133,8 +133,8 @@ bool Service::is_active() const { return has_systemd_ && systemctl({"is-active",
 Result<bool> Service::restart() const {
   if (!is_active()) return false;
   if (systemctl({"restart", place_.unit})) return true;
-  return failure(ExitCode::kFailed, "the server does not start: journalctl -u " +
-                                        shell_word(place_.unit) + " tells why");
+  return failure(ExitCode::kFailed, "the server failed to start: journalctl -u " +
+                                        shell_word(place_.unit) + " shows why");
 }
 
 Result<void> Service::stop(const std::string& socket) const {
@@ -148,7 +148,7 @@ Result<void> Service::stop(const std::string& socket) const {
   const bool has_ended = kill(server, SIGTERM) == 0 && (end.fd < 0 || poll(&end, 1, kStopMs) == 1);
   if (end.fd >= 0) close(end.fd);
   if (has_ended) return {};
-  return failure(ExitCode::kFailed, "the server does not stop: process " + std::to_string(server));
+  return failure(ExitCode::kFailed, "the server did not stop: process " + std::to_string(server));
 }
 
 void ask_to_read_files(const std::string& socket) {

@@ -79,8 +79,8 @@ std::string own_lines(const NewServer& server, uint32_t number, std::string_view
 }
 
 constexpr const char* kHead =
-    "# Written by topoctl {}, and yours from now on. Server lines only tell where to look first:\n"
-    "# the ensemble knows its members (topoctl member list).\n";
+    "# Written by topoctl {}; you may edit it. The server.N entries are only used to find peers:\n"
+    "# the membership is stored in the ensemble (topoctl member list).\n";
 
 }  // namespace
 

@@ -36,29 +36,34 @@ struct TopOptions {
 
 void declare_top(CLI::App& app, TopOptions& options) {
   CLI::Option* who =
-      app.add_option("who", options.who, "an address: its connections instead")->type_name("WHO");
+      app.add_option("who", options.who, "list the connections from this client address instead")
+          ->type_name("WHO");
   app.add_option("--sort", options.sort,
-                 "requests, bytes, sessions, new, left, refused, watches, znodes, locks")
+                 "requests (default), bytes, sessions, new, left, refused, watches, znodes, locks")
       ->type_name("BY")
       ->check([](const std::string& word) {
         return measure_named(word) ? "" : "clients cannot be sorted by " + word;
       });
   CLI::Option* at =
-      app.add_option("--at", options.at, "03:00, '2026-12-24 03:00Z', -2h: that minute")
+      app.add_option("--at", options.at, "show a past minute: 03:00, '2026-12-24 03:00Z' or -2h")
           ->type_name("TIME")
           ->excludes(who);
   CLI::Option* cells =
-      app.add_flag("--cells", options.cells, "a line for each cell, and the clients of all");
-  app.add_option("--record", options.records, "a file of `topoctl record`, or a dataDir")
+      app.add_flag("--cells", options.cells, "show one row per cell, and the clients of all cells");
+  app.add_option("--record", options.records,
+                 "read a `topoctl record` file or a dataDir instead of the servers")
       ->type_name(kFileType)
       ->allow_extra_args(false)
       ->excludes(who, cells);
-  app.add_option("--server", options.server, "only this member")->type_name("ID")->excludes(cells);
-  app.add_option("--rounds", options.rounds, "so many, also without a terminal; 0: for ever")
+  app.add_option("--server", options.server, "show only this member")
+      ->type_name("ID")
+      ->excludes(cells);
+  app.add_option("--rounds", options.rounds,
+                 "number of refreshes, also without a terminal; 0 means no limit")
       ->type_name("N")
       ->check(not_negative())
       ->excludes(at, who);
-  app.add_flag("--json", options.json, "as -o json");
+  app.add_flag("--json", options.json, "same as -o json");
 }
 
 // The servers of a cell, or of global.
@@ -188,10 +193,10 @@ Result<int> code_of(const View& view, const TopOptions& options) {
     return kDone;
   if (std::ranges::any_of(all, [](const Server& one) { return one.why == "no record"; })) {
     return failure(ExitCode::kNotFound,
-                   "nothing is recorded of that time. Servers tell the last days; --record reads "
-                   "the last weeks in a dataDir");
+                   "nothing is recorded for that time. Servers return the last few days; use "
+                   "--record with a dataDir for the last few weeks");
   }
-  return failure(ExitCode::kUnreachable, "no server answers: topoctl status says why");
+  return failure(ExitCode::kUnreachable, "no server responds: topoctl status shows why");
 }
 
 Result<int> show_past(Context& context, Output& out, const TopOptions& options, View view) {
@@ -253,7 +258,7 @@ Result<int> show_connections(Context& context, Output& out, const TopOptions& op
   }
   if (ended != kDone) return ended;
   out.print(table, json);
-  if (table.empty()) out.note("nobody is connected from " + address);
+  if (table.empty()) out.note("no client is connected from " + address);
   return kDone;
 }
 
@@ -273,7 +278,7 @@ Result<int> show_on_screen(Context& context, Output& out, const TopOptions& opti
       print(out, view);
       out.print_line("");
       out.print_coloured_line(
-          {Cell("r k s n l f w z o sort by these columns, q ends", Colour::kDim)});
+          {Cell("r k s n l f w z o sort by these columns, q quits", Colour::kDim)});
       out.flush();
     }
   }
@@ -320,10 +325,10 @@ topod::ctl::Command topod::ctl::top_command() {
   return {
       "top",
       group::kServers,
-      "who uses the servers now, or did at some time",
-      "The last 5 s, anew every 2 s; without a terminal once. Durations are those of 99 in 100.\n"
-      "ZNODES of a client are those that it has added in that time, LEFT its connections that\n"
-      "ended without closing their session.",
+      "show the load on each server and the busiest clients, now or in the past",
+      "Shows the last 5 s and refreshes every 2 s; prints once without a terminal. Durations are\n"
+      "p99. For a client, ZNODES counts the znodes that it added in that time, and LEFT counts\n"
+      "its connections that ended without closing their session.",
       "topoctl top\n"
       "topoctl top --at 03:00 --sort watches\n"
       "topoctl top 10.0.3.7\n"

@@ -334,8 +334,8 @@ void print(Output& out, const View& view) {
   if (std::ranges::any_of(view.servers, &Server::is_estimated)) {
     out.print_line("");
     out.print_coloured_line(
-        {Cell("Where BUSY is empty there is no record: mntr and cons tell means, requests "
-              "and sessions.",
+        {Cell("Servers with an empty BUSY have no flight recorder: their rows show means, requests "
+              "and sessions from mntr and cons.",
               Colour::kDim)});
   }
 }

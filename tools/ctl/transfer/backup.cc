@@ -91,7 +91,7 @@ class Reader : public storage::LoadVisitor {
   bool acl(const storage::AclRow& row, std::string& why) override {
     const auto acl = state::parse_acl(row.serialized);
     if (!acl) {
-      why = "an access control list cannot be decoded";
+      why = "an ACL cannot be decoded";
       return false;
     }
     Acls& acls = acls_[row.id.value()];
@@ -166,7 +166,7 @@ Result<void> remove_unfinished(const std::string& folder) {
   }
   if (!is_ours || error) {
     return failure(ExitCode::kConflict,
-                   folder + " is in the way, and is not the rest of an interrupted backup");
+                   folder + " is in the way, and is not left over from an interrupted backup");
   }
   fs::remove_all(folder, error);
   return {};
@@ -200,7 +200,7 @@ void note_backup(const std::string& data_dir) {
 Result<Manifest> make_backup(const std::string& data_dir, const std::string& out,
                              bool without_damaged, const std::string& log_dir) {
   std::error_code error;
-  if (fs::exists(out, error)) return failure(ExitCode::kConflict, out + " exists already");
+  if (fs::exists(out, error)) return failure(ExitCode::kConflict, out + " already exists");
   // It gets its name when it is complete: what bears it is a whole backup.
   const std::string unfinished = out + ".new";
   TRY(remove_unfinished(unfinished));
@@ -225,14 +225,14 @@ Result<Manifest> check_backup(const std::string& backup) {
   const auto text = TRY(read_file((fs::path(backup) / kBackupManifest).string()));
   const Json written = Json::parse(text, nullptr, false);
   if (!written.is_object() || !written.contains("format") || written["format"] != kBackupFormat) {
-    return failure(ExitCode::kUsage, backup + " is no backup");
+    return failure(ExitCode::kUsage, backup + " is not a backup");
   }
   auto found = TRY(describe(backup));
   Json now = to_json(found);
   for (const char* key : {"sha256", "zxid", "znodes", "sessions", "dataBytes", "digest"}) {
     if (!written.contains(key) || written[key] != now[key]) {
-      return failure(ExitCode::kFailed,
-                     backup + " is damaged: its manifest has another " + key + " than its tree");
+      return failure(ExitCode::kFailed, backup + " is corrupt: its manifest has a different " +
+                                            key + " than its data");
     }
   }
   if (written.contains("time") && written["time"].is_string()) found.time = written["time"];

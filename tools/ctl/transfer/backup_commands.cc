@@ -23,19 +23,21 @@ struct BackupOptions {
 // A script with a variable that is not set gives an empty name.
 CLI::Option* takes_folder(CLI::Option* option) {
   return option->type_name(kDirectoryType)->check([](const std::string& name) -> std::string {
-    return name.empty() ? "a folder's name is expected, and this one is empty" : "";
+    return name.empty() ? "the directory name is empty" : "";
   });
 }
 
 void declare_backup(CLI::App& app, BackupOptions& options) {
-  takes_folder(app.add_option("backup", options.backup, "the folder to make"))->required();
+  takes_folder(app.add_option("backup", options.backup, "directory to create for the backup"))
+      ->required();
   takes_folder(
       app.add_option("--data-dir", options.data_dir, "dataDir of a server on this machine"))
       ->required();
-  takes_folder(app.add_option("--data-log-dir", options.log_dir,
-                              "its dataLogDir, if the data directory does not know it any more"));
+  takes_folder(
+      app.add_option("--data-log-dir", options.log_dir,
+                     "the server's dataLogDir (default: as recorded in its data directory)"));
   app.add_flag("--discard-damaged", options.discard_damaged,
-               "of a stopped server whose log is damaged or lost: without what is");
+               "skip corrupt or missing log entries (the server must be stopped)");
 }
 
 std::string manifest_text(const Manifest& manifest) {
@@ -65,27 +67,29 @@ struct RestoreOptions {
 };
 
 void declare_restore(CLI::App& app, RestoreOptions& options) {
-  takes_folder(app.add_option("backup", options.backup,
-                              "what backup made, or what --from-zookeeper is to read"))
+  takes_folder(
+      app.add_option("backup", options.backup,
+                     "backup directory, or the ZooKeeper data to read with --from-zookeeper"))
       ->required();
-  auto* check = app.add_flag("--check", options.check, "only examine it");
-  takes_folder(app.add_option("--data-dir", options.data_dir, "the data directory to make"))
+  auto* check = app.add_flag("--check", options.check, "only verify the backup");
+  takes_folder(app.add_option("--data-dir", options.data_dir, "data directory to create"))
       ->excludes(check);
   takes_folder(
       app.add_option("--data-log-dir", options.log_dir, "dataLogDir, if the configuration has one"))
       ->excludes(check);
-  app.add_option("--server-id", options.server_id, "whose it is: as the file myid there says, or 1")
+  app.add_option("--server-id", options.server_id,
+                 "id of the restored server (default: from myid in that directory, or 1)")
       ->type_name("N")
       ->check(CLI::Range(0U, state::kServerIdMax).description(""))
       ->excludes(check);
   auto* from_zookeeper =
       app.add_flag("--from-zookeeper", options.from_zookeeper,
-                   "it is no backup, but dataDir of a stopped ZooKeeper server, or a snapshot");
+                   "read the dataDir of a stopped ZooKeeper server, or one snapshot file");
   takes_folder(app.add_option("--zookeeper-log-dir", options.zookeeper_log_dir,
-                              "dataLogDir of that server, if it has one"))
+                              "dataLogDir of the ZooKeeper server, if it has one"))
       ->needs(from_zookeeper);
   app.add_flag("--discard-damaged", options.discard_damaged,
-               "of a ZooKeeper server whose files are damaged or lost: without what is")
+               "skip corrupt or missing parts of the ZooKeeper files")
       ->needs(from_zookeeper);
   takes_folder(app.add_option("--revocations-from", options.revocations_from, kRevocationsHelp))
       ->excludes(check, from_zookeeper);
@@ -114,8 +118,8 @@ Result<int> run_from_zookeeper(Context& context, const RestoreOptions& options) 
 Result<int> run_restore(Context& context, const RestoreOptions& options) {
   if (options.data_dir.empty() && !options.check) {
     return failure(ExitCode::kUsage,
-                   "--data-dir says where to; --check examines only. To bring a "
-                   "backup into servers that run, use import");
+                   "give the destination with --data-dir, or use --check to verify only. To load a "
+                   "backup into running servers, use import");
   }
   if (options.from_zookeeper) return run_from_zookeeper(context, options);
   if (options.check) {
@@ -138,32 +142,34 @@ Result<int> run_restore(Context& context, const RestoreOptions& options) {
 
 std::vector<Command> backup_commands() {
   return {
-      {"backup", group::kServers, "a hot, consistent copy of a server's data, at one zxid",
-       "Run it on the machine (in the container) of any member, as the user that may write its\n"
-       "data directory; the server runs on. The copy is of its last checkpoint, about a second\n"
-       "old, whatever is written meanwhile, with ACLs, versions, times and sessions; of a server\n"
-       "that is stopped it holds everything. Every row is compared with its hash. It takes as\n"
-       "much space as the stored tree. Over the network, of a subtree: `topoctl export`.",
+      {"backup", group::kServers, "take a consistent online backup of a server's data",
+       "Run it on the machine, or in the container, of any member, as a user who can write its\n"
+       "data directory. The server keeps running. The backup holds its last checkpoint, about a\n"
+       "second old, at one zxid, with ACLs, versions, timestamps and sessions. The backup of a\n"
+       "stopped server holds every write. Every row is verified against its checksum. A backup\n"
+       "takes as much space as the on-disk database. To save a subtree over the network, use\n"
+       "`topoctl export`.",
        "topoctl backup --data-dir /var/lib/topod /backup/$(date +%F)\n"
        "topoctl restore --check /backup/2026-11-23",
        with_options(declare_backup, run_backup)},
-      {"restore", group::kServers, "a new data directory from a backup",
-       "Znodes get the data, ACLs, versions and times of the backup. All sessions and leases\n"
-       "expire, and etcd watches are cancelled as compacted. Stop the holders of locks first.\n"
-       "For an ensemble, restore the same backup for each voter, into a directory that holds its\n"
-       "myid or with --server-id; give it to the user that topod runs as (chown -R), and start\n"
-       "them all. Observers start with empty directories. For an ensemble that topoctl init made,\n"
-       "use topoctl init --from-backup. To copy a backup into running servers, use import.\n"
-       "\n"
-       "--from-zookeeper moves a ZooKeeper server (3.4 to 3.9) here. Its snapshots and logs are\n"
-       "read and stay as they are. Znodes keep data, ACLs, versions, times and zxids, and "
-       "sessions\n"
-       "their ephemerals: clients that find topod at the old addresses go on with their sessions;\n"
-       "those that do not come back expire. Stop all old servers first. Of an ensemble take the\n"
-       "directory with the greatest zxid, as --check tells it, and restore a copy of that one for\n"
-       "each voter. A single snapshot works too, under any name; it may lack the last writes, so\n"
-       "all sessions expire, as they do with --discard-damaged.\n"
-       "What is lost or cannot be read is said, with file and place.",
+      {"restore", group::kServers,
+       "create a data directory from a backup or from ZooKeeper's files",
+       "Znodes get the data, ACLs, versions and timestamps of the backup. All sessions and leases\n"
+       "expire, and etcd watches are cancelled as compacted. Stop lock holders first. For an\n"
+       "ensemble, restore the same backup for each voter, into a directory that holds its myid or\n"
+       "with --server-id. Then give the directory to the user that topod runs as (chown -R), and\n"
+       "start all voters. Observers start with empty directories. For an ensemble made by topoctl\n"
+       "init, use topoctl init --from-backup. To load a backup into running servers, use "
+       "import.\n\n"
+       "--from-zookeeper migrates a ZooKeeper server (3.4 to 3.9) without modifying its snapshots\n"
+       "and logs. Znodes keep their data, ACLs, versions, timestamps and zxids, and sessions keep\n"
+       "their ephemerals. Clients that find topod at the old addresses resume their sessions; the\n"
+       "other sessions expire. Stop all old servers first. For an ensemble, use --check to find\n"
+       "the directory with the highest zxid, and restore a copy of it for each voter. A single\n"
+       "snapshot file works too, under any name. It may lack the last writes, so all sessions\n"
+       "expire, as they do with --discard-damaged. Missing or unreadable data is reported with "
+       "its\n"
+       "file and position.",
        "topoctl restore /backup/2026-11-23 --data-dir /var/lib/topod\n"
        "topoctl restore /backup/2026-11-23 --data-dir /var/lib/topod --server-id 2\n"
        "topoctl restore --from-zookeeper /var/lib/zookeeper --check\n"

@@ -19,14 +19,14 @@ Result<std::string> bytes_in(const Json& entry, const char* field) {
   if (found == entry.end()) return std::string();
   auto bytes = found->is_string() ? from_base64(found->get<std::string>()) : std::nullopt;
   if (bytes) return std::move(*bytes);
-  return failure(ExitCode::kUsage, std::string("\"") + field + "\" is no base64");
+  return failure(ExitCode::kUsage, std::string("\"") + field + "\" is not valid base64");
 }
 
 Result<Keys::value_type> key_in(const Json& entry) {
-  if (!entry.is_object()) return failure(ExitCode::kUsage, "it is no object");
+  if (!entry.is_object()) return failure(ExitCode::kUsage, "the entry is not an object");
   const auto key = TRY(bytes_in(entry, "key"));
   const std::string shown = "key \"" + escaped(key) + "\": ";
-  if (key.empty()) return failure(ExitCode::kUsage, "it has no key");
+  if (key.empty()) return failure(ExitCode::kUsage, "the entry has no key");
   auto value = bytes_in(entry, "value");
   if (!value) return failure(ExitCode::kUsage, shown + value.error().what);
   ExportedNode node{.data = std::move(*value), .acls = client::open_acls(), .has_acls = false};
@@ -41,20 +41,21 @@ Result<Keys> keys_in(const Json& json, const std::string& name) {
   };
   const auto list = json.find("kvs");
   if (list == json.end() || !list->is_array() || list->empty()) {
-    return wrong("etcdctl has found no keys");
+    return wrong("etcdctl found no keys");
   }
   const auto more = json.find("more");
-  if (more != json.end() && *more == true) return wrong("keys are missing: leave --limit out");
+  if (more != json.end() && *more == true)
+    return wrong("keys are missing: run etcdctl without --limit");
   const auto has_value = [](const Json& entry) { return entry.contains("value"); };
   if (std::none_of(list->begin(), list->end(), has_value)) {
-    return wrong("no key has a value: leave --keys-only out");
+    return wrong("no key has a value: run etcdctl without --keys-only");
   }
   Keys keys;
   for (size_t i = 0; i < list->size(); ++i) {
     auto key = key_in((*list)[i]);
     if (!key) return wrong("kvs[" + std::to_string(i) + "]: " + key.error().what);
     const auto [place, is_new] = keys.insert(std::move(*key));
-    if (!is_new) return wrong("key \"" + escaped(place->first) + "\" is there twice");
+    if (!is_new) return wrong("key \"" + escaped(place->first) + "\" appears twice");
   }
   return keys;
 }

@@ -82,7 +82,7 @@ Result<ZookeeperData> restore_zookeeper(const zookeeper::Source& source, Restore
   uint32_t left_out = epochs_clear_of_sessions(converted);
   if (epoch_of(converted.data.zxid).value() + left_out >= kEpochMax) {
     return failure(ExitCode::kFailed, "zxid " + hex_number(converted.data.zxid.value()) +
-                                          " is so great that topod has no room above it");
+                                          " is too high: topod has no epochs left above it");
   }
   if (!converted.data.keeps_sessions) {
     recovery::rewind(converted.state);

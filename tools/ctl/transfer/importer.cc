@@ -19,7 +19,8 @@ constexpr size_t kStepsPerBatch = 1'000;
 // ACLs come last: until then what has children is open to whoever imports, and differs from what is
 // wanted.
 constexpr const char* kPartly =
-    "; a part is done, doing the same again goes on: with --overwrite, if ACLs were to be set";
+    "; the import is incomplete. Run the same command again to continue, with --overwrite if it "
+    "was setting ACLs";
 
 client::Request request_of(const ImportStep& step, const Exported& wanted, const Acls& meanwhile) {
   if (step.kind == Kind::kRemove) return client::remove_request(step.path, step.version);

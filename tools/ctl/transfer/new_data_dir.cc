@@ -52,7 +52,7 @@ Result<std::optional<uint32_t>> named_server(const std::string& my_id) {
       [&](const std::string& bytes) { return written_text(bytes, my_id); }));
   const auto id = parse_number(trimmed(text));
   if (!id || *id < 0 || *id > state::kServerIdMax) {
-    return failure(ExitCode::kConflict, my_id + " holds no number of a server");
+    return failure(ExitCode::kConflict, my_id + " does not contain a server id");
   }
   return static_cast<uint32_t>(*id);
 }
@@ -65,7 +65,7 @@ Result<void> prepare_target(RestoreTarget& target) {
     storage::FileSystem& files = storage::posix_file_system();
     const auto is_new = storage::DataDir::is_new(files, directory);
     if (!is_new || !fs::exists(directory, error)) continue;  // the rest finds out
-    if (!*is_new) return failure(ExitCode::kConflict, directory + " holds data already");
+    if (!*is_new) return failure(ExitCode::kConflict, directory + " already holds data");
     if (auto ours = storage::refuse_foreign(files, directory); !ours) {
       return failure(ExitCode::kConflict, ours.error().what);
     }

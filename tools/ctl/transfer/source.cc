@@ -53,17 +53,19 @@ Result<Source> find_source(Context& context, const std::string& word) {
 Result<void> check_cell(const Context& context, const Source& one, const Source& other) {
   const bool matters = one.kind == Source::Kind::kHere || other.kind == Source::Kind::kHere;
   if (matters || context.options().cell.empty()) return {};
-  return failure(ExitCode::kUsage,
-                 "--cell is for a place that begins with /, and there is none: leave it out");
+  return failure(
+      ExitCode::kUsage,
+      "--cell applies only to a location that starts with /, and none was given: remove --cell");
 }
 
 Result<Znodes*> connect(Context& context, const Source& source) {
   if (source.kind == Source::Kind::kNamed) return TRY(context.named(source.servers)).znodes;
   if (source.kind != Source::Kind::kServers) return context.znodes();
   if (names_a_server(source.path)) {
-    return failure(ExitCode::kUsage, source.servers + source.path +
-                                         " names a server behind a path: first all servers, then "
-                                         "the path, as in a:2181,b:2181/path");
+    return failure(
+        ExitCode::kUsage,
+        source.servers + source.path +
+            " has a server after the path: list all servers first, as in a:2181,b:2181/path");
   }
   return context.servers(source.servers);
 }
@@ -77,7 +79,7 @@ Result<Exported> read_source(Context& context, const Source& source, bool fuzzy)
     std::error_code hidden;
     const bool is_file = source.kind == Source::Kind::kHere && why.code == ExitCode::kNotFound &&
                          std::filesystem::exists(source.path, hidden);
-    if (is_file) why.what += "; the file of that name is file:" + source.path;
+    if (is_file) why.what += "; for the local file of that name, write file:" + source.path;
     return tl::unexpected(why);
   }
   return exported(std::move(*subtree));

@@ -54,11 +54,11 @@ std::optional<http::Answer> Gate::answer(const http::Request& request) const {
   }
   const bool is_foreign = !request.origin.empty() && request.origin != "http://" + request.host;
   if (is_foreign || (request.is_post && request.origin.empty())) {
-    return refusal("only our own page may ask this");
+    return refusal("cross-origin requests are not allowed");
   }
   if (request.path.starts_with(kEntrance)) {
     if (!is_same_secret(std::string_view(request.path).substr(kEntrance.size()), secret_)) {
-      return refusal("this is not the secret: take the address that topoctl ui has printed");
+      return refusal("wrong secret: open the address that topoctl ui printed");
     }
     // The browser goes on from our own page: sent on from another one, it would leave the cookie
     // out.
@@ -67,7 +67,7 @@ std::optional<http::Answer> Gate::answer(const http::Request& request) const {
                                    "; Path=/; HttpOnly; SameSite=Strict\r\nRefresh: 0; url=/\r\n"};
   }
   if (!has_pass(request.cookies)) {
-    return refusal("open the address that topoctl ui has printed: it lets this browser in");
+    return refusal("this browser is not authorized: open the address that topoctl ui printed");
   }
   return std::nullopt;
 }

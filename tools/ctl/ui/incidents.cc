@@ -86,13 +86,14 @@ class Grouping {
     }
     if (one.name == "global") {
       incident.advice =
-          "Look whether they run, at their logs, and at the network from here to there.";
+          "Check that the servers are running, then their logs, then the network from here to "
+          "there.";
       incident.parts = {
-          "Databases go on with what they know; nothing can be reparented or "
+          "Databases keep serving with their cached topology, but nothing can be reparented or "
           "resharded."};
     } else {
       incident.advice =
-          "Look whether the site has power and network. If it has: at the servers, then at their "
+          "Check that the site has power and network. If it does, check the servers and their "
           "logs.";
       add_lost_cell(one, incident);
     }
@@ -121,7 +122,8 @@ class Grouping {
                       primaries.size() <= kNamedMax ? names : ""));
     }
     incident.parts.emplace_back(
-        "MySQL and the vtgates there may still serve: only the topology is known to be silent.");
+        "MySQL and the vtgates there may still be serving: only the topology is known to be "
+        "unreachable.");
     std::erase_if(records_, [&](const Finding& finding) {
       if (finding.unreadable_cell != one.name) return false;
       incident.said.push_back(finding);
@@ -219,7 +221,7 @@ std::optional<Incident> waited_for(std::string_view root, const Queue& queue, in
                     fmt::format("{} wait for it", queue.waiters.size()),
                     "Ask " + holder.who + " whether " +
                         (holder.reason.empty() ? "its work" : holder.reason) +
-                        " goes on before you break the lock.",
+                        " is still in progress before you break the lock.",
                     {"locks"},
                     "#/locks"};
   incident.since_ms = holder.since_ms;

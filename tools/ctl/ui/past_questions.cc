@@ -18,7 +18,7 @@ constexpr int64_t kLongAnswerMs = 10'000;
 Result<int64_t> moment_in(const std::string& text) {
   const auto ms = parse_number(text);
   if (ms && *ms >= 0 && *ms <= wall_ms() + past::kDayMs) return *ms;
-  return failure(ExitCode::kUsage, "expected a time that has been, in milliseconds since 1970");
+  return failure(ExitCode::kUsage, "expected a past time, in milliseconds since 1970");
 }
 
 Json causes_json(const std::vector<past::Record>& records, past::Span span, bool is_global) {

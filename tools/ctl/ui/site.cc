@@ -58,7 +58,7 @@ Result<std::unique_ptr<Site>> Site::open(const SiteOptions& options, Board& boar
   if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
   if (error) {
     return failure(ExitCode::kFailed, "127.0.0.1:" + std::to_string(options.port) +
-                                          " cannot be listened at: " + error.message());
+                                          " is not available for listening: " + error.message());
   }
   site->gate_ = std::make_unique<Gate>(acceptor.local_endpoint(error).port(), random_secret(),
                                        random_secret());

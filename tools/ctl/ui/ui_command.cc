@@ -31,10 +31,12 @@ struct UiOptions {
 };
 
 void declare_ui(CLI::App& app, UiOptions& options) {
-  app.add_option("--port", options.port, "on 127.0.0.1; else one that is free")->type_name("PORT");
-  app.add_flag("--open", options.opens_browser, "start your browser with it");
-  app.add_flag("--write", options.can_write, "records can be changed on the page");
-  app.add_option("--assets", options.assets, "take the page's files from here: to work on them")
+  app.add_option("--port", options.port, "port on 127.0.0.1 (default: any free port)")
+      ->type_name("PORT");
+  app.add_flag("--open", options.opens_browser, "open the page in your browser");
+  app.add_flag("--write", options.can_write, "allow editing records on the page");
+  app.add_option("--assets", options.assets,
+                 "serve the page's files from this directory, for development")
       ->type_name(kDirectoryType);
 }
 
@@ -92,7 +94,7 @@ Result<BrowserFile> BrowserFile::open(const std::string& address) {
     if (file >= 0) break;
   }
   if (file < 0) {
-    return failure(ExitCode::kFailed, path + " cannot be made: " + std::strerror(errno));
+    return failure(ExitCode::kFailed, path + " cannot be created: " + std::strerror(errno));
   }
   BrowserFile made(path);
   const std::string text =
@@ -128,7 +130,7 @@ Result<int> run_ui(Context& context, const UiOptions& options) {
   } else {
     context.out().print_line(address);
   }
-  context.out().note("open it in a browser on this machine; it ends with ^C");
+  context.out().note("open it in a browser on this machine; press Ctrl-C to stop");
   context.out().flush();
   std::optional<BrowserFile> browser;
   if (options.opens_browser) {
@@ -150,11 +152,13 @@ namespace topod::ctl {
 
 std::vector<Command> ui_commands() {
   return {
-      {"ui", group::kTopology, "a page in the browser that shows the whole toposphere",
-       "What is wrong, since when and what to do; primaries and tablets by cell; locks and who\n"
-       "waits; the servers and their last hour; all znodes. It is served on 127.0.0.1 to who has\n"
-       "the address that is printed, with your credentials, until ^C. Read-only without --write.\n"
-       "From another machine: ssh -L PORT:127.0.0.1:PORT.",
+      {"ui", group::kTopology, "serve a web page that shows the whole deployment",
+       "Shows current problems with their start times and remedies, primaries and tablets by "
+       "cell,\n"
+       "locks and their waiters, the servers and their last hour, and all znodes. The page is\n"
+       "served on 127.0.0.1 until Ctrl-C. Anybody with the printed address can use it, with your\n"
+       "credentials. It is read-only without --write. From another machine, use ssh -L\n"
+       "PORT:127.0.0.1:PORT.",
        "topoctl ui --open\n"
        "topoctl --sphere production ui --port 8080",
        reading(ui::declare_ui, ui::run_ui)},

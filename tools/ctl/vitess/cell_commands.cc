@@ -18,7 +18,7 @@ struct CellsOptions {
 };
 
 void declare_cells(CLI::App& app, CellsOptions& options) {
-  app.add_flag("--check", options.check, "ask the servers of each cell, too");
+  app.add_flag("--check", options.check, "also check that each cell's servers respond");
 }
 
 std::string aliases_of(const Topology& topology, const std::string& cell) {
@@ -86,43 +86,46 @@ struct CellOptions {
 };
 
 void declare_cell_name(CLI::App& app, CellOptions& options) {
-  app.add_option("name", options.name, "of the cell")->type_name("CELL")->required();
+  app.add_option("name", options.name, "cell name")->type_name("CELL")->required();
 }
 
 void declare_cell_version(CLI::App& app, CellOptions& options) {
-  app.add_option("--version", options.version, "only if the record has this version")
+  app.add_option("--version", options.version, "proceed only if the record has this version")
       ->type_name("N");
 }
 
 void declare_cell_add(CLI::App& app, CellOptions& options) {
   declare_cell_name(app, options);
-  app.add_option("--cell-servers", options.servers, "host:port,... of the cell's own servers")
+  app.add_option("--cell-servers", options.servers,
+                 "comma-separated addresses of the cell's servers")
       ->type_name("HOST:PORT,...")
       ->required();
-  app.add_option("--cell-root", options.root, "where the cell's topology lies on them")
+  app.add_option("--cell-root", options.root, "root path of the cell's topology on those servers")
       ->type_name(kPathType)
       ->required();
-  app.add_flag("--force", options.force, "even if its servers do not answer");
+  app.add_flag("--force", options.force, "proceed even if the cell's servers do not respond");
 }
 
 void declare_cell_update(CLI::App& app, CellOptions& options) {
   declare_cell_name(app, options);
-  app.add_option("--cell-servers", options.servers, "the new addresses")
+  app.add_option("--cell-servers", options.servers, "new addresses of the cell's servers")
       ->type_name("HOST:PORT,...");
-  app.add_option("--cell-root", options.root, "the new root")->type_name(kPathType);
+  app.add_option("--cell-root", options.root, "new root path of the cell's topology")
+      ->type_name(kPathType);
   declare_cell_version(app, options);
-  app.add_flag("--force", options.force, "even if its servers do not answer");
+  app.add_flag("--force", options.force, "proceed even if the cell's servers do not respond");
 }
 
 void declare_cell_delete(CLI::App& app, CellOptions& options) {
   declare_cell_name(app, options);
   declare_cell_version(app, options);
-  app.add_flag("--force", options.force, "even if it has tablets or its servers do not answer");
+  app.add_flag("--force", options.force,
+               "proceed even if the cell has tablets or its servers do not respond");
 }
 
 Result<std::string> cell_path(Context& context, const std::string& name) {
   if (name.empty() || name.find('/') != std::string::npos) {
-    return failure(ExitCode::kUsage, "\"" + name + "\" is no name of a cell");
+    return failure(ExitCode::kUsage, "\"" + name + "\" is not a valid cell name");
   }
   const auto root = TRY(context.root());
   return join_path(join_path(join_path(root, "cells"), name), "CellInfo");
@@ -131,14 +134,14 @@ Result<std::string> cell_path(Context& context, const std::string& name) {
 Result<void> must_answer(Context& context, const CellOptions& options, const Json& record) {
   const std::string root = string_of(record, "root");
   if (!root.starts_with('/')) {
-    return failure(ExitCode::kUsage, "the root of a cell is a path: " + root);
+    return failure(ExitCode::kUsage, "the root of a cell must start with /: " + root);
   }
   if (options.force) return {};
   const std::string servers = string_of(record, "server_address");
   const auto znodes = context.cell(options.name, servers);
   if (znodes) return {};
   return failure(znodes.error().code,
-                 znodes.error().what + " Nothing was written; --force writes it all the same");
+                 znodes.error().what + " Nothing was written; use --force to write it anyway");
 }
 
 Result<int> run_cell_add(Context& context, const CellOptions& options) {
@@ -151,7 +154,7 @@ Result<int> run_cell_add(Context& context, const CellOptions& options) {
   const auto created =
       create_with_parents(context, *znodes, path, *bytes, {}, AclFrom::kAboveForFile);
   if (!created && created.error().code == ExitCode::kConflict) {
-    return failure(ExitCode::kConflict, "cell " + options.name + " exists already: " + path +
+    return failure(ExitCode::kConflict, "cell " + options.name + " already exists: " + path +
                                             "; see `topoctl cell update`");
   }
   if (!created) return tl::unexpected(created.error());
@@ -192,14 +195,14 @@ Result<int> run_cell_delete(Context& context, const CellOptions& options) {
     const auto topology = TRY(read_topology(context, parts));
     const CellView& cell = topology.cells.at(options.name);
     if (!cell.unreadable.empty()) {
-      return failure(ExitCode::kUnreachable, "whether cell " + options.name +
-                                                 " has tablets cannot be told: " + cell.unreadable +
-                                                 "; --force deletes its record all the same");
+      return failure(ExitCode::kUnreachable, "cannot check whether cell " + options.name +
+                                                 " has tablets: " + cell.unreadable +
+                                                 "; use --force to delete its record anyway");
     }
     if (!cell.tablets.empty()) {
       return failure(ExitCode::kConflict, "cell " + options.name + " has " +
                                               std::to_string(cell.tablets.size()) +
-                                              " tablets; --force deletes its record all the same");
+                                              " tablets; use --force to delete its record anyway");
     }
   }
   if (auto done = znodes->remove(path, options.version); !done) {
@@ -208,7 +211,7 @@ Result<int> run_cell_delete(Context& context, const CellOptions& options) {
   }
   // The directory goes with its file, as Vitess has it; somebody's else in it keeps it.
   (void)znodes->remove(std::string(parent_of(path)), kAnyVersion);
-  context.out().print_done("cell " + options.name + " deleted; what its servers hold is left there",
+  context.out().print_done("cell " + options.name + " deleted; the data on its servers is kept",
                            {{"cell", options.name}, {"done", "deleted"}});
   return kDone;
 }
@@ -217,21 +220,21 @@ Result<int> run_cell_delete(Context& context, const CellOptions& options) {
 
 std::vector<Command> cell_commands() {
   return {
-      {"cells", group::kTopology, "the cells, their servers and roots", "",
+      {"cells", group::kTopology, "list the cells with their servers and root paths", "",
        "topoctl cells\n"
        "topoctl cells --check && echo all cells answer",
        reading_with_gaps(declare_cells, run_cells)},
       {"cell add", group::kTopology, "add a cell",
-       "Its servers must answer, unless --force is given.",
+       "The cell's servers must respond, unless you give --force.",
        "topoctl cell add zone3 --cell-servers topo7:2181,topo8:2181 --cell-root /vitess/zone3",
        with_options(declare_cell_add, run_cell_add)},
       {"cell update", group::kTopology, "change a cell's servers or root",
-       "Somebody else's change meanwhile is not overwritten (exit code 6). For JSON see\n"
+       "A concurrent change is not overwritten (exit code 6). To edit the record as JSON, use\n"
        "`topoctl edit ROOT/cells/CELL/CellInfo`.",
        "topoctl cell update zone3 --cell-servers topo7:2181,topo9:2181",
        with_options(declare_cell_update, run_cell_update)},
       {"cell delete", group::kTopology, "delete a cell",
-       "Only the record in the global topology goes; what the cell's servers hold stays.",
+       "Deletes only the record in the global topology. The data on the cell's servers is kept.",
        "topoctl cell delete zone3", with_options(declare_cell_delete, run_cell_delete)},
   };
 }

@@ -63,9 +63,9 @@ std::string record_types_text() {
 
 tl::expected<Json, std::string> decode_record(RecordType type, std::string_view bytes) {
   const std::unique_ptr<pb::Message> message = new_message(type);
-  if (!message) return tl::unexpected("no record is called " + std::string(type));
+  if (!message) return tl::unexpected("unknown record type " + std::string(type));
   if (!message->ParsePartialFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return tl::unexpected("these " + std::to_string(bytes.size()) + " bytes are no " +
+    return tl::unexpected("these " + std::to_string(bytes.size()) + " bytes are not a valid " +
                           std::string(type));
   }
   return json_of(*message);
@@ -73,7 +73,7 @@ tl::expected<Json, std::string> decode_record(RecordType type, std::string_view 
 
 tl::expected<std::string, std::string> encode_record(RecordType type, const Json& value) {
   const std::unique_ptr<pb::Message> message = new_message(type);
-  if (!message) return tl::unexpected("no record is called " + std::string(type));
+  if (!message) return tl::unexpected("unknown record type " + std::string(type));
   if (auto filled = fill_message(*message, value); !filled) {
     return tl::unexpected(std::string(type) + ": " + filled.error());
   }

@@ -189,7 +189,7 @@ class Setter {
         return {};
       }
     }
-    return wrong(field_.name(), "of a type that is known here");
+    return wrong(field_.name(), "of a supported type");
   }
 
  private:
@@ -205,7 +205,7 @@ class Setter {
   template <class Number, class Set, class Add>
   Filled integer(const Json& value, Set set, Add add) {
     const std::optional<Number> number = number_in<Number>(value);
-    if (!number) return wrong(field_.name(), "a whole number of its range");
+    if (!number) return wrong(field_.name(), "an integer within its range");
     return put(*number, set, add);
   }
   Filled enumeration(const Json& value) {
@@ -324,13 +324,13 @@ Json json_of(const pb::Message& message) {
 Filled fill_message(pb::Message& message, const Json& value) {
   if (is_time(message) && value.is_string()) {
     const auto point = parse_time(value.get<std::string>());
-    if (!point) return tl::unexpected(std::string("a time looks like 2026-01-31T12:00:00Z"));
+    if (!point) return tl::unexpected(std::string("expected a time such as 2026-01-31T12:00:00Z"));
     auto& time = static_cast<topology::Time&>(message);
     time.set_seconds(point->seconds);
     time.set_nanoseconds(point->nanoseconds);
     return {};
   }
-  if (!value.is_object()) return tl::unexpected(std::string("an object is expected"));
+  if (!value.is_object()) return tl::unexpected(std::string("expected an object"));
   for (const auto& [name, part] : value.items()) {
     if (name == kUnknownKey) {
       auto& unknown = *message.GetReflection()->MutableUnknownFields(&message);

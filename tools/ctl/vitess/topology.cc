@@ -51,9 +51,9 @@ std::vector<Unrecorded> find_unrecorded(const std::string& root, const std::vect
 std::optional<Record> record_of(Topology& topology, const Znode& znode) {
   if (znode.stat.data_length > kLongBytes) {
     topology.troubles.push_back({Finding::Severity::kWarning, znode.path,
-                                 "it holds " +
+                                 "the znode holds " +
                                      size_text(static_cast<uint64_t>(znode.stat.data_length)) +
-                                     "; beyond 1 MiB (jute.maxbuffer) it can be written no more",
+                                     "; above 1 MiB (jute.maxbuffer) it can no longer be written",
                                  "raise jute.maxbuffer on all servers, or split the keyspace"});
   }
   const auto type = record_type_of(znode.path);
@@ -61,7 +61,7 @@ std::optional<Record> record_of(Topology& topology, const Znode& znode) {
   auto value = decode_record(*type, znode.data ? std::string_view(*znode.data) : "");
   if (!value) {
     topology.troubles.push_back({Finding::Severity::kProblem, znode.path, value.error(),
-                                 "look at it with `topoctl get`, and write it anew"});
+                                 "inspect it with `topoctl get`, then rewrite it"});
     return std::nullopt;
   }
   return Record{znode.path, std::move(*value), znode.stat};
@@ -159,7 +159,7 @@ Result<Topology> read_topology(Context& context, const TopologyParts& parts) {
   const auto there = TRY(znodes->exists(root));
   if (!there) {
     return failure(ExitCode::kNotFound,
-                   "there is no topology at " + root + ": --root says where it is");
+                   "there is no topology at " + root + ": give its path with --root");
   }
   std::vector<Znode> all;
   if (parts.keyspaces) {

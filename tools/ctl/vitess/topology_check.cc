@@ -58,10 +58,11 @@ class Check {
 
   void add_unrecorded(const Unrecorded& one) {
     const std::string record(one.record);
-    problem(one.path, "it has no " + record + " record: Vitess lists it, and then fails",
-            "write its " + record +
-                " record again; if it was deleted on purpose, remove what is left: topoctl rm -r " +
-                shell_operand(one.path));
+    problem(
+        one.path, "the directory has no " + record + " record: Vitess lists it, and then fails",
+        "write its " + record +
+            " record again; if it was deleted on purpose, remove the leftovers: topoctl rm -r " +
+            shell_operand(one.path));
   }
 
   void check_cell(const std::string& name, const CellView& cell) {
@@ -91,8 +92,8 @@ class Check {
     if (!alias.value.contains("cells")) return;
     for (const Json& cell : alias.value["cells"]) {
       if (cell.is_string() && topology_.cells.contains(cell.get<std::string>())) continue;
-      problem(alias.path, "it names cell " + cell.dump() + ", which does not exist",
-              "take it out of the alias, or add the cell");
+      problem(alias.path, "the alias names cell " + cell.dump() + ", which does not exist",
+              "remove the cell from the alias, or add the cell");
     }
   }
 
@@ -118,7 +119,8 @@ class Check {
       list += "-";
       list += end;
     }
-    warning("keyspace " + name, "the shards that serve do not cover all keyspace ids once: " + list,
+    warning("keyspace " + name,
+            "the serving shards do not cover each keyspace id exactly once: " + list,
             "finish or undo the resharding");
   }
 
@@ -127,7 +129,8 @@ class Check {
     const std::string here = keyspace + "/" + shard;
     if (primary.empty()) {
       if (record.value.value("is_primary_serving", false)) {
-        warning(record.path, "it serves, but has no primary", "reparent " + shell_word(here));
+        warning(record.path, "the shard is serving but has no primary",
+                "reparent " + shell_word(here));
       }
       return;
     }
@@ -143,7 +146,7 @@ class Check {
               "reparent " + shell_word(here));
     } else if (string_of(tablet->value, "type") != "PRIMARY") {
       problem(record.path,
-              "its primary " + primary + " says that it is " + string_of(tablet->value, "type"),
+              "its primary " + primary + " reports its type as " + string_of(tablet->value, "type"),
               "reparent " + shell_word(here));
     } else if (tablet->value.contains("tablet_shutdown_time")) {
       warning(record.path,
@@ -153,7 +156,7 @@ class Check {
     }
     const std::string end = range_text(record.value);
     if (shard.find('-') != std::string::npos && shard != end && end != "-") {
-      warning(record.path, "its key range is " + end, "a shard is named after its range");
+      warning(record.path, "its key range is " + end, "name the shard after its key range");
     }
   }
 
@@ -168,7 +171,7 @@ class Check {
         add_unrecorded(one);
       } else if (has_tablets(cell, std::string(name_in(one.path)))) {
         problem(one.path,
-                "it has no SrvKeyspace record: vtgates in " + name +
+                "the keyspace has no SrvKeyspace record: vtgates in " + name +
                     " do not know the keyspace, which has tablets there",
                 "run RebuildKeyspaceGraph " + shell_operand(name_in(one.path)));
       }
@@ -185,7 +188,8 @@ class Check {
   void check_tablet(const std::string& name, const CellView& cell, const std::string& alias,
                     const Record& tablet) {
     const std::string own = alias_of(tablet.value, "alias");
-    if (own != alias) problem(tablet.path, "its record is that of " + own, "restart the tablet");
+    if (own != alias)
+      problem(tablet.path, "the record belongs to tablet " + own, "restart the tablet");
     const std::string place = place_of(tablet.value);
     const Record* shard = find_shard(topology_, string_of(tablet.value, "keyspace"),
                                      string_of(tablet.value, "shard"));
@@ -203,15 +207,16 @@ class Check {
       }
     }
     if (!listed) {
-      warning(tablet.path, "the ShardReplication of " + place + " in " + name + " lacks it",
+      warning(tablet.path,
+              "the ShardReplication of " + place + " in " + name + " does not list this tablet",
               "restart the tablet, or run ShardReplicationFix");
     }
     const std::string primary = alias_of(shard->value, "primary_alias");
     if (string_of(tablet.value, "type") == "PRIMARY" && primary != alias) {
       problem(tablet.path,
-              "it says that it is the primary of " + place + ", whose Shard record names " +
+              "the tablet claims to be the primary of " + place + ", whose Shard record names " +
                   (primary.empty() ? "nobody" : primary),
-              "the one whose primary_term_start_time is the later one is right; reparent " +
+              "the tablet with the later primary_term_start_time is the real primary; reparent " +
                   shell_word(place));
     }
   }
@@ -221,7 +226,7 @@ class Check {
     for (const Json& node : record.value["nodes"]) {
       const std::string alias = alias_of(node, "tablet_alias");
       if (!cell.tablets.contains(alias)) {
-        warning(record.path, "it lists " + alias + " in " + place + ", which has no record",
+        warning(record.path, "the record lists " + alias + " in " + place + ", which has no record",
                 "run ShardReplicationFix");
       }
     }
@@ -229,7 +234,7 @@ class Check {
 
   void check_serving(const std::string& keyspace, const Record& record) {
     if (!topology_.keyspaces.contains(keyspace)) {
-      warning(record.path, "keyspace " + keyspace + " does not exist any more",
+      warning(record.path, "keyspace " + keyspace + " no longer exists",
               "topoctl rm " + shell_operand(record.path));
       return;
     }
@@ -238,7 +243,8 @@ class Check {
       for (const Json& reference : partition.value("shard_references", Json::array())) {
         const std::string shard = string_of(reference, "name");
         if (find_shard(topology_, keyspace, shard) != nullptr) continue;
-        problem(record.path, "it sends queries to shard " + shard + ", which does not exist",
+        problem(record.path,
+                "the record routes queries to shard " + shard + ", which does not exist",
                 "run RebuildKeyspaceGraph " + shell_operand(keyspace));
         return;
       }
@@ -248,7 +254,8 @@ class Check {
   void check_vschema(const std::string& name, const CellView& cell) {
     if (!cell.srv_vschema) {
       if (!cell.tablets.empty()) {
-        warning("cell " + name, "it has tablets and no SrvVSchema", "run RebuildVSchemaGraph");
+        warning("cell " + name, "the cell has tablets but no SrvVSchema",
+                "run RebuildVSchemaGraph");
       }
       return;
     }
@@ -260,14 +267,14 @@ class Check {
       // A VSchema with nothing in it may be left out.
       if (there.is_null() && view.vschema->value.empty()) continue;
       warning(cell.srv_vschema->path,
-              "it has " + std::string(there.is_null() ? "no" : "another") +
-                  " VSchema of keyspace " + keyspace + " than " + view.vschema->path,
+              "the record has " + std::string(there.is_null() ? "no" : "a different") +
+                  " VSchema for keyspace " + keyspace + "; compare " + view.vschema->path,
               "run RebuildVSchemaGraph");
     }
     for (const auto& [keyspace, ignored] : served.items()) {
       if (topology_.keyspaces.contains(keyspace)) continue;
       warning(cell.srv_vschema->path,
-              "it has a VSchema of keyspace " + keyspace + ", which does not exist",
+              "the record has a VSchema for keyspace " + keyspace + ", which does not exist",
               "run RebuildVSchemaGraph");
     }
   }

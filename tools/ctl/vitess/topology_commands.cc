@@ -28,12 +28,12 @@ Result<int> finish(Context& context, const Topology& topology, const std::string
   for (const auto& [name, cell] : topology.cells) {
     if (cell.unreadable.empty()) continue;
     const std::string at = cell.servers.empty() ? "" : " at " + cell.servers;
-    context.warn("cell " + name + at + " is missing here: " + cell.unreadable);
+    context.warn("cell " + name + at + " was skipped: " + cell.unreadable);
     whole = false;
   }
   for (const Finding& trouble : topology.troubles) {
     if (trouble.severity != Finding::Severity::kProblem) continue;
-    context.warn(trouble.where + " is missing here: " + trouble.what);
+    context.warn(trouble.where + " was skipped: " + trouble.what);
     whole = false;
   }
   if (!whole) return static_cast<int>(ExitCode::kUnreachable);
@@ -74,7 +74,8 @@ struct KeyspaceOptions {
 };
 
 void declare_keyspace(CLI::App& app, KeyspaceOptions& options) {
-  app.add_option("keyspace", options.keyspace, "only of this one")->type_name("KEYSPACE");
+  app.add_option("keyspace", options.keyspace, "show only the shards of this keyspace")
+      ->type_name("KEYSPACE");
 }
 
 struct ShardList {
@@ -121,14 +122,16 @@ struct TabletsOptions {
 };
 
 void declare_tablets(CLI::App& app, TabletsOptions& options) {
-  app.add_option("-k,--keyspace", options.keyspace, "only of this keyspace")->type_name("NAME");
-  app.add_option("-s,--shard", options.shard, "only of this shard")->type_name("NAME");
-  app.add_option("-t,--type", options.type, "only of this type: primary, replica, rdonly, ...")
+  app.add_option("-k,--keyspace", options.keyspace, "show only tablets of this keyspace")
+      ->type_name("NAME");
+  app.add_option("-s,--shard", options.shard, "show only tablets of this shard")->type_name("NAME");
+  app.add_option("-t,--type", options.type,
+                 "show only tablets of this type: primary, replica, rdonly, ...")
       ->type_name("TYPE")
       ->check([](std::string type) {
         for (char& letter : type) letter = static_cast<char>(std::toupper(letter));
         const bool is_one = encode_record("Tablet", {{"type", type}}).has_value();
-        return is_one || type == "MASTER" ? "" : "there is no type of tablet " + type;
+        return is_one || type == "MASTER" ? "" : "unknown tablet type " + type;
       });
 }
 
@@ -300,7 +303,7 @@ Result<int> run_validate(Context& context, const NoOptions& options) {
     for (const auto& [name, cell] : topology.cells) tablets += cell.tablets.size();
     if (topology.cells.empty() && topology.keyspaces.empty()) {
       context.out().note("there are no cells and no keyspaces in " + topology.root +
-                         ": does the topology lie elsewhere? --root says where");
+                         ": if the topology is elsewhere, give its path with --root");
     }
     context.out().print_line("nothing is wrong: " + std::to_string(topology.cells.size()) +
                              " cells, " + std::to_string(topology.keyspaces.size()) +
@@ -313,28 +316,28 @@ Result<int> run_validate(Context& context, const NoOptions& options) {
 
 std::vector<Command> topology_commands() {
   return {
-      {"keyspaces", group::kTopology, "the keyspaces", "",
+      {"keyspaces", group::kTopology, "list the keyspaces", "",
        "topoctl keyspaces\n"
        "topoctl keyspaces -o json | jq '.[].shards'",
        reading_with_gaps(declare_nothing, run_keyspaces)},
-      {"shards", group::kTopology, "the shards and their primaries", "",
+      {"shards", group::kTopology, "list the shards and their primaries", "",
        "topoctl shards\n"
        "topoctl shards commerce -o text | cut -f2,4",
        reading_with_gaps(declare_keyspace, run_shards)},
-      {"tablets", group::kTopology, "the tablets of all cells, or of --cell",
-       "If a cell cannot be read the others are shown and the exit code is 3.",
+      {"tablets", group::kTopology, "list the tablets of all cells, or of --cell",
+       "If a cell cannot be read, the others are still shown and the exit code is 3.",
        "topoctl tablets\n"
        "topoctl tablets --keyspace commerce --type replica\n"
        "topoctl --cell zone1 tablets -o json | jq -r '.[].record.hostname'",
        reading_with_gaps(declare_tablets, run_tablets)},
-      {"show", group::kTopology, "all about a keyspace or a shard", "",
+      {"show", group::kTopology, "show the details of a keyspace or a shard", "",
        "topoctl show commerce\n"
        "topoctl show customer/-80 -o json",
        reading_with_gaps(declare_show, run_show)},
-      {"validate", group::kTopology,
-       "whether the records agree with each other, and what to do if not",
-       "Shards and their primaries, tablets, replication and serving graphs, VSchemas, cells and\n"
-       "their roots, lengths, and what has no record. Exit code 7 if anything was found.",
+      {"validate", group::kTopology, "check the Vitess records for consistency, and suggest fixes",
+       "Checks shards and their primaries, tablets, replication and serving graphs, VSchemas,\n"
+       "cells and their roots, record sizes, and missing records. The exit code is 7 if anything\n"
+       "was found.",
        "topoctl validate\n"
        "topoctl validate -o json | jq -r '.[] | select(.severity == \"problem\").what'",
        reading_with_gaps(declare_nothing, run_validate)},

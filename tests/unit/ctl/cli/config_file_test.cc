@@ -37,12 +37,13 @@ TEST(ConfigFile, SaysInWhichLineItIsWrong) {
     EXPECT_TRUE(config || config.error().code == ExitCode::kUsage);
     return config ? "" : config.error().what;
   };
-  EXPECT_EQ(refused("[a]\nsevers = x\n"),
-            "f:2: unknown key severs; there are servers, root, auth-file, tls-ca, tls-cert and "
-            "tls-key");
-  EXPECT_EQ(refused("servers = x\n"), "f:1: only \"default\" may stand before the first [name]");
-  EXPECT_EQ(refused("[a\n"), "f:1: a section looks like [name]");
-  EXPECT_EQ(refused("[a]\n[a]\n"), "f:2: a is there twice");
+  EXPECT_EQ(
+      refused("[a]\nsevers = x\n"),
+      "f:2: unknown key severs; valid keys are servers, root, auth-file, tls-ca, tls-cert and "
+      "tls-key");
+  EXPECT_EQ(refused("servers = x\n"), "f:1: only \"default\" is allowed before the first [name]");
+  EXPECT_EQ(refused("[a\n"), "f:1: expected a section header such as [name]");
+  EXPECT_EQ(refused("[a]\n[a]\n"), "f:2: a is defined twice");
   EXPECT_EQ(refused("default = b\n[a]\n"), "f: the default b is not defined");
 }
 

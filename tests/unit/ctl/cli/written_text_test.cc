@@ -39,7 +39,7 @@ TEST(WrittenText, WhereJsonCannotBeReadIsNamed) {
   const auto json = written_json("{\n  \"a\": 1,\n  \"b\" \"c\"\n}", "export.json");
   ASSERT_FALSE(json);
   EXPECT_EQ(json.error().code, ExitCode::kUsage);
-  EXPECT_THAT(json.error().what, HasSubstr("export.json is no JSON: "));
+  EXPECT_THAT(json.error().what, HasSubstr("export.json is not valid JSON: "));
   EXPECT_THAT(json.error().what, HasSubstr("line 3, column 9"));
 }
 

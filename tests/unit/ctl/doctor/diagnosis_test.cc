@@ -66,21 +66,21 @@ std::vector<MemberReport> agreed_ensemble(const std::string& more) {
 TEST(Diagnosis, GuestsAndChangesUnderWayAreTold) {
   EXPECT_THAT(troubles(agreed_ensemble("")), IsEmpty());
   EXPECT_THAT(troubles(agreed_ensemble("guest.4=h4:2888:3888:observer;h4:2181\n")),
-              Contains(HasSubstr("server 4: it is served as a guest")));
+              Contains(HasSubstr("server 4: the server replicates the data but is not a member")));
   std::vector<MemberReport> reports = agreed_ensemble("");
   read_mntr("zk_members_changing\t1\n", reports[2]);
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("a change of its members is under way")));
+  EXPECT_THAT(troubles(reports), Contains(HasSubstr("a membership change is in progress")));
 }
 
 TEST(Diagnosis, AFileThatDiffersFromTheAgreedMembersIsNoTrouble) {
   const auto reports = agreed_ensemble("differsInFile=4,5\n");
   EXPECT_THAT(troubles(reports), IsEmpty());
-  EXPECT_THAT(goods(reports), Contains(HasSubstr("which differs in server 4,5")));
+  EXPECT_THAT(goods(reports), Contains(HasSubstr("which differs for server 4,5")));
 }
 
 TEST(Diagnosis, AFileThatNamesNobodyElseWouldBeginAnEmptyTreeOnANewDisk) {
   EXPECT_THAT(troubles(agreed_ensemble("beginsEmpty=true\n")),
-              Contains(HasSubstr("it would begin empty if it lost its disk")));
+              Contains(HasSubstr("would start with an empty tree if it lost its disk")));
 }
 
 TEST(MemberReport, IsReadFromTheWordsOfAServer) {
@@ -105,10 +105,11 @@ TEST(Doctor, TellsOfCertificatesThatEndSoon) {
   const std::string key = "zk_tls_certificate_expiry_seconds_";
   read_mntr(key + "client\t604800\n" + key + "quorum\t2592000\n", reports[0]);
   read_mntr(key + "client\t-5\n", reports[1]);
-  EXPECT_THAT(troubles(reports),
-              testing::ElementsAre(
-                  "warning server 1 (h1:2181): the certificate of its client port ends in 7 days",
-                  "problem server 2 (h2:2181): the certificate of its client port has ended"));
+  EXPECT_THAT(
+      troubles(reports),
+      testing::ElementsAre(
+          "warning server 1 (h1:2181): the certificate of the client port expires in 7 days",
+          "problem server 2 (h2:2181): the certificate of the client port has expired"));
 }
 
 TEST(Doctor, TellsOfRevocationListsThatAreNotReplacedInTime) {
@@ -121,20 +122,19 @@ TEST(Doctor, TellsOfRevocationListsThatAreNotReplacedInTime) {
   expire(0, "7200");
   expire(1, "-5");
   expire(2, "9000");
-  EXPECT_THAT(
-      troubles(reports),
-      testing::ElementsAre(
-          "warning server 1 (h1:2181): a revocation list of its client port ends in 2h: then "
-          "all certificates of its CA are refused",
-          "problem server 2 (h2:2181): a revocation list of its client port has ended: all "
-          "certificates of its CA are refused"));
+  EXPECT_THAT(troubles(reports),
+              testing::ElementsAre(
+                  "warning server 1 (h1:2181): a revocation list of the client port expires in 2h",
+                  "problem server 2 (h2:2181): a revocation list of the client port has expired: "
+                  "all certificates from its CA are refused"));
 }
 
 TEST(Doctor, SaysThatACellHoldsTooManyVoters) {
   auto reports = healthy();
   set_conf(reports, "cell.1=a\ncell.2=a\ncell.3=b\n");
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("problem cell a: the ensemble does not survive "
-                                                    "its loss: 2 of 3 voters stand in it")));
+  EXPECT_THAT(
+      troubles(reports),
+      Contains(HasSubstr("problem cell a: losing this cell loses quorum: it holds 2 of 3 voters")));
   // A cell's own ensemble stands in that cell.
   EXPECT_THAT(troubles(reports, false), IsEmpty());
 }
@@ -143,7 +143,7 @@ TEST(Doctor, FindsNothingWrongWithALocalTopologyInItsCell) {
   auto reports = healthy();
   set_conf(reports, "cell.1=zone1\ncell.2=zone1\ncell.3=zone1\n");
   EXPECT_THAT(troubles(reports), IsEmpty());
-  EXPECT_THAT(goods(reports), Contains(HasSubstr("cells: all voters stand in zone1")));
+  EXPECT_THAT(goods(reports), Contains(HasSubstr("cells: all voters are in zone1")));
 }
 
 // `count` members, each in a cell of its own; the first `up` of them serve.
@@ -167,17 +167,17 @@ TEST(Doctor, CountsHowManyVotersAndCellsMayFail) {
   const auto says = [](uint32_t count, uint32_t up, const std::string& text) {
     EXPECT_THAT(goods(members(count, up)), Contains(HasSubstr(text)));
   };
-  says(3, 3, "any one of its 3 voters may fail now");
-  says(5, 5, "any two of its 5 voters may fail now");
-  says(5, 4, "any one of its 5 voters may fail now");
-  says(7, 7, "any three of its 7 voters may fail now");
+  says(3, 3, "any one of the 3 voters may fail now");
+  says(5, 5, "any two of the 5 voters may fail now");
+  says(5, 4, "any one of the 5 voters may fail now");
+  says(7, 7, "any three of the 7 voters may fail now");
   says(5, 5, "survives the loss of any two of its 5 cells");
 }
 
 TEST(Doctor, SaysThatCellsAreNotConfigured) {
   auto reports = healthy();
   set_conf(reports, "");
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("it cannot be told")));
+  EXPECT_THAT(troubles(reports), Contains(HasSubstr("doctor cannot check")));
 }
 
 TEST(Doctor, TakesWeightsAndGroupsIntoAccount) {
@@ -195,16 +195,18 @@ TEST(Doctor, SaysWhoIsDownAndThatNoMoreMayFail) {
   reports[2].address = "h3:2181";
   reports[2].unreachable = "connect: refused";
   const auto found = troubles(reports);
-  EXPECT_THAT(found, Contains(HasSubstr("problem server 3 (h3:2181): it does not serve")));
-  EXPECT_THAT(found, Contains(HasSubstr("the loss of one more voter would stop it")));
+  EXPECT_THAT(found, Contains(HasSubstr("problem server 3 (h3:2181): the server is down")));
+  EXPECT_THAT(found, Contains(HasSubstr("one more voter failure loses quorum")));
 }
 
 TEST(Doctor, SaysWhichCellsLossWouldStopItWhileAMemberIsDown) {
   auto reports = healthy();
   EXPECT_THAT(goods(reports), Contains(HasSubstr("survives the loss of any one of its 3 cells")));
   reports[2].unreachable = "connect: refused";
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("warning cell a: its loss would stop")));
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("warning cell b: its loss would stop")));
+  EXPECT_THAT(troubles(reports),
+              Contains(HasSubstr("warning cell a: losing this cell would now lose quorum")));
+  EXPECT_THAT(troubles(reports),
+              Contains(HasSubstr("warning cell b: losing this cell would now lose quorum")));
   EXPECT_THAT(troubles(reports), Not(Contains(HasSubstr("cell c: "))));
   EXPECT_THAT(goods(reports), Not(Contains(HasSubstr("survives"))));
 }
@@ -230,9 +232,9 @@ TEST(Doctor, DoesNotCallMembersDeadThatItCannotAsk) {
     const auto reports = seen_by_a_follower(peers);
     const auto found = troubles(reports);
     EXPECT_THAT(found,
-                testing::ElementsAre(HasSubstr("warning server 1 (h1:2181): it could not be"),
-                                     HasSubstr("warning server 3 (h3:2181): it could not be")));
-    EXPECT_THAT(goods(reports), Contains("the ensemble: it has a leader"));
+                testing::ElementsAre(HasSubstr("warning server 1 (h1:2181): status unknown"),
+                                     HasSubstr("warning server 3 (h3:2181): status unknown")));
+    EXPECT_THAT(goods(reports), Contains("the ensemble: there is a leader"));
     EXPECT_THAT(goods(reports), Not(Contains(HasSubstr("may fail now"))));
   }
 }
@@ -240,8 +242,8 @@ TEST(Doctor, DoesNotCallMembersDeadThatItCannotAsk) {
 TEST(Doctor, BelievesAMemberThatAnotherOneIsDown) {
   const auto found =
       troubles(seen_by_a_follower("Peer 1: linked (h1:2888)\nPeer 3: connecting (refused)\n"));
-  EXPECT_THAT(found, Contains(HasSubstr("problem server 3 (h3:2181): it does not serve")));
-  EXPECT_THAT(found, Contains(HasSubstr("the loss of one more voter would stop it")));
+  EXPECT_THAT(found, Contains(HasSubstr("problem server 3 (h3:2181): the server is down")));
+  EXPECT_THAT(found, Contains(HasSubstr("one more voter failure loses quorum")));
 }
 
 MemberReport waiting(const std::string& address, const std::string& more = "") {
@@ -260,15 +262,15 @@ MemberReport waiting(const std::string& address, const std::string& more = "") {
 TEST(Doctor, SaysThatThereIsNoQuorumWhereNobodyServes) {
   EXPECT_TRUE(waiting("h1:2181").is_waiting);
   EXPECT_THAT(troubles({waiting("h1:2181")}),
-              Contains(HasSubstr("no quorum can be seen from here: 1 of 3 members run")));
+              Contains(HasSubstr("no quorum is visible from here: 1 of 3 members are running")));
   EXPECT_THAT(troubles({waiting("h1:2181"), waiting("h2:2181")}),
-              Contains(HasSubstr("it has no leader, though 2 of 3 members run")));
+              Contains(HasSubstr("no leader, although 2 of 3 members are running")));
   auto reports = healthy();
   reports[0].unreachable = reports[1].unreachable = "connect: refused";
   reports[2].mode = "read-only";
   EXPECT_THAT(troubles(reports),
-              Contains(HasSubstr("no quorum can be seen from here: 1 of 3 members run")));
-  EXPECT_THAT(troubles(reports), Not(Contains(HasSubstr("nobody leads"))));
+              Contains(HasSubstr("no quorum is visible from here: 1 of 3 members are running")));
+  EXPECT_THAT(troubles(reports), Not(Contains(testing::EndsWith(": there is no leader"))));
 }
 
 std::vector<std::string> advice(const std::vector<MemberReport>& reports) {
@@ -293,7 +295,7 @@ TEST(Doctor, FromAMemberThatIsCutOffAdvisesNothingThatCouldFoundASecondEnsemble)
   read_only[2].mode = "read-only";
   for (const auto& reports : {read_only, std::vector{waiting("h1:2181", "Zxid: 0x100000007\n")}}) {
     EXPECT_THAT(told_once(reports), testing::ElementsAre(HasSubstr("quorum.unseen")));
-    EXPECT_THAT(advice(reports), Contains(HasSubstr("run `topoctl doctor` on theirs")));
+    EXPECT_THAT(advice(reports), Contains(HasSubstr("run `topoctl doctor` on their machines")));
     EXPECT_THAT(advice(reports), Not(Contains(testing::ContainsRegex("recover|restore|empty"))));
   }
 }
@@ -304,7 +306,7 @@ TEST(Doctor, DoesNotCountOnAMemberWithAFullDiskOrWithoutAVote) {
                                      {"zk_votes\t0\n", "server.no_vote 3"}}) {
     auto reports = healthy();
     read_mntr(stats, reports[1]);
-    EXPECT_THAT(troubles(reports), Contains(HasSubstr("would stop it (any of servers 1, 3)")));
+    EXPECT_THAT(troubles(reports), Contains(HasSubstr("loses quorum (any of servers 1, 3)")));
     EXPECT_THAT(goods(reports), Not(Contains(testing::ContainsRegex("may fail|survives"))));
     EXPECT_THAT(told_once(reports), testing::ElementsAre(cause));
   }
@@ -322,7 +324,7 @@ TEST(Doctor, SaysThatMembersRefuseEachOther) {
       "Peer 3: waiting (h3:2888: server 3 and server 1 do not have the same secret: give both the "
       "same peerSecretFile)\n";
   const std::string why =
-      "it is not connected with server 3: server 3 and server 1 do not have "
+      "the server is not connected to server 3: server 3 and server 1 do not have "
       "the same secret";
   auto reports = healthy();
   read_srvr("Mode: leader\n" + line, reports[0]);
@@ -338,7 +340,7 @@ TEST(Doctor, SaysThatMembersRefuseEachOther) {
 TEST(Doctor, SaysWhyMembersThatRunDoNotElect) {
   const MemberReport refused = waiting("h1:2181", "Peer 4: waiting (it has other data)\n");
   EXPECT_THAT(troubles({refused, waiting("h2:2181"), waiting("h3:2181")}),
-              Contains(HasSubstr("h1:2181: it is not connected with a member: "
+              Contains(HasSubstr("h1:2181: the server is not connected to a member: "
                                  "Peer 4: waiting (it has other data)")));
 }
 
@@ -348,29 +350,31 @@ TEST(Doctor, KnowsWhatToDoWhenAMajorityHasLostItsData) {
                                              waiting("h3:2181", "Zxid: 0x0\n")};
   EXPECT_THAT(
       troubles(reports),
-      Contains(HasSubstr("a majority has lost its data: 3 of 3 members run, 1 with data and "
-                         "2 blank")));
-  EXPECT_THAT(advice(reports), Contains(HasSubstr("`topoctl restore` of the backup with")));
+      Contains(HasSubstr(
+          "a majority has lost its data: 3 of 3 members are running, 1 with data and 2 empty")));
+  EXPECT_THAT(advice(reports), Contains(HasSubstr("`topoctl restore` the backup with")));
   // A blank minority does not hinder an election, and an ensemble that begins is blank.
   EXPECT_THAT(troubles({reports[0], reports[0], reports[1]}),
-              Contains(HasSubstr("it has no leader, though 3 of 3")));
+              Contains(HasSubstr("no leader, although 3 of 3")));
   EXPECT_THAT(troubles({reports[1], reports[1], reports[1]}),
-              Contains(HasSubstr("it has no leader, though 3 of 3")));
+              Contains(HasSubstr("no leader, although 3 of 3")));
 }
 
 TEST(Doctor, KnowsHowVotersAreChanged) {
   const std::vector<MemberReport> reports = {
       waiting("h1:2181", "Not voting: the configured voters are not those of the ensemble\n")};
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("not those that it was founded with")));
-  EXPECT_THAT(advice(reports), Contains(HasSubstr("`topoctl restore` of the backup with")));
+  EXPECT_THAT(troubles(reports),
+              Contains(HasSubstr("differ from those that the ensemble was bootstrapped with")));
+  EXPECT_THAT(advice(reports), Contains(HasSubstr("`topoctl restore` the backup with")));
 }
 
 TEST(Doctor, SaysWhatIsWellToo) {
   auto reports = healthy();
   reports[1].agreement_ms = 2;
   EXPECT_THAT(goods(reports), Contains(HasSubstr("versions: all run 3.9.4-topod-0.1.0")));
-  EXPECT_THAT(goods(reports), Contains(HasSubstr("disks: at least 83.8 GiB are free")));
-  EXPECT_THAT(goods(reports), Contains(HasSubstr("latency: the members agree within 2.0 ms")));
+  EXPECT_THAT(goods(reports), Contains(HasSubstr("disks: at least 83.8 GiB is free")));
+  EXPECT_THAT(goods(reports),
+              Contains(HasSubstr("latency: a round trip to a quorum takes at most 2.0 ms")));
   read_mntr("zk_data_disk_free_bytes\t100000000\n", reports[1]);
   EXPECT_THAT(goods(reports), Not(Contains(HasSubstr("disks"))));
 }
@@ -378,15 +382,15 @@ TEST(Doctor, SaysWhatIsWellToo) {
 TEST(Doctor, SaysThatNobodyLeads) {
   auto reports = healthy();
   reports[0].mode = "read-only";
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("problem the ensemble: nobody leads")));
+  EXPECT_THAT(troubles(reports), Contains("problem the ensemble: there is no leader"));
 }
 
 TEST(Doctor, ComparesClocksBeyondWhatTheMeasurementAllows) {
   auto reports = healthy();
   reports[0].clock_ahead_ms = 3'000;
   EXPECT_THAT(troubles(reports),
-              Contains(HasSubstr("warning clocks: those of the members are 3.0 s apart, server 1 "
-                                 "(h1:2181) is 3.0 s ahead: ")));
+              Contains(HasSubstr("warning clocks: the members' clocks are 3.0 s apart, server 1 "
+                                 "(h1:2181) is 3.0 s ahead")));
   // Of two, that one is right which agrees with ours.
   reports.pop_back();
   reports[0].clock_ahead_ms = 3;
@@ -402,40 +406,58 @@ TEST(Doctor, SaysThatADiskIsNearlyFull) {
   auto reports = healthy();
   read_mntr("zk_data_disk_free_bytes\t100000000\n", reports[1]);
   EXPECT_THAT(troubles(reports),
-              Contains(HasSubstr("problem server 2 (h2:2181): its data disk has 95.4 MiB free")));
+              Contains(HasSubstr("problem server 2 (h2:2181): the data disk has 95.4 MiB free")));
 }
 
 TEST(Doctor, SaysWhatIsRefusedNowForWantOfDiskSpace) {
   auto reports = healthy();
   read_mntr("zk_writes_refused\t1\nzk_sessions_refused\t0\n", reports[1]);
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("problem server 2 (h2:2181): it refuses "
-                                                    "writes, but for deletes: its disk is full")));
+  EXPECT_THAT(
+      troubles(reports),
+      Contains(HasSubstr(
+          "problem server 2 (h2:2181): the server refuses all writes except deletes: its disk")));
   EXPECT_THAT(goods(reports), Not(Contains(HasSubstr("disks"))));
   read_mntr("zk_writes_refused\t1\nzk_sessions_refused\t1\n", reports[1]);
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("it refuses writes and new sessions")));
+  EXPECT_THAT(troubles(reports), Contains(HasSubstr("refuses writes and new sessions")));
   read_mntr("zk_writes_refused\t0\nzk_sessions_refused\t0\n", reports[1]);
   EXPECT_THAT(troubles(reports), IsEmpty());
+}
+
+TEST(Doctor, NamesWhatHoldsTheMemory) {
+  auto reports = healthy();
+  read_mntr(
+      "zk_memory_limit_bytes\t104857600\nzk_memory_used_bytes\t83886080\n"
+      "zk_memory_used_bytes_watches\t52428800\nzk_memory_used_bytes_znodes\t31457280\n",
+      reports[1]);
+  EXPECT_THAT(troubles(reports), testing::ElementsAre(testing::AllOf(
+                                     HasSubstr("warning server 2"), HasSubstr("watches hold 50"))));
+  read_mntr("zk_memory_refuses_writes\t1\n", reports[0]);
+  EXPECT_THAT(troubles(reports), Contains(HasSubstr("another voter has reached its memory limit")));
+  read_mntr("zk_memory_full\t1\n", reports[1]);
+  EXPECT_THAT(troubles(reports),
+              testing::ElementsAre(HasSubstr("has reached its memory limit, so")));
 }
 
 TEST(Doctor, SaysThatMembersDisagreeAboutTheMembers) {
   auto reports = healthy();
   reports[2].configured.pop_back();
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("problem server 3 (h3:2181): its configuration "
-                                                    "has other members")));
+  EXPECT_THAT(troubles(reports),
+              Contains(HasSubstr("problem server 3 (h3:2181): the server's configured members")));
 }
 
 TEST(Doctor, SaysThatVersionsDifferAndThatOthersAreFarAway) {
   auto reports = healthy();
   reports[0].version = "3.9.4-topod-0.2.0";
   reports[1].agreement_ms = 250;
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("warning versions: members run different")));
-  EXPECT_THAT(troubles(reports), Contains(HasSubstr("the others are 250 ms away")));
+  EXPECT_THAT(troubles(reports),
+              Contains(HasSubstr("warning versions: the members run different")));
+  EXPECT_THAT(troubles(reports), Contains(HasSubstr("a quorum takes 250 ms")));
 }
 
 TEST(Doctor, SaysOnceThatSessionsAreShorterThanVitessAsksFor) {
   auto reports = healthy();
   for (MemberReport& report : reports) report.conf["maxSessionTimeout"] = "20000";
-  EXPECT_THAT(troubles(reports), testing::ElementsAre(HasSubstr("sessions of 20000 ms at most")));
+  EXPECT_THAT(troubles(reports), testing::ElementsAre(HasSubstr("session timeout is 20000 ms")));
 }
 
 TEST(Doctor, SaysThatOneServerIsOneServer) {
@@ -444,7 +466,7 @@ TEST(Doctor, SaysThatOneServerIsOneServer) {
   read_srvr("Zookeeper version: 3, built on x\nMode: standalone\n", report);
   read_conf("maxSessionTimeout=60000\nserverId=1\n", report);
   read_mntr("zk_uptime\t1\n", report);
-  EXPECT_THAT(troubles({report}), Contains(HasSubstr("it is one server")));
+  EXPECT_THAT(troubles({report}), Contains(HasSubstr("only one server")));
 }
 
 }  // namespace

@@ -34,14 +34,14 @@ TEST(MemberChange, ServersAreAddedAsTheirLineSays) {
       after(MemberAction::kAdd, {"4=d:1:2:observer;d:2181", "server.5=e:1:2;e:2181"}),
       std::string(kThree) + "server.4=d:1:2:observer;d:2181\nserver.5=e:1:2:participant;e:2181\n");
   EXPECT_THAT(after(MemberAction::kAdd, {"4"}), HasSubstr("4=host:2888:3888;2181"));
-  EXPECT_THAT(after(MemberAction::kAdd, {"3=d:1:2;d:2181"}), HasSubstr("a member already"));
-  EXPECT_THAT(after(MemberAction::kAdd, {"4=d:1:2"}), HasSubstr("where its clients connect"));
+  EXPECT_THAT(after(MemberAction::kAdd, {"3=d:1:2;d:2181"}), HasSubstr("already a member"));
+  EXPECT_THAT(after(MemberAction::kAdd, {"4=d:1:2"}), HasSubstr("a client address"));
   EXPECT_THAT(after(MemberAction::kAdd, {"4=a:1:9;d:2181"}), HasSubstr("already used"));
 }
 
 TEST(MemberChange, ServersAreTakenOut) {
   EXPECT_EQ(after(MemberAction::kRemove, {"2", "3"}), "server.1=a:1:2:participant;a:2181\n");
-  EXPECT_THAT(after(MemberAction::kRemove, {"7"}), HasSubstr("server 7 is no member"));
+  EXPECT_THAT(after(MemberAction::kRemove, {"7"}), HasSubstr("server 7 is not a member"));
   EXPECT_THAT(after(MemberAction::kRemove, {"two"}), HasSubstr("not two"));
   EXPECT_THAT(after(MemberAction::kRemove, {"1", "2", "3"}), HasSubstr("at least one"));
 }
@@ -72,20 +72,21 @@ TEST(MemberChange, AMemberIsSaidToStandInACell) {
 
 TEST(MemberChange, OnlyAServerThatServesAloneGetsItsFirstAddress) {
   EXPECT_EQ(after(MemberAction::kMove, {"1=a:1:2"}, ""), "server.1=a:1:2:participant\n");
-  EXPECT_THAT(after(MemberAction::kMove, {"4=d:1:2;d:2181"}), HasSubstr("server 4 is no member"));
+  EXPECT_THAT(after(MemberAction::kMove, {"4=d:1:2;d:2181"}),
+              HasSubstr("server 4 is not a member"));
 }
 
 TEST(MemberChange, AListMayNameMembersByTheirNumbers) {
   EXPECT_EQ(after(MemberAction::kSet, {"1", "9=x:1:2;x:2181"}),
             "server.1=a:1:2:participant;a:2181\nserver.9=x:1:2:participant;x:2181\n");
-  EXPECT_THAT(after(MemberAction::kSet, {"1", "9"}), HasSubstr("server 9 is no member"));
+  EXPECT_THAT(after(MemberAction::kSet, {"1", "9"}), HasSubstr("server 9 is not a member"));
 }
 
 TEST(MemberChange, ItsCostIsTheFailuresThatAreNoLongerSurvived) {
-  EXPECT_THAT(cost(MemberAction::kRemove, {"3"}), HasSubstr("of 3 voters one may fail now"));
+  EXPECT_THAT(cost(MemberAction::kRemove, {"3"}), HasSubstr("with 3 voters one may fail"));
   EXPECT_EQ(cost(MemberAction::kAdd, {"4=d:1:2;d:2181"}), "");
   EXPECT_THAT(cost(MemberAction::kAdd, {"2=b:1:2"}, "server.1=a:1:2"),
-              HasSubstr("need each other"));
+              HasSubstr("failure of either one stops all writes"));
   EXPECT_EQ(cost(MemberAction::kAdd, {"2=b:1:2", "3=c:1:2"}, "server.1=a:1:2"), "");
 }
 

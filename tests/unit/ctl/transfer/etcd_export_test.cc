@@ -70,13 +70,13 @@ TEST(EtcdExport, ThatMakesNoSenseIsRefusedWithItsKey) {
   Json bad_value = key("/a");
   bad_value["value"] = "!";
   EXPECT_EQ(refused(answer({key("/b"), bad_value})),
-            "f: kvs[1]: key \"/a\": \"value\" is no base64");
+            "f: kvs[1]: key \"/a\": \"value\" is not valid base64");
   Json bad_key = key("/a");
   bad_key["key"] = 5;
-  EXPECT_EQ(refused(answer({bad_key})), "f: kvs[0]: \"key\" is no base64");
-  EXPECT_EQ(refused(answer({key("/a"), Json(7)})), "f: kvs[1]: it is no object");
-  EXPECT_EQ(refused(answer({key("")})), "f: kvs[0]: it has no key");
-  EXPECT_EQ(refused(answer({key("/a"), key("/a")})), "f: key \"/a\" is there twice");
+  EXPECT_EQ(refused(answer({bad_key})), "f: kvs[0]: \"key\" is not valid base64");
+  EXPECT_EQ(refused(answer({key("/a"), Json(7)})), "f: kvs[1]: the entry is not an object");
+  EXPECT_EQ(refused(answer({key("")})), "f: kvs[0]: the entry has no key");
+  EXPECT_EQ(refused(answer({key("/a"), key("/a")})), "f: key \"/a\" appears twice");
 }
 
 TEST(EtcdExport, OfOnlyAPartOfWhatThereIsIsRefused) {

@@ -77,7 +77,7 @@ TEST(Incidents, ADeadCellIsOneWithTheVoterOfGlobalThatStandsInIt) {
   EXPECT_EQ(found[0].since_ms, kNowMs);
   EXPECT_GE(found[0].said.size(), 5U);
   EXPECT_THAT(found[0].parts.back(),
-              HasSubstr("In global topology: the loss of one more voter would stop it"));
+              HasSubstr("In global topology: one more voter failure loses quorum"));
 }
 
 TEST(Incidents, OneSilentServerIsOneWhateverTheOthersSayOfIt) {

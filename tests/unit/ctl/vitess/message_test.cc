@@ -119,10 +119,10 @@ TEST(Record, ThatDoesNotFitIsRefusedWithItsField) {
   EXPECT_EQ(refused("Tablet", R"({"hostnme": "h"})"), "Tablet: there is no field hostnme");
   EXPECT_EQ(refused("Tablet", R"({"hostname": 7})"), "Tablet: hostname must be a string");
   EXPECT_EQ(refused("Tablet", R"({"alias": {"uid": -1}})"),
-            "Tablet: alias: uid must be a whole number of its range");
+            "Tablet: alias: uid must be an integer within its range");
   EXPECT_EQ(refused("Shard", R"({"key_range": {"end": "8"}})"),
             "Shard: key_range: end must be hex");
-  EXPECT_EQ(refused("Tablet", "[]"), "Tablet: an object is expected");
+  EXPECT_EQ(refused("Tablet", "[]"), "Tablet: expected an object");
 }
 
 TEST(Record, WithDamagedBytesIsNone) {

@@ -85,7 +85,8 @@ TEST(Validate, FindsNothingInATopologyThatIsWhole) { EXPECT_THAT(World().finding
 TEST(Validate, FindsWhatCannotBeDecoded) {
   World world;
   world.set_bytes("/g/keyspaces/k/Keyspace", "\xff\xff");
-  EXPECT_THAT(world.findings(), Contains("/g/keyspaces/k/Keyspace: these 2 bytes are no Keyspace"));
+  EXPECT_THAT(world.findings(),
+              Contains("/g/keyspaces/k/Keyspace: these 2 bytes are not a valid Keyspace"));
 }
 
 TEST(Validate, FindsWhatStandsThereWithoutItsRecord) {
@@ -95,14 +96,16 @@ TEST(Validate, FindsWhatStandsThereWithoutItsRecord) {
         std::pair{"/z1/tablets/z1-0000000009", "Tablet"}}) {
     World world;
     world.set_folder(path);
-    EXPECT_THAT(world.findings(), testing::ElementsAre(std::string(path) + ": it has no " + record +
-                                                       " record: Vitess lists it, and "
-                                                       "then fails"));
+    EXPECT_THAT(world.findings(),
+                testing::ElementsAre(std::string(path) + ": the directory has no " + record +
+                                     " record: Vitess lists it, and "
+                                     "then fails"));
   }
   World world;
   world.remove("/z1/keyspaces/k/SrvKeyspace");
   world.set_folder("/z1/keyspaces/k");
-  EXPECT_THAT(world.findings(), Contains(HasSubstr("/z1/keyspaces/k: it has no SrvKeyspace")));
+  EXPECT_THAT(world.findings(),
+              Contains(HasSubstr("/z1/keyspaces/k: the keyspace has no SrvKeyspace")));
   // Vitess keeps such a directory where a keyspace has no tablets.
   World other;
   other.set_folder("/z1/keyspaces/other");
@@ -112,8 +115,9 @@ TEST(Validate, FindsWhatStandsThereWithoutItsRecord) {
 TEST(Validate, FindsTheVSchemaOfAKeyspaceThatIsGone) {
   World world;
   world.set("/z1/SrvVSchema", R"({"keyspaces": {"k": {"sharded": true}, "old": {}}})");
-  EXPECT_THAT(world.findings(), testing::ElementsAre("/z1/SrvVSchema: it has a VSchema of keyspace "
-                                                     "old, which does not exist"));
+  EXPECT_THAT(world.findings(),
+              testing::ElementsAre("/z1/SrvVSchema: the record has a VSchema for keyspace "
+                                   "old, which does not exist"));
 }
 
 TEST(Validate, FindsAPrimaryThatWasShutDown) {
@@ -128,7 +132,7 @@ TEST(Validate, FindsAPrimaryThatWasShutDown) {
 TEST(Validate, FindsAPrimaryThatIsNone) {
   World world;
   world.set_tablet(1, "-80", "REPLICA");
-  EXPECT_THAT(world.findings(), Contains(HasSubstr("its primary z1-0000000001 says that it is "
+  EXPECT_THAT(world.findings(), Contains(HasSubstr("its primary z1-0000000001 reports its type as "
                                                    "REPLICA")));
   world.remove("/z1/tablets/z1-0000000001/Tablet");
   EXPECT_THAT(world.findings(), Contains(HasSubstr("its primary z1-0000000001 has no tablet")));
@@ -137,10 +141,11 @@ TEST(Validate, FindsAPrimaryThatIsNone) {
 TEST(Validate, FindsASecondPrimary) {
   World world;
   world.set_tablet(3, "-80", "PRIMARY");
-  EXPECT_THAT(world.findings(), Contains(HasSubstr("it says that it is the primary of k/-80, whose "
-                                                   "Shard record names z1-0000000001")));
   EXPECT_THAT(world.findings(),
-              Contains(HasSubstr("the ShardReplication of k/-80 in z1 lacks it")));
+              Contains(HasSubstr("the tablet claims to be the primary of k/-80, whose "
+                                 "Shard record names z1-0000000001")));
+  EXPECT_THAT(world.findings(),
+              Contains(HasSubstr("the ShardReplication of k/-80 in z1 does not list this tablet")));
 }
 
 TEST(Validate, FindsGapsBetweenShardsThatServe) {
@@ -148,8 +153,10 @@ TEST(Validate, FindsGapsBetweenShardsThatServe) {
   world.set("/g/keyspaces/k/shards/80-/Shard",
             R"({"primary_alias": {"cell": "z1", "uid": 2}, "key_range": {"start": "c0"},
                 "is_primary_serving": true})");
-  EXPECT_THAT(world.findings(), Contains("keyspace k: the shards that serve do not cover all "
-                                         "keyspace ids once: -80, c0-"));
+  EXPECT_THAT(
+      world.findings(),
+      Contains(
+          "keyspace k: the serving shards do not cover each keyspace id exactly once: -80, c0-"));
 }
 
 TEST(Validate, FindsServingGraphsOfWhatIsGone) {
@@ -157,7 +164,7 @@ TEST(Validate, FindsServingGraphsOfWhatIsGone) {
   world.remove("/g/keyspaces/k/shards/80-/Shard");
   const auto findings = world.findings();
   EXPECT_THAT(findings,
-              Contains("/z1/keyspaces/k/SrvKeyspace: it sends queries to shard 80-, which "
+              Contains("/z1/keyspaces/k/SrvKeyspace: the record routes queries to shard 80-, which "
                        "does not exist"));
   EXPECT_THAT(findings, Contains(HasSubstr("its shard k/80- does not exist")));
 }
@@ -166,7 +173,7 @@ TEST(Validate, FindsAnotherVSchemaInACell) {
   World world;
   world.set("/g/keyspaces/k/VSchema", "{}");
   EXPECT_THAT(world.findings(),
-              Contains("/z1/SrvVSchema: it has another VSchema of keyspace k than "
+              Contains("/z1/SrvVSchema: the record has a different VSchema for keyspace k; compare "
                        "/g/keyspaces/k/VSchema"));
 }
 
@@ -175,7 +182,8 @@ TEST(Validate, FindsRootsThatOverlapAndAliasesOfNobody) {
   world.set("/g/cells/z2/CellInfo", R"({"server_address": "h:1", "root": "/z1/inner"})");
   world.set("/g/cells_aliases/west/CellsAlias", R"({"cells": ["z9"]})");
   EXPECT_THAT(world.findings(), Contains(HasSubstr("their roots /z1 and /z1/inner overlap")));
-  EXPECT_THAT(world.findings(), Contains(HasSubstr("it names cell \"z9\", which does not exist")));
+  EXPECT_THAT(world.findings(),
+              Contains(HasSubstr("the alias names cell \"z9\", which does not exist")));
 }
 
 }  // namespace
