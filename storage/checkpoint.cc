@@ -48,6 +48,10 @@ void Checkpoint::add(Checkpoint later) {
   add(members_, later.members_);
 }
 
+void Checkpoint::reserve_nodes(size_t more) {
+  if (more > nodes_.bucket_count()) nodes_.reserve(nodes_.size() + more);
+}
+
 void Checkpoint::put_node(const NodeRow& row) {
   put(nodes_, row.id, [&](std::string& image) { encode(row, image); });
 }

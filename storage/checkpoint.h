@@ -24,6 +24,8 @@ class Checkpoint {
   template <class Id>
   using Images = std::unordered_map<Id, Image>;
 
+  // Makes room for so many more znodes, so that a large entry causes one rehash at most.
+  void reserve_nodes(size_t more);
   void put_node(const NodeRow& row);
   void remove_node(NodeId id);
   void put_acl(const AclRow& row);

@@ -45,7 +45,12 @@ size_t ClientBytes::next(std::span<std::string_view> pieces, size_t bytes_max) c
   for (const Inserted& inserted : bodies_) {
     if (count + 3 > pieces.size() || bytes_max == 0) return count;
     add(mine.substr(place, inserted.place - place));
-    add(inserted.body->bytes().substr(std::exchange(skipped, 0)));
+    for (size_t offset = std::exchange(skipped, 0); offset < inserted.body->size();) {
+      if (count + 1 == pieces.size() || bytes_max == 0) return count;
+      const std::string_view piece = inserted.body->piece_at(offset);
+      add(piece);
+      offset += piece.size();
+    }
     place = inserted.place;
   }
   add(mine.substr(place));

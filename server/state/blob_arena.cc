@@ -73,6 +73,7 @@ char* BlobArena::allocate(size_t bytes) {
   if (with_room_[size_class] == nullptr) link(new_page(size_class * kGranuleBytes));
   Page* const page = with_room_[size_class];
   char* const blob = page->take();
+  unused_bytes_ -= page->place_bytes;
   if (!page->has_room()) unlink(page);
   return blob;
 }
@@ -87,12 +88,14 @@ void BlobArena::release(char* blob, size_t bytes) {
   CHECK(page->place_bytes == class_of(bytes) * kGranuleBytes);
   const bool was_full = !page->has_room();
   page->give_back(blob);
+  unused_bytes_ += page->place_bytes;
   if (was_full) link(page);
   const bool is_only = page->next == nullptr && page->previous == nullptr;
   if (page->live == 0 && !is_only) {
     unlink(page);
     std::free(page);
     memory_bytes_ -= kPageBytes;
+    unused_bytes_ -= kPageBytes;
   }
 }
 
@@ -105,6 +108,7 @@ BlobArena::Page* BlobArena::new_page(size_t place_bytes) {
   void* memory = nullptr;
   CHECK_MSG(posix_memalign(&memory, kPageBytes, kUsableBytes) == 0, "out of memory");
   memory_bytes_ += kPageBytes;
+  unused_bytes_ += kPageBytes;
   static_assert(sizeof(Page) % kGranuleBytes == 0);
   return new (memory)
       Page{nullptr, nullptr, nullptr, static_cast<uint32_t>(place_bytes), sizeof(Page), 0};

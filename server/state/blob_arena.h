@@ -29,6 +29,8 @@ class BlobArena {
 
   // Of all pages and large blobs.
   [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
+  // Of these, what no blob uses.
+  [[nodiscard]] size_t unused_bytes() const { return unused_bytes_; }
 
  private:
   struct Page;
@@ -49,6 +51,7 @@ class BlobArena {
   // For each size the pages with room, in no order.
   std::array<Page*, kClasses> with_room_{};
   size_t memory_bytes_ = 0;
+  size_t unused_bytes_ = 0;
 };
 
 }  // namespace topod::state

@@ -9,6 +9,7 @@
 #include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
 #include "proto/instance.h"
+#include "proto/limits.h"
 #include "server/state/etcd/deletions.h"
 #include "server/state/etcd/evaluate.h"
 #include "server/state/etcd/requests.h"
@@ -51,6 +52,7 @@ void erase_session(State& state, SessionId id) {
 // All servers must do this at the same point: it decides which id an equal list gets next.
 void purge_acls(State& state) {
   for (const auto& [id, acl] : state.acls.purge_unreferenced()) {
+    state.work.add(1);
     state.digest.subtract(digest_of_acl(id, acl));
     state.changes.add(id);
   }
@@ -330,7 +332,14 @@ void admit(State& state, ServerId server, const InstanceId& directory) {
   set_member(state, member);
 }
 
+bool Effects::has_whole_past() const { return past_bytes <= limits::kEtcdHistoryBytes; }
+
 void Effects::clear() {
+  // The buffers of a large entry are not kept for the next one.
+  constexpr size_t kKeptBytes = size_t{4} * 1024 * 1024;
+  if (body.capacity() > kKeptBytes) std::string().swap(body);
+  if (event_paths.capacity() > kKeptBytes) std::string().swap(event_paths);
+  if (events.capacity() * sizeof(TreeEvent) > kKeptBytes) std::vector<TreeEvent>().swap(events);
   error = ErrorCode::kOk;
   body.clear();
   ignored = false;
@@ -345,10 +354,12 @@ void Effects::clear() {
   event_paths.clear();
   may_delete = false;
   past.clear();
+  past_bytes = 0;
 }
 
 void evaluate(State& state, Zxid zxid, const entry::Entry& entry, Effects& effects) {
   CHECK(zxid > state.applied);
+  for (; !effects.past.empty(); effects.past.pop_back()) state.work.add(1);
   effects.clear();
   state.applied = zxid;
   purge_acls(state);

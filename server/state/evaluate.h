@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,7 +24,8 @@ namespace topod::state {
 // parent's is a prefix of the child's, so both events of a create or delete share one string.
 struct TreeEvent {
   EventType type = EventType::kNone;
-  bool had_data = false;  // not null, before the change or deletion
+  bool had_data = false;      // not null, before the change or deletion
+  bool is_directory = false;  // it was created with null data
   uint32_t path_offset = 0;
   uint32_t path_size = 0;
   AclId acl;             // only watchers with READ permission on it are told
@@ -62,12 +65,18 @@ struct Effects {
   bool may_delete = false;  // one of them may be about a znode that is gone, or has lost its data
   // Whether somebody wants to know what was there before. It stays from entry to entry.
   bool keeps_past = false;
-  std::vector<PastNode> past;
+  // Once the old values of an entry exceed what the etcd history holds, only those are kept whose
+  // keys this accepts. It stays from entry to entry.
+  std::function<bool(std::string_view key)> needs_past;
+  std::deque<PastNode> past;
+  size_t past_bytes = 0;  // kept or not
 
   [[nodiscard]] std::string_view path_of(const TreeEvent& event) const {
     const std::string_view path(event_paths.data() + event.path_offset, event.path_size);
     return path.empty() ? std::string_view("/") : path;
   }
+  // Whether `past` lacks nothing, if it is kept at all.
+  [[nodiscard]] bool has_whole_past() const;
   void clear();
 };
 

@@ -47,34 +47,49 @@ ErrorCode Evaluation::remove(const PathVersionRequest& request) {
 }
 
 void Evaluation::remove(NodeSlot slot, std::string_view path) {
-  const NodeSlot parent = state_.tree.parent(slot);
   const size_t offset = effects_.event_paths.size();
   effects_.event_paths.append(path);
+  remove_at(slot, offset, path.size());
+}
+
+void Evaluation::remove_at(NodeSlot slot, size_t path_offset, size_t path_size) {
+  const NodeSlot parent = state_.tree.parent(slot);
   const NodeFields fields = state_.tree.fields(slot);
-  tell(EventType::kNodeDeleted, offset, path.size(), fields.acl);
+  tell(EventType::kNodeDeleted, path_offset, path_size, fields.acl);
   note_past(slot);
   effects_.may_delete = true;
   if (fields.kind == NodeKind::kEphemeral) {
     effects_.events.back().owner = SessionId(fields.owner_or_ttl_ms);
   }
-  tell(EventType::kNodeChildrenChanged, offset, parent_path(path).size(), state_.tree.acl(parent));
+  tell(EventType::kNodeChildrenChanged, path_offset, path_size - 1 - state_.tree.name(slot).size(),
+       state_.tree.acl(parent));
   writer_.remove(slot);
   NodeFields above = state_.tree.fields(parent);
+  if (above.pzxid == zxid_) return;
   above.pzxid = zxid_;
   writer_.set_fields(parent, above);
 }
 
+// A directory may change and be removed as well, hence the spare room.
+void Evaluation::reserve_removals(size_t znodes) {
+  znodes += znodes / 8;
+  std::vector<TreeEvent>& events = effects_.events;
+  if (events.size() + 2 * znodes > events.capacity()) events.reserve(2 * (events.size() + znodes));
+  writer_.reserve(znodes + 1);
+}
+
 void Evaluation::remove_ephemerals(const Session& session) {
-  const std::vector<NodeId> ids(session.ephemerals.begin(), session.ephemerals.end());
-  for (const NodeId id : ids) {
-    if (MUTANT(EphemeralsStay) && ids.size() > 1 && id == ids.back()) break;
-    const NodeSlot slot = state_.tree.by_id(id);
+  reserve_removals(session.ephemerals.size());
+  const size_t left = MUTANT(EphemeralsStay) && session.ephemerals.size() > 1 ? 1 : 0;
+  while (session.ephemerals.size() > left) {
+    const NodeSlot slot = state_.tree.by_id(*session.ephemerals.begin());
     remove(slot, state_.tree.path(slot));
   }
 }
 
 // The last first: what lies below a key is younger.
 void Evaluation::remove_leased_keys(const Session& lease) {
+  reserve_removals(lease.ephemerals.size());
   while (!lease.ephemerals.empty()) remove_key(state_.tree.by_id(*lease.ephemerals.rbegin()));
 }
 
@@ -90,12 +105,19 @@ void Evaluation::remove_key(NodeSlot slot) {
     return;
   }
   NodeSlot directory = tree.parent(slot);
-  remove(slot, tree.path(slot));
-  while (directory != tree.root() && tree.child_count(directory) == 0 && !tree.data(directory)) {
+  const size_t offset = effects_.event_paths.size();
+  const std::string whole = tree.path(slot);
+  remove(slot, whole);
+  const auto is_empty = [&] {
+    return directory != tree.root() && tree.child_count(directory) == 0 && !tree.data(directory);
+  };
+  // If this path may be a key, so may all above it. Their events share the bytes of the first one.
+  std::string_view path = parent_path(whole);
+  if (!is_empty() || !may_be_key(path)) return;
+  for (; is_empty(); path = parent_path(path)) {
     const NodeSlot parent = tree.parent(directory);
-    const std::string path = tree.path(directory);
-    if (!may_be_key(path) || is_election(path) || !allowed(parent, kPermDelete)) return;
-    remove(directory, path);
+    if (is_election(path) || !allowed(parent, kPermDelete)) return;
+    remove_at(directory, offset, path.size());
     directory = parent;
   }
 }

@@ -102,9 +102,29 @@ tl::expected<Evaluation::Created, ErrorCode> Evaluation::create_below(NodeSlot p
   }
 
   const NodeSlot slot = add_node(parent, last_component(path), request, mode, acl);
-  tell(EventType::kNodeCreated, offset, path.size(), state_.tree.acl(slot));
-  tell(EventType::kNodeChildrenChanged, offset, parent_path(path).size(), state_.tree.acl(parent));
+  tell_created(slot, offset, path.size());
   return Created{slot, path};
+}
+
+tl::expected<NodeSlot, ErrorCode> Evaluation::create_directory(NodeSlot parent, size_t path_offset,
+                                                               size_t path_size, CreateMode mode,
+                                                               const Acl& acl) {
+  const std::string_view name =
+      last_component(std::string_view(effects_.event_paths).substr(path_offset, path_size));
+  if (const ErrorCode error = check_parent(parent, name, std::nullopt); error != ErrorCode::kOk) {
+    return tl::unexpected(error);
+  }
+  const NodeSlot slot = add_node(parent, name, {.data = std::nullopt}, mode, acl);
+  tell_created(slot, path_offset, path_size);
+  return slot;
+}
+
+void Evaluation::tell_created(NodeSlot slot, size_t path_offset, size_t path_size) {
+  const Tree& tree = state_.tree;
+  tell(EventType::kNodeCreated, path_offset, path_size, tree.acl(slot));
+  effects_.events.back().is_directory = !tree.data(slot);
+  tell(EventType::kNodeChildrenChanged, path_offset, path_size - 1 - tree.name(slot).size(),
+       tree.acl(tree.parent(slot)));
 }
 
 // The checks that need the final path.
@@ -113,6 +133,10 @@ ErrorCode Evaluation::check_creation(NodeSlot parent, std::string_view path, Nul
   if (!is_valid_path(path)) return ErrorCode::kBadArguments;
   const std::string_view name = last_component(path);
   if (state_.tree.child(parent, name) != kNoNode) return ErrorCode::kNodeExists;
+  return check_parent(parent, name, data);
+}
+
+ErrorCode Evaluation::check_parent(NodeSlot parent, std::string_view name, NullableBytes data) {
   if (state_.tree.fields(parent).kind == NodeKind::kEphemeral && !creates_below_lease_) {
     return ErrorCode::kNoChildrenForEphemerals;
   }

@@ -63,6 +63,7 @@ ErrorCode Evaluation::multi(std::string_view body) {
   for (; done < *count; ++done) {
     header.read(in);
     const auto op = static_cast<OpCode>(header.type);
+    if (op == OpCode::kCheck) state_.work.add(1);  // the writer counts the others
     MultiHeader{static_cast<int32_t>(*result_type(op)), false, 0}.write(out);
     error = operation(op, in, effects_.body);
     if (error != ErrorCode::kOk) break;

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "server/state/etcd/keys.h"
+
 namespace topod::state {
 
 namespace {
@@ -110,6 +112,12 @@ void Evaluation::note_past(NodeSlot slot) {
   TreeEvent& event = effects_.events.back();
   event.had_data = data.has_value();
   if (!data || !effects_.keeps_past) return;
+  effects_.past_bytes += sizeof(PastNode) + data->size();
+  if (!effects_.has_whole_past() &&
+      !(effects_.needs_past &&
+        effects_.needs_past(key_of(state_, slot, effects_.path_of(event))))) {
+    return;
+  }
   effects_.past.push_back({state_.tree.fields(slot), std::string(*data)});
   event.past = static_cast<uint32_t>(effects_.past.size());
 }

@@ -49,6 +49,13 @@ class Evaluation {
                                                               std::string_view asked,
                                                               const CreateRequest& request,
                                                               CreateMode mode, const Acl& acl);
+  // Creates a znode without data, whose path is valid, new, and in `Effects::event_paths` already.
+  [[nodiscard]] tl::expected<NodeSlot, ErrorCode> create_directory(NodeSlot parent,
+                                                                   size_t path_offset,
+                                                                   size_t path_size,
+                                                                   CreateMode mode, const Acl& acl);
+  // Makes room for the events and the journal of so many removals.
+  void reserve_removals(size_t znodes);
   // Of a znode that lies at this path.
   ErrorCode change_data(NodeSlot slot, std::string_view path, NullableBytes data, int32_t version);
   // With others below it, a key stays as a directory. Else those above it go, too, that have
@@ -77,11 +84,15 @@ class Evaluation {
                                       CreateMode& mode) const;
   [[nodiscard]] ErrorCode check_creation(NodeSlot parent, std::string_view path,
                                          NullableBytes data);
+  [[nodiscard]] ErrorCode check_parent(NodeSlot parent, std::string_view name, NullableBytes data);
+  void tell_created(NodeSlot slot, size_t path_offset, size_t path_size);
   NodeSlot add_node(NodeSlot parent, std::string_view name, const CreateRequest& request,
                     CreateMode mode, const Acl& acl);
 
   // evaluate_change.cc
   ErrorCode remove(const PathVersionRequest& request);
+  // Its path is in `Effects::event_paths` already.
+  void remove_at(NodeSlot slot, size_t path_offset, size_t path_size);
   ErrorCode set_data(const SetDataRequest& request, std::string& out);
   void store_data(NodeSlot slot, std::string_view path, NullableBytes data);
   ErrorCode set_acl(const SetAclRequest& request, std::string& out);

@@ -10,12 +10,22 @@ namespace {
 constexpr size_t kSpareMax = 8;
 }  // namespace
 
-LongBody::LongBody(std::string bytes, std::shared_ptr<size_t> total)
-    : bytes_(std::move(bytes)), total_(std::move(total)) {
-  *total_ += bytes_.size();
+LongBody::LongBody(Blocks blocks, std::string bytes, std::shared_ptr<size_t> total)
+    : blocks_(std::move(blocks)), bytes_(std::move(bytes)), total_(std::move(total)) {
+  ends_.reserve(blocks_.size());
+  size_t end = 0;
+  for (const auto& block : blocks_) ends_.push_back(end += block->size());
+  *total_ += size();
 }
 
-LongBody::~LongBody() { *total_ -= bytes_.size(); }
+LongBody::~LongBody() { *total_ -= size(); }
+
+std::string_view LongBody::piece_at(size_t offset) const {
+  const auto index =
+      static_cast<size_t>(std::upper_bound(ends_.begin(), ends_.end(), offset) - ends_.begin());
+  const std::string_view piece = index < blocks_.size() ? *blocks_[index] : bytes_;
+  return piece.substr(offset - (index == 0 ? 0 : ends_[index - 1]));
+}
 
 std::string LongBody::take_memory() {
   *total_ -= bytes_.size();
@@ -34,16 +44,15 @@ SharedBody LongAnswers::find(const Subject& subject) {
   return nullptr;
 }
 
-SharedBody LongAnswers::keep(const Subject& subject, std::string bytes) {
-  encoded_bytes_ += bytes.size();
-  auto body = std::make_shared<LongBody>(std::move(bytes), held_bytes_);
+SharedBody LongAnswers::keep(const Subject& subject, std::shared_ptr<LongBody> body) {
+  encoded_bytes_ += body->size();
   answers_.push_back({subject, body});
   return body;
 }
 
 SharedBody LongAnswers::add(std::string bytes) {
   encoded_bytes_ += bytes.size();
-  return std::make_shared<LongBody>(std::move(bytes), held_bytes_);
+  return std::make_shared<LongBody>(LongBody::Blocks(), std::move(bytes), held_bytes_);
 }
 
 // Makes room for one more: the same znode as it was before goes first, then the oldest. What

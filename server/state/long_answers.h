@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "proto/codes.h"
@@ -18,24 +19,30 @@ namespace topod::state {
 
 // From this length on, an answer is long. A short one is copied for each client, which is cheaper.
 inline constexpr size_t kLongAnswerBytes = size_t{64} * 1024;
-// So is the listing of so many children, since they are sorted for it.
-inline constexpr uint32_t kLongListing = 1'000;
 
 class LongBody {
  public:
-  // `total` goes on counting the bytes of all bodies that exist.
-  LongBody(std::string bytes, std::shared_ptr<size_t> total);
+  using Blocks = std::vector<std::shared_ptr<const std::string>>;
+
+  // The body is `blocks`, none of them empty, and then `bytes`. `total` goes on counting the bytes
+  // of all bodies that exist.
+  LongBody(Blocks blocks, std::string bytes, std::shared_ptr<size_t> total);
   ~LongBody();
   LongBody(const LongBody&) = delete;
   LongBody& operator=(const LongBody&) = delete;
 
+  // Of a body without blocks.
   [[nodiscard]] std::string_view bytes() const { return bytes_; }
-  [[nodiscard]] size_t size() const { return bytes_.size(); }
+  // The bytes from this offset on, as far as they are contiguous.
+  [[nodiscard]] std::string_view piece_at(size_t offset) const;
+  [[nodiscard]] size_t size() const { return (ends_.empty() ? 0 : ends_.back()) + bytes_.size(); }
 
  private:
   friend class LongAnswers;
   [[nodiscard]] std::string take_memory();
 
+  Blocks blocks_;
+  std::vector<size_t> ends_;  // the offset behind each block
   std::string bytes_;
   std::shared_ptr<size_t> total_;
 };
@@ -56,13 +63,16 @@ class LongAnswers {
     bool operator==(const Subject&) const = default;
   };
 
-  // `encode(std::string&)` appends the body, which is about so long, if it is not remembered.
+  // `encode(LongBody::Blocks&, std::string&)` makes the body if it is not remembered. Its string
+  // gets about `bytes`.
   template <class Encode>
   [[nodiscard]] SharedBody get(const Subject& subject, size_t bytes, const Encode& encode) {
     if (SharedBody found = find(subject)) return found;
     std::string body = memory_for(subject, bytes);
-    encode(body);
-    return keep(subject, std::move(body));
+    LongBody::Blocks blocks;
+    encode(blocks, body);
+    return keep(subject,
+                std::make_shared<LongBody>(std::move(blocks), std::move(body), held_bytes_));
   }
   // A body for one client alone.
   [[nodiscard]] SharedBody add(std::string bytes);
@@ -86,7 +96,7 @@ class LongAnswers {
     bool is_used = true;  // since `forget_idle`
   };
   [[nodiscard]] SharedBody find(const Subject& subject);
-  [[nodiscard]] SharedBody keep(const Subject& subject, std::string bytes);
+  [[nodiscard]] SharedBody keep(const Subject& subject, std::shared_ptr<LongBody> body);
   [[nodiscard]] std::string memory_for(const Subject& subject, size_t bytes);
 
   std::vector<Answer> answers_;  // the oldest first

@@ -49,6 +49,7 @@ struct Annex {
   uint32_t child_count = 0;
   int32_t aversion = 0;
   NodeKind kind = NodeKind::kPersistent;
+  bool is_indexed = false;
 };
 static_assert(sizeof(Annex) == 56);
 
@@ -160,8 +161,19 @@ class NodeSlab {
     return {node.blob, sizeof(BlobHeader) + header_of(node).name_size + data_size_of(node)};
   }
 
+  void release_blob(const Node& node) {
+    if (node.blob == nullptr) return;
+    const size_t before = node.has_annex != 0 ? sizeof(Annex) : 0;
+    blobs_.release(node.blob - before, before + blob_of(node).size());
+  }
+
   [[nodiscard]] size_t memory_bytes() const {
     return (pages_.size() - vacant_.size()) * sizeof(Page) + blobs_.memory_bytes();
+  }
+  // Of these, what is left over if so many slots are in use.
+  [[nodiscard]] size_t unused_bytes(size_t nodes) const {
+    return ((pages_.size() - vacant_.size()) * kPageNodes - nodes) * sizeof(Node) +
+           blobs_.unused_bytes();
   }
 
  private:
@@ -206,12 +218,6 @@ class NodeSlab {
 
   [[nodiscard]] static Annex& stored_annex(const Node& node) {
     return *std::launder(reinterpret_cast<Annex*>(node.blob - sizeof(Annex)));
-  }
-
-  void release_blob(const Node& node) {
-    if (node.blob == nullptr) return;
-    const size_t before = node.has_annex != 0 ? sizeof(Annex) : 0;
-    blobs_.release(node.blob - before, before + blob_of(node).size());
   }
 
   BlobArena blobs_;

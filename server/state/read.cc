@@ -1,6 +1,8 @@
 #include "server/state/read.h"
 
 #include "proto/frame.h"
+#include "proto/limits.h"
+#include "server/state/child_index.h"
 #include "server/state/path.h"
 #include "server/state/read_operations.h"
 
@@ -48,8 +50,9 @@ Stat stat_of(const ReadContext& context, std::string_view path, NodeSlot slot) {
 
 // The length of the data and the Stat, with some to spare.
 constexpr size_t kStatBytes = 128;
-// Of a child, roughly.
-constexpr size_t kNameBytes = 32;
+// A longer listing shares the blocks of the index. A shorter one is quickly copied, and then takes
+// fewer system calls to send.
+constexpr size_t kCopiedListingBytes = limits::kTurnWorkBytes;
 
 template <class Encode>
 void answer_long(const ReadContext& context, OpCode op, std::string_view path, NodeSlot slot,
@@ -95,7 +98,8 @@ ErrorCode get_data(const ReadContext& context, JuteReader& in, std::string& out)
     stat_of(context, *request.path, slot).write(writer);
   };
   if (data && data->size() >= kLongAnswerBytes && context.long_answer != nullptr) {
-    answer_long(context, OpCode::kGetData, *request.path, slot, data->size() + kStatBytes, encode);
+    answer_long(context, OpCode::kGetData, *request.path, slot, data->size() + kStatBytes,
+                [&](LongBody::Blocks& /*blocks*/, std::string& body) { encode(body); });
   } else {
     encode(out);
   }
@@ -109,16 +113,31 @@ ErrorCode get_children(const ReadContext& context, JuteReader& in, bool with_sta
   const NodeSlot slot = context.state.tree.find(*request.path);
   if (const ErrorCode error = check_readable(context, slot); error != ErrorCode::kOk) return error;
   if (!leave_watch(context, request, Watches::kChild)) return ErrorCode::kThrottledOp;
-  const auto encode = [&](std::string& body) {
+  const Tree& tree = context.state.tree;
+  const ChildIndex* const index = context.long_answer != nullptr ? tree.index(slot) : nullptr;
+  const size_t bytes = index == nullptr ? 0 : index->encoded_bytes();
+  const bool shares_blocks = bytes > kCopiedListingBytes;
+  const auto encode = [&](LongBody::Blocks& blocks, std::string& body) {
+    if (shares_blocks) {
+      auto count = std::make_shared<std::string>();
+      JuteWriter(*count).write_count(tree.child_count(slot));
+      blocks.reserve(1 + index->blocks().size());
+      blocks.push_back(std::move(count));
+      for (const auto& [key, block] : index->blocks()) {
+        if (!block->empty()) blocks.push_back(block);
+      }
+    } else {
+      write_children(tree, slot, body);
+    }
     JuteWriter writer(body);
-    write_children(context.state.tree, slot, body);
     if (with_stat) stat_of(context, *request.path, slot).write(writer);
   };
-  if (context.long_answer != nullptr && context.state.tree.child_count(slot) >= kLongListing) {
+  if (bytes >= kLongAnswerBytes) {
     answer_long(context, with_stat ? OpCode::kGetChildren2 : OpCode::kGetChildren, *request.path,
-                slot, context.state.tree.child_count(slot) * kNameBytes, encode);
+                slot, kStatBytes + (shares_blocks ? 0 : bytes), encode);
   } else {
-    encode(out);
+    LongBody::Blocks none;
+    encode(none, out);
   }
   return ErrorCode::kOk;
 }
@@ -158,11 +177,8 @@ bool is_blank(std::string_view text) {
 }
 
 ErrorCode get_ephemerals(const ReadContext& context, JuteReader& in, std::string& out) {
-  PathRequest request;
-  request.read(in);
+  const std::string_view prefix = read_ephemerals_prefix(in);
   if (!in.ok()) return ErrorCode::kMarshallingError;
-  const std::string_view prefix =
-      request.path && !is_blank(*request.path) ? *request.path : std::string_view("/");
   JuteWriter writer(out);
   const size_t count_place = writer.position();
   writer.write_int(0);
@@ -223,6 +239,12 @@ ErrorCode check_readable(const ReadContext& context, NodeSlot slot) {
   return permits_reader(context, slot, kPermRead) ? ErrorCode::kOk : ErrorCode::kNoAuth;
 }
 
+std::string_view read_ephemerals_prefix(JuteReader& in) {
+  PathRequest request;
+  request.read(in);
+  return request.path && !is_blank(*request.path) ? *request.path : std::string_view("/");
+}
+
 void write_data_and_stat(const ReadContext& context, std::string_view path, NodeSlot slot,
                          JuteWriter& out) {
   out.write_buffer(data_of(context, path, slot));
@@ -230,16 +252,16 @@ void write_data_and_stat(const ReadContext& context, std::string_view path, Node
 }
 
 void write_children(const Tree& tree, NodeSlot slot, std::string& out) {
+  JuteWriter writer(out);
+  if (const ChildIndex* const index = tree.index(slot)) {
+    out.reserve(out.size() + index->encoded_bytes() + kStatBytes);
+    writer.write_count(tree.child_count(slot));
+    for (const auto& [key, block] : index->blocks()) out += *block;
+    return;
+  }
   // Static only to reuse its memory: its views are invalid after the next change of the tree.
   static thread_local std::vector<std::string_view> names;
   tree.children(slot, names);
-  if (names.size() >= kLongListing) {
-    // Growing step by step would take twice the memory, which costs more than all the rest.
-    size_t bytes = out.size() + kStatBytes;
-    for (const std::string_view name : names) bytes += sizeof(int32_t) + name.size();
-    out.reserve(bytes);
-  }
-  JuteWriter writer(out);
   write_strings(writer, names);
   names.clear();
 }

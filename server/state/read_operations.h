@@ -2,6 +2,7 @@
 // record from `in` and appends the reply's to `out`, which is valid only if it returns Ok.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -26,7 +27,20 @@ void write_data_and_stat(const ReadContext& context, std::string_view path, Node
                          JuteWriter& out);
 void write_children(const Tree& tree, NodeSlot slot, std::string& out);
 
+// Reads the request of a getEphemerals.
+[[nodiscard]] std::string_view read_ephemerals_prefix(JuteReader& in);
+
 // multi_read.cc
+struct MultiReadOperation {
+  OpCode op;
+  NullableBytes path;
+};
+// Nothing: the request ends here.
+[[nodiscard]] tl::expected<std::optional<MultiReadOperation>, ErrorCode> read_multi_read_operation(
+    JuteReader& in);
+// False: the result alone would be too long for a reply.
+[[nodiscard]] bool write_multi_read_result(const ReadContext& context,
+                                           const MultiReadOperation& operation, std::string& out);
 [[nodiscard]] ErrorCode multi_read(const ReadContext& context, JuteReader& in, std::string& out);
 
 // read_watches.cc

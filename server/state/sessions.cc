@@ -1,5 +1,6 @@
 #include "server/state/sessions.h"
 
+#include <iterator>
 #include <utility>
 
 #include "proto/base/check.h"
@@ -47,8 +48,13 @@ void Sessions::add_ephemeral(Session& session, NodeId node) {
 }
 
 void Sessions::remove_ephemeral(Session& session, NodeId node) {
-  const size_t removed = session.ephemerals.erase(node);
-  CHECK(removed == 1);
+  std::set<NodeId>& ids = session.ephemerals;
+  CHECK(!ids.empty());
+  // The end of a session removes them from one end, which needs no search.
+  auto found = ids.begin();
+  if (*found != node) found = *ids.rbegin() == node ? std::prev(ids.end()) : ids.find(node);
+  CHECK(found != ids.end());
+  ids.erase(found);
   --ephemeral_count_;
 }
 

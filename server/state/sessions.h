@@ -56,9 +56,9 @@ class Sessions {
   void erase(SessionId id);
   [[nodiscard]] size_t size() const { return sessions_.size(); }
   [[nodiscard]] uint64_t ephemeral_count() const { return ephemeral_count_; }
+  static constexpr size_t kMapNodeBytes = 48;  // with malloc's header; an id fits into that
   // Allocated for the sessions and their sets of ephemerals. O(1).
   [[nodiscard]] size_t memory_bytes() const {
-    constexpr size_t kMapNodeBytes = 48;  // with malloc's header; an id fits into that
     return sessions_.size() * (kMapNodeBytes + sizeof(Session)) + ephemeral_count_ * kMapNodeBytes;
   }
   void add_ephemeral(Session& session, NodeId node);

@@ -36,6 +36,8 @@ class SlotIndex {
 
   // Some time before `insert`: in a large index the bucket is in no cache.
   void prefetch(uint32_t hash) const { __builtin_prefetch(&bucket(bucket_of(hash))); }
+  // The slot that `find` looks at first, or kEnd.
+  [[nodiscard]] uint32_t first(uint32_t hash) const { return bucket(bucket_of(hash)); }
   void insert(uint32_t slot) {
     push(bucket_of(chain_.hash_of(slot)), slot);
     if (++size_ > bucket_count_) split();

@@ -3,10 +3,12 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "proto/base/check.h"
+#include "server/state/child_index.h"
 #include "server/state/node_slab.h"
 #include "server/state/slot_index.h"
 
@@ -15,6 +17,8 @@ namespace topod::state {
 namespace {
 
 constexpr uint32_t kNameMask = 0x7fff'ffff;
+// A longer name gives its directory an index, because few such names make a long listing.
+constexpr size_t kLongNameBytes = 1'024;
 
 uint32_t hash_of_name(NodeSlot parent, std::string_view name) {
   return static_cast<uint32_t>(XXH3_64bits_withSeed(name.data(), name.size(), parent)) & kNameMask;
@@ -26,34 +30,22 @@ bool needs_annex(const NodeFields& fields) {
          fields.kind != NodeKind::kPersistent;
 }
 
-// The names of a large directory often begin alike, and lie far apart in memory. So they are sorted
-// by the eight bytes behind their common beginning, and compared whole only where those are equal.
-void sort_names(std::vector<std::string_view>& names) {
-  constexpr size_t kFew = 128;
-  if (names.size() < kFew) {
-    std::sort(names.begin(), names.end());
-    return;
-  }
-  std::string_view common = names.front();
-  for (const std::string_view name : names) {
-    const auto end = std::mismatch(common.begin(), common.end(), name.begin(), name.end()).first;
-    common = common.substr(0, static_cast<size_t>(end - common.begin()));
-  }
-  std::vector<std::pair<uint64_t, std::string_view>> keyed;
-  keyed.reserve(names.size());
-  for (const std::string_view name : names) {
-    uint64_t key = 0;
-    for (size_t at = common.size(); at < common.size() + sizeof key; ++at) {
-      key = key << 8 | (at < name.size() ? static_cast<uint8_t>(name[at]) : 0);
-    }
-    keyed.emplace_back(key, name);
-  }
-  std::sort(keyed.begin(), keyed.end());
-  std::transform(keyed.begin(), keyed.end(), names.begin(),
-                 [](const auto& item) { return item.second; });
+Node node_with(char* blob, bool has_annex) {
+  Node node{};
+  node.blob = blob;
+  node.has_annex = has_annex;
+  return node;
 }
 
 }  // namespace
+
+void ReleaseBlob::operator()(char* blob) const { slab->release_blob(node_with(blob, has_annex)); }
+
+std::string_view NodeContent::name() const {
+  return NodeSlab::name_of(node_with(blob_.get(), false));
+}
+
+NullableBytes NodeContent::data() const { return NodeSlab::data_of(node_with(blob_.get(), false)); }
 
 struct Tree::Impl {
   struct ByName {
@@ -81,19 +73,67 @@ struct Tree::Impl {
   uint64_t size = 0;
   uint64_t data_bytes = 0;
   uint64_t next_node_id = 1;
+  IndexOptions index_options;
+  std::unordered_map<NodeSlot, ChildIndex> indices;  // looked up, never iterated
+  size_t index_bytes = 0;
+  // Counts that have yet to be added to this znode and to all above it. So a change next to the
+  // previous one takes constant time at any depth.
+  NodeSlot owed_at = kNoNode;
+  Subtree owed;
 
   void link_child(NodeSlot parent, NodeSlot slot);
   void unlink_child(NodeSlot slot);
+  void sorted_names(NodeSlot parent, std::vector<std::string_view>& names) const;
+  void build_index(NodeSlot parent);
   // Counts changes below `slot` and all above it; modulo 2^64.
   void count_below(NodeSlot slot, uint64_t znodes, uint64_t bytes);
+  void add_counts(NodeSlot slot, uint64_t znodes, uint64_t bytes);
+  void settle_counts(NodeSlot until);
 };
 
 void Tree::Impl::count_below(NodeSlot slot, uint64_t znodes, uint64_t bytes) {
-  for (; slot != kNoNode; slot = slab[slot].parent) {
-    Annex& annex = slab.mutable_annex(slab[slot]);
-    annex.znodes_below += znodes;
-    annex.data_bytes_below += bytes;
+  if (slot == kNoNode) return;
+  if (owed_at != kNoNode && slab[slot].parent == owed_at) {
+    // The debt moves down to a child, to which it was not owed.
+    add_counts(slot, uint64_t{0} - owed.znodes, uint64_t{0} - owed.data_bytes);
+  } else {
+    settle_counts(slot);
   }
+  owed_at = slot;
+  owed.znodes += znodes;
+  owed.data_bytes += bytes;
+}
+
+void Tree::Impl::add_counts(NodeSlot slot, uint64_t znodes, uint64_t bytes) {
+  Annex& annex = slab.mutable_annex(slab[slot]);
+  annex.znodes_below += znodes;
+  annex.data_bytes_below += bytes;
+}
+
+// Adds what is owed from `owed_at` upwards, and stops before `until` if that lies on the way.
+void Tree::Impl::settle_counts(NodeSlot until) {
+  for (; owed_at != until && owed_at != kNoNode; owed_at = slab[owed_at].parent) {
+    add_counts(owed_at, owed.znodes, owed.data_bytes);
+  }
+  if (owed_at == kNoNode) owed = {};
+}
+
+void Tree::Impl::sorted_names(NodeSlot parent, std::vector<std::string_view>& names) const {
+  const Annex annex = NodeSlab::annex_of(slab[parent]);
+  names.reserve(annex.child_count);
+  for (NodeSlot at = annex.first_child; at != kNoNode; at = slab[at].next_sibling) {
+    names.push_back(NodeSlab::name_of(slab[at]));
+  }
+  std::sort(names.begin(), names.end());
+}
+
+void Tree::Impl::build_index(NodeSlot parent) {
+  slab.mutable_annex(slab[parent]).is_indexed = true;
+  std::vector<std::string_view> names;
+  sorted_names(parent, names);
+  ChildIndex& index = indices.try_emplace(parent, index_options.block_bytes).first->second;
+  for (const std::string_view name : names) index.insert(name);
+  index_bytes += index.memory_bytes();
 }
 
 void Tree::Impl::link_child(NodeSlot parent, NodeSlot slot) {
@@ -104,6 +144,15 @@ void Tree::Impl::link_child(NodeSlot parent, NodeSlot slot) {
   if (above.first_child != kNoNode) slab[above.first_child].previous_sibling = slot;
   above.first_child = slot;
   ++above.child_count;
+  const std::string_view name = NodeSlab::name_of(node);
+  if (above.is_indexed) {
+    ChildIndex& index = indices.at(parent);
+    index_bytes -= index.memory_bytes();
+    index.insert(name);
+    index_bytes += index.memory_bytes();
+  } else if (above.child_count >= index_options.min_children || name.size() > kLongNameBytes) {
+    build_index(parent);
+  }
 }
 
 void Tree::Impl::unlink_child(NodeSlot slot) {
@@ -118,6 +167,17 @@ void Tree::Impl::unlink_child(NodeSlot slot) {
     slab[node.next_sibling].previous_sibling = node.previous_sibling;
   }
   --above.child_count;
+  if (!above.is_indexed) return;
+  ChildIndex& index = indices.at(node.parent);
+  index_bytes -= index.memory_bytes();
+  index.remove(NodeSlab::name_of(node));
+  const size_t few = index_options.min_children / 2;
+  if (above.child_count < few && index.encoded_bytes() < few * kLongNameBytes) {
+    above.is_indexed = false;
+    indices.erase(node.parent);
+  } else {
+    index_bytes += index.memory_bytes();
+  }
 }
 
 Tree::Tree() : impl_(std::make_unique<Impl>()) {}
@@ -229,11 +289,48 @@ std::string Tree::path(NodeSlot slot) const {
 
 void Tree::children(NodeSlot slot, std::vector<std::string_view>& names) const {
   names.clear();
+  const ChildIndex* const sorted = index(slot);
+  if (sorted == nullptr) return impl_->sorted_names(slot, names);
   names.reserve(child_count(slot));
-  for (NodeSlot at = first_child(slot); at != kNoNode; at = next_sibling(at)) {
-    names.push_back(name(at));
+  std::string_view from;
+  do {
+    from = sorted->names_from(from, names);
+  } while (!from.empty());
+}
+
+const ChildIndex* Tree::index(NodeSlot slot) const {
+  return NodeSlab::annex_of(impl_->slab[slot]).is_indexed ? &impl_->indices.at(slot) : nullptr;
+}
+
+std::string Tree::children_from(NodeSlot slot, std::string_view from,
+                                std::vector<NodeSlot>& slots) const {
+  slots.clear();
+  const ChildIndex* const sorted = index(slot);
+  if (sorted == nullptr) {
+    for (NodeSlot at = first_child(slot); at != kNoNode; at = next_sibling(at)) {
+      if (name(at) >= from) slots.push_back(at);
+    }
+    return {};
   }
-  sort_names(names);
+  std::vector<std::string_view> names;
+  std::string until(sorted->names_from(from, names));
+  // Each lookup misses the cache at the bucket, the slot and the blob. These passes overlap the
+  // misses of a whole block.
+  const Impl& tree = *impl_;
+  for (const std::string_view one : names) tree.by_name.prefetch(hash_of_name(slot, one));
+  slots.reserve(names.size());
+  for (const std::string_view one : names) {
+    slots.push_back(tree.by_name.first(hash_of_name(slot, one)));
+    __builtin_prefetch(&tree.slab[slots.back()].blob);
+    __builtin_prefetch(&tree.slab[slots.back()].next_by_name);
+  }
+  for (const NodeSlot first : slots) {
+    const Node& node = tree.slab[first];
+    __builtin_prefetch(node.blob);
+    if (node.next_by_name != kNoNode) __builtin_prefetch(&tree.slab[node.next_by_name].parent);
+  }
+  for (size_t i = 0; i < names.size(); ++i) slots[i] = child(slot, names[i]);
+  return until;
 }
 
 NodeSlot Tree::first_child(NodeSlot slot) const {
@@ -243,6 +340,7 @@ NodeSlot Tree::first_child(NodeSlot slot) const {
 NodeSlot Tree::next_sibling(NodeSlot slot) const { return impl_->slab[slot].next_sibling; }
 
 Tree::Subtree Tree::subtree(NodeSlot slot) const {
+  impl_->settle_counts(kNoNode);
   const Annex annex = NodeSlab::annex_of(impl_->slab[slot]);
   return {1 + annex.znodes_below, data_length(slot) + annex.data_bytes_below};
 }
@@ -250,8 +348,10 @@ Tree::Subtree Tree::subtree(NodeSlot slot) const {
 uint64_t Tree::size() const { return impl_->size; }
 uint64_t Tree::data_bytes() const { return impl_->data_bytes; }
 size_t Tree::memory_bytes() const {
-  return impl_->slab.memory_bytes() + impl_->by_name.memory_bytes() + impl_->by_id.memory_bytes();
+  return impl_->slab.memory_bytes() + impl_->by_name.memory_bytes() + impl_->by_id.memory_bytes() +
+         impl_->index_bytes;
 }
+size_t Tree::unused_bytes() const { return impl_->slab.unused_bytes(impl_->size); }
 uint64_t Tree::next_node_id() const { return impl_->next_node_id; }
 void Tree::set_next_node_id(uint64_t next) { impl_->next_node_id = next; }
 
@@ -291,16 +391,28 @@ NodeSlot Tree::insert(NodeSlot parent, std::string_view name, NullableBytes data
   return slot;
 }
 
-void Tree::remove(NodeSlot slot) {
-  const Node& node = impl_->slab[slot];
+NodeContent Tree::remove(NodeSlot slot) {
+  Node& node = impl_->slab[slot];
   CHECK(child_count(slot) == 0 && slot != impl_->root);
   impl_->data_bytes -= NodeSlab::name_of(node).size() + NodeSlab::data_size_of(node);
   impl_->count_below(node.parent, uint64_t{0} - 1, uint64_t{0} - NodeSlab::data_size_of(node));
   impl_->by_id.remove(slot);
   impl_->by_name.remove(slot);
   impl_->unlink_child(slot);
+  NodeContent content;
+  content.blob_ = {std::exchange(node.blob, nullptr),
+                   ReleaseBlob{&impl_->slab, node.has_annex != 0}};
   impl_->slab.release(slot);
   --impl_->size;
+  return content;
+}
+
+NodeContent Tree::copy_content(NodeSlot slot) {
+  Node copy{};
+  impl_->slab.store(copy, name(slot), data(slot));
+  NodeContent content;
+  content.blob_ = {copy.blob, ReleaseBlob{&impl_->slab, false}};
+  return content;
 }
 
 void Tree::set_data(NodeSlot slot, NullableBytes data) {
@@ -328,6 +440,21 @@ void Tree::set_fields(NodeSlot slot, const NodeFields& fields) {
   annex.owner_or_ttl_ms = fields.owner_or_ttl_ms;
   annex.aversion = fields.aversion;
   annex.kind = fields.kind;
+}
+
+void Tree::set_index_options(const IndexOptions& options) {
+  CHECK(options.min_children >= 2);
+  impl_->index_options = options;
+  impl_->indices.clear();
+  impl_->index_bytes = 0;
+  if (impl_->root == kNoNode) return;
+  for_each_in_subtree(impl_->root, [&](NodeSlot slot) {
+    if (NodeSlab::annex_of(impl_->slab[slot]).is_indexed ||
+        child_count(slot) >= options.min_children) {
+      impl_->build_index(slot);
+    }
+    return true;
+  });
 }
 
 }  // namespace topod::state

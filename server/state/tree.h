@@ -4,7 +4,7 @@
 // Memory limits how large a topology a small machine can hold. So a znode is one slot in a slab
 // (links are 32-bit slot numbers) and one blob with name and data (node_slab.h), found by (parent,
 // name) and by id through hash chains in the slots (slot_index.h). Target: at most 230 bytes for a
-// znode of 100 bytes.
+// znode of 100 bytes. A large directory also keeps its names in order (child_index.h).
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,9 @@
 #include "proto/records.h"
 
 namespace topod::state {
+
+class ChildIndex;
+class NodeSlab;
 
 enum class NodeKind : uint8_t { kPersistent = 0, kEphemeral = 1, kContainer = 2, kTtl = 3 };
 
@@ -39,6 +42,31 @@ struct NodeFields {
   int64_t owner_or_ttl_ms = 0;  // session of an ephemeral, time to live of a TTL node, else 0
   AclId acl;
   NodeKind kind = NodeKind::kPersistent;
+};
+
+// No result depends on these. Tests lower them, so that small trees have indices with many blocks.
+struct IndexOptions {
+  // A directory gets an index with so many children (at least 2), and loses it below half as many.
+  uint32_t min_children = 512;
+  // A name takes four bytes more than its length. With 1, each name has a block of its own.
+  uint32_t block_bytes = 2'048;
+};
+
+struct ReleaseBlob {
+  NodeSlab* slab = nullptr;
+  bool has_annex = false;
+  void operator()(char* blob) const;
+};
+
+// The name and data that a znode had. It holds memory of the tree, and must not outlive the tree.
+class NodeContent {
+ public:
+  [[nodiscard]] std::string_view name() const;
+  [[nodiscard]] NullableBytes data() const;
+
+ private:
+  friend class Tree;
+  std::unique_ptr<char, ReleaseBlob> blob_;
 };
 
 class Tree {
@@ -71,6 +99,12 @@ class Tree {
   [[nodiscard]] std::string path(NodeSlot slot) const;
   // Names in ascending byte order; views live until the next change of the tree.
   void children(NodeSlot slot, std::vector<std::string_view>& names) const;
+  // Of a large directory; null for others.
+  [[nodiscard]] const ChildIndex* index(NodeSlot slot) const;
+  // Some of the children whose names are `from` or above: all that are below the returned name, or
+  // all if that is empty. They are a bounded number, in no defined order.
+  std::string children_from(NodeSlot slot, std::string_view from,
+                            std::vector<NodeSlot>& slots) const;
   // Children in no defined order, to walk subtrees: first, then next until kNoNode.
   [[nodiscard]] NodeSlot first_child(NodeSlot slot) const;
   [[nodiscard]] NodeSlot next_sibling(NodeSlot slot) const;
@@ -102,6 +136,8 @@ class Tree {
   [[nodiscard]] uint64_t data_bytes() const;  // approximate: paths are not counted, names are
   // Allocated for slots, blobs, hash tables and child indices. O(1).
   [[nodiscard]] size_t memory_bytes() const;
+  // Of these, the free places that deleted znodes have left in pages. O(1).
+  [[nodiscard]] size_t unused_bytes() const;
   [[nodiscard]] uint64_t next_node_id() const;
   void set_next_node_id(uint64_t next);
 
@@ -112,10 +148,14 @@ class Tree {
   // `name` must not exist there.
   NodeSlot insert(NodeSlot parent, std::string_view name, NullableBytes data,
                   const NodeFields& fields);
-  void remove(NodeSlot slot);  // must have no children and not be the root
+  // The znode must have no children and not be the root. Its content is moved out, not copied.
+  NodeContent remove(NodeSlot slot);
+  [[nodiscard]] NodeContent copy_content(NodeSlot slot);
   void set_data(NodeSlot slot, NullableBytes data);
   // All fields may be changed except for `id`.
   void set_fields(NodeSlot slot, const NodeFields& fields);
+  // Builds all indices again.
+  void set_index_options(const IndexOptions& options);
 
  private:
   struct Impl;

@@ -1,18 +1,16 @@
 #include "server/state/tree_writer.h"
 
 #include <algorithm>
+#include <functional>
+#include <utility>
 
 #include "proto/base/check.h"
 
 namespace topod::state {
 
-namespace {
-
-std::optional<std::string> copy_of(NullableBytes bytes) {
-  return bytes ? std::optional<std::string>(*bytes) : std::nullopt;
+TreeWriter::~TreeWriter() {
+  for (; !journal_.empty(); journal_.pop_back()) state_.work.add(1);
 }
-
-}  // namespace
 
 AclId TreeWriter::intern(const Acl& acl) {
   bool added = false;
@@ -27,6 +25,7 @@ AclId TreeWriter::intern(const Acl& acl) {
 NodeSlot TreeWriter::create(NodeSlot parent, std::string_view name, NullableBytes data,
                             const NodeFields& fields) {
   const NodeSlot slot = tree_.insert(parent, name, data, fields);
+  state_.work.add_item(tree_.content(slot).size());
   state_.digest.add(digest_of_node(tree_, slot));
   state_.changes.add(fields.id);
   enlist(slot);
@@ -50,31 +49,31 @@ NodeSlot TreeWriter::add_child(NodeSlot parent, std::string_view name, NullableB
 void TreeWriter::remove_subtree(NodeSlot top) {
   std::vector<NodeId> ids;
   tree_.for_each_in_subtree(top, [&](NodeSlot slot) {
+    state_.work.add(1);
     ids.push_back(tree_.id(slot));
     return true;
   });
-  std::sort(ids.rbegin(), ids.rend());
+  metered_sort(state_.work, ids, std::greater<>());
   for (const NodeId id : ids) remove(tree_.by_id(id));
 }
 
 void TreeWriter::remove(NodeSlot slot) {
-  if (journaling_) {
-    Step& step = remember(Step::Kind::kRemoved, slot);
-    step.name = tree_.name(slot);
-    step.data = copy_of(tree_.data(slot));
-  }
+  state_.work.add_item(tree_.content(slot).size());
+  if (journaling_) remember(Step::Kind::kRemoved, slot);
   const NodeFields fields = tree_.fields(slot);
   state_.quotas.removing(tree_, slot, stale_);
   delist(slot);
   state_.digest.subtract(digest_of_node(tree_, slot));
   state_.changes.add(fields.id);
   state_.acls.release(fields.acl);
-  tree_.remove(slot);
+  NodeContent content = tree_.remove(slot);
+  if (journaling_) journal_.back().content = std::move(content);
   rewrite_stale_stats();
 }
 
 void TreeWriter::set_data(NodeSlot slot, NullableBytes data) {
-  if (journaling_) remember(Step::Kind::kDataSet, slot).data = copy_of(tree_.data(slot));
+  state_.work.add_item(tree_.content(slot).size());
+  if (journaling_) remember(Step::Kind::kDataSet, slot).content = tree_.copy_content(slot);
   const uint32_t old_length = tree_.data_length(slot);
   state_.digest.subtract(digest_of_content(tree_, slot));
   tree_.set_data(slot, data);
@@ -132,7 +131,7 @@ void TreeWriter::rewrite_stale_stats() {
     if (quota == nullptr || stats == kNoNode) continue;
     const std::string text = format_quota_usage(quota->usage);
     if (tree_.data(stats) == text) continue;
-    if (journaling_) remember(Step::Kind::kDataSet, stats).data = copy_of(tree_.data(stats));
+    if (journaling_) remember(Step::Kind::kDataSet, stats).content = tree_.copy_content(stats);
     state_.digest.subtract(digest_of_content(tree_, stats));
     tree_.set_data(stats, text);
     state_.digest.add(digest_of_content(tree_, stats));
@@ -155,10 +154,16 @@ void TreeWriter::begin() {
                 .last_soft_quota_excess = state_.last_soft_quota_excess};
 }
 
+void TreeWriter::reserve(size_t changes) {
+  if (journaling_ && journal_.size() + changes > journal_.capacity()) {
+    journal_.reserve(2 * journal_.size() + changes);
+  }
+}
+
 TreeWriter::Step& TreeWriter::remember(Step::Kind kind, NodeSlot slot) {
   const NodeSlot parent = tree_.parent(slot);
   const NodeId parent_id = parent == kNoNode ? NodeId{} : tree_.id(parent);
-  return journal_.emplace_back(Step{kind, parent_id, tree_.fields(slot), {}, {}});
+  return journal_.emplace_back(Step{kind, parent_id, tree_.fields(slot), {}});
 }
 
 void TreeWriter::roll_back() {
@@ -185,9 +190,9 @@ void TreeWriter::take_back(const Step& step) {
     case Step::Kind::kCreated: remove(tree_.by_id(step.fields.id)); break;
     case Step::Kind::kRemoved:
       state_.acls.acquire(step.fields.acl);
-      create(tree_.by_id(step.parent), step.name, step.data, step.fields);
+      create(tree_.by_id(step.parent), step.content.name(), step.content.data(), step.fields);
       break;
-    case Step::Kind::kDataSet: set_data(tree_.by_id(step.fields.id), step.data); break;
+    case Step::Kind::kDataSet: set_data(tree_.by_id(step.fields.id), step.content.data()); break;
     case Step::Kind::kFieldsSet: {
       const NodeSlot slot = tree_.by_id(step.fields.id);
       if (tree_.acl(slot) != step.fields.acl) state_.acls.acquire(step.fields.acl);

@@ -4,8 +4,6 @@
 // Pure.
 #pragma once
 
-#include <optional>
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -19,6 +17,9 @@ inline constexpr int32_t kServerOwnedVersion = -1;
 class TreeWriter {
  public:
   explicit TreeWriter(State& state) : state_(state), tree_(state.tree) {}
+  TreeWriter(const TreeWriter&) = delete;
+  TreeWriter& operator=(const TreeWriter&) = delete;
+  ~TreeWriter();
 
   // The id of this list, with one reference for the caller to hand on.
   [[nodiscard]] AclId intern(const Acl& acl);
@@ -36,6 +37,8 @@ class TreeWriter {
 
   // From here on, changes can be undone.
   void begin();
+  // Makes room in the journal for so many more changes.
+  void reserve(size_t changes);
   // Restores the state as it was at `begin`, counters and digest included.
   void roll_back();
 
@@ -46,8 +49,7 @@ class TreeWriter {
     Kind kind;
     NodeId parent;
     NodeFields fields;  // before the change; for a creation only the id
-    std::string name;
-    std::optional<std::string> data;
+    NodeContent content;
   };
   struct Beginning {
     Digest digest;

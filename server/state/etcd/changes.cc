@@ -1,8 +1,10 @@
 #include "server/state/etcd/changes.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
+#include <bit>
 #include <string_view>
-#include <tuple>
 #include <utility>
 
 #include "server/state/etcd/keys.h"
@@ -11,39 +13,57 @@ namespace topod::state {
 
 namespace {
 
-// What an entry has done to one path, however often.
+// What an entry has done to one path, however often: positions in its events.
 struct PathChange {
-  std::string_view path;
-  const TreeEvent* first;
-  const TreeEvent* last;
-  const TreeEvent* place;  // the last one that was about it as a key, if there is any
+  uint32_t first;
+  uint32_t last;
+  uint32_t place;  // the last one that was about it as a key, if there is any
 };
 
-std::vector<PathChange> path_changes(const Effects& effects) {
+std::vector<PathChange> path_changes(const State& state, const Effects& effects) {
+  const std::vector<TreeEvent>& events = effects.events;
+  const auto is_change = [](const TreeEvent& one) {
+    return one.type != EventType::kNodeChildrenChanged;
+  };
+  const auto count = static_cast<size_t>(std::count_if(events.begin(), events.end(), is_change));
   std::vector<PathChange> changes;
-  changes.reserve(effects.events.size());
-  for (const TreeEvent& event : effects.events) {
-    if (event.type == EventType::kNodeChildrenChanged) continue;
-    changes.push_back({effects.path_of(event), &event, &event, &event});
-  }
-  if (changes.size() < 2) return changes;
-  // Equal paths come together. Most differ in their lengths.
-  std::sort(changes.begin(), changes.end(), [](const PathChange& a, const PathChange& b) {
-    return std::tuple(a.path.size(), a.path, a.first) < std::tuple(b.path.size(), b.path, b.first);
-  });
-  auto kept = changes.begin();
-  for (auto next = kept + 1; next != changes.end(); ++next) {
-    if (next->path != kept->path) {
-      *++kept = *next;
+  changes.reserve(count);
+  // A hash table by path, with linear probing. An entry may change a million paths, and nodes would
+  // take several times the memory.
+  struct Bucket {
+    uint32_t hash;
+    uint32_t change;  // the position behind it; 0: the bucket is free
+  };
+  std::vector<Bucket> buckets(count < 2 ? 0 : std::bit_ceil(count + count / 2));
+  const auto find_bucket = [&](std::string_view path) -> Bucket& {
+    const auto hash = static_cast<uint32_t>(XXH3_64bits(path.data(), path.size()));
+    for (size_t at = hash;; ++at) {
+      Bucket& bucket = buckets[at & (buckets.size() - 1)];
+      if (bucket.change == 0) bucket.hash = hash;
+      if (bucket.change == 0 ||
+          (bucket.hash == hash &&
+           effects.path_of(events[changes[bucket.change - 1].first]) == path)) {
+        return bucket;
+      }
+    }
+  };
+  for (uint32_t i = 0; i < events.size(); ++i) {
+    if (!is_change(events[i])) continue;
+    state.work.add(1);
+    Bucket only{};
+    Bucket& bucket = buckets.empty() ? only : find_bucket(effects.path_of(events[i]));
+    if (bucket.change == 0) {
+      changes.push_back({i, i, i});
+      bucket.change = static_cast<uint32_t>(changes.size());
       continue;
     }
-    kept->last = next->last;
+    PathChange& change = changes[bucket.change - 1];
+    change.last = i;
     // What goes on as a directory, or begins as one, is told of when it is a key.
-    if (next->place->had_data || !kept->place->had_data) kept->place = next->place;
+    if (events[i].had_data || !events[change.place].had_data) change.place = i;
   }
-  changes.erase(kept + 1, changes.end());
-  std::sort(changes.begin(), changes.end(),
-            [](const PathChange& a, const PathChange& b) { return a.place < b.place; });
+  metered_sort(state.work, changes,
+               [](const PathChange& a, const PathChange& b) { return a.place < b.place; });
   return changes;
 }
 
@@ -56,10 +76,15 @@ bool was_lease(const State& state, const Effects& effects, SessionId owner) {
 
 }  // namespace
 
-std::vector<KeyChange> key_changes(const State& state, const Effects& effects) {
-  std::vector<KeyChange> changes;
-  for (const auto& [path, first, last, place] : path_changes(effects)) {
-    if (is_hidden(path)) continue;
+void for_each_key_change(const State& state, const Effects& effects,
+                         const std::function<bool(KeyChange&&)>& visit) {
+  for (const PathChange& change : path_changes(state, effects)) {
+    state.work.add(1);
+    const TreeEvent* const first = &effects.events[change.first];
+    const TreeEvent* const last = &effects.events[change.last];
+    const std::string_view path = effects.path_of(*first);
+    // Looking up each new directory above a deep key would take quadratic time.
+    if (is_hidden(path) || (first == last && first->is_directory)) continue;
     const NodeSlot slot = last->type == EventType::kNodeDeleted ? kNoNode : state.tree.find(path);
     const bool is_put = slot != kNoNode && state.tree.data(slot).has_value();
     if (!is_put && !first->had_data) continue;
@@ -69,15 +94,16 @@ std::vector<KeyChange> key_changes(const State& state, const Effects& effects) {
                : shown_key(state, last->owner == SessionId{} ? std::string(path)
                                                              : key_of_ephemeral(path, lease));
     if (key.empty()) continue;
-    changes.push_back(
-        {std::move(key), is_put ? slot : kNoNode, !first->had_data, first->past, last->acl});
+    if (!visit({std::move(key), is_put ? slot : kNoNode, !first->had_data, first->past, last->acl}))
+      return;
   }
-  // A lease takes its keys along in their order.
-  if (effects.closed_session != SessionId{}) {
-    std::sort(changes.begin(), changes.end(),
-              [](const KeyChange& a, const KeyChange& b) { return a.key < b.key; });
-  }
-  return changes;
+}
+
+// A lease takes its keys along in their order.
+void sort_key_changes(const State& state, const Effects& effects, std::vector<KeyChange>& changes) {
+  if (effects.closed_session == SessionId{}) return;
+  metered_sort(state.work, changes,
+               [](const KeyChange& a, const KeyChange& b) { return a.key < b.key; });
 }
 
 }  // namespace topod::state

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -19,7 +20,11 @@ struct KeyChange {
   AclId acl;
 };
 
-// Of the entry that has just been evaluated: one for each key, in the order of etcd's events.
-[[nodiscard]] std::vector<KeyChange> key_changes(const State& state, const Effects& effects);
+// Calls `visit` once for each key that the entry has changed which has just been evaluated, until
+// it returns false.
+void for_each_key_change(const State& state, const Effects& effects,
+                         const std::function<bool(KeyChange&&)>& visit);
+// Brings some of these changes, in the order of their visits, into the order of etcd's events.
+void sort_key_changes(const State& state, const Effects& effects, std::vector<KeyChange>& changes);
 
 }  // namespace topod::state

@@ -1,7 +1,9 @@
 #include "server/state/etcd/deletions.h"
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -157,9 +159,22 @@ void list_deletions(State& state, int64_t time_ms, const Effects& effects) {
   const NodeSlot list = list_in(state);
   if (list == kNoNode || state.feature_level < kWholeEtcdLevel) return;
   DeletionsWriter writer(state, time_ms);
+  std::vector<KeyChange> deleted;
+  size_t least_bytes = 0;  // of their lines: no path is shorter than its key
+  const size_t digits =
+      (static_cast<size_t>(std::bit_width(static_cast<uint64_t>(state.changed.value()))) + 3) / 4;
+  const auto collect = [&](KeyChange&& change) {
+    if (change.slot != kNoNode || MUTANT(EtcdDeletionUnlisted)) return true;
+    least_bytes += digits + change.key.size() + 2;
+    deleted.push_back(std::move(change));
+    return least_bytes <= kDeletionsBytesMax;
+  };
+  for_each_key_change(state, effects, std::cref(collect));
+  if (least_bytes > kDeletionsBytesMax) return writer.raise_mzxid(list, state.changed);
+  sort_key_changes(state, effects, deleted);
   std::string lines;
-  for (const KeyChange& change : key_changes(state, effects)) {
-    if (change.slot != kNoNode || MUTANT(EtcdDeletionUnlisted)) continue;
+  for (const KeyChange& change : deleted) {
+    state.work.add(1);
     const size_t before = lines.size();
     append_line(state, change, lines);
     if (lines.size() - before > kDeletionLineBytesMax || lines.size() > kDeletionsBytesMax) {
@@ -180,6 +195,7 @@ Deletions find_deletions(const State& state, const KeyRange& range, Zxid from, Z
     if (tree.fields(block).mzxid < from) break;
     deletions.read_bytes += tree.data_length(block);
     for (const std::string_view line : split(tree.data(block).value_or(""), '\n')) {
+      state.work.add(1);
       std::optional<Deletion> one = deletion_in(line, range);
       if (one && one->zxid >= from && one->zxid <= until) {
         deletions.found.push_back(std::move(*one));

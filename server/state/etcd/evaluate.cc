@@ -1,6 +1,7 @@
 #include "server/state/etcd/evaluate.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -8,8 +9,10 @@
 #include "proto/base/error.h"
 #include "proto/base/mutants.h"
 #include "server/state/etcd/keys.h"
+#include "server/state/etcd/listing.h"
 #include "server/state/etcd/read.h"
 #include "server/state/etcd/requests.h"
+#include "server/state/etcd/wire.h"
 #include "server/state/evaluation.h"
 #include "server/state/path.h"
 
@@ -56,12 +59,12 @@ class EtcdEvaluation : private Evaluation {
 
  private:
   EtcdResult<void> execute();
-  EtcdResult<etcd::PutResponse> put(const etcd::PutRequest& request);
-  EtcdResult<etcd::DeleteRangeResponse> delete_range(const etcd::DeleteRangeRequest& request);
-  EtcdResult<etcd::RangeResponse> range(const etcd::RangeRequest& request);
-  EtcdResult<etcd::TxnResponse> txn(const etcd::TxnRequest& request);
-  EtcdResult<etcd::TxnResponse> execute_list(const etcd::TxnRequest& request);
-  EtcdResult<etcd::ResponseOp> operation(const etcd::RequestOp& request);
+  EtcdResult<EtcdBody> put(const etcd::PutRequest& request);
+  EtcdResult<EtcdBody> delete_range(const etcd::DeleteRangeRequest& request);
+  EtcdResult<EtcdBody> range(const etcd::RangeRequest& request);
+  EtcdResult<EtcdBody> txn(const etcd::TxnRequest& request);
+  EtcdResult<EtcdBody> execute_list(const etcd::TxnRequest& request);
+  EtcdResult<EtcdBody> operation(const etcd::RequestOp& request);
 
   EtcdResult<void> create(const etcd::PutRequest& request);
   [[nodiscard]] bool is_movable(NodeSlot slot) const;
@@ -75,15 +78,25 @@ class EtcdEvaluation : private Evaluation {
   }
 
   // Answers with what `execute_one` returns. The server of the client adds the header.
-  template <class Request, class Response>
-  EtcdResult<void> answer(EtcdResult<Response> (EtcdEvaluation::*execute_one)(const Request&)) {
+  template <class Request>
+  EtcdResult<void> answer(EtcdResult<EtcdBody> (EtcdEvaluation::*execute_one)(const Request&)) {
     Request request;
     if (!request.ParseFromString(write_->body())) return tl::unexpected(etcd::kKeyNotFound);
     if (const EtcdObjection objection = objection_to(request, state_.feature_level))
       return tl::unexpected(*objection);
-    const Response response = TRY((this->*execute_one)(request));
-    response.AppendToString(&effects_.body);
+    EtcdBody response = TRY((this->*execute_one)(request));
+    size_t bytes = effects_.body.size();
+    for (const std::string& piece : response) bytes += piece.size();
+    effects_.body.reserve(bytes);
+    for (std::string& piece : response) {
+      state_.work.add_item(piece.size());
+      effects_.body += piece;
+      std::string().swap(piece);
+    }
     return {};
+  }
+  [[nodiscard]] ShownKey shown(std::string_view key, NodeSlot slot) const {
+    return shown_as(key, tree_.data(slot).value_or(std::string_view{}), tree_.fields(slot));
   }
   [[nodiscard]] EtcdReader reader() {
     return {.ids = caller_ids(), .skip_acl = write_->skip_acl()};
@@ -105,8 +118,8 @@ EtcdResult<void> EtcdEvaluation::execute() {
 
 // ---- put -------------------------------------------------------------------------------------
 
-EtcdResult<etcd::PutResponse> EtcdEvaluation::put(const etcd::PutRequest& request) {
-  etcd::PutResponse response;
+EtcdResult<EtcdBody> EtcdEvaluation::put(const etcd::PutRequest& request) {
+  EtcdBody response;
   const NodeSlot slot = find_key(state_, request.key());
   if (slot == kNoNode) {
     if (request.ignore_value() || request.ignore_lease()) {
@@ -119,7 +132,8 @@ EtcdResult<etcd::PutResponse> EtcdEvaluation::put(const etcd::PutRequest& reques
   TRY(may_move(slot, lease));
   if (request.prev_kv()) {
     if (!may_read(state_, reader(), slot)) return tl::unexpected(etcd::kDenied);
-    show_key(tree_, slot, request.key(), *response.mutable_prev_kv());
+    append_key(etcd::PutResponse::kPrevKvFieldNumber, shown(request.key(), slot),
+               last_piece(response));
   }
   std::string kept;
   if (request.ignore_value()) kept = tree_.data(slot).value_or("");
@@ -191,58 +205,67 @@ EtcdResult<void> EtcdEvaluation::create(const etcd::PutRequest& request) {
   const bool is_lock = lease != SessionId{} && is_named_for_it && !MUTANT(EtcdLocksApart);
   const std::string_view directory = is_lock ? queue_of(parent_path(path)) : parent_path(path);
   // The nearest one that exists.
-  std::string_view above = directory;
-  NodeSlot parent = tree_.find(above);
-  for (; parent == kNoNode; parent = tree_.find(above)) above = parent_path(above);
+  std::string_view above;
+  NodeSlot parent = tree_.root();
+  while (above.size() < directory.size()) {
+    const std::string_view next = directory.substr(0, directory.find('/', above.size() + 1));
+    const NodeSlot slot = tree_.child(parent, next.substr(above.size() + 1));
+    if (slot == kNoNode) break;
+    above = next;
+    parent = slot;
+  }
   if (!allowed(parent, kPermCreate)) return tl::unexpected(etcd::kDenied);
   creates_below_lease_ = is_movable(parent);
 
   const Acl acl = world_acl(kPermAll);
-  const auto add = [&](std::string_view asked, NullableBytes data, CreateMode mode) {
-    const auto created = create_below(parent, asked, {.data = data}, mode, acl);
-    if (created) parent = created->slot;
-    return created ? ErrorCode::kOk : created.error();
-  };
-  ErrorCode error = ErrorCode::kOk;
   // With the slash behind it.
   const std::string_view below = path.substr(0, directory.size() + 1);
   // Containers, so that those which an expired lease leaves empty go, too. Only elections stay:
   // ZooKeeper's candidates make the directory once, and stand in it again and again.
-  for (size_t end = below.find('/', above.size() + 1);
-       end != std::string_view::npos && error == ErrorCode::kOk; end = below.find('/', end + 1)) {
-    const std::string_view made = path.substr(0, end);
-    error = add(made, std::nullopt,
-                is_election(made) ? CreateMode::kPersistent : CreateMode::kContainer);
+  const size_t offset = effects_.event_paths.size();
+  if (above.size() < directory.size()) effects_.event_paths.append(directory);
+  for (size_t end = below.find('/', above.size() + 1); end != std::string_view::npos;
+       end = below.find('/', end + 1)) {
+    const CreateMode mode =
+        is_election(path.substr(0, end)) ? CreateMode::kPersistent : CreateMode::kContainer;
+    const auto made = create_directory(parent, offset, end, mode, acl);
+    if (!made) return tl::unexpected(refusal_of(made.error()));
+    parent = *made;
   }
-  if (error == ErrorCode::kOk) {
-    owner_ = lease.value();
-    const CreateMode mode = is_lock                ? CreateMode::kEphemeralSequential
-                            : lease != SessionId{} ? CreateMode::kEphemeral
-                                                   : CreateMode::kPersistent;
-    error = add(is_lock ? below : path, request.value(), mode);
-  }
-  if (error != ErrorCode::kOk) return tl::unexpected(refusal_of(error));
+  owner_ = lease.value();
+  const CreateMode mode = is_lock                ? CreateMode::kEphemeralSequential
+                          : lease != SessionId{} ? CreateMode::kEphemeral
+                                                 : CreateMode::kPersistent;
+  const auto created = create_below(parent, is_lock ? below : path,
+                                    {.data = std::string_view(request.value())}, mode, acl);
+  if (!created) return tl::unexpected(refusal_of(created.error()));
   return {};
 }
 
 // ---- deleteRange -----------------------------------------------------------------------------
 
-EtcdResult<etcd::DeleteRangeResponse> EtcdEvaluation::delete_range(
-    const etcd::DeleteRangeRequest& request) {
-  const std::vector<FoundKey> found =
-      find_keys(state_, KeyRange(request.key(), request.range_end()));
-  etcd::DeleteRangeResponse response;
-  response.set_deleted(static_cast<int64_t>(found.size()));
-  if (request.prev_kv()) {
-    for (const FoundKey& one : found) {
-      if (!may_read(state_, reader(), one.slot)) return tl::unexpected(etcd::kDenied);
-      show_key(tree_, one.slot, one.key, *response.add_prev_kvs());
-    }
-  }
+EtcdResult<EtcdBody> EtcdEvaluation::delete_range(const etcd::DeleteRangeRequest& request) {
+  using etcd::DeleteRangeResponse;
+  std::vector<NodeSlot> found;
+  EtcdBody response;
+  bool is_readable = true;
+  const auto visit = [&](const std::string& key, NodeSlot slot) {
+    found.push_back(slot);
+    if (!request.prev_kv()) return true;
+    state_.work.add_item(tree_.data_length(slot));
+    append_key(DeleteRangeResponse::kPrevKvsFieldNumber, shown(key, slot), last_piece(response));
+    is_readable = may_read(state_, reader(), slot);
+    return is_readable;
+  };
+  for_each_key(state_, KeyRange(request.key(), request.range_end()), std::cref(visit));
+  if (!is_readable) return tl::unexpected(etcd::kDenied);
+  append_number(DeleteRangeResponse::kDeletedFieldNumber, static_cast<int64_t>(found.size()),
+                *response.emplace(response.begin()));
+  reserve_removals(found.size());
   // What lies below a key sorts behind it, and must go first. Watchers hear of it in the order of
   // the keys.
   const auto others = static_cast<ptrdiff_t>(effects_.events.size());
-  for (auto one = found.rbegin(); one != found.rend(); ++one) TRY(delete_key(one->slot));
+  for (auto one = found.rbegin(); one != found.rend(); ++one) TRY(delete_key(*one));
   std::reverse(effects_.events.begin() + others, effects_.events.end());
   return response;
 }
@@ -261,7 +284,7 @@ EtcdResult<void> EtcdEvaluation::delete_key(NodeSlot slot) {
 
 // ---- txn -------------------------------------------------------------------------------------
 
-EtcdResult<etcd::TxnResponse> EtcdEvaluation::txn(const etcd::TxnRequest& request) {
+EtcdResult<EtcdBody> EtcdEvaluation::txn(const etcd::TxnRequest& request) {
   if (MUTANT(EtcdComparesLate)) {
     for (const etcd::RequestOp& one : request.success()) TRY(operation(one));
   }
@@ -270,48 +293,37 @@ EtcdResult<etcd::TxnResponse> EtcdEvaluation::txn(const etcd::TxnRequest& reques
 }
 
 // The one that the comparisons have chosen.
-EtcdResult<etcd::TxnResponse> EtcdEvaluation::execute_list(const etcd::TxnRequest& request) {
+EtcdResult<EtcdBody> EtcdEvaluation::execute_list(const etcd::TxnRequest& request) {
   const bool succeeded = path_[path_taken_++];
-  etcd::TxnResponse response;
-  response.set_succeeded(succeeded);
+  EtcdBody body = begin_txn_response(succeeded);
   size_t bytes = 0;
   for (const etcd::RequestOp& one : succeeded ? request.success() : request.failure()) {
-    const etcd::ResponseOp& last = *response.add_responses() = TRY(operation(one));
-    bytes += last.ByteSizeLong();
+    EtcdBody response = TRY(operation(one));
+    bytes += append_response(one, Zxid(revision()), std::move(response), body);
     if (bytes > kEtcdAnswerBytesMax && is_whole()) return tl::unexpected(etcd::kAnswerTooLong);
   }
-  return response;
+  return body;
 }
 
-EtcdResult<etcd::ResponseOp> EtcdEvaluation::operation(const etcd::RequestOp& request) {
-  etcd::ResponseOp response;
-  const auto with_header = [&](auto answer) {
-    answer.mutable_header()->set_revision(revision());
-    return answer;
-  };
-  if (request.has_request_put()) {
-    *response.mutable_response_put() = with_header(TRY(put(request.request_put())));
-  } else if (request.has_request_delete_range()) {
-    *response.mutable_response_delete_range() =
-        with_header(TRY(delete_range(request.request_delete_range())));
-  } else if (request.has_request_txn()) {
-    *response.mutable_response_txn() = with_header(TRY(execute_list(request.request_txn())));
-  } else {
-    *response.mutable_response_range() = with_header(TRY(range(request.request_range())));
-  }
-  return response;
+EtcdResult<EtcdBody> EtcdEvaluation::operation(const etcd::RequestOp& request) {
+  if (request.has_request_put()) return put(request.request_put());
+  if (request.has_request_delete_range()) return delete_range(request.request_delete_range());
+  if (request.has_request_txn()) return execute_list(request.request_txn());
+  return range(request.request_range());
 }
 
 // Members remember different histories, so evaluation knows none: at an old revision it shows only
 // a key that has not changed since.
-EtcdResult<etcd::RangeResponse> EtcdEvaluation::range(const etcd::RangeRequest& request) {
+EtcdResult<EtcdBody> EtcdEvaluation::range(const etcd::RangeRequest& request) {
   if (request.revision() > 0 && request.revision() < (is_whole() ? revision() : zxid_.value())) {
     const NodeSlot slot = request.range_end().empty() ? find_key(state_, request.key()) : kNoNode;
     if (slot == kNoNode || tree_.fields(slot).mzxid.value() > request.revision()) {
       return tl::unexpected(etcd::kCompacted);
     }
   }
-  return read_range(state_, reader(), request);
+  EtcdListing listing(state_, request, EtcdListing::Use::kLogEntry);
+  TRY(listing.step(reader(), SIZE_MAX));
+  return listing.take();
 }
 
 }  // namespace

@@ -35,6 +35,7 @@ NodeSlot find_place(const State& state, SessionId lease, std::string_view queue)
   const NodeSlot directory = tree.find(queue);
   if (directory == kNoNode) return kNoNode;
   for (const NodeId id : session->ephemerals) {
+    state.work.add(1);
     const NodeSlot slot = tree.by_id(id);
     if (tree.parent(slot) == directory && is_sequence_name(tree.name(slot))) return slot;
   }
@@ -128,6 +129,12 @@ std::string key_of_ephemeral(std::string_view path, SessionId lease) {
   return lease == SessionId{} ? key.append(name) : key.append(std::to_string(lease.value()));
 }
 
+bool is_queue(const Tree& tree, NodeSlot directory) {
+  const NodeSlot above = tree.parent(directory);
+  return tree.name(directory) == kLocksName ||
+         (above != kNoNode && tree.name(above) == kElectionsName);
+}
+
 bool is_renamed(const State& state, NodeSlot slot) {
   const Tree& tree = state.tree;
   if (tree.fields(slot).kind != NodeKind::kEphemeral || !is_sequence_name(tree.name(slot))) {
@@ -197,18 +204,17 @@ NodeSlot find_key(const State& state, std::string_view key) {
   return is_path ? find_at(state, key) : find_at(state, path_of_key(key));
 }
 
-std::vector<FoundKey> find_keys(const State& state, const KeyRange& range) {
-  std::vector<FoundKey> found;
+void for_each_key(const State& state, const KeyRange& range,
+                  const std::function<bool(const std::string&, NodeSlot)>& visit) {
   if (range.is_single()) {
     const NodeSlot slot = find_key(state, range.key());
-    if (slot != kNoNode) found.push_back({range.key(), slot});
-    return found;
+    if (slot != kNoNode) visit(range.key(), slot);
+    return;
   }
   KeyWalk walk(state, range);
   for (auto step = walk.next(); step != KeyWalk::Step::kEnd; step = walk.next()) {
-    if (step == KeyWalk::Step::kKey) found.push_back({walk.key(), walk.slot()});
+    if (step == KeyWalk::Step::kKey && !visit(walk.key(), walk.slot())) return;
   }
-  return found;
 }
 
 }  // namespace topod::state

@@ -14,9 +14,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "server/state/state.h"
 
@@ -30,6 +30,7 @@ class KeyRange {
 
   [[nodiscard]] const std::string& key() const { return key_; }
   [[nodiscard]] bool is_single() const { return is_single_; }
+  [[nodiscard]] size_t bytes() const { return key_.size() + end_.size(); }
   // No key can be in it.
   [[nodiscard]] bool is_empty() const { return !end_.empty() && end_ <= key_; }
   [[nodiscard]] bool contains(std::string_view key) const;
@@ -39,11 +40,10 @@ class KeyRange {
   [[nodiscard]] bool covers(std::string_view prefix) const;
   // The znodes of all its keys lie below it; empty: below the root.
   [[nodiscard]] std::string_view directory() const;
-
- private:
   // What all of its keys begin with.
   [[nodiscard]] std::string_view common_prefix() const;
 
+ private:
   std::string key_;
   std::string end_;  // empty: to the last key
   bool is_single_;
@@ -70,6 +70,8 @@ inline constexpr Zxid kFirstRevision{1};
 
 // The key of an ephemeral znode that has this path. `lease`: its owner; 0: it is another session's.
 [[nodiscard]] std::string key_of_ephemeral(std::string_view path, SessionId lease);
+// Whether children of this directory can be renamed.
+[[nodiscard]] bool is_queue(const Tree& tree, NodeSlot directory);
 // Whether the key of this znode is not its path.
 [[nodiscard]] bool is_renamed(const State& state, NodeSlot slot);
 // The key of any znode that has data; empty: there is none (etcd_names.h).
@@ -84,11 +86,8 @@ inline constexpr Zxid kFirstRevision{1};
 // kNoNode: there is no such key.
 [[nodiscard]] NodeSlot find_key(const State& state, std::string_view key);
 
-struct FoundKey {
-  std::string key;
-  NodeSlot slot = kNoNode;
-};
-// In ascending order.
-[[nodiscard]] std::vector<FoundKey> find_keys(const State& state, const KeyRange& range);
+// Calls visit(key, slot) for the keys of the range in ascending order, until it returns false.
+void for_each_key(const State& state, const KeyRange& range,
+                  const std::function<bool(const std::string&, NodeSlot)>& visit);
 
 }  // namespace topod::state

@@ -3,7 +3,8 @@
 #include <google/protobuf/io/coded_stream.h>
 
 #include <algorithm>
-#include <compare>
+#include <iterator>
+#include <tuple>
 #include <utility>
 
 #include "proto/base/error.h"
@@ -16,11 +17,9 @@ namespace topod::state {
 namespace {
 
 using google::protobuf::io::CodedInputStream;
-using SortTarget = etcd::RangeRequest::SortTarget;
 
-// A new one begins behind so many bytes. Long enough to be sent well, and short enough to be
-// searched and changed.
-constexpr size_t kBlockBytes = size_t{64} * 1024;
+// Sorting a row, or writing it in the end, takes about as long as writing so many bytes.
+constexpr size_t kRowWorkBytes = 128;
 
 // A field of a block: its whole length, and the key in it.
 struct Written {
@@ -41,29 +40,21 @@ Written written_at(std::string_view block, size_t place) {
   return {before + size, block.substr(place + static_cast<size_t>(in.CurrentPosition()), key_size)};
 }
 
-std::strong_ordering order(SortTarget target, const etcd::KeyValue& a, const etcd::KeyValue& b) {
-  switch (target) {
-    case SortTarget::RangeRequest_SortTarget_VERSION: return a.version() <=> b.version();
-    case SortTarget::RangeRequest_SortTarget_CREATE:
-      return a.create_revision() <=> b.create_revision();
-    case SortTarget::RangeRequest_SortTarget_MOD: return a.mod_revision() <=> b.mod_revision();
-    case SortTarget::RangeRequest_SortTarget_VALUE: return a.value() <=> b.value();
-    default: return a.key() <=> b.key();
-  }
-}
-
 }  // namespace
 
-EtcdListing::EtcdListing(const State& state, etcd::RangeRequest request)
+EtcdListing::EtcdListing(const State& state, etcd::RangeRequest request, Use use)
     : state_(&state),
       request_(std::move(request)),
       limit_(request_.limit() > 0 ? static_cast<uint64_t>(request_.limit()) : UINT64_MAX),
       is_filtered_(request_.min_mod_revision() != 0 || request_.max_mod_revision() != 0 ||
                    request_.min_create_revision() != 0 || request_.max_create_revision() != 0),
-      is_sorted_(request_.sort_target() == etcd::RangeRequest::KEY &&
-                 request_.sort_order() != etcd::RangeRequest::DESCEND),
+      is_in_key_order_(request_.count_only() ||
+                       (request_.sort_target() == etcd::RangeRequest::KEY &&
+                        request_.sort_order() != etcd::RangeRequest::DESCEND)),
+      use_(use),
       walk_(state, KeyRange(request_.key(), request_.range_end())),
-      known_after_(state.changed) {}
+      known_after_(state.changed),
+      rows_(RowOrder{request_.sort_order() == etcd::RangeRequest::DESCEND}) {}
 
 // Only reads call this. A range inside a logged transaction ignores the floor of a rewind, because
 // its result must be the same in every version that shares the feature level.
@@ -79,15 +70,28 @@ EtcdResult<bool> EtcdListing::step(const EtcdReader& reader, size_t work_bytes) 
   if (Zxid(request_.revision()) > std::max(state_->applied, kFirstRevision)) {
     return tl::unexpected(etcd::kFutureRevision);
   }
-  const size_t before = bytes_;
-  for (size_t work = 0; bytes_ - before + work < work_bytes; work += KeyWalk::kStepWorkBytes) {
+  for (work_bytes_ = 0; !has_all_keys_ || !rows_.empty();) {
+    if (work_bytes_ >= work_bytes) return false;
+    if (has_all_keys_) {
+      write_first_row();
+      continue;
+    }
     switch (walk_.next()) {
       case KeyWalk::Step::kKey: TRY(add_found(reader)); break;
       case KeyWalk::Step::kNone: break;
-      case KeyWalk::Step::kEnd: TRY(finish()); return true;
+      case KeyWalk::Step::kEnd:
+        TRY(finish());
+        has_all_keys_ = true;
+        break;
     }
+    work_bytes_ += walk_.take_work_bytes();
   }
-  return false;
+  return true;
+}
+
+void EtcdListing::count_bytes(size_t bytes) {
+  work_bytes_ += bytes;
+  state_->work.add_item(bytes);
 }
 
 ShownKey EtcdListing::shown(NodeSlot slot, std::string_view key) const {
@@ -124,19 +128,59 @@ EtcdResult<void> EtcdListing::add(const ShownKey& key) {
   if (request_.count_only()) return {};
   if (is_filtered_ && !passes_filters(key)) return {};
   ++matching_;
-  if (is_sorted_ && matching_ > limit_) return {};
+  if (!is_in_key_order_) return add_row(key);
+  if (matching_ > limit_) return {};
   if (matching_ == limit_) last_ = key.key;
-  if (blocks_.empty() || blocks_.back().size() >= kBlockBytes) {
-    const bool is_long = !blocks_.empty();
-    blocks_.emplace_back();
-    if (is_long) blocks_.back().reserve(kBlockBytes + kBlockBytes / 8);
-  }
-  std::string& block = blocks_.back();
+  std::string& block = last_piece(blocks_);
   const size_t before = block.size();
   write(key, block);
   bytes_ += block.size() - before;
+  count_bytes(block.size() - before);
   if (bytes_ > kEtcdAnswerBytesMax) return tl::unexpected(etcd::kAnswerTooLong);
   return {};
+}
+
+bool EtcdListing::RowOrder::operator()(const Row& a, const Row& b) const {
+  return descends ? std::tie(b.number, b.value) < std::tie(a.number, a.value)
+                  : std::tie(a.number, a.value) < std::tie(b.number, b.value);
+}
+
+EtcdResult<void> EtcdListing::add_row(const ShownKey& key) {
+  Row row;
+  const bool is_by_value = request_.sort_target() == etcd::RangeRequest::VALUE;
+  switch (request_.sort_target()) {
+    case etcd::RangeRequest::VERSION: row.number = key.version; break;
+    case etcd::RangeRequest::CREATE: row.number = key.create_revision; break;
+    case etcd::RangeRequest::MOD: row.number = key.mod_revision; break;
+    case etcd::RangeRequest::VALUE: row.value = key.value; break;
+    default: row.number = static_cast<int64_t>(matching_); break;  // keys arrive in their order
+  }
+  const auto size_of = [&](const Row& one) {
+    return one.field.size() + (request_.keys_only() ? one.value.size() : 0);
+  };
+  const bool is_kept = rows_.size() < limit_ || rows_.key_comp()(row, *rows_.rbegin());
+  if (is_kept || use_ == Use::kLogEntry) write(key, row.field);
+  count_bytes(kRowWorkBytes + row.field.size() + row.value.size());
+  if (use_ == Use::kLogEntry) {
+    std::string with_value;
+    if (is_by_value && request_.keys_only())
+      append_key(etcd::RangeResponse::kKvsFieldNumber, key, with_value);
+    bytes_ += std::max(row.field.size(), with_value.size());
+  } else if (is_kept) {
+    bytes_ += size_of(row);
+    if (rows_.size() == limit_) bytes_ -= size_of(*rows_.rbegin());
+  }
+  if (bytes_ > kEtcdAnswerBytesMax) return tl::unexpected(etcd::kAnswerTooLong);
+  if (!is_kept) return {};
+  if (rows_.size() == limit_) rows_.erase(std::prev(rows_.end()));
+  rows_.insert(std::move(row));
+  return {};
+}
+
+void EtcdListing::write_first_row() {
+  count_bytes(kRowWorkBytes + rows_.begin()->field.size());
+  last_piece(blocks_) += rows_.begin()->field;
+  rows_.erase(rows_.begin());
 }
 
 // Before the history begins, no key of the range may have been deleted either.
@@ -162,7 +206,7 @@ bool EtcdListing::passes_filters(const ShownKey& key) const {
 
 // As a field of a RangeResponse that holds a KeyValue.
 void EtcdListing::write(ShownKey shown, std::string& out) const {
-  if (request_.keys_only() && request_.sort_target() != etcd::RangeRequest::VALUE) shown.value = {};
+  if (request_.keys_only()) shown.value = {};
   append_key(etcd::RangeResponse::kKvsFieldNumber, shown, out);
 }
 
@@ -180,6 +224,7 @@ void EtcdListing::was(std::string_view key, std::optional<etcd::KeyValue> before
 bool EtcdListing::changed(const EtcdReader& reader, std::string_view key, bool is_new,
                           bool is_deletion) {
   if (!walk_.range().contains(key)) return true;
+  if (!is_in_key_order_) return false;
   if (!walk_.has_passed(key)) {
     // Deleted and made again by one request, it is not where the walk expects it.
     if (!is_deletion) walk_.add(key);
@@ -192,7 +237,7 @@ bool EtcdListing::changed(const EtcdReader& reader, std::string_view key, bool i
   if (request_.count_only()) return true;
   if (is_filtered_) return false;
   matching_ = count_;
-  if (is_sorted_ && limit_ != UINT64_MAX) {
+  if (limit_ != UINT64_MAX) {
     if (!last_.empty() && key > last_) return true;
     // The limit lies elsewhere now.
     if (is_new || is_deletion) return false;
@@ -225,33 +270,12 @@ void EtcdListing::replace(NodeSlot slot, std::string_view key) {
 
 // ---- the end -----------------------------------------------------------------------------------
 
-std::vector<std::string> EtcdListing::take() {
-  if (!is_sorted_) sort();
+EtcdBody EtcdListing::take() {
   if (blocks_.empty()) blocks_.emplace_back();
   std::string& last = blocks_.back();
   append_number(etcd::RangeResponse::kMoreFieldNumber, matching_ > limit_ ? 1 : 0, last);
   append_number(etcd::RangeResponse::kCountFieldNumber, static_cast<int64_t>(count_), last);
   return std::move(blocks_);
-}
-
-// They have been written in ascending order of their keys.
-void EtcdListing::sort() {
-  etcd::RangeResponse response;
-  for (const std::string& block : std::exchange(blocks_, {})) response.MergeFromString(block);
-  auto& found = *response.mutable_kvs();
-  const SortTarget target = request_.sort_target();
-  const bool descends = request_.sort_order() == etcd::RangeRequest::DESCEND;
-  std::stable_sort(found.pointer_begin(), found.pointer_end(),
-                   [&](const etcd::KeyValue* a, const etcd::KeyValue* b) {
-                     return descends ? order(target, *b, *a) < 0 : order(target, *a, *b) < 0;
-                   });
-  const auto size = static_cast<uint64_t>(found.size());
-  if (size > limit_)
-    found.DeleteSubrange(static_cast<int>(limit_), static_cast<int>(size - limit_));
-  if (request_.keys_only()) {
-    for (etcd::KeyValue& one : found) one.clear_value();
-  }
-  blocks_.push_back(response.SerializeAsString());
 }
 
 }  // namespace topod::state

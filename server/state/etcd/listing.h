@@ -3,14 +3,15 @@
 // shows the state of that moment. Pure; one thread.
 //
 // At an old revision it is told what the keys were that have changed since, and takes these for
-// those of the tree. Where keys are sorted by something else than themselves, that happens at once
-// in the end.
+// those of the tree. A listing with another order than ascending keys is told in the same way, and
+// so shows the state of its beginning. It keeps only as many keys as its limit asks for.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,8 +26,12 @@ namespace topod::state {
 
 class EtcdListing {
  public:
+  // In a log entry a sorted range is too long if all its keys are, whatever its limit: released
+  // versions evaluate it that way.
+  enum class Use : uint8_t { kRead, kLogEntry };
+
   // `state` must outlive it.
-  EtcdListing(const State& state, etcd::RangeRequest request);
+  EtcdListing(const State& state, etcd::RangeRequest request, Use use = Use::kRead);
 
   // Goes on for about as much work as it is to write so many bytes. True: the answer is complete.
   [[nodiscard]] EtcdResult<bool> step(const EtcdReader& reader, size_t work_bytes);
@@ -37,6 +42,10 @@ class EtcdListing {
   [[nodiscard]] bool changed(const EtcdReader& reader, std::string_view key, bool is_new,
                              bool is_deletion);
   [[nodiscard]] bool is_of_the_past() const { return request_.revision() > 0; }
+  // It shows the revision that is asked for, or that of its beginning.
+  [[nodiscard]] bool keeps_revision() const { return is_of_the_past() || !is_in_key_order_; }
+  // It has seen all keys, and needs to hear of no more changes.
+  [[nodiscard]] bool has_all_keys() const { return has_all_keys_; }
   // Such a one is told by `was` instead, also before it begins: of all changes after this revision,
   // and after its own.
   void knows_after(Zxid revision);
@@ -44,39 +53,57 @@ class EtcdListing {
   // What the key was before a change; nothing: there was none.
   void was(std::string_view key, std::optional<etcd::KeyValue> before, bool may_read);
   // The complete answer without its header, in the pieces that it was written in. Only once.
-  [[nodiscard]] std::vector<std::string> take();
+  [[nodiscard]] EtcdBody take();
   [[nodiscard]] const etcd::RangeRequest& request() const { return request_; }
+  // Of the answer so far.
+  [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
   struct Earlier {
     std::optional<etcd::KeyValue> before;
     bool may_read;
   };
+  // A key of a listing that is sorted.
+  struct Row {
+    int64_t number = 0;      // by which it is sorted,
+    std::string value = {};  // or this
+    std::string field = {};  // as it is sent
+  };
+  struct RowOrder {
+    bool descends;
+    bool operator()(const Row& a, const Row& b) const;
+  };
 
   [[nodiscard]] ShownKey shown(NodeSlot slot, std::string_view key) const;
   [[nodiscard]] EtcdResult<void> add_found(const EtcdReader& reader);
   [[nodiscard]] EtcdResult<void> add_first_earlier();
   [[nodiscard]] EtcdResult<void> add(const ShownKey& key);
+  [[nodiscard]] EtcdResult<void> add_row(const ShownKey& key);
+  void write_first_row();
+  void count_bytes(size_t bytes);
   [[nodiscard]] EtcdResult<void> finish();
   [[nodiscard]] bool passes_filters(const ShownKey& key) const;
   void write(ShownKey shown, std::string& out) const;
   void replace(NodeSlot slot, std::string_view key);
-  void sort();
 
   const State* state_;
   etcd::RangeRequest request_;
   uint64_t limit_;  // UINT64_MAX: none
   bool is_filtered_;
-  bool is_sorted_;  // as keys are found; then nothing is written behind the limit
+  bool is_in_key_order_;  // as keys are found; then nothing is written behind the limit
+  Use use_;
   KeyWalk walk_;
   Zxid known_after_;
   Zxid floor_;                                           // older revisions are compacted
   std::map<std::string, Earlier, std::less<>> earlier_;  // those that lie ahead
 
-  uint64_t count_ = 0;               // before filters and limit
-  uint64_t matching_ = 0;            // before the limit
-  std::string last_;                 // the key that has reached the limit
-  std::vector<std::string> blocks_;  // of keys and values, each a whole field; never empty ones
+  uint64_t count_ = 0;                 // before filters and limit
+  uint64_t matching_ = 0;              // before the limit
+  std::string last_;                   // the key that has reached the limit
+  std::multiset<Row, RowOrder> rows_;  // equal ones in ascending order of their keys
+  bool has_all_keys_ = false;
+  size_t work_bytes_ = 0;  // in this step
+  EtcdBody blocks_;        // of keys and values, each a whole field; never empty ones
   size_t bytes_ = 0;
 };
 

@@ -10,7 +10,7 @@ namespace topod::state {
 size_t MissedChanges::search(size_t work_bytes) {
   if (state_.changed != until_) walk_.tree_changed();
   size_t work = 0;
-  for (; is_searching_ && work < work_bytes; work += KeyWalk::kStepWorkBytes) {
+  for (; is_searching_ && work < work_bytes; work += walk_.take_work_bytes()) {
     const KeyWalk::Step step = walk_.next();
     if (step == KeyWalk::Step::kKey) {
       const Zxid put = state_.tree.fields(walk_.slot()).mzxid;

@@ -1,12 +1,14 @@
 #include "server/state/etcd/read.h"
 
-#include <algorithm>
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "proto/base/error.h"
 #include "server/state/etcd/keys.h"
 #include "server/state/etcd/listing.h"
+#include "server/state/etcd/wire.h"
 
 namespace topod::state {
 
@@ -14,12 +16,6 @@ namespace {
 
 tl::unexpected<etcd::Refusal> refuse(const etcd::Refusal& refusal) {
   return tl::unexpected(refusal);
-}
-
-bool may_read_all(const State& state, const EtcdReader& reader,
-                  const std::vector<FoundKey>& found) {
-  return std::all_of(found.begin(), found.end(),
-                     [&](const FoundKey& one) { return may_read(state, reader, one.slot); });
 }
 
 template <class Value>
@@ -60,42 +56,32 @@ bool may_read(const State& state, const EtcdReader& reader, NodeSlot slot) {
   return permits_anyone(acl, kPermRead) || permits(acl, kPermRead, reader.ids);
 }
 
-void show_key(const Tree& tree, NodeSlot slot, std::string_view key, etcd::KeyValue& shown) {
-  const NodeFields fields = tree.fields(slot);
-  const std::string_view value = tree.data(slot).value_or(std::string_view{});
-  shown.set_key(key.data(), key.size());
-  shown.set_create_revision(fields.czxid.value());
-  shown.set_mod_revision(fields.mzxid.value());
-  shown.set_version(version_of(fields));
-  shown.set_lease(lease_of(fields));
-  shown.set_value(value.data(), value.size());
-}
-
-EtcdResult<etcd::RangeResponse> read_range(const State& state, const EtcdReader& reader,
-                                           const etcd::RangeRequest& request,
-                                           const Recall& recall) {
+EtcdResult<EtcdBody> read_range(const State& state, const EtcdReader& reader,
+                                const etcd::RangeRequest& request, const Recall& recall) {
   EtcdListing listing(state, request);
   if (recall && listing.is_of_the_past()) recall(listing);
   TRY(listing.step(reader, SIZE_MAX));
-  etcd::RangeResponse response;
-  for (const std::string& piece : listing.take()) response.MergeFromString(piece);
-  response.mutable_header()->set_revision(revision_of(state).value());
-  return response;
+  return listing.take();
 }
 
 namespace {
 
+// A key that may not be read fails the comparison, wherever it stands in the range.
 EtcdResult<bool> all_hold(const State& state, const EtcdReader& reader,
                           const etcd::TxnRequest& request) {
   for (const etcd::Compare& one : request.compare()) {
-    const std::vector<FoundKey> found = find_keys(state, KeyRange(one.key(), one.range_end()));
-    if (!may_read_all(state, reader, found)) return refuse(etcd::kDenied);
-    const bool is_true = found.empty()
-                             ? holds(state.tree, one, kNoNode)
-                             : std::all_of(found.begin(), found.end(), [&](const FoundKey& key) {
-                                 return holds(state.tree, one, key.slot);
-                               });
-    if (!is_true) return false;
+    bool has_keys = false;
+    bool is_readable = true;
+    bool is_true = true;
+    const auto visit = [&](const std::string& /*key*/, NodeSlot slot) {
+      has_keys = true;
+      is_true = is_true && holds(state.tree, one, slot);
+      is_readable = may_read(state, reader, slot);
+      return is_readable;
+    };
+    for_each_key(state, KeyRange(one.key(), one.range_end()), std::cref(visit));
+    if (!is_readable) return refuse(etcd::kDenied);
+    if (!(has_keys ? is_true : holds(state.tree, one, kNoNode))) return false;
   }
   return true;
 }
@@ -118,25 +104,19 @@ EtcdResult<TxnPath> compare(const State& state, const EtcdReader& reader,
   return path;
 }
 
-EtcdResult<etcd::TxnResponse> read_txn(const State& state, const EtcdReader& reader,
-                                       const etcd::TxnRequest& request, const Recall& recall) {
+EtcdResult<EtcdBody> read_txn(const State& state, const EtcdReader& reader,
+                              const etcd::TxnRequest& request, const Recall& recall) {
   const bool succeeded = TRY(all_hold(state, reader, request));
-  etcd::TxnResponse response;
-  response.mutable_header()->set_revision(revision_of(state).value());
-  response.set_succeeded(succeeded);
+  EtcdBody body = begin_txn_response(succeeded);
   size_t bytes = 0;
   for (const etcd::RequestOp& operation : succeeded ? request.success() : request.failure()) {
-    etcd::ResponseOp& one = *response.add_responses();
-    if (operation.has_request_txn()) {
-      *one.mutable_response_txn() = TRY(read_txn(state, reader, operation.request_txn(), recall));
-    } else {
-      *one.mutable_response_range() =
-          TRY(read_range(state, reader, operation.request_range(), recall));
-    }
-    bytes += one.ByteSizeLong();
+    EtcdBody response = TRY(operation.has_request_txn()
+                                ? read_txn(state, reader, operation.request_txn(), recall)
+                                : read_range(state, reader, operation.request_range(), recall));
+    bytes += append_response(operation, revision_of(state), std::move(response), body);
     if (bytes > kEtcdAnswerBytesMax) return refuse(etcd::kAnswerTooLong);
   }
-  return response;
+  return body;
 }
 
 }  // namespace topod::state

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include <tl/expected.hpp>
@@ -28,24 +29,26 @@ inline constexpr size_t kEtcdAnswerBytesMax = size_t{60} * 1024 * 1024;
 template <class Answer>
 using EtcdResult = tl::expected<Answer, etcd::Refusal>;
 
+// A serialized response without its header, in pieces.
+using EtcdBody = std::vector<std::string>;
+
 class EtcdListing;
 // Tells a listing at an old revision what its keys were then, as far as that is remembered.
 using Recall = std::function<void(EtcdListing&)>;
 
-// With the revision of `header`, but nothing else of it. (etcd_listing.h makes long ones.)
-[[nodiscard]] EtcdResult<etcd::RangeResponse> read_range(const State& state,
-                                                         const EtcdReader& reader,
-                                                         const etcd::RangeRequest& request,
-                                                         const Recall& recall = {});
+// In one piece of work; listing.h makes long ones in several.
+[[nodiscard]] EtcdResult<EtcdBody> read_range(const State& state, const EtcdReader& reader,
+                                              const etcd::RangeRequest& request,
+                                              const Recall& recall = {});
 // Whether all comparisons of a txn hold; behind that, the same of each txn within it that is
 // carried out then, in their order. All are made before anything is written.
 using TxnPath = std::vector<bool>;
 [[nodiscard]] EtcdResult<TxnPath> compare(const State& state, const EtcdReader& reader,
                                           const etcd::TxnRequest& request);
 // A txn without writes.
-[[nodiscard]] EtcdResult<etcd::TxnResponse> read_txn(const State& state, const EtcdReader& reader,
-                                                     const etcd::TxnRequest& request,
-                                                     const Recall& recall = {});
+[[nodiscard]] EtcdResult<EtcdBody> read_txn(const State& state, const EtcdReader& reader,
+                                            const etcd::TxnRequest& request,
+                                            const Recall& recall = {});
 
 [[nodiscard]] inline int64_t version_of(const NodeFields& fields) {
   return int64_t{static_cast<uint32_t>(fields.version)} + 1;
@@ -53,8 +56,6 @@ using TxnPath = std::vector<bool>;
 [[nodiscard]] inline int64_t lease_of(const NodeFields& fields) {
   return fields.kind == NodeKind::kEphemeral ? fields.owner_or_ttl_ms : 0;
 }
-// Key and value as clients see them.
-void show_key(const Tree& tree, NodeSlot slot, std::string_view key, etcd::KeyValue& shown);
 
 [[nodiscard]] bool may_read(const State& state, const EtcdReader& reader, NodeSlot slot);
 

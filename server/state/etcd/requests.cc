@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "server/state/etcd/key_walk.h"
 #include "server/state/etcd/keys.h"
 #include "server/state/etcd/names.h"
 #include "server/state/path.h"
@@ -181,37 +180,15 @@ etcd::PutRequest place_in(const etcd::LockRequest& request) {
   return put;
 }
 
-EtcdObjection objection_to_size(const State& state, const etcd::DeleteRangeRequest& request) {
-  const KeyRange range(request.key(), request.range_end());
-  if (range.is_single()) return std::nullopt;
-  const NodeSlot top = state.tree.find(directory_of(state, range));
-  if (top == kNoNode || state.tree.subtree(top).znodes <= kEtcdDeletedKeysMax) return std::nullopt;
-  KeyWalk walk(state, range);
-  uint64_t keys = 0;
-  for (auto step = walk.next(); step != KeyWalk::Step::kEnd; step = walk.next()) {
-    if (step == KeyWalk::Step::kKey && ++keys > kEtcdDeletedKeysMax) return etcd::kTooManyDeleted;
-  }
-  return std::nullopt;
-}
-
-EtcdObjection objection_to_size(const State& /*state*/, const etcd::PutRequest& request) {
+EtcdObjection objection_to_depth(const etcd::PutRequest& request) {
   if (directory_bytes(request) > kEtcdDirectoryBytesMax) return etcd::kTooDeep;
   return std::nullopt;
 }
 
-EtcdObjection objection_to_size(const State& state, const etcd::TxnRequest& request) {
-  for (const Operations* operations : {&request.success(), &request.failure()}) {
-    if (directory_bytes(*operations) > kEtcdDirectoryBytesMax) return etcd::kTooDeep;
-    for (const etcd::RequestOp& operation : *operations) {
-      EtcdObjection objection;
-      if (operation.has_request_delete_range()) {
-        objection = objection_to_size(state, operation.request_delete_range());
-      } else if (operation.has_request_txn()) {
-        objection = objection_to_size(state, operation.request_txn());
-      }
-      if (objection) return objection;
-    }
-  }
+EtcdObjection objection_to_depth(const etcd::TxnRequest& request) {
+  const uint64_t bytes =
+      std::max(directory_bytes(request.success()), directory_bytes(request.failure()));
+  if (bytes > kEtcdDirectoryBytesMax) return etcd::kTooDeep;
   return std::nullopt;
 }
 

@@ -31,8 +31,6 @@ enum class EtcdWrite : int32_t {
   kLock = 7,
 };
 
-// Keys that one request may delete: each takes some hundred bytes until it is done.
-inline constexpr uint64_t kEtcdDeletedKeysMax = 500'000;
 // Of the paths of all directories that one request may have to make.
 inline constexpr uint64_t kEtcdDirectoryBytesMax = 16 << 20;
 // Operations in each list of a txn, with all that the txns within them ask and do.
@@ -58,12 +56,10 @@ using EtcdObjection = std::optional<etcd::Refusal>;
 // The place in the queue of a lock, as etcd's own recipe names it.
 [[nodiscard]] etcd::PutRequest place_in(const etcd::LockRequest& request);
 
-// What would take too much time and memory at once. Asked before a request is put into the log;
-// evaluation carries it out.
-[[nodiscard]] EtcdObjection objection_to_size(const State& state,
-                                              const etcd::DeleteRangeRequest& request);
-[[nodiscard]] EtcdObjection objection_to_size(const State& state, const etcd::TxnRequest& request);
-[[nodiscard]] EtcdObjection objection_to_size(const State& state, const etcd::PutRequest& request);
+// Checks kEtcdDirectoryBytesMax before a request is put into the log; evaluation does not.
+// size_check.h has the limits on the number of keys.
+[[nodiscard]] EtcdObjection objection_to_depth(const etcd::TxnRequest& request);
+[[nodiscard]] EtcdObjection objection_to_depth(const etcd::PutRequest& request);
 
 // It changes nothing, whichever of its lists is carried out.
 [[nodiscard]] bool is_read_only(const etcd::TxnRequest& request);

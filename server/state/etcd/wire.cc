@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "proto/etcd.pb.h"
 
@@ -15,6 +16,9 @@ using google::protobuf::io::CodedOutputStream;
 
 // A number takes at most ten bytes, and its tag one.
 constexpr size_t kNumberBytesMax = 11;
+// A new piece begins behind so many bytes: long enough to be sent well, and short enough to be
+// searched and changed.
+constexpr size_t kBodyPieceBytes = size_t{64} * 1024;
 
 template <class Number>
 uint8_t* write_number(int field, Number value, uint8_t* out) {
@@ -88,6 +92,42 @@ void append_header(const ShownHeader& header, std::string& out) {
   write_length(etcd::PutResponse::kHeaderFieldNumber, static_cast<size_t>(end - numbers),
                bytes.data());
   append_written(bytes.data(), end, out);
+}
+
+std::string& last_piece(EtcdBody& body) {
+  if (body.empty()) return body.emplace_back();
+  if (body.back().size() >= kBodyPieceBytes)
+    body.emplace_back().reserve(kBodyPieceBytes + kBodyPieceBytes / 8);
+  return body.back();
+}
+
+EtcdBody begin_txn_response(bool succeeded) {
+  EtcdBody body(1);
+  append_number(etcd::TxnResponse::kSucceededFieldNumber, succeeded ? 1 : 0, body.back());
+  return body;
+}
+
+size_t append_response(const etcd::RequestOp& operation, Zxid revision, EtcdBody response,
+                       EtcdBody& txn) {
+  std::string header;
+  append_header({0, 0, revision.value(), 0}, header);
+  size_t bytes = header.size();
+  for (const std::string& piece : response) bytes += piece.size();
+  std::array<uint8_t, 2 * kNumberBytesMax> lengths;
+  uint8_t* end = write_length(etcd::TxnResponse::kResponsesFieldNumber, size_with_length(bytes),
+                              lengths.data());
+  // The fields of a ResponseOp have the numbers of those of a RequestOp.
+  end = write_length(static_cast<int>(operation.request_case()), bytes, end);
+  append_written(lengths.data(), end, last_piece(txn));
+  txn.back() += header;
+  for (std::string& piece : response) {
+    if (piece.size() < kBodyPieceBytes) {
+      last_piece(txn) += piece;
+    } else {
+      txn.push_back(std::move(piece));
+    }
+  }
+  return size_with_length(bytes);
 }
 
 }  // namespace topod::state

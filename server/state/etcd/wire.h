@@ -40,4 +40,11 @@ void append_key(int field, const ShownKey& shown, std::string& out);
 // Whatever the answer, it is its first field.
 void append_header(const ShownHeader& header, std::string& out);
 
+// The piece to which the next field is appended.
+[[nodiscard]] std::string& last_piece(EtcdBody& body);
+[[nodiscard]] EtcdBody begin_txn_response(bool succeeded);
+// Appends the response to one operation to a TxnResponse. Returns the size of its ResponseOp.
+size_t append_response(const etcd::RequestOp& operation, Zxid revision, EtcdBody response,
+                       EtcdBody& txn);
+
 }  // namespace topod::state

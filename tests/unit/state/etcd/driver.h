@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "proto/etcd.pb.h"
+#include "server/state/etcd/keys.h"
 #include "server/state/etcd/read.h"
 #include "server/state/etcd/requests.h"
 #include "tests/unit/state/state_driver.h"
@@ -47,6 +48,16 @@ namespace topod::state {
   compare.set_version(0);
   *request.add_success()->mutable_request_put() = put_of(key, value, lease);
   return request;
+}
+
+template <class Response>
+[[nodiscard]] Response response_in(const EtcdBody& body) {
+  std::string bytes;
+  for (const std::string& piece : body) bytes += piece;
+  Response response;
+  EXPECT_TRUE(response.ParseFromString(bytes));
+  EXPECT_EQ(response.SerializeAsString(), bytes) << "the library writes other bytes";
+  return response;
 }
 
 class EtcdDriver : public StateDriver {
@@ -102,9 +113,11 @@ class EtcdDriver : public StateDriver {
   }
 
   [[nodiscard]] etcd::RangeResponse range(const etcd::RangeRequest& request) const {
-    const auto response = read_range(state, {.ids = ids, .skip_acl = skip_acl}, request);
-    EXPECT_TRUE(response.has_value()) << response.error().text;
-    return response.value_or(etcd::RangeResponse());
+    const auto body = read_range(state, {.ids = ids, .skip_acl = skip_acl}, request);
+    EXPECT_TRUE(body.has_value()) << body.error().text;
+    auto response = response_in<etcd::RangeResponse>(body.value_or(EtcdBody()));
+    response.mutable_header()->set_revision(revision_of(state).value());
+    return response;
   }
   [[nodiscard]] std::vector<std::string> keys(const etcd::RangeRequest& request) const {
     std::vector<std::string> keys;

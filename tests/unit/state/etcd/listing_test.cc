@@ -17,6 +17,7 @@ namespace {
 class ChangingTree {
  public:
   explicit ChangingTree(uint32_t seed) : random_(seed) {
+    if (seed % 2 == 1) driver_.state.tree.set_index_options({2 + seed % 3, 1 + seed % 24});
     for (int i = 0; i < 30; ++i) change();
   }
 

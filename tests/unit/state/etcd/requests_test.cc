@@ -10,6 +10,7 @@
 
 #include "server/state/etcd/keys.h"
 #include "server/state/etcd/missed.h"
+#include "server/state/etcd/size_check.h"
 #include "tests/unit/state/etcd/driver.h"
 
 namespace topod::state {
@@ -76,7 +77,7 @@ TEST_F(Etcd, WhateverIsAskedForIsAnswered) {
     etcd::DeleteRangeRequest deletion;
     deletion.set_key(key);
     deletion.set_range_end(end);
-    static_cast<void>(objection_to_size(driver_.state, deletion));
+    static_cast<void>(EtcdSizeCheck(driver_.state, deletion, {.deleted = 1}).step(SIZE_MAX));
     etcd::TxnRequest txn = create_of(key, "x");
     txn.mutable_compare(0)->set_range_end(end);
     *txn.add_success()->mutable_request_range() = asked;
@@ -91,10 +92,10 @@ TEST_F(Etcd, WhateverIsAskedForIsAnswered) {
 TEST_F(Etcd, AKeyBelowTensOfThousandsOfDirectoriesIsRefusedBeforeTheLog) {
   std::string key;
   for (int i = 0; i < 100; ++i) key += "/a";
-  EXPECT_FALSE(objection_to_size(driver_.state, put_of(key, "v")));
+  EXPECT_FALSE(objection_to_depth(put_of(key, "v")));
   for (int i = 0; i < 10'000; ++i) key += "/a";
-  EXPECT_TRUE(objection_to_size(driver_.state, put_of(key, "v")));
-  EXPECT_TRUE(objection_to_size(driver_.state, create_of(key, "v")));
+  EXPECT_TRUE(objection_to_depth(put_of(key, "v")));
+  EXPECT_TRUE(objection_to_depth(create_of(key, "v")));
 }
 
 TEST_F(Etcd, AValueThatIsNullIsComparedAsAnEmptyOne) {
@@ -237,7 +238,9 @@ TEST_F(Etcd, TheAnswersOfATxnTogetherAreNoLongerThanThatOfARange) {
   driver_.put("/large", std::string(kEtcdAnswerBytesMax / 4, 'x'));
   etcd::TxnRequest request;
   for (int i = 0; i < 3; ++i) *request.add_success()->mutable_request_range() = range_of("/large");
-  EXPECT_EQ(read_txn(driver_.state, {}, request)->responses_size(), 3);
+  EXPECT_EQ(
+      response_in<etcd::TxnResponse>(read_txn(driver_.state, {}, request).value()).responses_size(),
+      3);
   *request.add_success()->mutable_request_range() = range_of("/large");
   EXPECT_EQ(read_txn(driver_.state, {}, request).error().text, etcd::kAnswerTooLong.text);
   *request.add_success()->mutable_request_put() = put_of("/written", "1");
