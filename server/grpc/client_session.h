@@ -19,7 +19,7 @@ inline constexpr std::string_view kHttp2 = "PRI ";
 inline constexpr std::array<std::string_view, 3> kHttp1{"GET ", "HEAD", "POST"};
 
 // Concurrent calls of one gRPC connection. etcd has no limit, and its clients keep one stream open
-// for each context that watches. An idle stream takes less than 1 KiB.
+// for each context that watches. A stream with one watch takes about 1.4 kB.
 inline constexpr uint32_t kCallsPerConnectionMax = 50'000;
 
 struct SessionLimits {

@@ -1,6 +1,8 @@
 #include "server/grpc/json_session.h"
 
+#include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/util/json_util.h>
+#include <google/protobuf/wire_format_lite.h>
 
 #include <algorithm>
 #include <array>
@@ -37,9 +39,9 @@ JsonMethod served(std::string_view path, EtcdMethod method) {
 }
 
 // Leases are also where earlier versions had them.
-const std::array<JsonMethod, 25>& methods() {
+const std::array<JsonMethod, 26>& methods() {
   using namespace etcd;
-  static const std::array<JsonMethod, 25> kMethods{{
+  static const std::array<JsonMethod, 26> kMethods{{
       served<RangeRequest, RangeResponse>("/kv/range", EtcdMethod::kRange),
       served<PutRequest, PutResponse>("/kv/put", EtcdMethod::kPut),
       served<DeleteRangeRequest, DeleteRangeResponse>("/kv/deleterange", EtcdMethod::kDeleteRange),
@@ -62,6 +64,8 @@ const std::array<JsonMethod, 25>& methods() {
                                                     EtcdMethod::kMemberList),
       served<StatusRequest, StatusResponse>("/maintenance/status", EtcdMethod::kStatus),
       served<AlarmRequest, AlarmResponse>("/maintenance/alarm", EtcdMethod::kAlarm),
+      served<MoveLeaderRequest, MoveLeaderResponse>("/maintenance/transfer-leadership",
+                                                    EtcdMethod::kMoveLeader),
       served<LeaseLeasesRequest, LeaseRevokeResponse>("/maintenance/defragment",
                                                       EtcdMethod::kNothing),
       served<LeaseLeasesRequest, LeaseRevokeResponse>("/kv/compaction", EtcdMethod::kNothing),
@@ -88,10 +92,15 @@ const JsonMethod* find_method(std::string_view path) {
 constexpr std::string_view kVersion = R"({"etcdserver":"3.5.0","etcdcluster":"3.5.0"})";
 constexpr std::string_view kHealthy = R"({"health":"true","reason":""})";
 constexpr std::string_view kUnhealthy = R"({"health":"false","reason":"there is no leader"})";
-// Writing a message as JSON holds up everybody else.
+// JSON takes several times the memory and the time of the message.
 constexpr size_t kMessageBytesMax = size_t{8} * 1024 * 1024;
 constexpr etcd::Refusal kTooLong{etcd::kResourceExhausted,
                                  "the answer is too long for JSON, ask for fewer keys"};
+// So much of a message is converted in about a millisecond.
+constexpr size_t kJsonPieceBytes = size_t{32} * 1024;
+// Converting a byte counts as sending so many.
+constexpr size_t kJsonWorkFactor = 4;
+constexpr etcd::Refusal kNoJson{etcd::kInvalidArgument, "the answer has no form in JSON"};
 constexpr size_t kHeadBytesMax = 16'384;
 
 // Bytes are half as long again in base64, and names come on top.
@@ -128,6 +137,14 @@ int http_status_of(int32_t code) {
     case etcd::kUnimplemented: return 501;
     default: return 503;
   }
+}
+
+// Replaces `json`. False: the bytes are no such message.
+bool convert_to_json(const Message& type, std::string_view bytes, std::string& json) {
+  const std::unique_ptr<Message> message(type.New());
+  json.clear();
+  return message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) &&
+         google::protobuf::util::MessageToJsonString(*message, &json).ok();
 }
 
 std::string json_of(const nlohmann::json& json) {
@@ -194,6 +211,7 @@ void JsonSession::begin(const http::Request& request) {
 
 bool JsonSession::step() {
   const int32_t before = number_;
+  if (long_answer_) convert_piece();
   take_requests();
   return number_ != before;
 }
@@ -236,19 +254,47 @@ void JsonSession::answer(int32_t stream, std::optional<replica::ClientBytes> mes
     body_ = message->text().ends_with('\x01') ? kHealthy : kUnhealthy;
   } else if (message && method_->path == kMetricsPath) {
     body_ = metrics_of(message->text());
+  } else if (message && message->size() > kJsonPieceBytes && !is_streaming(method_->method)) {
+    long_answer_ = LongAnswer{message->text()};
+    return convert_piece();
   } else if (message) {
-    const std::unique_ptr<Message> read(method_->response.New());
-    body_.clear();
-    if (!read->ParseFromString(message->text()) ||
-        !google::protobuf::util::MessageToJsonString(*read, &body_).ok()) {
-      return end({etcd::kInvalidArgument, "the answer has no form in JSON"});
-    }
+    if (!convert_to_json(method_->response, message->text(), body_)) return end(kNoJson.status());
     if (is_streaming(method_->method)) add_chunk("{\"result\":" + body_ + "}\n");
   }
   if (status) end(*status);
 }
 
+// The members of each piece's object are appended to those of `body_`.
+void JsonSession::convert_piece() {
+  const std::string_view rest =
+      std::string_view(long_answer_->message).substr(long_answer_->converted);
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(rest.data()),
+                                            static_cast<int>(rest.size()));
+  bool continues_array = false;
+  size_t size = 0;
+  while (size < std::min(rest.size(), kJsonPieceBytes)) {
+    const uint32_t tag = in.ReadTag();
+    if (!google::protobuf::internal::WireFormatLite::SkipField(&in, tag))
+      return end(kNoJson.status());
+    if (size == 0) continues_array = tag == long_answer_->last_tag;
+    long_answer_->last_tag = tag;
+    size = static_cast<size_t>(in.CurrentPosition());
+  }
+  std::string json;
+  if (!convert_to_json(method_->response, rest.substr(0, size), json)) return end(kNoJson.status());
+  if (body_.empty()) {
+    body_ = std::move(json);
+  } else {
+    body_.resize(body_.size() - (continues_array ? 2 : 1));  // "]}" or "}"
+    body_.append(",").append(json, continues_array ? json.find('[') + 1 : 1);
+  }
+  long_answer_->converted += size;
+  work_bytes_ += size * kJsonWorkFactor;
+  if (size == rest.size()) end({});
+}
+
 void JsonSession::end(const EtcdStatus& status) {
+  long_answer_.reset();
   const JsonMethod& method = *std::exchange(method_, nullptr);
   service_.finished(method.method, status.code);
   if (has_begun_) {
@@ -267,7 +313,8 @@ void JsonSession::end(const EtcdStatus& status) {
   } else if (method.path == kMetricsPath) {
     respond(200, body_, "text/plain; version=0.0.4");
   } else {
-    respond(body_ == kUnhealthy ? 503 : 200, body_);
+    const int http_status = body_ == kUnhealthy ? 503 : 200;
+    respond(http_status, std::exchange(body_, {}));
   }
 }
 
@@ -276,8 +323,8 @@ void JsonSession::refuse(const EtcdStatus& status) {
           json_of({{"error", status.text}, {"message", status.text}, {"code", status.code}}));
 }
 
-void JsonSession::respond(int status, const std::string& body, const char* type) {
-  http::Answer answer{.status = status, .type = type, .body = body};
+void JsonSession::respond(int status, std::string body, const char* type) {
+  http::Answer answer{.status = status, .type = type, .body = std::move(body)};
   out_ += http::text_of(answer, is_head_, keeps_connection_);
   is_over_ = !keeps_connection_;
 }

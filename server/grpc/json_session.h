@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "server/grpc/client_session.h"
 #include "server/http/request.h"
@@ -23,26 +24,42 @@ class JsonSession final : public ClientSession {
   void receive(std::string_view bytes) override;
   void write(std::string& out, size_t bytes_max) override;
   bool step() override;
+  [[nodiscard]] size_t take_work_bytes() override { return std::exchange(work_bytes_, 0); }
   void resume() override;
   void answer(int32_t stream, std::optional<replica::ClientBytes> message,
               const std::optional<replica::EtcdStatus>& end) override;
   void go_away() override;
   bool ping() override { return false; }
-  void forget_answers() override { out_ = {}; }
+  void forget_answers() override {
+    out_ = {};
+    long_answer_.reset();
+  }
 
-  [[nodiscard]] bool has_output() const override { return !out_.empty(); }
+  [[nodiscard]] bool has_output() const override {
+    return !out_.empty() || long_answer_.has_value();
+  }
   [[nodiscard]] bool is_greeted() const override { return number_ > 0; }
   [[nodiscard]] bool is_over() const override { return is_over_ && out_.empty(); }
   [[nodiscard]] const std::string& error() const override { return error_; }
-  [[nodiscard]] size_t unsent_bytes() const override { return out_.size(); }
-  [[nodiscard]] size_t own_unsent_bytes() const override { return out_.size(); }
+  [[nodiscard]] size_t unsent_bytes() const override {
+    return out_.size() + (long_answer_ ? long_answer_->message.size() : 0);
+  }
+  [[nodiscard]] size_t own_unsent_bytes() const override { return unsent_bytes(); }
   [[nodiscard]] size_t unsent_answers_bytes() const override;
   [[nodiscard]] size_t calls() const override { return method_ == nullptr ? 0 : 1; }
 
  private:
+  // A long message is converted to JSON a few fields at a time, one piece in each `step`.
+  struct LongAnswer {
+    std::string message;
+    size_t converted = 0;
+    uint32_t last_tag = 0;  // of the fields that are converted
+  };
+
+  void convert_piece();
   void take_requests();
   void begin(const http::Request& request);
-  void respond(int status, const std::string& body, const char* type = "application/json");
+  void respond(int status, std::string body, const char* type = "application/json");
   void refuse(const replica::EtcdStatus& status);
   void end(const replica::EtcdStatus& status);
   void add_chunk(std::string_view text);
@@ -55,7 +72,9 @@ class JsonSession final : public ClientSession {
   int32_t number_ = 0;                  // of the last call
   const JsonMethod* method_ = nullptr;  // of the call under way; null: there is none
   std::string body_;                    // its answer, until it ends
-  bool has_begun_ = false;              // chunks of its answer are out
+  std::optional<LongAnswer> long_answer_;
+  size_t work_bytes_ = 0;
+  bool has_begun_ = false;  // chunks of its answer are out
   bool keeps_connection_ = false;
   bool is_head_ = false;
   bool is_paused_ = false;  // by the service

@@ -62,20 +62,23 @@ class EtcdAnswers {
     answers_.back().end = EtcdStatus{};
   }
   // Likewise. `body` is a serialized message without a header.
-  void answer_with(const EtcdStream& stream, const std::string& body) {
-    ClientBytes message = header(state::revision_of(state_), body.size());
+  void answer_with(const EtcdStream& stream, const std::string& body,
+                   std::optional<Zxid> revision = {}) {
+    ClientBytes message = header(revision.value_or(state::revision_of(state_)), body.size());
     message.own += body;
     tell_as_is(stream, std::move(message));
     answers_.back().end = EtcdStatus{};
   }
   // Likewise, in pieces.
-  void answer_with(const EtcdStream& stream, std::vector<std::string> body) {
+  void answer_with(const EtcdStream& stream, state::EtcdBody body,
+                   std::optional<Zxid> revision = {}) {
     if (body.size() == 1 && body[0].size() < kShortBytes) {
-      answer_with(stream, body[0]);
+      answer_with(stream, body[0], revision);
       return;
     }
-    answer_with(stream, std::string());
+    answer_with(stream, std::string(), revision);
     for (std::string& piece : body) {
+      if (piece.empty()) continue;
       bytes_ += piece.size();
       answers_.back().message->add(share(std::move(piece)));
     }

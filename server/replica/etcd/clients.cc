@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "proto/base/mutants.h"
+#include "server/replica/memory_needs.h"
 #include "server/state/etcd/deletions.h"
 #include "server/state/rewind_mark.h"
 
@@ -110,6 +111,7 @@ void EtcdClients::cancelled(const EtcdStream& stream) {
   if (call == calls_.end()) return;
   if (call->second.method == EtcdMethod::kWatch) watches_.remove(stream);
   if (call->second.method == EtcdMethod::kLock) locks_.give_up(stream, now_);
+  if (call->second.method == EtcdMethod::kMoveLeader) moves_.erase(stream);
   if (call->second.write != 0) forget_write(call->second.write);
   calls_.erase(call);
 }
@@ -149,6 +151,9 @@ void EtcdClients::end_all(const etcd::Refusal& why, bool with_watches) {
   confirmed_.clear();
   ranges_.clear();
   postponed_.clear();
+  for (const Unchecked& request : unchecked_) uncount(request.stream.connection);
+  unchecked_.clear();
+  unchecked_bytes_ = 0;
   for (auto next = calls_.begin(); next != calls_.end();) {
     const auto [stream, call] = *next++;
     const bool is_watch = call.method == EtcdMethod::kWatch;
@@ -167,13 +172,26 @@ std::optional<etcd::Refusal> EtcdClients::why_not_write(bool makes_space) const 
   return std::nullopt;
 }
 
+// The directories of deep keys are checked at once, because the requests of a single turn could
+// otherwise fill the memory before it is counted again.
+bool EtcdClients::has_memory_for(state::EtcdWrite op, std::string_view bytes,
+                                 size_t deep_bytes) const {
+  if (deep_bytes > 0 && write_bytes_ + deep_bytes > parts_.config.memory.scratch_bytes / 2) {
+    return false;
+  }
+  const zab::MemorySpace space = parts_.forwarding.memory_space();
+  return space == zab::MemorySpace::kEnough || admits(space, memory_need(parts_.state, op, bytes));
+}
+
 void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
-                        bool makes_space) {
+                        bool makes_space, size_t deep_bytes) {
   if (const auto why = why_not_write(makes_space)) {
     refuse(stream, *why);
     return;
   }
-  const Connection& connection = *connections_.find(stream.connection);
+  if (!has_memory_for(op, bytes, deep_bytes)) return refuse(stream, kEtcdNoMemory);
+  Connection& connection = *connections_.find(stream.connection);
+  ++connection.etcd_writes;
   entry_.clear_time_ms();
   const uint64_t number = parts_.forwarding.number(entry_);
   entry::ClientWrite& write = *entry_.mutable_etcd_write();
@@ -188,8 +206,8 @@ void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::stri
   }
   write.set_skip_acl(parts_.config.skip_acl || connection.is_super);
   write.set_enforce_quota(parts_.config.enforce_quota);
-  writes_[number] = {stream, bytes.size(), now_.monotonic_us};
-  write_bytes_ += bytes.size();
+  writes_[number] = {stream, bytes.size() + deep_bytes, now_.monotonic_us};
+  write_bytes_ += bytes.size() + deep_bytes;
   calls_.at(stream).write = number;
   parts_.forwarding.submit(entry_, ConnectionId(kEtcdNumbers | number), now_);
 }
@@ -201,7 +219,12 @@ bool EtcdClients::waits_for(ConnectionId name) const {
 void EtcdClients::forget_write(uint64_t number) {
   const auto write = writes_.find(number);
   write_bytes_ -= write->second.bytes;
+  uncount(write->second.stream.connection);
   writes_.erase(write);
+}
+
+void EtcdClients::uncount(ConnectionId id) {
+  if (Connection* const connection = connections_.find(id)) --connection->etcd_writes;
 }
 
 void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effects, Moment now) {
@@ -335,6 +358,8 @@ void EtcdClients::answer_reads() {
   if (!is_active_) return;
   if (!confirmed_.empty() || !ranges_.empty() || !postponed_.empty()) answer_confirmed();
   if (watches_.are_behind()) watches_.catch_up();
+  if (!moves_.empty()) answer_moves();
+  if (!unchecked_.empty()) resume_one_check();
 }
 
 void EtcdClients::answer_confirmed() {

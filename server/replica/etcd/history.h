@@ -64,6 +64,7 @@ struct EtcdEvent {
 
 class EtcdHistory {
  public:
+  void set_limit(size_t bytes) { limit_bytes_ = bytes; }
   // It knows all that happens from here on.
   void begin(Zxid changed) {
     events_.clear();
@@ -71,10 +72,17 @@ class EtcdHistory {
     begin_ = changed;
   }
   void add(EtcdEvent&& event) {
+    if (event.zxid <= begin_) return;  // its entry did not fit
     bytes_ += size_of(event);
     shared_bytes_ += shared_size_of(event);
     events_.push_back(std::move(event));
-    while (bytes_ > limits::kEtcdHistoryBytes) forget_oldest();
+    while (bytes_ > limit_bytes_) forget_oldest();
+  }
+
+  // False if the entry is too large to be remembered, or likely to be.
+  [[nodiscard]] static bool can_hold(const state::Effects& effects) {
+    return effects.has_whole_past() &&
+           effects.events.size() / 2 * sizeof(EtcdEvent) <= limits::kEtcdHistoryBytes;
   }
 
   // It has all events after this one.
@@ -109,6 +117,7 @@ class EtcdHistory {
   }
 
   std::deque<EtcdEvent> events_;
+  size_t limit_bytes_ = limits::kEtcdHistoryBytes;
   size_t bytes_ = 0;
   size_t shared_bytes_ = 0;
   Zxid begin_;

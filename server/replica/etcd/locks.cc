@@ -68,6 +68,7 @@ void EtcdLocks::leave(const Waiter& waiter, Moment now) {
 EtcdLocks::Decided EtcdLocks::take_decided() {
   Decided decided;
   for (auto& [stream, waiter] : waiters_) {
+    state_.work.add(1);
     if (!exists(waiter.own)) {
       decided.emplace_back(stream, tl::unexpected(etcd::kLeaseNotFound));
     } else if (!exists(waiter.ahead)) {
@@ -89,12 +90,14 @@ EtcdLocks::Place EtcdLocks::ahead_of(const Waiter& waiter) const {
   const std::string& key = waiter.answer.key();
   const std::string name = key.substr(0, key.rfind('/'));
   std::optional<Place> ahead;
-  for (const auto& found : state::find_keys(state_, state::KeyRange(name + '/', name + '0'))) {
-    const state::NodeFields fields = state_.tree.fields(found.slot);
+  const state::KeyRange queue(name + '/', name + '0');
+  state::for_each_key(state_, queue, [&](const std::string& /*key*/, state::NodeSlot slot) {
+    const state::NodeFields fields = state_.tree.fields(slot);
     if (fields.czxid < waiter.own.created && (!ahead || fields.czxid > ahead->created)) {
       ahead = {fields.id, fields.czxid};
     }
-  }
+    return true;
+  });
   return ahead.value_or(Place{});
 }
 

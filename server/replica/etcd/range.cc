@@ -20,6 +20,7 @@ std::optional<EtcdRange::Answer> EtcdRange::step(const state::EtcdReader& reader
     ++begun_;
   }
   if (!shown_ && listing_.is_of_the_past()) history.recall(listing_, reader);
+  if (!shown_) first_revision_ = state::revision_of(*state_);
   shown_ = state_->changed;
   const auto is_complete =
       listing_.step(reader, begun_ < kBeginningsMax ? limits::kTurnWorkBytes : SIZE_MAX);
@@ -28,11 +29,17 @@ std::optional<EtcdRange::Answer> EtcdRange::step(const state::EtcdReader& reader
   return listing_.take();
 }
 
+Zxid EtcdRange::revision() const {
+  const bool shows_beginning = listing_.keeps_revision() && !listing_.is_of_the_past();
+  return shows_beginning ? first_revision_ : state::revision_of(*state_);
+}
+
 // False: the listing is of no use any more.
 bool EtcdRange::catch_up(const state::EtcdReader& reader, const EtcdHistory& history) {
+  if (listing_.has_all_keys()) return true;
   if (history.after() > *shown_) return false;
   listing_.tree_changed();
-  if (listing_.is_of_the_past()) {
+  if (listing_.keeps_revision()) {
     history.recall(listing_, reader, *shown_);
     return true;
   }

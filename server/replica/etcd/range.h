@@ -26,10 +26,13 @@ class EtcdRange {
 
   [[nodiscard]] const EtcdStream& stream() const { return stream_; }
   [[nodiscard]] const etcd::RangeRequest& request() const { return listing_.request(); }
+  [[nodiscard]] size_t bytes() const { return listing_.bytes(); }
   // About a turn's work. Nothing: it is to go on in another turn. Else the answer without its
-  // header, of the state as it is now, or as it was at the revision that is asked for.
+  // header, of the state at `revision`, or at the revision that is asked for.
   [[nodiscard]] std::optional<Answer> step(const state::EtcdReader& reader,
                                            const EtcdHistory& history);
+  // For the header of the answer.
+  [[nodiscard]] Zxid revision() const;
 
  private:
   [[nodiscard]] bool catch_up(const state::EtcdReader& reader, const EtcdHistory& history);
@@ -38,6 +41,7 @@ class EtcdRange {
   const state::State* state_;
   state::EtcdListing listing_;
   std::optional<Zxid> shown_;  // the state that the listing fits, once it has begun
+  Zxid first_revision_;        // at which it has begun
   int begun_ = 1;
 };
 

@@ -1,8 +1,10 @@
 #include "server/replica/etcd/watches.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <utility>
+#include <vector>
 
 #include "proto/base/mutants.h"
 #include "server/state/rewind_mark.h"
@@ -18,6 +20,12 @@ constexpr size_t kResponseRevisions = 1'000;
 constexpr size_t kResponseBytes = size_t{1} * 1024 * 1024;
 // Passing an event takes about as long as writing so many bytes.
 constexpr size_t kEventWorkBytes = 32;
+
+// A watch with a bucket of its own: three nodes of maps, its range, and the prefix.
+size_t memory_of_watch(const state::KeyRange& range) {
+  constexpr size_t kNodesBytes = 440;
+  return kNodesBytes + range.bytes() + range.common_prefix().size();
+}
 
 // An event as a field of a WatchResponse, so that it is serialized once for all watches.
 void append_event(ClientBytes& response, const EtcdEvent& event, bool with_past) {
@@ -96,9 +104,14 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
     refuse(stream, "etcdserver: the id of the watch is taken");
     return;
   }
-  if (const auto count = counts_.find(stream.connection);
-      count != counts_.end() && count->second >= limit) {
+  const auto found = counts_.find(stream.connection);
+  const Held held = found == counts_.end() ? Held{} : found->second;
+  if (held.watches >= limit) {
     refuse(stream, "etcdserver: too many watches");
+    return;
+  }
+  if (held.bytes >= config_.memory.watch_bytes) {
+    refuse(stream, "etcdserver: too many watches for the memory limit of this server");
     return;
   }
   const int64_t revision = state::revision_of(state_).value();
@@ -122,12 +135,57 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
       start > state::kFirstRevision && start < floor) {
     return cancel_as_compacted(id, floor);
   }
-  ++counts_[stream.connection];
+  const size_t bytes = memory_of_watch(watch.range);
+  counts_[stream.connection] = {held.watches + 1, held.bytes + bytes};
+  memory_bytes_ += bytes;
   if (MUTANT(EtcdWatchSkips)) watch.from = std::max(watch.from, Zxid(revision + 1));
   // Most have missed little, and do not wait for those that have the tree searched.
-  if (watch.from > history_.after()) tell_of_history(id, watch);
-  if (watch.is_behind) behind_.push_back(id);
-  watches_.emplace(id, std::move(watch));
+  Watch& added = watches_.emplace(id, std::move(watch)).first->second;
+  if (added.from > history_.after()) tell_of_history(id, added);
+  if (added.is_behind) behind_.push_back(id);
+}
+
+// ---- by prefix -------------------------------------------------------------------------------
+
+void EtcdWatches::add_to_bucket(const WatchId& id, const Watch& watch) {
+  const auto [bucket, is_new] = by_prefix_.try_emplace(std::string(watch.range.common_prefix()));
+  if (is_new) ++prefix_lengths_[bucket->first.size()];
+  (watch.range.is_single() ? bucket->second.of_key : bucket->second.of_ranges).emplace(id, &watch);
+}
+
+void EtcdWatches::remove_from_bucket(const WatchId& id, const Watch& watch) {
+  const std::string_view prefix = watch.range.common_prefix();
+  const auto found = by_prefix_.find(prefix);
+  Bucket& bucket = found->second;
+  (watch.range.is_single() ? bucket.of_key : bucket.of_ranges).erase(id);
+  if (!bucket.of_key.empty() || !bucket.of_ranges.empty()) return;
+  by_prefix_.erase(found);
+  if (--prefix_lengths_.at(prefix.size()) == 0) prefix_lengths_.erase(prefix.size());
+}
+
+template <class Visit>
+void EtcdWatches::for_each_watch_of(std::string_view key, Visit visit) const {
+  for (const auto& [length, buckets] : prefix_lengths_) {
+    if (length > key.size()) return;
+    state_.work.add_item(length);
+    const auto found = by_prefix_.find(key.substr(0, length));
+    if (found == by_prefix_.end()) continue;
+    const auto visit_all = [&](const std::map<WatchId, const Watch*>& watches) {
+      for (const auto& [id, watch] : watches) {
+        state_.work.add(1);
+        if (watch->range.contains(key)) visit(id, *watch);
+      }
+    };
+    if (length == key.size()) visit_all(found->second.of_key);
+    visit_all(found->second.of_ranges);
+  }
+}
+
+bool EtcdWatches::wants_past_of(std::string_view key) const {
+  bool is_wanted = false;
+  for_each_watch_of(
+      key, [&](const WatchId& /*id*/, const Watch& watch) { is_wanted |= watch.wants_past; });
+  return is_wanted;
 }
 
 // ---- what was missed -------------------------------------------------------------------------
@@ -161,7 +219,7 @@ void EtcdWatches::tell_of_history(const WatchId& id, Watch& watch) {
     return;
   }
   watch.is_behind = false;
-  (watch.range.is_single() ? by_key_[watch.range.key()] : of_ranges_).insert(id);
+  add_to_bucket(id, watch);
 }
 
 void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
@@ -257,36 +315,53 @@ void EtcdWatches::send(const WatchId& id, Response& response, bool is_fragment) 
 
 void EtcdWatches::applied(const state::Effects& effects) {
   if (effects.events.empty()) return;
+  // An entry that the history cannot hold only concerns the watches of its keys.
+  const bool is_remembered = EtcdHistory::can_hold(effects);
+  if (!is_remembered) history_.begin(state_.changed);
+  if (!is_remembered && by_prefix_.empty()) return;
   std::map<WatchId, Response> told;
-  for (state::KeyChange& change : state::key_changes(state_, effects)) {
+  const auto tell = [&](state::KeyChange&& change) {
     EtcdEvent event = event_of(state_, effects, std::move(change));
+    state_.work.add_item(event.bytes.size() + event.past.size());
     const auto share = [&](std::string bytes) { return answers_.share(std::move(bytes)); };
     event.bytes.share(share);
     event.past.share(share);
-    const auto tell = [&](const WatchId& id) {
-      const Watch& watch = watches_.at(id);
-      if (watch.range.contains(event.key)) add(id, watch, event, told[id]);
-    };
-    const auto same_key = by_key_.find(event.key);
-    if (same_key != by_key_.end())
-      std::for_each(same_key->second.begin(), same_key->second.end(), tell);
-    std::for_each(of_ranges_.begin(), of_ranges_.end(), tell);
+    for_each_watch_of(
+        event.key, [&](const WatchId& id, const Watch& watch) { add(id, watch, event, told[id]); });
     history_.add(std::move(event));
+  };
+  // Only the changes of a closed session have to be sorted.
+  std::vector<state::KeyChange> unsorted;
+  const auto visit = [&](state::KeyChange&& change) {
+    bool is_needed = is_remembered;
+    if (!is_needed)
+      for_each_watch_of(change.key, [&](const WatchId&, const Watch&) { is_needed = true; });
+    if (!is_needed) return true;
+    if (effects.closed_session == SessionId{}) {
+      tell(std::move(change));
+    } else {
+      unsorted.push_back(std::move(change));
+    }
+    return true;
+  };
+  state::for_each_key_change(state_, effects, std::cref(visit));
+  state::sort_key_changes(state_, effects, unsorted);
+  for (state::KeyChange& change : unsorted) tell(std::move(change));
+  for (auto& [id, response] : told) {
+    state_.work.add_item(response.events.own.size());
+    send(id, response);
   }
-  for (auto& [id, response] : told) send(id, response);
 }
 
 void EtcdWatches::erase(WatchId id) {
   const auto found = watches_.find(id);
-  if (found->second.range.is_single() && !found->second.is_behind) {
-    const auto same_key = by_key_.find(found->second.range.key());
-    same_key->second.erase(id);
-    if (same_key->second.empty()) by_key_.erase(same_key);
-  } else {
-    of_ranges_.erase(id);
-  }
+  if (!found->second.is_behind) remove_from_bucket(id, found->second);
+  const size_t bytes = memory_of_watch(found->second.range);
   watches_.erase(found);
-  if (--counts_[id.stream.connection] == 0) counts_.erase(id.stream.connection);
+  memory_bytes_ -= bytes;
+  Held& held = counts_[id.stream.connection];
+  held.bytes -= bytes;
+  if (--held.watches == 0) counts_.erase(id.stream.connection);
 }
 
 void EtcdWatches::remove(const EtcdStream& stream) {

@@ -13,6 +13,8 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
+#include <unordered_map>
 
 #include "proto/base/moment.h"
 #include "proto/etcd.pb.h"
@@ -33,7 +35,9 @@ class EtcdWatches {
  public:
   EtcdWatches(const ReplicaConfig& config, const state::State& state,
               const ConnectionTable& connections, EtcdAnswers& answers)
-      : config_(config), state_(state), connections_(connections), answers_(answers) {}
+      : config_(config), state_(state), connections_(connections), answers_(answers) {
+    history_.set_limit(config.etcd_history_bytes);
+  }
 
   // There are clients of etcd: changes are remembered from now on.
   void begin() { history_.begin(state_.changed); }
@@ -43,6 +47,8 @@ class EtcdWatches {
   void remove(const EtcdStream& stream);
   // An entry has been evaluated.
   void applied(const state::Effects& effects);
+  // Whether a watch that hears of changes as they come wants the old values of this key.
+  [[nodiscard]] bool wants_past_of(std::string_view key) const;
   // Tells watches that began in the past what they have missed: about a turn's work.
   void catch_up();
   [[nodiscard]] bool are_behind() const { return !behind_.empty(); }
@@ -50,8 +56,10 @@ class EtcdWatches {
 
   [[nodiscard]] uint64_t count_of(ConnectionId id) const {
     const auto found = counts_.find(id);
-    return found == counts_.end() ? 0 : found->second;
+    return found == counts_.end() ? 0 : found->second.watches;
   }
+  // Allocated for all watches, approximately.
+  [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
   [[nodiscard]] const EtcdHistory& history() const { return history_; }
   // Of what several clients are told, and some have yet to be sent; each counted once.
   [[nodiscard]] size_t shared_bytes() const {
@@ -84,6 +92,23 @@ class EtcdWatches {
     [[nodiscard]] bool ends_before(Zxid next) const;
   };
 
+  // The watches whose keys all begin with the same prefix.
+  struct Bucket {
+    std::map<WatchId, const Watch*> of_key;  // which is that prefix
+    std::map<WatchId, const Watch*> of_ranges;
+  };
+  struct PrefixHash {
+    using is_transparent = void;
+    size_t operator()(std::string_view prefix) const {
+      return std::hash<std::string_view>()(prefix);
+    }
+  };
+
+  void add_to_bucket(const WatchId& id, const Watch& watch);
+  void remove_from_bucket(const WatchId& id, const Watch& watch);
+  // Calls visit(id, watch) for each watch of this key that is not behind.
+  template <class Visit>
+  void for_each_watch_of(std::string_view key, Visit visit) const;
   void create(const EtcdStream& stream, const etcd::WatchCreateRequest& request);
   void refuse(const EtcdStream& stream, std::string why);
   void cancel_as_compacted(const WatchId& id, Zxid oldest);
@@ -106,10 +131,16 @@ class EtcdWatches {
   EtcdHistory history_;
   std::map<WatchId, Watch> watches_;
   std::deque<WatchId> behind_;  // some may be over
-  // The others: those of one key, and of ranges.
-  std::map<std::string, std::set<WatchId>, std::less<>> by_key_;
-  std::set<WatchId> of_ranges_;
-  std::map<ConnectionId, uint32_t> counts_;
+  // The others. An event looks up one prefix of its key for each length that is in use.
+  std::unordered_map<std::string, Bucket, PrefixHash, std::equal_to<>>
+      by_prefix_;                            // never iterated
+  std::map<size_t, size_t> prefix_lengths_;  // with the number of buckets
+  struct Held {
+    uint32_t watches = 0;
+    size_t bytes = 0;
+  };
+  std::map<ConnectionId, Held> counts_;
+  size_t memory_bytes_ = 0;
   std::map<EtcdStream, int64_t> next_numbers_;
   std::set<EtcdStream> awaiting_progress_;  // they have asked while one of their watches was behind
   int64_t progress_ms_ = 0;                 // when it was last told

@@ -39,7 +39,7 @@ namespace topod::replica {
 class Clients {
  public:
   Clients(const ReplicaConfig& config, state::State& state, SessionTracker& tracker,
-          Forwarding& forwarding, Syncs& syncs);
+          Forwarding& forwarding, Syncs& syncs, LeaderMoves& leader_moves);
 
   // ---- inputs ------------------------------------------------------------------------------
   void open(ConnectionId id, std::string_view address, uint16_t port,
@@ -113,6 +113,7 @@ class Clients {
     return connections_.by_id();
   }
   [[nodiscard]] const LocalSessions& local_sessions() const { return sessions_.local(); }
+  [[nodiscard]] size_t disconnected_sessions() const { return sessions_.disconnected(); }
   [[nodiscard]] const state::Watches& watches() const { return watches_; }
   [[nodiscard]] const state::LongAnswers& long_answers() const { return handler_.long_answers(); }
   [[nodiscard]] const ClientStats& stats() const { return replies_.stats(); }
@@ -133,7 +134,7 @@ class Clients {
 
   // client_requests.cc
   void request(Connection& connection, std::string_view bytes, Moment now);
-  enum class Route { kAnswer, kLog, kLogin, kParts, kTurn, kUpgrade, kLeader, kMembers };
+  enum class Route { kAnswer, kLog, kLogin, kParts, kPieces, kTurn, kUpgrade, kLeader, kMembers };
   void answer(Connection& connection, const RequestHeader& header, std::string_view body,
               int64_t arrived_us) {
     if (connection.is_local) return handler_.execute_locally(connection, header, body, arrived_us);
@@ -146,6 +147,7 @@ class Clients {
             Moment now);
   void forward(Connection& connection, PendingRequest& request, std::string_view body);
   void wait_for_turn(Connection& connection);
+  [[nodiscard]] bool read_piece(Connection& connection, OpCode op, std::string_view body);
   void advance(Connection& connection);
   void release_barrier(Connection& connection);
   [[nodiscard]] static bool may_hold_answers(const Connection& connection);

@@ -6,6 +6,7 @@
 #include "proto/frame.h"
 #include "proto/jute.h"
 #include "proto/limits.h"
+#include "server/replica/memory_needs.h"
 #include "server/replica/zk/local_writes.h"
 #include "server/replica/zk/long_requests.h"
 
@@ -34,11 +35,12 @@ bool makes_space(OpCode op, std::string_view body) {
 }  // namespace
 
 RequestHandler::RequestHandler(const ReplicaConfig& config, state::State& state,
-                               const Forwarding& forwarding, state::Watches& watches,
-                               ReplyWriter& replies, const Moment& now)
+                               const Forwarding& forwarding, LeaderMoves& leader_moves,
+                               state::Watches& watches, ReplyWriter& replies, const Moment& now)
     : config_(config),
       state_(state),
       forwarding_(forwarding),
+      leader_moves_(leader_moves),
       watches_(watches),
       replies_(replies),
       now_(now),
@@ -50,7 +52,7 @@ state::Reader RequestHandler::reader_of(const Connection& connection) const {
           .shown_session = connection.local_id,
           .ids = connection.ids,
           .skip_acl = config_.skip_acl || connection.is_super,
-          .watch_limit = config_.watch_limit_per_connection,
+          .watch_limit = watch_limit_of(connection),
           .config_node_data = config_.config_node_data};
 }
 
@@ -116,15 +118,28 @@ ErrorCode RequestHandler::answer(Connection& connection, OpCode op, std::string_
       JuteWriter(out).write_null();
       return ErrorCode::kOk;
     case OpCode::kReconfig:
+      if (const auto move = LeaderMoveRequest::parse(body)) {
+        return leader_moves_.answer(connection, *move, now_, out);
+      }
       if (is_reconfig_disabled()) return ErrorCode::kReconfigDisabled;
       break;
     default: break;
   }
   if (is_write(op)) {  // nothing was tried
     if (must_not_own(connection, op, body)) return refuse_ephemeral(op, body, out);
-    // There is no disk space for it.
-    ++replies_.requests().writes_without_room;
+    RequestStats& stats = replies_.requests();
+    ++(has_memory_for(op, body) ? stats.writes_without_room : stats.writes_without_memory);
     return ErrorCode::kSystemError;
+  }
+  if (pieces_ && piece_reader_ == connection.id) {
+    // They are incomplete if the reply has become short meanwhile.
+    const bool is_complete = pieces_->is_complete();
+    const ErrorCode error = pieces_->error();
+    if (is_complete && error == ErrorCode::kOk) {
+      long_answer_.body = long_answers_.add(pieces_->take_body());
+    }
+    forget_pieces();
+    if (is_complete) return error;
   }
   return state::read(state_, watches_, reader_of(connection), op, body, out, events_,
                      &long_answer_);
@@ -142,11 +157,25 @@ bool RequestHandler::is_held_by(const Connection& connection, OpCode read,
 bool RequestHandler::may_log(const Connection& connection, OpCode write,
                              std::string_view body) const {
   if (!connection.may_ask(write)) return false;
-  if (write == OpCode::kReconfig && is_reconfig_disabled()) return false;
-  if (must_not_own(connection, write, body)) return false;
+  if (write == OpCode::kReconfig && (is_reconfig_disabled() || LeaderMoveRequest::parse(body))) {
+    return false;
+  }
+  if (must_not_own(connection, write, body) || !has_memory_for(write, body)) return false;
   const zab::DiskSpace space = forwarding_.disk_space();
   return admits(space, zab::Need::kRoom) ||
          (admits(space, zab::Need::kReserve) && makes_space(write, body));
+}
+
+bool RequestHandler::has_memory_for(OpCode write, std::string_view body) const {
+  const zab::MemorySpace space = forwarding_.memory_space();
+  return space == zab::MemorySpace::kEnough || admits(space, memory_need(state_.tree, write, body));
+}
+
+uint32_t RequestHandler::watch_limit_of(const Connection& connection) const {
+  const size_t allowed = config_.memory.watch_bytes;
+  const bool has_its_share =
+      allowed != SIZE_MAX && watches_.memory_bytes_of(connection.id) >= allowed;
+  return has_its_share ? state::Watches::kNoNewWatches : config_.watch_limit_per_connection;
 }
 
 bool RequestHandler::must_not_own(const Connection& connection, OpCode op,
@@ -191,6 +220,16 @@ void RequestHandler::execute_locally(Connection& connection, const RequestHeader
   } else {
     execute(connection, header, body, arrived_us);
   }
+}
+
+bool RequestHandler::read_piece(const Connection& connection, OpCode op, std::string_view body) {
+  if (!pieces_ || piece_reader_ != connection.id) {
+    pieces_.emplace(op, body);
+    piece_reader_ = connection.id;
+  }
+  work_.add(limits::kTurnWorkBytes);
+  pieces_->step(state_, watches_, reader_of(connection), limits::kTurnWorkBytes);
+  return pieces_->is_complete();
 }
 
 bool RequestHandler::set_some_watches(Connection& connection, const PendingRequest& request) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,10 +13,12 @@
 #include "server/replica/config.h"
 #include "server/replica/connection.h"
 #include "server/replica/forwarding.h"
+#include "server/replica/leader_moves.h"
 #include "server/replica/zk/long_requests.h"
 #include "server/replica/zk/reply_writer.h"
 #include "server/replica/zk/turn_work.h"
 #include "server/state/long_answers.h"
+#include "server/state/long_read.h"
 #include "server/state/read.h"
 #include "server/state/state.h"
 #include "server/state/watches.h"
@@ -25,7 +28,8 @@ namespace topod::replica {
 class RequestHandler {
  public:
   RequestHandler(const ReplicaConfig& config, state::State& state, const Forwarding& forwarding,
-                 state::Watches& watches, ReplyWriter& replies, const Moment& now);
+                 LeaderMoves& leader_moves, state::Watches& watches, ReplyWriter& replies,
+                 const Moment& now);
 
   // A write that may not is answered by this server.
   [[nodiscard]] bool may_forward(const Connection& connection, OpCode op,
@@ -53,6 +57,21 @@ class RequestHandler {
   // Goes on with a setWatches that is carried out in parts. True: it is answered.
   [[nodiscard]] bool set_some_watches(Connection& connection, const PendingRequest& request);
 
+  // A long getEphemerals or multiRead is prepared by `read_piece`, until that returns true. Then
+  // `execute` answers it.
+  [[nodiscard]] bool is_read_in_pieces(const Connection& connection, OpCode op,
+                                       std::string_view body) const {
+    return (op == OpCode::kGetEphemerals || op == OpCode::kMultiRead) && connection.may_ask(op) &&
+           state::LongRead::is_needed(state_, connection.session, op, body, limits::kTurnWorkBytes);
+  }
+  [[nodiscard]] bool read_piece(const Connection& connection, OpCode op, std::string_view body);
+  // The connection whose reply is being prepared; 0: none.
+  [[nodiscard]] ConnectionId piece_reader() const { return piece_reader_; }
+  void forget_pieces() {
+    pieces_.reset();
+    piece_reader_ = {};
+  }
+
   // Its answer is long, and enough has been done in this turn.
   [[nodiscard]] bool must_wait_for_turn(OpCode op, std::string_view body) const {
     return !work_.has_room() && is_long(state_.tree, op, body, state::kLongAnswerBytes);
@@ -72,6 +91,8 @@ class RequestHandler {
  private:
   [[nodiscard]] bool may_log(const Connection& connection, OpCode write,
                              std::string_view body) const;
+  [[nodiscard]] bool has_memory_for(OpCode write, std::string_view body) const;
+  [[nodiscard]] uint32_t watch_limit_of(const Connection& connection) const;
   [[nodiscard]] ErrorCode answer(Connection& connection, OpCode op, std::string_view body,
                                  std::string& out);
   void authenticate(Connection& connection, const RequestHeader& header, std::string_view body);
@@ -80,11 +101,14 @@ class RequestHandler {
   const ReplicaConfig& config_;
   state::State& state_;
   const Forwarding& forwarding_;
+  LeaderMoves& leader_moves_;
   state::Watches& watches_;
   ReplyWriter& replies_;
   const Moment& now_;
   state::LongAnswers long_answers_;
   TurnWork work_;
+  std::optional<state::LongRead> pieces_;
+  ConnectionId piece_reader_;
   state::LongAnswer long_answer_{long_answers_, nullptr};  // to the request being carried out
   std::string events_;                                     // reused to keep its memory
 };

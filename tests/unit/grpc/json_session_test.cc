@@ -2,6 +2,7 @@
 #include "server/grpc/json_session.h"
 
 #include <gmock/gmock.h>
+#include <google/protobuf/util/json_util.h>
 #include <gtest/gtest.h>
 
 #include <string>
@@ -66,6 +67,33 @@ TEST_F(JsonCalls, BytesAreBase64AndLongNumbersText) {
   EXPECT_THAT(said, EndsWith(R"({"header":{"cluster_id":"7"},)"
                              R"("kvs":[{"key":"L2E=","mod_revision":"9"}],"count":"1"})"));
   EXPECT_EQ(session_.unsent_bytes(), 0U);
+}
+
+TEST_F(JsonCalls, ALongAnswerIsConvertedInPiecesToTheSameText) {
+  // The sizes move the ends of the pieces over all fields.
+  for (const size_t value_bytes : {size_t{10}, size_t{20'000}, size_t{40'000}}) {
+    post("/v3/kv/range", R"({"key":"L2E="})");
+    etcd::RangeResponse response;
+    response.mutable_header()->set_revision(7);
+    response.set_more(true);
+    response.set_count(5);
+    for (size_t i = 0; i < 200'000 / (value_bytes + 20); ++i) {
+      etcd::KeyValue& pair = *response.add_kvs();
+      pair.set_key("/key/" + std::to_string(i));
+      pair.set_value(std::string(value_bytes, 'v'));
+    }
+    answer(response, EtcdStatus{});
+    std::string said;
+    int steps = 0;
+    for (; session_.has_output(); ++steps) {
+      said += read();
+      EXPECT_LT(session_.take_work_bytes(), limits::kTurnWorkBytes / 2);
+    }
+    EXPECT_GT(steps, 3);
+    std::string whole;
+    ASSERT_TRUE(google::protobuf::util::MessageToJsonString(response, &whole).ok());
+    EXPECT_TRUE(said.ends_with("\r\n\r\n" + whole)) << value_bytes;
+  }
 }
 
 TEST_F(JsonCalls, TheNextRequestWaitsForTheAnswer) {
