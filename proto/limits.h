@@ -1,5 +1,6 @@
 // Every limit of the server, named, with its default. What an operator can change stands in
-// conf/configuration.md under the key named here; the rest is fixed.
+// the manual under the key named here; the rest is fixed. The larger byte limits shrink to fit a
+// small memory cap (server/config/memory_cap.h).
 #pragma once
 
 #include <cstddef>
@@ -27,10 +28,11 @@ inline constexpr uint32_t kMaxConnectionsPerAddress = 0;
 // Requests of one connection that may wait for the log before reading from it pauses.
 inline constexpr uint32_t kMaxOutstandingPerConnection = 1'000;
 // Requests of all connections that may wait for the log ("globalOutstandingLimit"): beyond it,
-// reading pauses on each connection that has at least one outstanding.
-inline constexpr uint32_t kMaxOutstandingTotal = 20'000;
-// Bytes of waiting requests of all connections; beyond it, as above.
-inline constexpr size_t kMaxOutstandingBytes = size_t{256} * 1024 * 1024;
+// reading pauses on each connection that has at least one outstanding. The default is four batches
+// of the log: a deeper queue adds no throughput, and delays the writes of quiet clients.
+inline constexpr uint32_t kMaxOutstandingTotal = 4'096;
+// Bytes of waiting requests of all connections ("maxOutstandingBytes"); beyond it, as above.
+inline constexpr size_t kMaxOutstandingBytes = size_t{4} * 1024 * 1024;
 // Waiting reads of one connection that a write behind them may overtake on its way into the log:
 // when it comes back, all of them must be answered at once.
 inline constexpr uint32_t kMaxOvertakenReads = 32;

@@ -372,7 +372,7 @@ void Store::note_sizes(bool is_commit_done) {
                    .pages = pages_,
                    .page_bytes = page_bytes_};
   // Each of two checkpoints may copy and split all pages, and add what is gathered and outstanding.
-  constexpr size_t kNewBytes = 4 * (limits::kMaxGatheredBytes + limits::kMaxOutstandingBytes);
+  constexpr size_t kNewBytes = 12 * limits::kMaxGatheredBytes;
   sizes_->has_plenty = !is_full_ && disk_bytes_ >= 4 * pages_.all() * page_bytes_ + kNewBytes;
 }
 

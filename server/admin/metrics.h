@@ -40,6 +40,8 @@ void add_storage_metrics(const Stats& stats, const TreeMetrics& tree, MetricFami
 void add_tls_metrics(const Stats& stats, MetricFamilies& families);
 // etcd_metrics.cc
 void add_etcd_metrics(const Stats& stats, MetricFamilies& families);
+// memory_metrics.cc
+void add_memory_metrics(const Stats& stats, MetricFamilies& families);
 // zookeeper_metrics.cc
 void add_zookeeper_metrics(const MetricsView& view, uint64_t open_files, MetricFamilies& families);
 

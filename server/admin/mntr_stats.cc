@@ -56,12 +56,20 @@ void add_ensemble(const Stats& stats, MntrList& list) {
   if (stats.role == Role::kStandalone) return;
   list.ours("election_count", stats.elections.count);
   list.ours("last_election_time", stats.elections.last_us / 1000);
+  list.ours("suspicion_count", stats.elections.suspicions);
+  list.ours("eviction_count", stats.elections.evictions);
+  list.ours("write_outage_ms", stats.elections.outages.total_ms + current_outage_ms(stats));
+  list.ours("current_write_outage_ms", current_outage_ms(stats));
   list.counter("digest_mismatches_count", stats.digest_mismatches);
   list.ours("dropped_commits_count", stats.dropped_commits);
   list.ours("linked_peers",
             std::count_if(stats.peers.begin(), stats.peers.end(), [](const loop::PeerStats& peer) {
               return peer.state == loop::PeerState::kLinked;
             }));
+  for (const loop::PeerStats& peer : stats.peers) {
+    if (peer.state != loop::PeerState::kLinked || peer.round_trip_us == 0) continue;
+    list.ours("peer_round_trip_us_" + std::to_string(peer.server.value()), peer.round_trip_us);
+  }
   list.ours("refused_peers", stats.refused_peers.count);
   list.ours("votes", stats.votes);
   list.ours("members_changing", stats.members_change);
@@ -155,6 +163,14 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
   // For want of it: all writes but deletes, and new sessions too.
   list.ours("writes_refused", stats.disk_space != zab::DiskSpace::kEnough);
   list.ours("sessions_refused", stats.disk_space == zab::DiskSpace::kNone);
+  list.ours("memory_limit_bytes", stats.memory.limit_bytes());
+  list.ours("memory_used_bytes", stats.memory.use.total());
+  for (const auto& [kind, bytes] : stats.memory.use.parts()) {
+    list.ours("memory_used_bytes_" + std::string(kind), bytes);
+  }
+  list.ours("memory_full", stats.memory.own != zab::MemorySpace::kEnough);
+  // Also if the memory of another voter is full.
+  list.ours("memory_refuses_writes", stats.memory.space != zab::MemorySpace::kEnough);
   list.gauge("uptime", stats.uptime_ms);
   add_ensemble(stats, list);
   list.counter("connection_request_count", stats.port.accepted);

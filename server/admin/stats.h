@@ -15,6 +15,7 @@
 #include "proto/base/moment.h"
 #include "proto/ids.h"
 #include "server/loop/interfaces.h"
+#include "server/loop/memory_monitor.h"
 #include "server/loop/peer_stats.h"
 #include "server/replica/replica.h"
 #include "server/tls/expiry.h"
@@ -87,6 +88,7 @@ struct Stats {
   uint64_t dropped_commits = 0;  // times that this server had to drop committed entries
   uint64_t pending_syncs = 0;
   zab::ElectionStats elections;
+  std::optional<int64_t> outage_since_ms;  // monotonic: nothing could be committed since then
   zab::BroadcastStats broadcast;
   replica::ApplyStats applying;
   std::optional<LeaderStats> leading;  // of a member that leads, or is about to
@@ -115,6 +117,7 @@ struct Stats {
   uint64_t sessions = 0;
   uint64_t local_sessions = 0;  // known to this server alone
   uint64_t soft_quota_excesses = 0;
+  loop::MemoryStats memory;
 
   // ---- disks ---------------------------------------------------------------------------------
   zab::DiskSpace disk_space = zab::DiskSpace::kEnough;
@@ -126,6 +129,10 @@ struct Stats {
 
 // This server leads an established quorum.
 [[nodiscard]] inline bool leads(const Stats& stats) { return stats.leader == stats.server.value(); }
+// 0: this server can get writes committed.
+[[nodiscard]] inline int64_t current_outage_ms(const Stats& stats) {
+  return stats.outage_since_ms ? stats.now.monotonic_ms() - *stats.outage_since_ms : 0;
+}
 // Clients can at least read here.
 [[nodiscard]] inline bool serves_clients(const Stats& stats) {
   return stats.is_serving || stats.is_read_only;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/base/subjects.h"
+#include "server/config/memory_cap.h"
 #include "server/recovery/replica_config.h"
 #include "server/state/state.h"
 #include "server/zab/membership.h"
@@ -10,6 +11,10 @@
 namespace topod::server {
 
 namespace {
+// The share of the usable memory for large frames, as a divisor. A write is held in four copies
+// until it is applied.
+constexpr size_t kLargeFrameParts = 32;
+
 // Nothing: it was not asked for.
 std::optional<HostPort> address_of_port(const std::string& host, int32_t port) {
   if (port < 0) return std::nullopt;
@@ -40,6 +45,7 @@ net::ClientOptions client_options(const config::Config& config, uint64_t open_fi
         open_files_max - std::min(net::kReservedFiles, open_files_max / 2);
   }
   options.unsent_pause_bytes = std::min(options.unsent_pause_bytes, config.max_unsent_bytes);
+  options.max_large_frame_bytes = config::fit_to_memory(config, SIZE_MAX, kLargeFrameParts);
   return options;
 }
 

@@ -34,6 +34,9 @@ namespace {
 
 using std::chrono::milliseconds;
 
+// Some 30 bytes of a multi delete a znode, and its checkpoint may copy a page for that. So fewer
+// bytes may be outstanding while memory is short.
+constexpr size_t kCheckpointBytesPerRequestByte = 64;
 constexpr int64_t kTickMsMin = 10;
 constexpr int64_t kTickMsMax = 100;
 // A member of an ensemble must notice a silent leader soon.
@@ -348,8 +351,17 @@ void Server::turn() {
 }
 
 void Server::look_at_memory(int64_t now_ms) {
-  tree_->set_memory_limit(
-      memory_monitor_.look(*replica_, listener_->port_stats(), tree_->memory_bytes(), now_ms));
+  const size_t checkpoint_bytes =
+      memory_monitor_.look(*replica_, listener_->port_stats(), tree_->memory_bytes(), now_ms);
+  tree_->set_memory_limit(checkpoint_bytes);
+  if (!loop_) return;  // during the replay
+  loop::LoopLimits window = loop_limits(config_);
+  const size_t fitting_bytes = checkpoint_bytes / kCheckpointBytesPerRequestByte;
+  if (fitting_bytes < window.max_outstanding_bytes &&
+      !config_.value_hashes.contains("maxOutstandingBytes")) {
+    window.max_outstanding_bytes = fitting_bytes;
+  }
+  loop_->set_limits(window);
 }
 
 int Server::run() {

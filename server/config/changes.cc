@@ -28,6 +28,7 @@ constexpr LiveKey kLiveKeys[] = {
     {"globalOutstandingLimit", take_field<&Config::max_outstanding_total>},
     {"maxOutstandingPerConnection", take_field<&Config::max_outstanding_per_connection>},
     {"maxOutstandingBytes", take_field<&Config::max_outstanding_bytes>},
+    {"maxMemoryBytes", take_field<&Config::max_memory_bytes>},
     {"maxUnsentBytes", take_field<&Config::max_unsent_bytes>},
     {"maxUnsentBytesTotal", take_field<&Config::max_unsent_bytes_total>},
     {"nio.sessionlessCnxnTimeout", take_field<&Config::sessionless_timeout_ms>},

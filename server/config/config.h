@@ -60,6 +60,12 @@ struct ConnectionLimits {
   int64_t sessionless_timeout_ms = limits::kSessionlessTimeoutMs;
 };
 
+// The memory that the process may use (memory_cap.h).
+struct MemoryCap {
+  uint64_t bytes = 0;            // 0: there is no cap
+  std::string_view source = {};  // a literal that names where the cap comes from
+};
+
 struct Config : ConnectionLimits {
   // ---- where -------------------------------------------------------------------------------
   std::string file;  // that this was read from; empty: none
@@ -83,6 +89,8 @@ struct Config : ConnectionLimits {
   uint32_t max_outstanding_total = limits::kMaxOutstandingTotal;
   size_t max_outstanding_bytes = limits::kMaxOutstandingBytes;
   uint32_t max_watches_per_connection = limits::kMaxWatchesPerConnection;  // 0: no limit
+  int64_t max_memory_bytes = -1;  // -1: `system_memory` is the cap; 0: there is none
+  MemoryCap system_memory;        // filled in by the server, not by `load_config`
 
   // ---- who may do what ---------------------------------------------------------------------
   bool skip_acl = false;

@@ -1,6 +1,7 @@
 // Receives whole trees from peers: on its own thread, rows are written into a tree of the next
 // generation, which is checked, made durable and read into a state. The tree in use is not touched;
-// a tree that is never installed is removed.
+// a tree that is never installed is removed. If the new state does not fit into memory beside the
+// old one, it is read only when it is installed, after the old one has been freed.
 //
 // Loop thread only, except where marked.
 #pragma once
@@ -17,6 +18,7 @@
 
 #include "proto/ids.h"
 #include "proto/peer.pb.h"
+#include "server/loop/memory_monitor.h"
 #include "server/replica/replica.h"
 #include "storage/snapshot_stream.h"
 
@@ -31,6 +33,7 @@ class SnapshotReceiver {
     std::function<void(LinkId, uint64_t chunks)> stored;
     std::function<void(LinkId, replica::ReceivedSnapshot)> received;
     std::function<void(LinkId, const std::string& why)> broken;
+    std::function<MemoryStats()> memory = [] { return MemoryStats{}; };
   };
 
   // Trees appear in `data_dir`, numbered on from `generation`.
@@ -72,7 +75,8 @@ class SnapshotReceiver {
   void reply(const IncomingPtr& incoming, std::function<void()> act);
   // Receiver's thread.
   std::string take(const IncomingPtr& incoming, const storage::SnapshotPiece& piece);
-  std::string finish(const IncomingPtr& incoming, const storage::SnapshotSums& sums);
+  std::string finish(const IncomingPtr& incoming, const storage::SnapshotSums& sums,
+                     const MemoryStats& memory);
   void remove(const std::string& path);
 
   asio::io_context& io_;

@@ -118,6 +118,7 @@ admin::Stats Administration::stats() const {
       .dropped_commits = replica_.comparison().mismatches().dropped_commits,
       .pending_syncs = replica_.pending_syncs(),
       .elections = zab.elections(),
+      .outage_since_ms = zab.outage_since_ms(),
       .broadcast = zab.broadcast(),
       .applying = replica_.stats(),
       .leading = leader_stats(zab, now),
@@ -146,6 +147,7 @@ admin::Stats Administration::stats() const {
       .sessions = state.sessions.size(),
       .local_sessions = clients.local_sessions().size(),
       .soft_quota_excesses = state.soft_quota_excesses,
+      .memory = memory_ == nullptr ? loop::MemoryStats{} : *memory_,
 
       .disk_space = zab.disk_space(),
       .flushes = log_.flushes(),

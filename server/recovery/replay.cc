@@ -15,8 +15,9 @@ namespace topod::recovery {
 
 namespace {
 
-// How many entries are replayed between two collections of changes.
+// Changes are collected after so many entries or changed znodes, or after so many bytes of entries.
 constexpr uint64_t kReplayedPerCollection = 4'096;
+constexpr size_t kReplayedBytesPerCollection = size_t{1} * 1024 * 1024;
 
 // As far as the stored tree tells.
 bool is_alone(const OpenedData& data, const replica::Replica& replica) {
@@ -82,7 +83,12 @@ class Replay {
                      " cannot be decoded");
     }
     if (observe_) observe_(record, true);
-    if (++replayed_.transactions % kReplayedPerCollection == 0) collect();
+    uncollected_bytes_ += record.payload.size();
+    if (++replayed_.transactions % kReplayedPerCollection == 0 ||
+        replica_.changes().nodes.size() >= kReplayedPerCollection ||
+        uncollected_bytes_ >= kReplayedBytesPerCollection) {
+      collect();
+    }
     return {};
   }
 
@@ -100,6 +106,7 @@ class Replay {
   void collect() {
     collect_(replica_.state(), replica_.changes());
     replica_.changes().clear();
+    uncollected_bytes_ = 0;
   }
 
   void prepare() {
@@ -119,6 +126,7 @@ class Replay {
   const Observe& observe_;
   Zxid committed_;
   Zxid last_;  // read
+  size_t uncollected_bytes_ = 0;
   bool prepared_ = false;
   Replayed replayed_;
 };

@@ -3,9 +3,17 @@
 #include <algorithm>
 
 #include "server/config/config_node.h"
+#include "server/config/memory_cap.h"
 #include "server/config/operator_key.h"
 
 namespace topod::recovery {
+
+namespace {
+// Shares of the usable memory, as divisors: for each of the two histories, and for the replies that
+// one entry or one range causes.
+constexpr size_t kHistoryParts = 32;
+constexpr size_t kReplyParts = 8;
+}  // namespace
 
 replica::ReplicaConfig replica_config(const config::Config& config,
                                       const storage::DirectoryIdentity& identity) {
@@ -56,6 +64,11 @@ replica::ReplicaConfig replica_config(const config::Config& config,
   replica.audits = config.audits;
   replica.max_unsent_bytes = config.max_unsent_bytes;
   replica.max_unsent_bytes_total = config.max_unsent_bytes_total;
+  replica.history_window_bytes =
+      config::fit_to_memory(config, limits::kHistoryWindowBytes, kHistoryParts);
+  replica.etcd_history_bytes =
+      config::fit_to_memory(config, limits::kEtcdHistoryBytes, kHistoryParts);
+  replica.max_event_bytes = config::fit_to_memory(config, limits::kEventBytesMax, kReplyParts);
   replica.watch_limit_per_connection = config.max_watches_per_connection;
   replica.container_check_interval_ms = config.container_check_interval_ms;
   replica.container_max_per_minute = config.container_max_per_minute;

@@ -12,13 +12,27 @@
 #include "server/state/acl.h"
 #include "server/state/state.h"
 #include "server/zab/config.h"
+#include "server/zab/memory_space.h"
 
 namespace topod::replica {
+
+// What this server's memory allows at the moment (server/loop/memory_budget.h).
+struct MemoryAllowance {
+  zab::MemorySpace space = zab::MemorySpace::kEnough;
+  // A connection whose watches take at least so many bytes gets no new ones.
+  size_t watch_bytes = SIZE_MAX;
+  // The most that evaluating requests or building an answer may take.
+  size_t scratch_bytes = SIZE_MAX;
+
+  bool operator==(const MemoryAllowance&) const = default;
+};
 
 struct ReplicaConfig : zab::Config {
   // Tests have older and newer servers.
   ReplicaConfig() { feature_level = state::kFeatureLevel; }
 
+  // Work (state::WorkMeter) after which no further entry is applied in a turn: about 10 ms.
+  uint64_t apply_budget = 6'000;
   int64_t failover_hold_ms = limits::kFailoverHoldMs;
   bool read_only_enabled = false;  // "readonlymode.enabled"
   // New sessions are known to this server alone until they write ("localSessionsEnabled"), and may
@@ -58,6 +72,10 @@ struct ReplicaConfig : zab::Config {
   size_t max_unsent_bytes = limits::kUnsentCloseBytes;
   // Long answers are not made while clients still have to take half as much.
   size_t max_unsent_bytes_total = limits::kUnsentCloseTotalBytes;
+  // Of the watch events of one entry, and of the answer to one range.
+  size_t max_event_bytes = limits::kEventBytesMax;
+  size_t etcd_history_bytes = limits::kEtcdHistoryBytes;
+  MemoryAllowance memory;  // changes while the server runs
   uint32_t watch_limit_per_connection = limits::kMaxWatchesPerConnection;
   int64_t container_check_interval_ms = limits::kContainerCheckIntervalMs;
   int32_t container_max_per_minute = limits::kContainerMaxPerMinute;

@@ -59,6 +59,7 @@ class Forwarding {
   [[nodiscard]] bool is_serving() const { return is_serving_; }
   // Writes for which there is none are answered SystemError.
   [[nodiscard]] zab::DiskSpace disk_space() const { return zab_.disk_space(); }
+  [[nodiscard]] zab::MemorySpace memory_space() const { return zab_.memory_space(); }
   [[nodiscard]] size_t size() const { return forwards_.size(); }
 
  private:

@@ -33,6 +33,7 @@ enum class CloseReason : uint8_t {
   kAuthenticationFailed,
   kAuthenticationRequired,
   kNoLogSpace,  // a session cannot be created or moved now
+  kNoMemory,    // a session cannot be created now
   kTooMuchUnsent,
   kNoQuorum,           // there has been no leader for too long
   kDiverged,           // this server's state differs from that of the majority

@@ -27,6 +27,7 @@ struct RequestStats {
   uint64_t sessions_claimed = 0;     // connect requests that named one
   uint64_t sessions_expired = 0;     // by this server, while it led
   uint64_t writes_without_room = 0;  // refused because the log had no space
+  uint64_t writes_without_memory = 0;
 
   // The numbers of client operations lie in three ranges; all other numbers share place 0.
   [[nodiscard]] static constexpr size_t place_of(OpCode op) {

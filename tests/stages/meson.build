@@ -61,6 +61,7 @@ client_suites = {
   'ensemble' : {'suites' : ['ensemble', 'extended', sanitized], 'shards' : 3},
   'wire_via_all' : {'suites' : ['ensemble', 'extended'], 'run' : 'wire', 'env' : {'VIA' : 'all'}},
   'topoctl' : {'suites' : ['topoctl', 'extended', sanitized], 'shards' : 2},
+  'memory' : {'suites' : ['memory', 'extended']},
   'joining' : {'suites' : ['joining', 'extended']},
   'ui' : {'suites' : ['page', 'extended']},
   'tls' : {'suites' : ['tls', 'extended']},

@@ -140,10 +140,10 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 2
-          # All of the tree is in memory: some 240 bytes for a znode of 100. A member that takes a
-          # snapshot from another holds its old tree and the new one for a moment: the limit must
-          # have room for twice the tree. No limit of CPU: being throttled looks to the other
-          # members like a slow machine.
+          # All of the tree is in memory: some 240 bytes for a znode of 100. topod reads this memory
+          # limit from its cgroup, and refuses writes that add data at 80 % of it, before the kernel
+          # would kill it. There is no CPU limit: the other members see throttling as a slow
+          # machine.
           resources: {requests: {cpu: 500m, memory: 512Mi}, limits: {memory: 2Gi}}
       volumes:
         - {name: run, emptyDir: {medium: Memory, sizeLimit: 1Mi}}

@@ -44,6 +44,8 @@ struct ClientOptions : config::ConnectionLimits {
   bool tcp_keep_alive = false;
   uint64_t max_connections_by_files = UINT64_MAX;  // as many as descriptors allow
   size_t unsent_pause_bytes = limits::kUnsentPauseBytes;
+  // Large frames that are received at the same time. Further ones wait in the kernel.
+  size_t max_large_frame_bytes = SIZE_MAX;
 };
 
 }  // namespace topod::net

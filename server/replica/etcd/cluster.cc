@@ -88,7 +88,8 @@ etcd::StatusResponse status_of(const ReplicaConfig& config, const state::State& 
 
 etcd::AlarmResponse alarms_of(const ReplicaConfig& config, const zab::Zab& zab) {
   etcd::AlarmResponse response;
-  if (zab.disk_space() != zab::DiskSpace::kEnough) {
+  if (zab.disk_space() != zab::DiskSpace::kEnough ||
+      zab.memory_space() != zab::MemorySpace::kEnough) {
     etcd::AlarmMember& alarm = *response.add_alarms();
     alarm.set_member_id(config.self.value());
     alarm.set_alarm(etcd::ALARM_NOSPACE);

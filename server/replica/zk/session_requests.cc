@@ -30,6 +30,10 @@ bool SessionRequests::connect(Connection& connection, std::string_view bytes) {
   connection.timeout_ms = granted_timeout_ms(request);
   const SessionId id(request.session);
   const std::string_view password = request.password.value_or(std::string_view{});
+  if (id == SessionId{} && !admits(forwarding_.memory_space(), zab::MemoryNeed::kSession)) {
+    replies_.close(connection, CloseReason::kNoMemory);
+    return false;
+  }
   if (id == SessionId{} && config_.local_sessions) {
     begin_local(connection, local_.next_id(now_));
     return true;

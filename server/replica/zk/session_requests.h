@@ -72,6 +72,8 @@ class SessionRequests {
     last_peers_.clear();
     local_.forget_upgraded();
   }
+  // Sessions that were connected here and have no connection now.
+  [[nodiscard]] size_t disconnected() const { return last_peers_.size(); }
 
  private:
   void ask_for_session(Connection& connection);

@@ -11,9 +11,17 @@ namespace {
 // The undo journal, the events and the checkpoint take so much for each deleted znode.
 constexpr uint64_t kDeletedZnodeBytes = 500;
 
-// Each key and each returned value is copied, into a buffer that may be twice as large.
-uint64_t deletion_bytes(uint64_t znodes, uint64_t copied_bytes) {
-  return znodes * kDeletedZnodeBytes + 2 * copied_bytes;
+// The checkpoint copies each page of the stored tree that it changes into memory.
+constexpr uint64_t kStoredPageBytes = 4'096;
+
+// How much of `free_bytes` a deletion takes. Each key and each returned value is copied, into a
+// buffer that may be twice as large. At worst each znode lies in a page of its own, but the stored
+// tree is about as large as the one in memory: if half of the free memory holds all of its pages,
+// the deletion is charged to the other half.
+uint64_t deletion_bytes(const Tree& tree, uint64_t free_bytes, uint64_t znodes,
+                        uint64_t copied_bytes) {
+  const uint64_t bytes = znodes * kDeletedZnodeBytes + 2 * copied_bytes;
+  return tree.memory_bytes() <= free_bytes / 2 ? 2 * bytes : bytes + znodes * kStoredPageBytes;
 }
 }  // namespace
 
@@ -54,8 +62,10 @@ void EtcdSizeCheck::add(std::string_view key, std::string_view range_end, bool i
   if (top == kNoNode) return;
   const Tree::Subtree subtree = state_->tree.subtree(top);
   const uint64_t copied = subtree.znodes * key.size() + (returns_values ? subtree.data_bytes : 0);
-  ranges_.push_back({std::move(keys), is_deletion, subtree.znodes, returns_values,
-                     is_deletion ? deletion_bytes(subtree.znodes, copied) : 0});
+  ranges_.push_back(
+      {std::move(keys), is_deletion, subtree.znodes, returns_values,
+       is_deletion ? deletion_bytes(state_->tree, limits_.memory_bytes, subtree.znodes, copied)
+                   : 0});
   znodes_ += ranges_.back().znodes;
 }
 
@@ -87,7 +97,8 @@ EtcdResult<bool> EtcdSizeCheck::step(size_t work_bytes) {
       const auto own = std::ranges::mismatch(key, last_key_).in1;
       const auto znodes = static_cast<uint64_t>(1 + std::count(own, key.end(), '/'));
       const uint64_t value = range.returns_values ? state_->tree.data_length(walk_->slot()) : 0;
-      memory_bytes_ += deletion_bytes(znodes, key.size() + value);
+      memory_bytes_ +=
+          deletion_bytes(state_->tree, limits_.memory_bytes, znodes, key.size() + value);
       last_key_ = key;
       if (memory_bytes_ > limits_.memory_bytes) return tl::unexpected(kDeletionTooLarge);
     }

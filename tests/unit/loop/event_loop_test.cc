@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <malloc.h>
 
 #include <functional>
 #include <map>
@@ -11,6 +12,7 @@
 #include "proto/etcd.pb.h"
 #include "proto/frame.h"
 #include "proto/records.h"
+#include "server/loop/memory_monitor.h"
 #include "server/monitor/administration.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
@@ -236,6 +238,184 @@ class BusyClient : public EventLoopTest {
     return loop_.client_frame(id, bytes);
   }
 };
+
+// Clients of both protocols that write whenever the loop reads them.
+class Flood : public BusyClient, public EtcdNet {
+ protected:
+  static constexpr int kFlooders = 32;
+  static constexpr int64_t kDistanceMax = 4'200;
+
+  Flood() {
+    loop_.set_etcd(*this);
+    while (replica_.state().feature_level < state::kFeatureLevel) {
+      clock_.monotonic_us += 100'000;
+      loop_.tick();
+      end_turn_and_flush();
+    }
+  }
+  void answer_etcd(replica::EtcdAnswer /*answer*/) override {}
+  void resume_etcd(ConnectionId id) override {
+    resumed_etcd_.push_back(id);
+    if (id != quiet_) flood_etcd(id);
+  }
+
+  ConnectionId connect_etcd() {
+    const ConnectionId id(++last_connection_);
+    loop_.etcd_opened(id, "127.0.0.1", 40'000, "http://127.0.0.1:2181");
+    return id;
+  }
+  template <class Request>
+  bool call(ConnectionId id, replica::EtcdMethod method, const Request& request) {
+    return loop_.etcd_message({id, ++xid_}, method, request.SerializeAsString());
+  }
+  bool put(ConnectionId id, const std::string& key) {
+    etcd::PutRequest request;
+    request.set_key(key);
+    return call(id, replica::EtcdMethod::kPut, request);
+  }
+  void flood_etcd(ConnectionId id) {
+    for (int i = 0; i < kDistanceMax && put(id, "/flood");) ++i;
+  }
+  void flood_zookeeper(ConnectionId id) {
+    for (int i = 0; i < kDistanceMax && create(id, ++xid_);) ++i;
+  }
+  void begin_flood(bool by_etcd) {
+    std::vector<ConnectionId> flooders;
+    flooders.reserve(kFlooders);
+    for (int i = 0; i < kFlooders; ++i) flooders.push_back(by_etcd ? connect_etcd() : connect());
+    net_.on_resume = [this](ConnectionId id) {
+      if (id != quiet_) flood_zookeeper(id);
+    };
+    for (const ConnectionId id : flooders) by_etcd ? flood_etcd(id) : flood_zookeeper(id);
+    end_turn_and_flush();
+  }
+  // The quiet client reads and then writes. Returns how many zxids lie between the two.
+  int64_t distance_of_quiet_write(bool by_etcd) {
+    const Zxid read = replica_.state().applied;
+    const std::string path = "/n" + std::to_string(++xid_);
+    if (by_etcd) {
+      etcd::RangeRequest range;
+      range.set_key(path);
+      EXPECT_TRUE(call(quiet_, replica::EtcdMethod::kRange, range)) << "its write is read next";
+      put(quiet_, path);
+    } else {
+      EXPECT_TRUE(get_data(quiet_, xid_, path)) << "its write is read next";
+      create(quiet_, xid_);
+    }
+    const state::Tree& tree = replica_.state().tree;
+    for (int turn = 0; turn < 100 && tree.find(path) == state::kNoNode; ++turn)
+      end_turn_and_flush();
+    return tree.fields(tree.find(path)).czxid.value() - read.value();
+  }
+  void expect_fairness(bool floods_by_etcd, bool is_quiet_by_etcd) {
+    quiet_ = is_quiet_by_etcd ? connect_etcd() : connect();
+    begin_flood(floods_by_etcd);
+    const int64_t distance = distance_of_quiet_write(is_quiet_by_etcd);
+    EXPECT_GT(distance, limits::kMaxOutstandingTotal) << "the flood fills the window";
+    EXPECT_LE(distance, kDistanceMax);
+    end_turn_and_flush();
+    EXPECT_THAT(is_quiet_by_etcd ? resumed_etcd_ : net_.resumed, testing::Contains(quiet_));
+  }
+
+  ConnectionId quiet_;
+  std::vector<ConnectionId> resumed_etcd_;
+  int32_t xid_ = 0;
+};
+
+TEST_F(Flood, OfZooKeeperDelaysAQuietZooKeeperClientByOneWindow) { expect_fairness(false, false); }
+TEST_F(Flood, OfZooKeeperDelaysAQuietEtcdClientByOneWindow) { expect_fairness(false, true); }
+TEST_F(Flood, OfEtcdDelaysAQuietZooKeeperClientByOneWindow) { expect_fairness(true, false); }
+TEST_F(Flood, OfEtcdDelaysAQuietEtcdClientByOneWindow) { expect_fairness(true, true); }
+
+TEST_F(Flood, FillsALargerWindowIfTheConfigurationSetsOne) {
+  loop_.set_limits({.max_outstanding_total = 6'000});
+  quiet_ = connect();
+  begin_flood(false);
+  EXPECT_GT(distance_of_quiet_write(false), 6'000);
+}
+
+TEST_F(BusyClient, MayWriteMoreThanTheWholeByteWindowInOneRequest) {
+  const ConnectionId client = connect();
+  EXPECT_FALSE(create(client, 1, std::string(2 * limits::kMaxOutstandingBytes, 'x')));
+  end_turn_and_flush();
+  EXPECT_NE(replica_.state().tree.find("/n1"), state::kNoNode);
+  EXPECT_THAT(net_.resumed, ElementsAre(client));
+}
+
+// Compares the memory that the server counts with what malloc has handed out.
+class CountedMemory : public Flood {
+ protected:
+  static size_t allocated_bytes() {
+    const struct mallinfo2 heap = mallinfo2();
+    return heap.uordblks + heap.hblkhd;
+  }
+  template <class Add>
+  void expect_count_near_allocator(int items, const Add& add) {
+    const auto counted_bytes = [&] { return count_memory(replica_, {}, 0, 0).total(); };
+    const auto add_some = [&](int from, int to) {
+      for (int i = from; i < to; ++i) {
+        add(i);
+        if (i % 50 != 0 && i != to - 1) continue;
+        for (int turn = 0; turn < 100 && (turn == 0 || !loop_.idle()); ++turn) end_turn_and_flush();
+        net_.sent.clear();
+        log_.records.clear();
+      }
+    };
+    add_some(0, items / 10);  // buffers reach their size
+    const size_t allocated = allocated_bytes();
+    const size_t counted = counted_bytes();
+    add_some(items / 10, items);
+    if (allocated_bytes() == allocated) GTEST_SKIP() << "a sanitizer has replaced malloc";
+    EXPECT_NEAR(static_cast<double>(counted_bytes() - counted) /
+                    static_cast<double>(allocated_bytes() - allocated),
+                1, 0.15);
+  }
+};
+
+TEST_F(CountedMemory, OfZnodes) {
+  const ConnectionId client = connect();
+  expect_count_near_allocator(30'000, [&](int i) { create(client, i + 1, std::string(100, 'x')); });
+}
+
+TEST_F(CountedMemory, OfDeepKeys) {
+  const ConnectionId client = connect_etcd();
+  std::string tail;
+  for (int i = 0; i < 100; ++i) tail += "/d";
+  expect_count_near_allocator(1'000, [&](int i) { put(client, "/" + std::to_string(i) + tail); });
+}
+
+TEST_F(CountedMemory, OfWatches) {
+  const ConnectionId client = connect();
+  expect_count_near_allocator(30'000, [&](int i) {
+    std::string bytes;
+    JuteWriter out(bytes);
+    RequestHeader{i + 1, static_cast<int32_t>(OpCode::kExists)}.write(out);
+    const std::string path = "/a/watched/path/" + std::to_string(i);
+    PathWatchRequest{path, true}.write(out);
+    loop_.client_frame(client, bytes);
+  });
+}
+
+TEST_F(CountedMemory, OfEtcdWatches) {
+  const ConnectionId client = connect_etcd();
+  expect_count_near_allocator(20'000, [&](int i) {
+    etcd::WatchRequest request;
+    request.mutable_create_request()->set_key("/a/watched/path/" + std::to_string(i));
+    loop_.etcd_message({client, 1}, replica::EtcdMethod::kWatch, request.SerializeAsString());
+  });
+}
+
+TEST_F(CountedMemory, OfSessions) {
+  expect_count_near_allocator(10'000, [&](int /*i*/) { loop_.client_closed(connect(), {}); });
+}
+
+TEST_F(CountedMemory, OfLeases) {
+  const ConnectionId client = connect_etcd();
+  etcd::LeaseGrantRequest request;
+  request.set_ttl(600);
+  expect_count_near_allocator(
+      20'000, [&](int /*i*/) { call(client, replica::EtcdMethod::kLeaseGrant, request); });
+}
 
 TEST_F(BusyClient, IsReadAndItsPingsAnsweredThoughManyReadsWaitForTheDisk) {
   const ConnectionId client = connect();

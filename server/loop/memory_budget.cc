@@ -1,0 +1,85 @@
+#include "server/loop/memory_budget.h"
+
+#include <algorithm>
+
+namespace topod::loop {
+
+namespace {
+
+using zab::MemorySpace;
+
+// The reserve above kMemoryFullPercent. Its last part is for sessions alone, because an operator
+// needs one to delete anything.
+constexpr size_t kLeasesEndPercent = 84;
+constexpr size_t kSessionsEndPercent = 85;
+// Sessions are refused only if they and their connections hold so much. Otherwise a cap below the
+// size of the data would lock everybody out.
+constexpr size_t kSessionsSharePercent = 5;
+
+// From this share on, a connection gets new watches only up to an equal part of it. Each new
+// connection may still take such a part, so there is a second, hard limit.
+constexpr size_t kWatchesSharePercent = 20;
+constexpr size_t kWatchesEndPercent = 30;
+// A few connections must not be able to reach the hard limit.
+constexpr size_t kWatchersMin = 100;
+// What a connection may hold while the reserve is in use. Waiting for a lock takes a watch.
+constexpr size_t kReserveWatchBytes = 1'024;
+
+// A checkpoint may take a third of the free memory, and at least this share.
+constexpr size_t kCheckpointMinPercent = 5;
+
+MemorySpace space_for(size_t percent, const MemoryUse& use, MemorySpace before) {
+  // Each state ends somewhat below its start, so that it does not change with every request.
+  const auto reaches = [&](MemorySpace space, size_t start, size_t end) {
+    return use.total() >= percent * (before >= space ? end : start);
+  };
+  if (reaches(MemorySpace::kNone, kSessionsEndPercent, kSessionsEndPercent - 1) &&
+      use.sessions + use.connections >= percent * kSessionsSharePercent) {
+    return MemorySpace::kNone;
+  }
+  if (reaches(MemorySpace::kSessionsOnly, kLeasesEndPercent, kLeasesEndPercent - 1)) {
+    return MemorySpace::kSessionsOnly;
+  }
+  return reaches(MemorySpace::kReserve, kMemoryFullPercent, kMemoryRecoveredPercent)
+             ? MemorySpace::kReserve
+             : MemorySpace::kEnough;
+}
+
+size_t watch_bytes_for(size_t percent, size_t watches, size_t connections, MemorySpace space) {
+  if (space > MemorySpace::kReserve || watches >= percent * kWatchesEndPercent) return 0;
+  if (space == MemorySpace::kReserve) return kReserveWatchBytes;
+  const size_t share = percent * kWatchesSharePercent;
+  return watches < share ? SIZE_MAX : share / std::max(connections, kWatchersMin);
+}
+
+}  // namespace
+
+std::array<MemoryUse::Part, 8> MemoryUse::parts() const {
+  return {{{"znodes", znodes},
+           {"acls", acls},
+           {"sessions", sessions},
+           {"watches", watches},
+           {"connections", connections},
+           {"history", history},
+           {"buffers", buffers},
+           {"reserved", reserved}}};
+}
+
+MemoryUse::Part MemoryUse::largest() const { return std::ranges::max(parts(), {}, &Part::second); }
+
+MemoryBudget memory_budget(size_t usable_bytes, const MemoryUse& use, size_t connections,
+                           MemorySpace before) {
+  if (usable_bytes == 0) return {};
+  const size_t percent = usable_bytes / 100;
+  const MemorySpace space = space_for(percent, use, before);
+  // Deletes must go on even if the cap is below the size of the data.
+  const size_t free_bytes =
+      std::max(usable_bytes - std::min(usable_bytes, use.total() - use.reserved + use.holes),
+               percent * kCheckpointMinPercent);
+  return {.allowance = {.space = space,
+                        .watch_bytes = watch_bytes_for(percent, use.watches, connections, space),
+                        .scratch_bytes = free_bytes},
+          .checkpoint_bytes = std::max(free_bytes / 3, percent * kCheckpointMinPercent)};
+}
+
+}  // namespace topod::loop

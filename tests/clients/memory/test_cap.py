@@ -1,0 +1,317 @@
+"""Clients try to fill the memory of a server that runs under RLIMIT_DATA."""
+
+import base64
+import http.client
+import itertools
+import json
+import re
+import signal
+import subprocess
+import unittest
+
+from harness import records
+from harness.awaiting import await_log, await_that
+from harness.codes import Err, Flags
+from harness.ensemble import Ensemble, Member
+from harness.server import Topod, topod_binary
+from harness.wire import Closed, WireClient, four_letter
+
+MIB = 1 << 20
+LARGE = b'x' * 100_000
+THROTTLED = -127
+LIMIT_REACHED = 'the memory limit is reached'
+
+
+class Capped:
+    """Runs a server under `cap_mib`, as a container would."""
+
+    cap_mib = 300
+
+    def _prepare(self):
+        command, environment = super()._prepare()
+        return ['prlimit', f'--data={self.cap_mib * MIB}', '--core=0', *command], environment
+
+
+class CappedTopod(Capped, Topod):
+    pass
+
+
+class CappedMember(Capped, Member):
+    pass
+
+
+def metric(server, name):
+    lines = four_letter(server, 'mntr').splitlines()
+    return int(dict(line.split('\t', 1) for line in lines)[f'zk_{name}'])
+
+
+def topoctl(server, *arguments):
+    program = topod_binary().parents[1] / 'tools/ctl/topoctl'
+    return subprocess.run([program, '--servers', server.address, *arguments], text=True,
+                          capture_output=True, timeout=300)
+
+
+def flood(client, requests, window, most):
+    """Sends `window` requests at a time. Returns how many succeeded, and the first error."""
+    done = 0
+    while done < most:
+        xids = client.send_all(list(itertools.islice(requests, window)))
+        errors = [error for xid in xids if (error := client.receive_reply(xid).err)]
+        done += window - len(errors)
+        if errors:
+            return done, errors[0]
+    raise AssertionError(f'none of {done} requests was refused')
+
+
+def fill(client, root='/large'):
+    client.create(root)
+    creates = (records.create(f'{root}/{i}', LARGE) for i in itertools.count())
+    return flood(client, creates, 20, 4_000)
+
+
+def coded(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+class MemoryCase(unittest.TestCase):
+
+    def start(self, cap_mib=300, config=None):
+        self.server = CappedTopod(config=config)
+        self.server.cap_mib = cap_mib
+        self.enterContext(self.server)
+        await_log(self.server, 'feature level raised')
+
+    def connect(self, server=None):
+        return self.enterContext(WireClient(server or self.server))
+
+    def connect_etcd(self):
+        connection = http.client.HTTPConnection(self.server.host, self.server.port, timeout=180)
+        self.addCleanup(connection.close)
+        return connection
+
+    def await_writes(self, server):
+        client = self.connect(server)
+        create = records.create('/again', LARGE, flags=Flags.SEQUENTIAL)
+        await_that(lambda: not client.exchange(create).err, 'writes are admitted again')
+
+    def assert_recovers(self, root):
+        """The server starts under the same cap, takes deletes, and then takes writes again."""
+        self.server.restart(graceful=False)
+        removed = topoctl(self.server, 'rm', '-r', root)
+        self.assertEqual(removed.returncode, 0, removed.stderr)
+        self.await_writes(self.server)
+
+
+def ask(connection, path, **request):
+    connection.request('POST', f'/v3{path}', json.dumps(request), {'Connection': 'keep-alive'})
+    return json.load(connection.getresponse())
+
+
+def first_refusal(answers):
+    for answer in answers:
+        if 'error' in answer:
+            return answer['error']
+    raise AssertionError('nothing was refused')
+
+
+class OneServer(MemoryCase):
+
+    def test_large_znodes(self):
+        self.start()
+        client = self.connect()
+        taken, error = fill(client)
+        self.assertEqual(error, Err.SYSTEM_ERROR)
+        self.assertGreater(taken * len(LARGE), 150 * MIB)
+        self.assertIn(LIMIT_REACHED, self.server.log_text())
+        self.assertNotIn('the disk is full', self.server.log_text())
+        # A value may be replaced and a lock taken, however often.
+        for i in range(0, taken - 40, 20):
+            for xid in client.send_all([records.set_data(f'/large/{i + k}', LARGE)
+                                        for k in range(20)]):
+                self.assertEqual(client.receive_reply(xid).err, 0)
+        lock = records.create('/large/lock', flags=Flags.EPHEMERAL)
+        await_that(lambda: not client.exchange(lock).err, 'the reserve admits a lock')
+        self.assert_recovers('/large')
+
+    def test_doctor_names_what_holds_the_memory(self):
+        self.start(config={'maxMemoryBytes': 0})
+        client = self.connect()
+        client.create('/large')
+        for i in range(200):
+            client.create(f'/large/{i}', LARGE)
+        self.assertEqual(metric(self.server, 'memory_limit_bytes'), 0)
+        path = self.server.folder / 'zoo.cfg'
+        path.write_text(path.read_text().replace('Bytes=0', f'Bytes={32 * MIB}'))
+        self.server.process.send_signal(signal.SIGHUP)
+        await_log(self.server, LIMIT_REACHED)
+        await_that(lambda: metric(self.server, 'memory_used_bytes_buffers') < MIB, 'a checkpoint')
+        findings = json.loads(topoctl(self.server, 'doctor', '--output=json').stdout)
+        by_id = {finding.get('id'): finding for finding in findings}
+        self.assertEqual(by_id['memory.full']['numbers']['largest'], 'znodes')
+        self.assertNotIn('disk.full', by_id)
+        self.assertIn('memory', topoctl(self.server, 'create', '/more', 'x').stderr)
+        # The cap is far below the data, and an operator can still connect and delete.
+        self.assertEqual(topoctl(self.server, 'rm', '-r', '/large').returncode, 0)
+        self.await_writes(self.server)
+
+    def test_small_znodes(self):
+        self.start(cap_mib=128)
+        client = self.connect()
+        client.create('/small')
+        multis = (records.multi([records.create(f'/small/{i}-{k}') for k in range(500)])
+                  for i in itertools.count())
+        taken, error = flood(client, multis, 20, 4_000)
+        self.assertEqual(error, Err.SYSTEM_ERROR)
+        # Scattered deletes free no page of the tree, and end the refusals all the same.
+        for i in range(taken - 20):
+            client.multi(*(records.delete(f'/small/{i}-{k}') for k in range(0, 500, 2)))
+        self.await_writes(self.server)
+        self.assert_recovers('/small')
+
+    def test_ephemeral_znodes_of_one_session(self):
+        self.start(cap_mib=128)
+        client = self.connect()
+        multi = records.multi([records.create('/e', flags=Flags.EPHEMERAL_SEQUENTIAL)] * 500)
+        self.assertEqual(flood(client, itertools.repeat(multi), 4, 4_000)[1], Err.SYSTEM_ERROR)
+        client.close_session()
+        self.server.restart(graceful=False)
+        self.await_writes(self.server)
+
+    def test_deep_keys(self):
+        self.start(cap_mib=128)
+        etcd = self.connect_etcd()
+        refusal = first_refusal(ask(etcd, '/kv/put', key=coded(f'/deep/{i}' + '/d' * 1_000))
+                                for i in range(2_000))
+        self.assertIn('memory limit', refusal)
+        self.server.restart(graceful=False)
+        etcd = self.connect_etcd()
+        for i in range(100):
+            answer = ask(etcd, '/kv/deleterange', key=coded(f'/deep/{i}' + '/d' * 1_000))
+            self.assertEqual(answer.get('deleted'), '1', answer)
+        self.await_writes(self.server)
+
+    def test_a_delete_range_that_would_not_fit_is_refused(self):
+        self.start(cap_mib=128)
+        client = self.connect()
+        client.create('/keys')
+        # The keys of one prefix lie in all pages of the stored tree.
+        multis = (records.multi([records.create(f'/keys/{k:03}-{i}', b'v') for k in range(500)])
+                  for i in itertools.count())
+        flood(client, multis, 4, 4_000)
+        etcd = self.connect_etcd()
+        for end in 500, 256, 128, 64, 32, 16, 8, 4, 2, 1:
+            answer = ask(etcd, '/kv/deleterange', key=coded('/keys/'),
+                         range_end=coded(f'/keys/{end:03}'))
+            if 'error' not in answer:
+                break
+            self.assertIn('memory', answer['error'])
+        self.assertLess(end, 500)
+        self.assertGreater(int(answer['deleted']), 1_000)
+        # The largest range that is admitted survives its checkpoint.
+        self.assertEqual(self.server.stop(), 0)
+        self.server.start()
+
+    def test_watches_leave_room_for_writers_and_other_watchers(self):
+        self.start()
+        reader = self.connect()
+        watches = (records.exists(f'/{i}-{"w" * 1_000}', watch=True) for i in itertools.count())
+        for _ in range(400):
+            xids = reader.send_all(list(itertools.islice(watches, 500)))
+            if THROTTLED in [reader.receive_reply(xid).err for xid in xids]:
+                break
+        else:
+            self.fail('no watch was refused')
+        other = self.connect()
+        other.create('/written', LARGE)
+        other.get_data('/written', watch=True)
+        self.assertIn('watches have used up their share', self.server.log_text())
+
+    def test_watches_of_etcd(self):
+        self.start()
+        for i in range(500):
+            etcd = self.connect_etcd()
+            request = {'create_request': {'key': coded(f'/{i}' + 'w' * 500_000)}}
+            etcd.request('POST', '/v3/watch', json.dumps(request))
+            response = etcd.getresponse()
+            self.addCleanup(response.close)
+            result = json.loads(response.readline())['result']
+            if result.get('canceled'):
+                break
+        self.assertIn('memory', result.get('cancel_reason', ''))
+        self.connect().create('/written', LARGE)
+
+    def test_leases_use_up_the_reserve_but_leave_sessions(self):
+        self.start(cap_mib=64)
+        fill(self.connect())
+        etcd = self.connect_etcd()
+        refusal = first_refusal(ask(etcd, '/lease/grant', TTL=3_600) for _ in range(50_000))
+        self.assertIn('memory limit', refusal)
+        self.assert_recovers('/large')
+
+    def test_sessions(self):
+        self.start(cap_mib=64)
+        client = self.connect()
+        taken, _ = fill(client)
+        with self.assertRaises(Closed):
+            for i in range(50_000):
+                WireClient(self.server).close()
+                if i % 1_000 == 0:
+                    client.ping()
+        await_log(self.server, 'no memory for a new session')
+        self.server.restart(graceful=False)
+        client = self.enterContext(WireClient(self.server, **client.credentials))
+        for i in range(taken - 20):
+            client.delete(f'/large/{i}')
+        await_that(lambda: not metric(self.server, 'memory_full'), 'memory is free')
+        self.await_writes(self.server)
+
+    def test_a_replay_writes_checkpoints(self):
+        self.start(cap_mib=2_000, config={'checkpointIntervalMs': 3_600_000})
+        client = self.connect()
+        client.create('/large')
+        for i in range(280):
+            client.create(f'/large/{i}', LARGE)
+        self.server.kill()
+        self.server.cap_mib = 80
+        for _ in range(2):
+            self.server.start()
+            self.assertEqual(len(self.connect().get_children('/large')), 280)
+            self.server.kill()
+        self.assertGreater(int(re.findall(r'replayed=(\d+)', self.server.log_text())[1]), 200)
+
+
+class Members(MemoryCase):
+
+    def test_the_smallest_voter_decides(self):
+        ensemble = self.enterContext(Ensemble(make_member=CappedMember))
+        small = ensemble.others(ensemble.leader())[0]
+        small.cap_mib = 128
+        small.restart()
+        large = ensemble.others(small)
+        taken, error = fill(self.connect(large[0]))
+        self.assertEqual(error, Err.SYSTEM_ERROR)
+        self.assertLess(taken * len(LARGE), 64 * MIB)
+        self.assertIn(LIMIT_REACHED, small.log_text())
+        await_log(large[0], 'another voter has reached its memory limit')
+        self.assertEqual(topoctl(large[1], 'rm', '-r', '/large').returncode, 0)
+        for member in ensemble.members:
+            self.await_writes(member)
+
+    def test_a_snapshot_replaces_a_tree_that_fills_the_memory(self):
+        ensemble = self.enterContext(Ensemble(make_member=CappedMember,
+                                              config={'logRetainBytes': 0}))
+        leader = ensemble.leader()
+        client = self.connect(leader)
+        client.create('/large')
+        for i in range(1_600):
+            client.create(f'/large/{i}', LARGE)
+        away = ensemble.others(leader)[0]
+        self.connect(away).sync()
+        away.stop()
+        # More than the leader keeps in memory and in its log.
+        for i in range(2_500):
+            client.set_data(f'/large/{i % 1_600}', b'y' * len(LARGE))
+        away.start()
+        self.assertIn('the old one is freed first', away.log_text())
+        self.assertEqual(away.log_text().count('loaded'), 2, 'it was not started a third time')
+        self.assertEqual(self.connect(away).get_data('/large/1599')[0][:1], b'y')

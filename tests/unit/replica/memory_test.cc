@@ -1,0 +1,140 @@
+// What an ensemble admits while the memory of a member is full.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "proto/jute.h"
+#include "proto/records.h"
+#include "server/replica/memory_needs.h"
+#include "tests/unit/replica/etcd/fixture.h"
+
+namespace topod::replica {
+namespace {
+
+using zab::MemorySpace;
+
+class FullMemory : public EtcdFixture {
+ protected:
+  void fill(int member, MemorySpace space) {
+    ensemble_.replica(member).set_memory({.space = space});
+    ensemble_.advance(200);
+  }
+  // Whether a new client of the member may send this write.
+  template <class Send>
+  bool is_admitted(int member, const Send& send) {
+    EnsembleDriver::Client& client = ensemble_.connect(member);
+    ensemble_.run();
+    send(client);
+    EXPECT_TRUE(ensemble_.await([&] { return client.answers.size() == 1; }));
+    return client.answers.at(0).error != ErrorCode::kSystemError;
+  }
+  bool may_create(int member, CreateMode mode = CreateMode::kPersistent, size_t bytes = 4) {
+    return is_admitted(member, [&](EnsembleDriver::Client& client) {
+      ensemble_.create(client, 1, "/n" + std::to_string(++names_), mode, std::string(bytes, 'x'));
+    });
+  }
+  template <class Request>
+  bool may_send(OpCode op, const Request& request) {
+    std::string body;
+    JuteWriter out(body);
+    request.write(out);
+    return is_admitted(
+        follower_, [&](EnsembleDriver::Client& client) { ensemble_.request(client, 1, op, body); });
+  }
+  [[nodiscard]] int third() const { return 6 - leader_ - follower_; }
+
+  int names_ = 0;
+};
+
+TEST_F(FullMemory, OfOneVoterStopsGrowthEverywhereWithoutAnElection) {
+  for (const int full : {third(), leader_}) {
+    fill(full, MemorySpace::kReserve);
+    for (const int member : {1, 2, 3}) {
+      EXPECT_FALSE(may_create(member)) << member;
+      EXPECT_EQ(ensemble_.replica(member).zab().disk_space(), zab::DiskSpace::kEnough);
+    }
+    fill(full, MemorySpace::kEnough);
+    for (const int member : {1, 2, 3}) EXPECT_TRUE(may_create(member)) << member;
+    EXPECT_EQ(ensemble_.leader(), leader_);
+  }
+}
+
+TEST_F(FullMemory, OfAVoterThatIsGoneStopsNothing) {
+  fill(third(), MemorySpace::kReserve);
+  ensemble_.crash(third());
+  ensemble_.advance(200);
+  EXPECT_TRUE(may_create(follower_));
+}
+
+TEST_F(FullMemory, IsToldToReleasedFollowersAsAFullDisk) {
+  ensemble_.set_filter([&](int /*from*/, int to, peer::Message& message) {
+    if (to == follower_ && message.has_notification()) {
+      message.mutable_notification()->clear_memory_space();
+      message.mutable_notification()->clear_lacks_only_memory();
+    }
+    return true;
+  });
+  fill(third(), MemorySpace::kReserve);
+  EXPECT_FALSE(may_create(follower_));
+}
+
+TEST_F(FullMemory, HasAReserveForLocksAndThenForSessions) {
+  ASSERT_TRUE(may_create(follower_));
+  fill(third(), MemorySpace::kReserve);
+  EXPECT_TRUE(may_create(follower_, CreateMode::kEphemeralSequential, 1'024));
+  EXPECT_FALSE(may_create(follower_, CreateMode::kEphemeral, 1'025));
+  fill(third(), MemorySpace::kSessionsOnly);
+  EXPECT_FALSE(may_create(follower_, CreateMode::kEphemeral));
+  EXPECT_FALSE(may_send(OpCode::kSetData, SetDataRequest{"/n1", "12345"}));
+  EXPECT_TRUE(may_send(OpCode::kSetData, SetDataRequest{"/n1", "1234"}));
+  EXPECT_TRUE(may_send(OpCode::kDelete, PathVersionRequest{"/n1"}));
+  const EnsembleDriver::Client& old = ensemble_.connect(follower_);
+  fill(third(), MemorySpace::kNone);
+  const EnsembleDriver::Client& fresh = ensemble_.connect(follower_);
+  const EnsembleDriver::Client& moved = ensemble_.reconnect(leader_, old);
+  ensemble_.run();
+  EXPECT_EQ(fresh.reason, CloseReason::kNoMemory);
+  EXPECT_TRUE(moved.connected);
+}
+
+TEST_F(FullMemory, AdmitsTheSameForEtcd) {
+  Client& client = ensemble_.open_etcd(follower_);
+  put(client, "/a", "1234");
+  fill(third(), MemorySpace::kReserve);
+  EXPECT_EQ(put(client, "/b", "1"), 0);
+  EXPECT_EQ(ended_, kEtcdNoMemory.status());
+  const int64_t lease = grant(client, 60);
+  ASSERT_NE(lease, 0);
+  EXPECT_NE(put(client, "/leased", "1", lease), 0);
+  fill(third(), MemorySpace::kNone);
+  EXPECT_EQ(grant(client, 60), 0);
+  EXPECT_EQ(put(client, "/a", "12345"), 0);
+  EXPECT_NE(put(client, "/a", "abcd"), 0);
+  remove(client, "/a");
+  EXPECT_EQ(get(client, "/a"), "(none)");
+}
+
+TEST(MemoryNeedOfAMulti, IsThatOfItsNeediestOperation) {
+  const state::State state = state::State::initial();
+  const auto need = [&](bool also_creates, size_t cut_bytes) {
+    std::string body;
+    JuteWriter out(body);
+    MultiHeader{static_cast<int32_t>(OpCode::kDelete), false, -1}.write(out);
+    PathVersionRequest{"/a"}.write(out);
+    if (also_creates) {
+      MultiHeader{static_cast<int32_t>(OpCode::kCreate), false, -1}.write(out);
+      CreateRequest create;
+      create.path = "/b";
+      create.write(out, false);
+    }
+    MultiHeader::end().write(out);
+    body.resize(body.size() - cut_bytes);
+    return memory_need(state.tree, OpCode::kMulti, body);
+  };
+  EXPECT_EQ(need(false, 0), zab::MemoryNeed::kNothing);
+  EXPECT_EQ(need(true, 0), zab::MemoryNeed::kRoom);
+  EXPECT_EQ(need(false, 12), zab::MemoryNeed::kRoom);
+}
+
+}  // namespace
+}  // namespace topod::replica
