@@ -21,7 +21,10 @@ class EnsembleLog {
         logged_members_(replica.zab().membership().version()),
         logged_level_(replica.state().feature_level) {}
 
-  void tick() {
+  // The time is monotonic.
+  void tick(int64_t now_ms) {
+    log_failover(now_ms);
+    log_outage(now_ms);
     log_role();
     log_members();
     log_mismatch();
@@ -29,6 +32,8 @@ class EnsembleLog {
   }
 
  private:
+  void log_failover(int64_t now_ms);
+  void log_outage(int64_t now_ms);
   void log_role();
   void log_members();
   void log_mismatch();
@@ -43,6 +48,11 @@ class EnsembleLog {
   std::optional<ServerId> last_leader_;  // under whom it has served
   Zxid logged_members_;                  // their version
   bool has_told_role_ = false;           // it was not always alone
+  uint64_t logged_suspicions_ = 0;
+  uint64_t logged_evictions_ = 0;
+  uint64_t logged_transfers_ = 0;
+  uint64_t logged_outages_ = 0;
+  std::optional<int64_t> logged_outage_since_ms_;
   uint64_t logged_mismatches_ = 0;
   uint64_t logged_drops_ = 0;
   uint32_t logged_level_;

@@ -193,6 +193,8 @@ void write_lines(const replica::AuditEvent& record, int64_t wall_ms, ServerId se
   };
   if (record.kind == replica::AuditEvent::Kind::kLogin) {
     write({}, kLogin);
+  } else if (record.kind == replica::AuditEvent::Kind::kLeaderMove) {
+    write({}, "moveLeader");
   } else if (record.items.empty() && record.error != ErrorCode::kOk) {
     write({}, kMulti);
   }

@@ -22,6 +22,7 @@ struct AuditEvent {
     kChange,
     kSessionEnd,  // with ephemeral znodes
     kLogin,
+    kLeaderMove,
   };
   // A znode of it.
   struct Item {

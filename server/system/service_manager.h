@@ -14,6 +14,7 @@ class ServiceManager {
   // The socket that the environment names; removes it from the environment of child processes.
   static ServiceManager of_environment();
 
+  [[nodiscard]] bool is_present() const { return !socket_.empty(); }
   // Lines such as READY=1. Never waits; what cannot be delivered is lost.
   void tell(std::string_view lines) const;
 

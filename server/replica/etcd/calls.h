@@ -31,6 +31,7 @@ enum class EtcdMethod : uint8_t {
   kHealth,  // of gRPC's own service, as probes ask it
   kHealthWatch,
   kNothing,  // there is nothing to do, as with clients that tidy up, or to tell
+  kMoveLeader,
 };
 
 // These take any number of messages in either direction; the others one, and they answer with one

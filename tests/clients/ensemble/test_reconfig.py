@@ -7,11 +7,15 @@ from kazoo.exceptions import BadArgumentsError, BadVersionError, NoAuthError
 
 from harness import records
 from harness.codes import Err, EventType, Perms
+from harness.ensemble import Member
 from harness.server import free_ports
+from harness.slow_disk import SlowDiskMember
 from harness.wire import RequestFailed, WireClient
 
 from .changing import CONFIG_PATH, SUPER, ChangingEnsemble
 from .changing_server import OBSERVER, await_changeable, line_of
+
+HELD_MS = 3_000
 
 
 def version_in(text):
@@ -23,10 +27,11 @@ class ReconfigCase(unittest.TestCase):
 
     voters = 3
     reconfig_enabled = None  # the key is not set
+    make_member = Member
 
     @classmethod
     def setUpClass(cls):
-        cls.ensemble = ChangingEnsemble(cls.voters)
+        cls.ensemble = ChangingEnsemble(cls.voters, make_member=cls.make_member)
         cls.addClassCleanup(cls.ensemble.close)
         if cls.reconfig_enabled:
             for member in cls.ensemble.members:
@@ -126,21 +131,23 @@ class OneMember(Answers, ReconfigCase):
 
 
 class ThreeMembers(Answers, ReconfigCase):
+    make_member = SlowDiskMember
     reconfig_enabled = 'true'
 
     def test_the_second_of_two_changes_at_once_is_to_be_repeated(self):
         leader = self.ensemble.leader()
         clients = [self.connect(member=leader) for _ in range(2)]
         followers = self.ensemble.others(leader)
+        # Their disks hold the first change up. If they were paused, the leader would step down.
         for follower in followers:
-            follower.pause()
-            self.addCleanup(follower.resume)
+            follower.slow_down(HELD_MS)
+            self.addCleanup(follower.recover)
         asked = [client.send(records.reconfig(joining=line_of(OBSERVER + i)))
                  for i, client in enumerate(clients)]
         self.ensemble.await_that(lambda: int(leader.figures()['outstanding_requests']) >= 2,
                                  'both have been read')
         for follower in followers:
-            follower.resume()
+            follower.recover()
         answers = [client.receive_reply(xid).err for client, xid in zip(clients, asked)]
         self.assertEqual(sorted(answers), [Err.RECONFIG_IN_PROGRESS, Err.OK])
         self.connect().call(records.reconfig(leaving=f'{OBSERVER},{OBSERVER + 1}'))

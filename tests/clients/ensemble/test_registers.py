@@ -44,8 +44,8 @@ class RegisterTest(unittest.TestCase):
             client.create(path)
             began = time.monotonic()
             client.set_data(path, b'away')
-            # To the leader, to a follower and back.
-            self.assertGreater(time.monotonic() - began, 3 * LINK_DELAY_S)
+            # To the leader and back.
+            self.assertGreater(time.monotonic() - began, 2 * LINK_DELAY_S)
 
     def check_over_faults(self, ensemble, faults, progress):
         """Between faults every client of the others does `progress` operations."""

@@ -1,7 +1,9 @@
 """A machine that has no processor for the servers, now and then: for `run.py --burdened`.
 
 Every few seconds some of the servers that this run has started stand still, while busy processes
-take the cores that are idle. BURDEN_SEED sets the seed of the choice, which is printed.
+take the cores that are idle. A leader that stalls alone for 400 ms is replaced, which most tests
+do not expect. So either all servers stall for long, or some of them briefly.
+BURDEN_SEED sets the seed of the choice, which is printed.
 """
 
 import os
@@ -14,6 +16,7 @@ import sys
 import time
 
 STALL_S = 2
+BRIEF_STALL_S = 0.2
 FREE_S_MAX = 4
 # Whatever a test starts has it in its environment: nobody else's servers are touched.
 MARK = 'BURDENED_RUN'
@@ -79,9 +82,9 @@ def idle_cores():
     return max(0, os.cpu_count() - (running - 1))  # one of them asks
 
 
-def take_a_core():
+def take_a_core(seconds):
     """A process that does, and ends by itself."""
-    until = time.monotonic() + STALL_S
+    until = time.monotonic() + seconds
     child = os.fork()
     if child == 0:
         while time.monotonic() < until:
@@ -98,12 +101,13 @@ def main():
         return bool(select.select([sys.stdin], [], [], seconds)[0])
 
     while not is_over_within(FREE_S_MAX * chance.random()):
-        stalled = [pid for pid in servers(run) if not is_paused(pid) and chance.random() < 0.5]
+        share, stall_s = chance.choice([(1, STALL_S), (0.5, BRIEF_STALL_S)])
+        stalled = [pid for pid in servers(run) if not is_paused(pid) and chance.random() < share]
         idle = idle_cores()  # before the signals, each of which wakes somebody
         for pid in stalled:
             send(pid, signal.SIGSTOP)
-        busy = [take_a_core() for _ in range(idle)]
-        is_over_within(STALL_S)
+        busy = [take_a_core(stall_s) for _ in range(idle)]
+        is_over_within(stall_s)
         for pid in stalled:
             let_go(pid)
         for pid in busy:

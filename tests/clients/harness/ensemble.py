@@ -11,11 +11,11 @@ from .awaiting import await_that
 from .server import LOOPBACK, ServerError, Topod, free_ports
 from .wire import four_letter
 
-# Patient: a member that gets no processor for a while is not given up, and clients are held for as
-# long as an election may take. The end of a process is noticed at once all the same.
+# Patient: the links of a member that gets no processor for a while stay open, and clients are held
+# for as long as an election may take. A leader that is silent for 400 ms is replaced all the same.
 ENSEMBLE_CONFIG = {'tickTime': 500, 'initLimit': 240, 'syncLimit': 60, 'failoverHoldMs': 30_000,
                    'maxSessionTimeout': 60_000, 'maxClientCnxns': 0, '4lw.commands.whitelist': '*'}
-# For the few tests of members that hang or are cut off: silence is noticed in 2 s.
+# For the few tests of members that hang or are cut off: a silent link is closed after 2 s.
 HASTY_CONFIG = {'initLimit': 20, 'syncLimit': 4, 'failoverHoldMs': 2_000}
 # Who has lost the quorum serves reads at once, instead of holding its clients.
 READ_ONLY_CONFIG = {'readonlymode.enabled': 'true', 'failoverHoldMs': 0}

@@ -25,7 +25,7 @@ from topoctl.tool import OF_THE_MACHINE, run_tool
 
 SAMPLES = REPOSITORY / 'tests/unit/ctl/doctor/samples'
 CELLS = {'cell.1': 'a', 'cell.2': 'b', 'cell.3': 'c'}
-# Silence is noticed in 6 s: longer than a busy machine is silent.
+# A silent link is closed after 6 s: longer than a busy machine is silent.
 WATCHFUL = {'syncLimit': 12, 'failoverHoldMs': 2_000}
 CULPRIT = '127.0.2.1'
 # Some causes are told after three minutes.

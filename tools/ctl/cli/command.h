@@ -114,6 +114,7 @@ CLI::Option* add_path(CLI::App& app, std::string& path);
 [[nodiscard]] Command top_command();
 [[nodiscard]] std::vector<Command> member_commands();
 [[nodiscard]] Command recover_command();
+[[nodiscard]] std::vector<Command> maintenance_commands();
 [[nodiscard]] std::vector<Command> backup_commands();
 [[nodiscard]] std::vector<Command> help_commands();
 

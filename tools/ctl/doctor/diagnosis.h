@@ -11,8 +11,6 @@
 
 namespace topod::ctl {
 
-// Nobody counts on a disk with less.
-inline constexpr int64_t kFreeProblemBytes = int64_t{256} * 1024 * 1024;
 // Members that take longer to agree are far from each other, or have a slow disk.
 inline constexpr double kAgreementWarningMs = 100;
 

@@ -16,6 +16,13 @@
 
 namespace topod::ctl {
 
+// A disk with less free space cannot be relied on.
+inline constexpr int64_t kFreeProblemBytes = int64_t{256} * 1024 * 1024;
+// A member that is so many transactions behind the leader is lagging.
+inline constexpr int64_t kLagWarning = 10'000;
+// An election is over by then, and clients were held meanwhile.
+inline constexpr int64_t kElectionMs = 3'000;
+
 // A member as the configuration of another (or its own) has it.
 struct ConfiguredMember {
   uint32_t id = 0;
@@ -81,6 +88,8 @@ struct MemberReport {
   std::optional<double> flush_ms;
 
   [[nodiscard]] bool answers() const { return unreachable.empty(); }
+  // For longer than an election takes, it has been unable to get anything committed.
+  [[nodiscard]] bool is_stalled() const { return number("current_write_outage_ms") >= kElectionMs; }
   // It serves under a leader, so there is one, and a quorum.
   [[nodiscard]] bool has_leader() const;
   // It could not be asked, and may serve all the same.
@@ -100,6 +109,8 @@ struct MemberReport {
 
 // It knows of a change of the members that is not finished.
 [[nodiscard]] bool changes_members(const MemberReport& report);
+
+[[nodiscard]] bool is_short_of_space(const MemberReport& report);
 
 // Parse the output of a four-letter command. No other code reads that text. They return false for
 // any other answer, such as "not in the whitelist".

@@ -63,7 +63,7 @@ TEST(Stats, OfAMemberWithARecordTheHourIsKnownAtOnceAndLatenciesAreQuantiles) {
   stats.take({report(0, 0, 0)}, {}, kTenHoursMs - 10'000);
   stats.take({report(500, 1, 1)}, {}, kTenHoursMs - 5'000);
   EXPECT_EQ(stats.history("zone1")["quantiles"][0], false);
-  EXPECT_TRUE(stats.take({report(900, 20, 20)}, recorded(kTenHoursMs - 185'000), kNowMs));
+  EXPECT_TRUE(stats.take({report(900, 20, 20)}, recorded(kTenHoursMs - 185'000), kTenHoursMs));
   const Json history = stats.history("zone1");
   EXPECT_EQ(history["quantiles"][0], true);
   const Json& requests = history["series"]["requests"][0];

@@ -1,0 +1,64 @@
+#include "tools/ctl/members/maintenance.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/unit/ctl/members/reports.h"
+
+namespace topod::ctl {
+namespace {
+
+TEST(CanStop, OneOfThreeButNotTwo) {
+  EXPECT_EQ(why_not_stop(healthy(), {1}), "");
+  EXPECT_EQ(why_not_stop(healthy(), {1, 2}), "the remaining voters (3) are not a quorum");
+  EXPECT_EQ(why_not_rejoined(healthy()), "");
+}
+
+TEST(CanStop, AMemberThatCannotBeReliedOnDoesNotCountButMayStopItself) {
+  const auto check = [](const std::vector<MemberReport>& reports, const std::string& why) {
+    EXPECT_EQ(why_not_stop(reports, {2}), "the remaining voters (1) are not a quorum: " + why);
+    EXPECT_EQ(why_not_stop(reports, {3}), "");
+  };
+  const auto with = [](size_t index, const char* key, const char* value) {
+    auto reports = healthy();
+    reports[index].mntr[key] = value;
+    return reports;
+  };
+  check(with(2, "votes", "0"), "server 3 does not vote yet");
+  check(with(0, "learner_lag_3", "10000"), "server 3 is 10000 transactions behind");
+  check(with(2, "current_write_outage_ms", "3000"), "server 3 has no leader");
+  check(with(2, "data_disk_free_bytes", "1000"), "the disk of server 3 is nearly full");
+  EXPECT_EQ(why_not_rejoined(with(2, "votes", "0")), "server 3 does not vote yet");
+  // The links of a frozen process stay open for a while.
+  auto frozen = healthy();
+  frozen[2].unreachable = "no answer";
+  frozen[2].link = MemberReport::Link::kUp;
+  check(frozen, "server 3 is unavailable (no answer)");
+  EXPECT_EQ(why_not_stop(with(1, "members_changing", "1"), {3}),
+            "a membership change is in progress");
+}
+
+TEST(CanStop, WeightsGroupsAndObserversCount) {
+  auto weighted = healthy();
+  weighted[0].configured[0].weight = 3;
+  EXPECT_NE(why_not_stop(weighted, {1}), "");
+  EXPECT_EQ(why_not_stop(weighted, {2, 3}), "");
+
+  auto grouped = healthy();
+  for (ConfiguredMember& member : grouped[0].configured) member.group = member.id == 3 ? 2 : 1;
+  EXPECT_NE(why_not_stop(grouped, {3}), "");
+
+  auto observed = healthy();
+  observed[0].configured[2].is_observer = true;
+  EXPECT_EQ(why_not_stop(observed, {3}), "");
+  EXPECT_NE(why_not_stop(observed, {2}), "");
+}
+
+TEST(CanStop, NothingMayStopWithoutALeader) {
+  auto reports = healthy();
+  for (MemberReport& report : reports) report.unreachable = "it is running but has no leader";
+  EXPECT_EQ(why_not_stop(reports, {1}), "no member that responds has a leader");
+  EXPECT_NE(why_not_rejoined(reports), "");
+}
+
+}  // namespace
+}  // namespace topod::ctl
