@@ -7,6 +7,7 @@
 #include <fstream>
 #include <functional>
 #include <iterator>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,7 +41,7 @@ const std::vector<Harm> kHarms = {
 
 std::string text_of(const std::string& path) {
   std::ifstream in(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(in), {}};
+  return (std::ostringstream() << in.rdbuf()).str();
 }
 
 class SmallFiles : public MemberStart {

@@ -6,6 +6,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 
 #include "server/system/entropy.h"
 #include "storage/data_dir.h"
@@ -104,7 +105,7 @@ class Startup : public ::testing::Test {
         continue;
       }
       std::ifstream in(name, std::ios::binary);
-      files[name].assign(std::istreambuf_iterator<char>(in), {});
+      files[name] = (std::ostringstream() << in.rdbuf()).str();
     }
     const std::vector<std::string> of_the_log = node_.log_disk().list("/log").value();
     for (const std::string& name : of_the_log) {

@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <random>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -303,7 +304,7 @@ TEST_F(SnapshotStreamTest, ADamagedRowOfTheSenderDoesNotLeave) {
   std::string bytes;
   {
     std::ifstream in(file, std::ios::binary);
-    bytes.assign(std::istreambuf_iterator<char>(in), {});
+    bytes = (std::ostringstream() << in.rdbuf()).str();
   }
   const size_t at = bytes.find("name57");
   ASSERT_NE(at, std::string::npos);

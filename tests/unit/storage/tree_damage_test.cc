@@ -13,6 +13,7 @@
 #include <fstream>
 #include <iterator>
 #include <random>
+#include <sstream>
 #include <string>
 
 #include "storage/lmdb_pages.h"
@@ -54,7 +55,7 @@ class TreeDamageTest : public ::testing::Test {
   [[nodiscard]] std::string file() const { return dir_ + "/data.mdb"; }
   [[nodiscard]] std::string contents() const {
     std::ifstream in(file(), std::ios::binary);
-    return {std::istreambuf_iterator<char>(in), {}};
+    return (std::ostringstream() << in.rdbuf()).str();
   }
   void set_contents(std::string_view bytes) const {
     std::ofstream out(file(), std::ios::binary | std::ios::trunc);

@@ -8,6 +8,7 @@
 #include <iterator>
 #include <map>
 #include <optional>
+#include <sstream>
 #include <string>
 
 #include "storage/data_dir.h"
@@ -73,7 +74,7 @@ class VerifyTest : public ::testing::Test {
   void replace_once(const std::string& file, const std::string& old_bytes,
                     const std::string& new_bytes) {
     std::fstream stream(path_ + "/" + file, std::ios::in | std::ios::out | std::ios::binary);
-    std::string bytes((std::istreambuf_iterator<char>(stream)), {});
+    std::string bytes = (std::ostringstream() << stream.rdbuf()).str();
     const size_t at = bytes.find(old_bytes);
     ASSERT_NE(at, std::string::npos);
     stream.clear();
@@ -178,7 +179,7 @@ TEST_F(VerifyTest, NothingIsChangedButTheLocksHolder) {
     for (const auto& entry : std::filesystem::recursive_directory_iterator(path_)) {
       if (!entry.is_regular_file() || entry.path().filename() == "lock") continue;
       std::ifstream in(entry.path(), std::ios::binary);
-      found[entry.path()] = std::string((std::istreambuf_iterator<char>(in)), {});
+      found[entry.path()] = (std::ostringstream() << in.rdbuf()).str();
     }
     return found;
   };
