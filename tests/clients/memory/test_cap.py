@@ -149,7 +149,7 @@ class OneServer(MemoryCase):
         by_id = {finding.get('id'): finding for finding in findings}
         self.assertEqual(by_id['memory.full']['numbers']['largest'], 'znodes')
         self.assertNotIn('disk.full', by_id)
-        self.assertIn('memory', topoctl(self.server, 'create', '/more', 'x').stderr)
+        self.assertIn('memory', topoctl(self.server, 'put', '/more', 'x').stderr)
         # The cap is far below the data, and an operator can still connect and delete.
         self.assertEqual(topoctl(self.server, 'rm', '-r', '/large').returncode, 0)
         self.await_writes(self.server)
