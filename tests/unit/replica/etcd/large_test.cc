@@ -48,6 +48,7 @@ TEST_F(EtcdAtScale, AWriteDoesNotVisitTheWatchesOfOtherPrefixes) {
   auto between = with_key<etcd::WatchCreateRequest>("/a");
   between.set_range_end("/w/1000/l");
   const EtcdStream wide = watch_with(between);
+  ensemble_.advance(5'000);  // a new ensemble logs entries of its own
   // Each measured put follows one that has replaced a value, and frees that value.
   put(client_, "/w/1000/k", "v");
   put(client_, "/w/1000/k", "v");
