@@ -108,6 +108,7 @@ namespace topod {
   X(PauseIsSilence, "the time in which a member stood still counts as silence")                 \
   X(ClockRunsWithoutQuorum, "a leader expires sessions while it hears no quorum")               \
   X(SuccessorIgnored, "voters ignore the successor that the leader has named")                  \
+  X(EtcdKeyLostBetweenBlocks, "a range skips the first name of a block of the index")           \
   X(EtcdKeysStay, "keys outlive their lease")                                                   \
   X(EtcdComparesLate, "a transaction has written before it compares")                           \
   X(EtcdWatchSkips, "a watch that goes on elsewhere is not told what it has missed")            \

@@ -39,6 +39,7 @@ struct PeerStats {
   uint64_t bytes_received = 0;  // since start
   uint64_t bytes_sent = 0;
   size_t queued_bytes = 0;
+  int64_t round_trip_us = 0;  // 0: unknown
 };
 
 // Refused connections since start, of members and strangers.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "proto/base/check.h"
+#include "proto/base/mutants.h"
 
 namespace topod::state {
 
@@ -109,6 +110,9 @@ std::string_view ChildIndex::names_from(std::string_view from,
   const auto next = blocks_.upper_bound(from);
   const std::string& block = *std::prev(next)->second;
   size_t offset = find_name(block, [&](std::string_view one) { return one >= from; });
+  if (MUTANT(EtcdKeyLostBetweenBlocks) && offset == 0 && !from.empty() && !block.empty()) {
+    offset = kNameLengthBytes + name_at(block, 0).size();
+  }
   for (; offset < block.size(); offset += kNameLengthBytes + names.back().size()) {
     names.push_back(name_at(block, offset));
   }

@@ -42,7 +42,8 @@ class WatcherList {
   [[nodiscard]] bool empty() const { return all().empty(); }
   [[nodiscard]] size_t heap_bytes() const {
     if (!many_) return 0;
-    return watch_block_bytes(sizeof *many_) + watch_block_bytes(many_->capacity() * sizeof one_);
+    return watch_block_bytes(sizeof(std::vector<Watcher>)) +
+           watch_block_bytes(many_->capacity() * sizeof one_);
   }
 
  private:

@@ -246,6 +246,7 @@ class Zab {
     std::optional<ServerId> successor;  // none: the nearest
     std::string why;
     int64_t deadline_ms = 0;
+    int64_t token = 0;  // of a heartbeat that the successor must have answered
   };
   std::optional<Transfer> transfer_;   // while leading
   std::optional<ServerId> successor_;  // named in the notification after a transfer

@@ -1,7 +1,8 @@
 // Replacing a leader that is silent (failure_detector.h), and transferring the leadership.
 //
-// For a transfer, the leader steps down as soon as it has sent its whole log to the successor, and
-// names it. The link is ordered, so the successor has an equal history when it learns of that.
+// For a transfer, the leader steps down once the successor has answered a heartbeat and has been
+// sent the whole log, and names it. The link is ordered, so the successor has an equal history when
+// it learns of that.
 #include <algorithm>
 #include <limits>
 #include <tuple>
@@ -200,7 +201,8 @@ std::optional<ServerId> Zab::nearest_successor() const {
 
 void Zab::begin_transfer(std::optional<ServerId> successor, std::string why) {
   if (!was_established_ || transfer_) return;
-  transfer_ = {successor, std::move(why), now_.monotonic_ms() + kTransferMs};
+  transfer_ = {successor, std::move(why), now_.monotonic_ms() + kTransferMs,
+               leader_->ask_confirmation()};
 }
 
 // Call after the proposals of the turn have been sent.
@@ -208,6 +210,7 @@ void Zab::finish_transfer() {
   const auto successor = transfer_->successor ? transfer_->successor : nearest_successor();
   const auto learner = successor ? leader_->learners().find(*successor) : leader_->learners().end();
   const bool is_ready = learner != leader_->learners().end() && can_succeed(learner->second) &&
+                        learner->second.confirmed_token >= transfer_->token &&
                         learner->second.cursor == history_.last_zxid();
   if (!is_ready && now_.monotonic_ms() < transfer_->deadline_ms) return;
   std::string why = std::move(transfer_->why);

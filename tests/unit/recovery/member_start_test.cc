@@ -153,7 +153,7 @@ TEST_F(MemberStart, OneOfThreeKeepsItsDamagedDataWhileItsFileHasNoAddressForIt) 
   flip(segment(), 3 * 4'096 + 80);  // behind FOUNDING
   const auto started = try_start();
   ASSERT_FALSE(started.has_value());
-  EXPECT_THAT(started.error().what, HasSubstr("its server.2 line"));
+  EXPECT_THAT(started.error().what, HasSubstr("its server.2 entry"));
   EXPECT_THAT(put_aside(), IsEmpty());
 }
 

@@ -81,7 +81,7 @@ TEST_F(RefusedStart, OfALoneServerChangesNothing) {
       0, {{"its transaction log is missing", lose_log},
           {"this is server 3", change_server},
           {"the configuration says", change_log_dir},
-          {"a restore was interrupted", interrupt_restore},
+          {"recover was interrupted", interrupt_restore},
           {"is new, but", keep_only_log},
           {"this server had data", lose_tree_and_log},
           {"the transaction log is corrupt",
@@ -105,7 +105,7 @@ TEST_F(RefusedStart, OfAMemberChangesNothing) {
   expect_refused(3, {{"its transaction log is missing", lose_log},
                      {"this is server 3", change_server},
                      {"the configuration says", change_log_dir},
-                     {"a restore was interrupted", interrupt_restore},
+                     {"recover was interrupted", interrupt_restore},
                      {"belongs to the data directory of server 2", [](config::Config& config) {
                         keep_only_log(config);
                         change_server(config);

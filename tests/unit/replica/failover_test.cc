@@ -114,7 +114,6 @@ TEST_F(Failover, AStoppingLeaderNamesTheNearestFollowerAndWaitsForItsQuorum) {
 TEST_F(Failover, ATransferToASilentMemberIsGivenUp) {
   start();
   silence(leader_, first_);
-  ensemble_.advance(500);
   const uint32_t before = epoch(leader_);
   const ServerId silent(static_cast<uint32_t>(first_));
   EXPECT_EQ(ensemble_.replica(second_).move_leader(ServerId(9), ensemble_.now(second_)),
