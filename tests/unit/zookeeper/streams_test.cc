@@ -84,7 +84,7 @@ TEST(Streams, PackedBytesThatAreCutOrChangedAreDamaged) {
   EXPECT_THAT(trouble_with(unpacked_gzip(stream_of("no gzip"))), HasSubstr("damaged"));
   const std::string snapped = snappy_blocks({"some text"});
   EXPECT_THAT(trouble_with(unpacked_snappy(stream_of(snapped.substr(0, snapped.size() - 1)))),
-              HasSubstr("cut"));
+              HasSubstr("truncated"));
   EXPECT_THAT(trouble_with(unpacked_snappy(stream_of("ZKSN"))), HasSubstr("does not begin"));
 }
 
