@@ -14,7 +14,7 @@ jobs:
         stages:
           - source transcripts wire libraries differential sim unit clients released upgrade
           - topoctl page tls identity joining etcd monitoring deploy
-          - incidents crashes locks
+          - incidents crashes locks memory
           - ensemble
           - members
           - more_worlds

@@ -269,7 +269,9 @@ void Zab::begin_outage() {
   if (outage_since_ms_) return;
   const int64_t now_ms = now_.monotonic_ms();
   const OutageStats& outages = elections_.outages;
-  const int64_t contact_ms = std::max(contact_us_ / 1000, outages.last_began_ms + outages.last_ms);
+  const int64_t ready_us = looking_since_us_ + elections_.last_us;
+  const int64_t contact_ms =
+      std::max(std::max(contact_us_, ready_us) / 1000, outages.last_began_ms + outages.last_ms);
   outage_since_ms_ = now_ms - contact_ms >= FailureDetector::kSilenceMs ? contact_ms : now_ms;
 }
 

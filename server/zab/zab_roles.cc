@@ -150,8 +150,8 @@ std::optional<ServerId> Zab::whom_to_follow() const {
 }
 
 void Zab::look(std::string why) {
-  if (role_ != Role::kLooking) looking_since_us_ = now_.monotonic_us;
   if (leader()) begin_outage();
+  if (role_ != Role::kLooking) looking_since_us_ = now_.monotonic_us;
   static_cast<void>(detector_.set_suspects(false, now_.monotonic_ms()));
   transfer_.reset();
   successor_.reset();

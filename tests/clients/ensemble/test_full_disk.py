@@ -284,7 +284,7 @@ class OneServerTest(unittest.TestCase):
             if times_found() == before:
                 raise
             return None
-        self.assertIn('a disk is full: run `topoctl doctor`', refused)
+        self.assertIn('a disk or its memory is full: run `topoctl doctor`', refused)
         return written
 
     def test_filled_by_clients_is_emptied_by_clients_without_a_restart(self):

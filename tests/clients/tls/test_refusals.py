@@ -127,7 +127,7 @@ class Starting(SecureCase):
     def test_without_keys_it_names_the_key_to_set(self):
         server = SecureServer(self.certificates, {'ssl.keyStore.location': ''})
         self.addCleanup(server.close)
-        with self.assertRaisesRegex(Exception, 'ssl.keyStore.location: is required'):
+        with self.assertRaisesRegex(Exception, 'ssl.keyStore.location: expected'):
             server.start()
 
     def test_a_check_finds_files_that_cannot_be_used(self):

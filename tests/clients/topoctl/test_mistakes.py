@@ -74,7 +74,7 @@ class Mistakes(ToolCase):
         for command, sentence in ((['cells'], 'there are no cells in /vitess/global'),
                                   (['shards', 'old'], 'keyspace old has no shards'),
                                   (['tablets', '-t', 'spare'], 'there are no tablets of type'),
-                                  (['find', '/vitess', '--name', 'x'], 'nothing in /vitess is as'),
+                                  (['find', '/vitess', '--name', 'x'], 'nothing in /vitess matches'),
                                   (['ls', '/vitess/global/keyspaces/old/locks'], 'has no children'),
                                   (['get', '/vitess'], '/vitess has no data')):
             answer = self.tool(*command)

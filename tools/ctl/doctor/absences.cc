@@ -110,13 +110,17 @@ std::vector<Interval> intervals_of(std::vector<Signal> signals, const std::vecto
 // That it serves under a leader, or that it does not.
 std::vector<Signal> signals_of_leader(const Record& record, bool has_one) {
   std::vector<Signal> signals;
+  // A role is logged a moment late, and must not seem to end an outage that began just after it.
+  int64_t served_ms = 0;
   for (const Event& event : record.events) {
     if (event.name == "start") signals.push_back({event.at_ms, !has_one, "it had just started"});
     if (event.name.starts_with("outage.")) {
-      signals.push_back({true_start_of(event), !has_one, "its leader or its quorum was lost"});
+      signals.push_back({std::max(true_start_of(event), served_ms), !has_one,
+                         "its leader or its quorum was lost"});
     }
     if (event.name == "outage.ended") signals.push_back({event.at_ms, has_one});
     if (!tells_role(event)) continue;
+    if (event.holds("serving")) served_ms = event.at_ms;
     signals.push_back({event.at_ms, event.holds("serving") == has_one, event.word("why"),
                        event.number("previous")});
   }
