@@ -19,13 +19,13 @@ bool ClientAccess::follow(const state::State& state) {
 }
 
 void ClientAccess::tick(int64_t now_s) {
-  constexpr int64_t kDayS = 86'400;
+  constexpr int64_t kSecondsPerDay = 86'400;
   if (now_s < warning_due_s_) return;
-  warning_due_s_ = now_s + kDayS;
+  warning_due_s_ = now_s + kSecondsPerDay;
   for (const auto& [name, client] : list_.clients) {
     if (!client.ends_soon(now_s)) continue;
     system::log_warn("tls", "a client certificate expires soon: renew it with topoctl client",
-                     {{"client", name}, {"days", (client.until_s - now_s) / kDayS}});
+                     {{"client", name}, {"days", (client.until_s - now_s) / kSecondsPerDay}});
   }
 }
 

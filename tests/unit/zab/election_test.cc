@@ -29,7 +29,7 @@ Quorums voters(std::initializer_list<uint32_t> ids) {
 TEST(Election, ServerZeroIsElectedByThoseWhoVoteForIt) {
   const Quorums quorums = voters({0, 1, 2});
   Election election(ServerId(0), kDirectory, quorums);
-  election.look({Epoch(1), Zxid(9), true, ServerId(0)}, Election::Part::kCandidate, 0);
+  election.look({Epoch(1), Zxid(9), true, 0, ServerId(0)}, Election::Part::kCandidate, 0);
   EXPECT_EQ(election.vote(), ServerId(0));
   const int64_t later_ms = limits::kElectionSettleMs;
   election.on_notification(ServerId(1), kDirectory,
@@ -42,7 +42,7 @@ TEST(Election, ServerZeroIsElectedByThoseWhoVoteForIt) {
 TEST(Election, OthersVoteForServerZeroIfItsHistoryIsTheBest) {
   const Quorums quorums = voters({0, 1, 2});
   Election election(ServerId(2), kDirectory, quorums);
-  election.look({Epoch(0), Zxid(1), true, ServerId(2)}, Election::Part::kCandidate, 0);
+  election.look({Epoch(0), Zxid(1), true, 0, ServerId(2)}, Election::Part::kCandidate, 0);
   election.on_notification(ServerId(0), kDirectory, looking(election.round(), Zxid(9), 0), 0);
   EXPECT_EQ(election.vote(), ServerId(0));
 }
@@ -51,7 +51,7 @@ TEST(Election, OthersVoteForServerZeroIfItsHistoryIsTheBest) {
 TEST(Election, WhoSaysThatItMayLeadIsElectedAlsoByThoseWhoDoNotKnowItsDirectory) {
   const Quorums quorums = voters({1, 2, 3});
   Election election(ServerId(2), kDirectory, quorums);
-  election.look({Epoch(0), Zxid(1), true, ServerId(2)}, Election::Part::kCandidate, 0);
+  election.look({Epoch(0), Zxid(1), true, 0, ServerId(2)}, Election::Part::kCandidate, 0);
   const uint64_t later = election.round() + 5;
   election.on_notification(ServerId(3), {9}, looking(later, Zxid(9), 3), 0);
   EXPECT_EQ(election.vote(), ServerId(3));
@@ -61,7 +61,7 @@ TEST(Election, WhoSaysThatItMayLeadIsElectedAlsoByThoseWhoDoNotKnowItsDirectory)
 TEST(Election, VotesFromOtherDirectoriesThanTheAdmittedAreNotCounted) {
   const Quorums quorums = voters({1, 2, 3});
   Election election(ServerId(3), kDirectory, quorums);
-  election.look({Epoch(1), Zxid(9), true, ServerId(3)}, Election::Part::kCandidate, 0);
+  election.look({Epoch(1), Zxid(9), true, 0, ServerId(3)}, Election::Part::kCandidate, 0);
   const int64_t later_ms = limits::kElectionSettleMs;
   election.on_notification(ServerId(1), {9}, looking(election.round(), Zxid(1), 3), 0);
   EXPECT_FALSE(election.won(later_ms));
@@ -73,7 +73,7 @@ TEST(Election, VotesFromOtherDirectoriesThanTheAdmittedAreNotCounted) {
 TEST(Election, WhoHasLeftHelpsOnlyThoseWhoHaveHeardOfIt) {
   const Quorums quorums = voters({1, 2, 3});
   Election election(ServerId(4), kDirectory, quorums);
-  election.look({Epoch(3), Zxid(5), true, ServerId(4)}, Election::Part::kGuest, 0);
+  election.look({Epoch(3), Zxid(5), true, 0, ServerId(4)}, Election::Part::kGuest, 0);
   election.on_notification(ServerId(1), kDirectory, looking(election.round(), Zxid(4), 1), 0);
   EXPECT_EQ(election.vote(), std::nullopt);
   election.on_notification(ServerId(2), kDirectory, looking(election.round(), Zxid(5), 2), 0);
