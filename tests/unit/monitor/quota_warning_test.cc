@@ -42,8 +42,9 @@ TEST_F(QuotaWarningTest, NamesTheQuotaItsUsageAndItsLimit) {
   create("/q/a", "123");
   EXPECT_THAT(logged_at(0), IsEmpty());
   create("/q/b", "4");
-  EXPECT_THAT(logged_at(1), EndsWith("quota: exceeded, not enforced path=/q znodes=3 znodesLimit=2 "
-                                     "bytes=4 bytesLimit=none writes=1\n"));
+  EXPECT_THAT(logged_at(1),
+              EndsWith("quota: soft quota exceeded, not enforced path=/q znodes=3 znodesLimit=2 "
+                       "bytes=4 bytesLimit=none writes=1\n"));
 }
 
 TEST_F(QuotaWarningTest, ComesOnceAMinuteWithTheNumberOfWrites) {

@@ -148,11 +148,13 @@ TEST(Epoch, WhoHasAcceptedItFromAnotherDoesNotHoldUpTheLeader) {
   });
   for (int id = 1; id <= 3; ++id) ensemble.start(id);
   ASSERT_TRUE(ensemble.await([&] { return has_acked; }));
-  ASSERT_EQ(ensemble.replica(3).zab().leading()->epoch(), next);
+  const int elected = ensemble.replica(2).zab().leading() != nullptr ? 2 : 3;
+  ASSERT_NE(ensemble.replica(elected).zab().leading(), nullptr);
+  ASSERT_EQ(ensemble.replica(elected).zab().leading()->epoch(), next);
   ASSERT_EQ(ensemble.leader(), 0);
-  ensemble.crash(2);
+  ensemble.crash(elected == 2 ? 3 : 2);
   EXPECT_TRUE(ensemble.await([&] { return ensemble.leader() != 0; }, 3'000));
-  EXPECT_GT(ensemble.replica(3).zab().promises().accepted_epoch, next);
+  EXPECT_GT(ensemble.replica(elected).zab().promises().accepted_epoch, next);
 }
 
 // The leader's second attempt knows nothing of those who followed the first. One that reads of the

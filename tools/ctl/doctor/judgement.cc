@@ -21,7 +21,7 @@ constexpr int64_t kClocksWithinMs = 2'000;
 
 // Whether these last, members say themselves. Their records may have missed the end.
 constexpr std::array<std::string_view, 10> kSeenInReports = {
-    "server.silent", "server.cut_off", "server.waits", "link.lost",        "quorum.lost",
+    "server.silent", "server.cut_off", "server.waits", "link.lost",         "quorum.lost",
     "quorum.unseen", "members.refuse", "diverged",     "certificate.ended", "memory.full"};
 
 bool share(const std::vector<int64_t>& a, const std::vector<int64_t>& b) {
