@@ -56,6 +56,9 @@ class CellNetwork(network.Network):
             device = os.open(TUN_DEVICE, os.O_RDWR | os.O_NONBLOCK)
             self._devices.append(device)
             fcntl.ioctl(device, TUNSETIFF, struct.pack('16sH22x', b'net', IFF_TUN | IFF_NO_PI))
+            # The delay begins after the members have connected. By default the kernel would report
+            # the shorter round trip for another five minutes.
+            pathlib.Path('/proc/sys/net/ipv4/tcp_min_rtt_wlen').write_text('1')
         network._ip('-n', name, 'link', 'set', 'lo', 'up')
         network._ip('-n', name, 'addr', 'add', f'{self.address(number)}/24', 'dev', 'net')
         network._ip('-n', name, 'link', 'set', 'net', 'txqueuelen', QUEUED_PACKETS_MAX, 'up')
