@@ -40,6 +40,7 @@ THROUGHPUT_RATIO = 0.95
 
 FULL_SIZE = 1_000_000
 BATCH = 1_000
+SMALL_DIRECTORY = 500  # children; from 512 on, a directory has an index
 VALUE = b'x' * 100
 LISTED_NAME_BYTES = 13
 FAILED_MULTI = b'\xff\xff\xff\xff\x00'  # the start of its reply
@@ -259,12 +260,18 @@ class Cases:
                TOPOCTL_MIB + TOPOCTL_LISTINGS * listed_names * LISTED_NAME_BYTES / 2**20)
 
     def small_directories(self) -> None:
-        self.bytes_per_znode('directories of 1,000', SMALL_DIRECTORY_BYTES, lambda: (
-            self.setting.bench('load', '--servers', self.server.address, '--root', '/tree',
-                               '--znodes', self.size, '--batch', 1, '--connections', 16,
-                               '--window', 16)))
+        def load() -> None:
+            template = records.multi([records.create('/tree/d#####'), *(
+                records.create(f'/tree/d#####/z{i:08}', VALUE) for i in range(SMALL_DIRECTORY))])
+            with session(self.server) as client:
+                client.create('/tree')
+                bodies = (template.body.replace(b'#####', b'%05d' % i) for i in range(directories))
+                pipeline(client, (template._replace(body=body) for body in bodies), window=4)
+
+        directories = self.size // SMALL_DIRECTORY
+        self.bytes_per_znode(f'directories of {SMALL_DIRECTORY}', SMALL_DIRECTORY_BYTES, load)
         for words in ('export /tree', 'du /tree', 'tree /tree', 'rm -r /tree'):
-            self.topoctl(BATCH + self.size // BATCH, *words.split())
+            self.topoctl(SMALL_DIRECTORY + directories, *words.split())
 
     def reads(self, client: Any) -> None:
         size, some = self.size, self.scaled(20_000)
@@ -277,7 +284,7 @@ class Cases:
             'KV/Range', key_range(0, size) + field(3, 1) + field(5, DESCEND) + field(6, MOD)))
         reads = records.multi_read([records.get_data(path_of(i)) for i in range(some)])
         self.turn(f'multiRead of {some:,}', lambda: pipeline(client, [reads], 1))
-        keys = self.scaled(100_000)
+        keys = self.scaled(50_000)  # about as many as fit the gateway's limit of 8 MiB
         body = json.dumps({name: base64.b64encode(path_of(number).encode()).decode()
                            for name, number in (('key', 0), ('range_end', keys))})
         self.turn(f'a JSON range of {keys:,} keys',

@@ -33,6 +33,7 @@ LONG_SESSION_S = 30
 OUTAGE_MAX_S = 20  # a longer outage is not waited for
 RECOVERY_MAX_S = 90
 WARMUP_S, SETTLE_S = 1, 0.5
+MEASURES_DISTANCE_S = 2  # topod has noticed the new round trips by then
 LATENCY_SAMPLES = 15
 LOSS = 0.05
 THROTTLED_S, UNTHROTTLED_S = 0.08, 0.02  # as a CPU limit of 0.2 does it, with its period of 100 ms
@@ -177,6 +178,7 @@ class Trial:
                 times.append(1e3 * (time.monotonic() - began))
             return statistics.median(times)
 
+        time.sleep(MEASURES_DISTANCE_S)
         values = {}
         for cell in 'BC':
             keys = [f'{self.directory}/{cell}{i}' for i in range(LATENCY_SAMPLES)]
