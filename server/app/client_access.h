@@ -23,6 +23,7 @@ class ClientAccess {
   // Warns, once a day, of certificates that end soon.
   void tick(int64_t now_s);
 
+  [[nodiscard]] const join::ClientList& list() const { return list_; }
   [[nodiscard]] tls::Withdrawn withdrawn() const { return list_.withdrawn(); }
   // Who may log in by digest. Nothing: whoever says so.
   [[nodiscard]] std::optional<state::DigestUsers> digest_users() const;

@@ -19,6 +19,7 @@ void Credentials::follow_client_list() {
   if (auto users = access_.digest_users()) users_.replica->set_digest_users(std::move(*users));
   for (const auto& [port, keys] : users_.monitoring->keys()) keys->withdraw(access_.withdrawn());
   if (client_keys_) client_keys_->withdraw(access_.withdrawn());
+  expiry_.set_clients(access_.list());
   users_.listener->check_certificates();
 }
 
@@ -30,7 +31,9 @@ void Credentials::tick(int64_t wall_ms) {
   if (const auto peers = users_.links->keys_expiry()) expiry_.note("quorum", *peers, now_s);
   for (const auto& [port, keys] : users_.monitoring->keys()) {
     expiry_.note(port, keys->expiry(), now_s);
+    expiry_.set_outdated(port, keys->is_outdated());
   }
+  expiry_.set_outdated("quorum", users_.links->has_unusable_keys());
   // An operator on this machine authenticates with a key that is derived from the peer secret.
   const net::PeerSecrets* secrets = users_.links->take_new_secrets();
   if (secrets != nullptr && config::members_may_change(config_)) {

@@ -20,7 +20,17 @@ ClientList ClientList::parse(std::string_view text) {
     if (kind != "client" || !words) continue;
     if (client.digest == "-") client.digest.clear();
     std::getline(words >> std::ws, client.authority);
-    list.clients[name] = std::move(client);
+    const size_t slash = name.rfind('/');
+    const auto access =
+        slash == std::string::npos ? std::nullopt : tls::parse_access(name.substr(slash + 1));
+    if (!access) {
+      list.clients[name] = std::move(client);
+      continue;
+    }
+    const auto restricted = list.clients.find(name.substr(0, slash));
+    if (restricted != list.clients.end() && restricted->second.made_s == client.made_s) {
+      restricted->second.access = *access;
+    }
   }
   return list;
 }
@@ -31,6 +41,9 @@ std::string ClientList::text() const {
     lines += fmt::format("client {} {} {} {} {} {}\n", name, client.made_s, client.until_s,
                          client.revoked_s, client.digest.empty() ? "-" : client.digest,
                          client.authority);
+    if (client.access == tls::Access::kReadWrite) continue;
+    lines += fmt::format("client {}/{} {} 0 0 -\n", name, tls::access_name(client.access),
+                         client.made_s);
   }
   return sole_authority.empty() ? lines : lines + "authority " + sole_authority + "\n";
 }

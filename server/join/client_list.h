@@ -2,11 +2,17 @@
 // or write. Pure; times in seconds since 1970.
 //
 //   client vtctld 1798000000 1829536000 0 - topod 1a2b3c4d
+//   client alice 1798000060 1829536060 0 - topod 1a2b3c4d
+//   client alice/read-only 1798000060 0 0 -
 //   authority topod 1a2b3c4d
 //
 // For each its name, when its last certificate was made and ends, when it was revoked, the hash of
 // its password, and the CA that has signed. The last line names a CA whose predecessors no longer
 // count.
+//
+// Restricted access is written as a second client, because 6e325094 drops lines and fields that it
+// does not know when it rewrites the list. That line applies only while its time is that of the
+// last certificate: a later one was issued by such a version, and is not restricted.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +21,7 @@
 #include <string_view>
 
 #include "server/state/acl.h"
+#include "server/tls/access.h"
 #include "server/tls/withdrawn.h"
 
 namespace topod::join {
@@ -29,7 +36,9 @@ struct ListedClient {
   int64_t revoked_s = 0;  // those that were made until then do not; 0: never
   std::string digest;     // "name:hash"; empty: it has no password
   std::string authority;
+  tls::Access access = tls::Access::kReadWrite;  // kept by renewals and revocations
 
+  [[nodiscard]] bool has_credentials() const { return until_s != 0 || !digest.empty(); }
   [[nodiscard]] bool ends_soon(int64_t now_s) const {
     return until_s > now_s && until_s - kClientWarningS <= now_s;
   }

@@ -272,7 +272,8 @@ KeyStore Authority::sign_server(const std::vector<std::string>& names, int days,
 }
 
 tl::expected<KeyStore, std::string> Authority::sign_client(const std::string& name, int days,
-                                                           std::time_t made_s) const {
+                                                           std::time_t made_s,
+                                                           Access access) const {
   KeyStore made;
   made.key.reset(EVP_EC_gen("P-256"));
   made.certificate = begin_certificate(made.key, days, made_s);
@@ -282,6 +283,7 @@ tl::expected<KeyStore, std::string> Authority::sign_client(const std::string& na
   }
   extend(made.certificate.get(), nullptr, NID_basic_constraints, "critical,CA:FALSE");
   extend(made.certificate.get(), nullptr, NID_ext_key_usage, "clientAuth");
+  set_access(*made.certificate, access);
   expire_with(made.certificate.get(), own_.certificate);
   sign(made.certificate.get(), own_.certificate.get(), own_.key);
   made.chain = bridges();

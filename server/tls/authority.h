@@ -11,6 +11,7 @@
 
 #include <tl/expected.hpp>
 
+#include "server/tls/access.h"
 #include "server/tls/stores.h"
 #include "server/tls/withdrawn.h"
 
@@ -41,7 +42,8 @@ class Authority {
   // `name`: its common name, which is its id in ACLs. Refused: an empty one, one of more than 64
   // characters or with characters that cannot be seen. `made_s`: since 1970.
   [[nodiscard]] tl::expected<KeyStore, std::string> sign_client(
-      const std::string& name, int days, std::time_t made_s = std::time(nullptr)) const;
+      const std::string& name, int days, std::time_t made_s = std::time(nullptr),
+      Access access = Access::kReadWrite) const;
   // Why a certificate that `trusted` lets pass does not count, as OpenSSL's number; or X509_V_OK.
   [[nodiscard]] int objection(X509& certificate, const Withdrawn& withdrawn) const;
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "proto/base/check.h"
+#include "server/tls/access.h"
 
 namespace topod::tls {
 
@@ -61,6 +62,17 @@ int allow_missing_lists(int is_fine, X509_STORE_CTX* check) {
   const bool is_needed =
       X509_STORE_CTX_get_error_depth(check) == 0 && X509_STORE_CTX_get_num_untrusted(check) > 0;
   if (is_fine == 1 || !is_allowed || is_needed) return is_fine;
+  X509_STORE_CTX_set_error(check, X509_V_OK);
+  return 1;
+}
+
+// A store has only one callback. Without revocation lists, OpenSSL reports none as missing.
+int allow_restrictions(int is_fine, X509_STORE_CTX* check) {
+  const bool is_enforced =
+      is_fine != 1 && X509_STORE_CTX_get_error(check) == X509_V_ERR_UNHANDLED_CRITICAL_EXTENSION &&
+      X509_STORE_CTX_get_error_depth(check) == 0 &&
+      has_only_known_restrictions(*X509_STORE_CTX_get0_cert(check));
+  if (!is_enforced) return allow_missing_lists(is_fine, check);
   X509_STORE_CTX_set_error(check, X509_V_OK);
   return 1;
 }
@@ -153,6 +165,9 @@ tl::expected<ContextPtr, std::string> make_context(const ContextOptions& options
     if (auto done = use_revoked(context.get(), *options.revoked); !done) {
       return tl::unexpected(done.error());
     }
+  }
+  if (options.enforces_access) {
+    X509_STORE_set_verify_cb(SSL_CTX_get_cert_store(context.get()), allow_restrictions);
   }
   return context;
 }

@@ -30,6 +30,8 @@ struct ContextOptions {
   bool with_http2 = false;
   // Null: nobody looks whether a certificate is revoked.
   const RevocationLists* revoked = nullptr;
+  // The port enforces the restrictions of access.h, and so accepts certificates that have them.
+  bool enforces_access = false;
 };
 
 [[nodiscard]] tl::expected<ContextPtr, std::string> make_context(const ContextOptions& options);

@@ -65,7 +65,8 @@ Expiry expiry_of(const KeyStore& keys, const TrustStore* trusted, const Revocati
   Expiry expiry{.certificate_s = first_end(keys)};
   expiry.valid_from_s = seconds_of(X509_get0_notBefore(keys.certificate.get()));
   if (trusted != nullptr) {
-    expiry.certificate_s = std::min(expiry.certificate_s, end_of_trust(*trusted));
+    expiry.authority_s = end_of_trust(*trusted);
+    expiry.certificate_s = std::min(expiry.certificate_s, expiry.authority_s);
   }
   for (const RevocationListPtr& list : revoked.lists) {
     const int64_t end_s = end_of(list);

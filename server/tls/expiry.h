@@ -22,6 +22,8 @@ struct Expiry {
   int64_t list_s = 0;
   int64_t list_lifetime_s = 0;  // from its making to its end
   int64_t valid_from_s = 0;     // before this time, clients refuse the port's certificate
+  // The built-in CA, or else the last CA of the trust store. 0: the port trusts no CA.
+  int64_t authority_s = 0;
   bool operator==(const Expiry&) const = default;
 };
 

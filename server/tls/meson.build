@@ -1,5 +1,6 @@
 # TLS without sockets, and what certificates say. Clients have it too, without any configuration.
 tls_session_lib = static_library('tls_session',
+  'access.cc',
   'authority.cc',
   'context.cc',
   'expiry.cc',

@@ -56,7 +56,9 @@ Result<bool> PortKeys::refresh(std::time_t now_s) {
       signed_s_ && (now_s >= *signed_s_ + kRenewalS || now_s < *signed_s_ - kClockStepS);
   if (now == marks_ && !is_due) return false;
   marks_ = std::move(now);
-  TRY(read(now_s));
+  const Result<> loaded = read(now_s);
+  is_outdated_ = !loaded;
+  if (!loaded) return tl::unexpected(loaded.error());
   return true;
 }
 
@@ -155,6 +157,7 @@ Result<> PortKeys::read(std::time_t now_s) {
   } else if (authority) {
     trusted = authority->trusted();
     options.trusted = &trusted;
+    options.enforces_access = true;
   } else if (options_.peer_certificate != config::PeerCertificate::kNone) {
     return failure(prefix_ + kTrustStore +
                    ": is required: the file with the CAs of connecting clients; or set " + prefix_ +
@@ -185,6 +188,7 @@ Result<> PortKeys::read(std::time_t now_s) {
   const bool asks_others = options_.peer_certificate != config::PeerCertificate::kNone;
   Expiry expiry = expiry_of(keys, asks_others ? &trusted : nullptr, revoked);
   expiry.valid_from_s = std::max(expiry.valid_from_s, authority_from_s);
+  if (authority) expiry.authority_s = authority->expiry_s(authority->name()).value_or(0);
   if (authority) SSL_CTX_set_cert_verify_callback(context->get(), verify, this);
   if (signs) signed_s_ = now_s;
   const std::lock_guard lock(mutex_);

@@ -2,6 +2,7 @@
 // `refresh` is called from one thread at a time, everything else from any.
 #pragma once
 
+#include <atomic>
 #include <ctime>
 #include <map>
 #include <memory>
@@ -33,6 +34,8 @@ class PortKeys {
   // expires, and when the clock has been set back.
   [[nodiscard]] Result<bool> refresh(std::time_t now_s = std::time(nullptr));
   [[nodiscard]] Expiry expiry() const;
+  // The files have changed and cannot be used, so the earlier keys are still in use.
+  [[nodiscard]] bool is_outdated() const { return is_outdated_; }
 
   // Where the ensemble's own CA is trusted: what of it is refused from now on.
   void withdraw(Withdrawn withdrawn);
@@ -61,6 +64,7 @@ class PortKeys {
   config::TlsOptions options_;
   std::string prefix_;
   std::vector<config::FileMark> marks_;
+  std::atomic<bool> is_outdated_ = false;
   std::optional<std::time_t> signed_s_;  // when the CA signed this certificate, since 1970
   mutable std::mutex mutex_;             // of what follows
   ContextPtr context_;

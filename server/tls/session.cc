@@ -218,6 +218,13 @@ std::string Session::distrust(SSL_CTX& context) const {
   return X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));
 }
 
+bool Session::has_agreed_protocol() const {
+  const unsigned char* name = nullptr;
+  unsigned length = 0;
+  SSL_get0_alpn_selected(ssl_.get(), &name, &length);
+  return length > 0;
+}
+
 std::string Session::channel_binding() const {
   std::string bytes(32, '\0');
   CHECK(SSL_export_keying_material(ssl_.get(), reinterpret_cast<unsigned char*>(bytes.data()),

@@ -62,6 +62,8 @@ class Session {
   // Why this context would refuse that certificate if it came today; empty: it would not. To be
   // asked after a change of whom to trust.
   [[nodiscard]] std::string distrust(SSL_CTX& context) const;
+  // Whether ALPN has selected a protocol.
+  [[nodiscard]] bool has_agreed_protocol() const;
   // 32 bytes that both ends and nobody else can compute, and that differ for every session.
   [[nodiscard]] std::string channel_binding() const;
 

@@ -89,5 +89,20 @@ TEST(ClientList, SaysWhatIsWithdrawnAndWhoHasAPassword) {
   EXPECT_EQ(list.digest_users(), state::DigestUsers{"a:hash"});
 }
 
+TEST(ClientList, KeepsRestrictedAccessWhenAnEarlierVersionRewritesIt) {
+  const ClientList list{{{"a", {1, 2, 0, "", "topod 1", tls::Access::kBackup}}}, ""};
+  EXPECT_EQ(list.text(), "client a 1 2 0 - topod 1\nclient a/backup 1 0 0 -\n");
+  const auto access_of = [](std::string_view text) {
+    const ClientList parsed = ClientList::parse(text);
+    EXPECT_EQ(parsed.clients.size(), 1U);
+    return parsed.clients.at("a").access;
+  };
+  EXPECT_EQ(access_of(list.text()), tls::Access::kBackup);
+  // As 6e325094 writes it after a revocation, and after it has issued a certificate itself.
+  EXPECT_EQ(access_of("client a 1 0 5 - \nclient a/backup 1 0 0 - \n"), tls::Access::kBackup);
+  EXPECT_EQ(access_of("client a 7 9 0 - topod 1\nclient a/backup 1 0 0 - \n"),
+            tls::Access::kReadWrite);
+}
+
 }  // namespace
 }  // namespace topod::join

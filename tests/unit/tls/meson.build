@@ -1,4 +1,5 @@
 test('tls', executable('tls_test',
+    'access_test.cc',
     'authority_test.cc',
     'certificates.cc',
     'odd_client_test.cc',

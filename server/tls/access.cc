@@ -1,0 +1,91 @@
+#include "server/tls/access.h"
+
+#include <openssl/objects.h>
+#include <openssl/x509v3.h>
+
+#include <memory>
+#include <string>
+
+#include "proto/base/check.h"
+#include "server/tls/openssl.h"
+
+namespace topod::tls {
+
+namespace {
+
+// A UUID below the arc that Microsoft provides for self-assigned identifiers. The usual arc for
+// UUIDs, 2.25, needs a 128-bit component, and Go cannot parse such a certificate.
+constexpr const char* kAccessOid =
+    "1.2.840.113556.1.8000.2554.54212.60734.13050.19643.35269.10083639.2180527";
+
+const ASN1_OBJECT* access_oid() {
+  static const ASN1_OBJECT* const kObject = OBJ_txt2obj(kAccessOid, 1);
+  CHECK(kObject != nullptr);
+  return kObject;
+}
+
+// The name as a UTF8String in DER.
+std::string extension_value(Access access) {
+  const std::string_view name = access_name(access);
+  return std::string{char{V_ASN1_UTF8STRING}, static_cast<char>(name.size())}.append(name);
+}
+
+std::optional<Access> restriction_in(X509_EXTENSION* extension) {
+  if (OBJ_cmp(X509_EXTENSION_get_object(extension), access_oid()) != 0) return std::nullopt;
+  const ASN1_OCTET_STRING* data = X509_EXTENSION_get_data(extension);
+  const std::string_view value(reinterpret_cast<const char*>(ASN1_STRING_get0_data(data)),
+                               static_cast<size_t>(ASN1_STRING_length(data)));
+  for (const Access access : {Access::kReadOnly, Access::kBackup}) {
+    if (value == extension_value(access)) return access;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string_view access_name(Access access) {
+  switch (access) {
+    case Access::kReadWrite: return "read-write";
+    case Access::kBackup: return "backup";
+    case Access::kReadOnly: break;
+  }
+  return "read-only";
+}
+
+std::optional<Access> parse_access(std::string_view name) {
+  for (const Access access : {Access::kReadWrite, Access::kReadOnly, Access::kBackup}) {
+    if (name == access_name(access)) return access;
+  }
+  return std::nullopt;
+}
+
+Access access_of(const X509& certificate) {
+  const int index = X509_get_ext_by_OBJ(&certificate, access_oid(), -1);
+  if (index < 0) return Access::kReadWrite;
+  return restriction_in(X509_get_ext(&certificate, index)).value_or(Access::kReadOnly);
+}
+
+void set_access(X509& certificate, Access access) {
+  if (access == Access::kReadWrite) return;
+  const std::string value = extension_value(access);
+  const std::unique_ptr<ASN1_OCTET_STRING, Free<ASN1_OCTET_STRING_free>> data(
+      ASN1_OCTET_STRING_new());
+  CHECK(data != nullptr &&
+        ASN1_OCTET_STRING_set(data.get(), reinterpret_cast<const unsigned char*>(value.data()),
+                              static_cast<int>(value.size())) == 1);
+  const std::unique_ptr<X509_EXTENSION, Free<X509_EXTENSION_free>> extension(
+      X509_EXTENSION_create_by_OBJ(nullptr, access_oid(), /*crit=*/1, data.get()));
+  CHECK(extension != nullptr && X509_add_ext(&certificate, extension.get(), -1) == 1);
+}
+
+bool has_only_known_restrictions(const X509& certificate) {
+  for (int i = 0; i < X509_get_ext_count(&certificate); ++i) {
+    X509_EXTENSION* extension = X509_get_ext(&certificate, i);
+    const bool is_unhandled =
+        X509_EXTENSION_get_critical(extension) == 1 && X509_supported_extension(extension) != 1;
+    if (is_unhandled && !restriction_in(extension)) return false;
+  }
+  return true;
+}
+
+}  // namespace topod::tls

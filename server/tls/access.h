@@ -1,0 +1,30 @@
+// What a client certificate of the built-in CA may do. A restriction is a critical X.509 extension,
+// so every verifier that does not enforce it, such as an earlier topod, refuses the certificate.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+struct x509_st;
+
+namespace topod::tls {
+
+enum class Access : uint8_t {
+  kReadWrite,  // as ACLs permit; the certificate has no extension
+  kReadOnly,   // reads and watches as ACLs permit, and never writes
+  kBackup,     // the same, and may download a backup
+};
+
+// "read-write", "read-only" or "backup": the option of `topoctl client`, and the extension's value.
+[[nodiscard]] std::string_view access_name(Access access);
+[[nodiscard]] std::optional<Access> parse_access(std::string_view name);
+
+// An extension with an unknown value gives kReadOnly.
+[[nodiscard]] Access access_of(const x509_st& certificate);
+// Adds the extension to a certificate that is not signed yet.
+void set_access(x509_st& certificate, Access access);
+// Whether this version enforces every critical extension of the certificate.
+[[nodiscard]] bool has_only_known_restrictions(const x509_st& certificate);
+
+}  // namespace topod::tls
