@@ -120,8 +120,9 @@ install_data('conf/systemd/topod.service', 'conf/systemd/topod@.service',
   'conf/systemd/topod-disks.target',
   install_dir : 'lib/systemd/system')
 foreach mounts : ['var-lib-topod-', 'var-lib-topod\\x2dlog-']
+  # Not joined with the operator /, which turns the backslash into a slash.
   install_data('conf/systemd/topod-disks.conf',
-    install_dir : 'lib/systemd/system' / mounts + '.mount.d')
+    install_dir : 'lib/systemd/system/' + mounts + '.mount.d')
 endforeach
 install_data('conf/backup/topod-keep-backup', install_dir : get_option('bindir'),
   install_mode : 'rwxr-xr-x')

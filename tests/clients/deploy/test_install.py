@@ -51,6 +51,11 @@ class Install(unittest.TestCase):
             'lib/systemd/system/topod@.service', 'lib/systemd/system/topod-backup@.service',
             'lib/systemd/system/topod-backup@.timer', 'bin/topod-keep-backup'}, self.arrived)
 
+    def test_the_drop_ins_of_mounts_have_the_names_that_systemd_reads(self):
+        self.assertEqual({path for path in self.arrived if '.mount.d/' in path},
+                         {f'lib/systemd/system/{mounts}.mount.d/topod-disks.conf'
+                          for mounts in ('var-lib-topod-', r'var-lib-topod\x2dlog-')})
+
     def test_both_programs_name_their_release_and_commit(self):
         version = self.output(self.prefix / 'bin/topod', '--version').split()[1]
         self.assertRegex(version, r'^\d+\.\d+\.\d+-[0-9a-f]{8,}$')
