@@ -3,12 +3,12 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
+#include <array>
 #include <cctype>
 #include <cstdlib>
 #include <filesystem>
 
 #include "proto/base/codecs.h"
-#include "server/config/machine.h"
 #include "server/join/client_list.h"
 #include "server/tls/authority.h"
 #include "server/tls/expiry.h"
@@ -17,6 +17,7 @@
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/setup/client_flags.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
 
@@ -26,6 +27,12 @@ namespace {
 
 constexpr int64_t kSecondsPerDay = 86'400;
 
+constexpr std::array<std::pair<tls::Access, const char*>, 3> kAccessOptions = {{
+    {tls::Access::kReadOnly, "the client can read and watch, but not write"},
+    {tls::Access::kBackup, "like --read-only, and the client can download a backup of all data"},
+    {tls::Access::kReadWrite, "let a client write that was restricted before"},
+}};
+
 struct ClientOptions {
   Where where;
   std::string name;
@@ -34,6 +41,7 @@ struct ClientOptions {
   bool has_password = false;
   bool revokes = false;
   bool adds_context = false;
+  std::optional<tls::Access> access;  // nothing: as before, and read-write for a new client
 };
 
 // It is a file's name, a word in a shell and a user of ACLs.
@@ -64,12 +72,22 @@ void declare_client(CLI::App& app, ClientOptions& options) {
   CLI::Option* password = app.add_flag("--password", options.has_password,
                                        "issue a password in NAME.auth instead of a certificate")
                               ->excludes(days);
-  CLI::Option* context = app.add_flag("--context", options.adds_context,
+  CLI::Option* context = app.add_flag("--save-context", options.adds_context,
                                       "also add the client to ~/.config/topoctl/config");
   CLI::Option* revoke =
       app.add_flag("--revoke", options.revokes, "revoke all certificates and the password of NAME")
           ->excludes(days, out, password, context);
   for (CLI::Option* option : {days, out, password, context, revoke}) option->needs(name);
+  std::vector<CLI::Option*> others = {revoke};
+  for (const auto& [access, help] : kAccessOptions) {
+    CLI::Option* flag = app.add_flag_callback(
+        fmt::format("--{}", tls::access_name(access)),
+        [&options, chosen = access] { options.access = chosen; }, help);
+    flag->needs(name);
+    if (access != tls::Access::kReadWrite) flag->excludes(password);
+    for (CLI::Option* other : others) flag->excludes(other);
+    others.push_back(flag);
+  }
   declare_where(app, options.where);
 }
 
@@ -82,10 +100,18 @@ Result<void> change_client(const RunningServer& server, const std::string& name,
   });
 }
 
+const char* client_state(const join::ListedClient& client, int64_t until_s) {
+  const int64_t now_s = wall_ms() / 1'000;
+  if (until_s > now_s) return until_s - join::kClientWarningS <= now_s ? "expiring" : "valid";
+  if (!client.digest.empty()) return "password only";
+  if (until_s != 0) return "expired";
+  return client.authority.empty() ? "revoked" : "locked out";
+}
+
 Result<int> list_clients(Context& context, const config::Config& settings,
                          const join::ClientList& list) {
   const auto authority = authority_of(settings);
-  Table table({"NAME", "CERTIFICATE UNTIL", "PASSWORD", "REVOKED", "CA"});
+  Table table({"NAME", "CERTIFICATE UNTIL", "PASSWORD", "LAST REVOKED", "CA", "ACCESS", "STATE"});
   Json json = Json::array();
   for (const auto& [name, client] : list.clients) {
     // Earlier versions have noted dates beyond the expiry of the CA.
@@ -95,14 +121,19 @@ Result<int> list_clients(Context& context, const config::Config& settings,
     const std::string revoked = client.revoked_s == 0 ? "" : time_text(client.revoked_s);
     const bool is_old =
         authority && !client.authority.empty() && client.authority != authority->name();
-    const char* state = !is_old ? "" : until_s == 0 ? " (retired)" : " (old)";
-    table.add({name, until, client.digest.empty() ? "" : "yes", revoked, client.authority + state});
+    const std::string access(tls::access_name(client.access));
+    const char* state = client_state(client, until_s);
+    const char* mark = !is_old ? "" : until_s == 0 ? " (retired)" : " (old)";
+    table.add({name, until, client.digest.empty() ? "" : "yes", revoked, client.authority + mark,
+               access, state});
     json.push_back({{"name", name},
                     {"until", until},
                     {"password", !client.digest.empty()},
                     {"revoked", revoked},
                     {"ca", client.authority},
-                    {"oldCa", is_old}});
+                    {"oldCa", is_old},
+                    {"access", access},
+                    {"state", state}});
   }
   context.out().print(table, json);
   if (table.empty())
@@ -116,73 +147,27 @@ Result<int> revoke_client(Context& context, const RunningServer& server, const s
     client = {.made_s = client.made_s,
               .revoked_s = std::max({wall_ms() / 1'000, client.made_s, client.revoked_s}),
               .digest = "",
-              .authority = ""};
+              .authority = "",
+              .access = client.access};
   }));
   say(context, name + " is revoked: its certificates and password no longer work.");
   return done_with(context, {{"name", name}, {"revoked", true}});
 }
 
-// With TLS. Who publishes no address is taken to have the port of this one.
-Result<std::vector<std::string>> client_addresses(const RunningServer& server) {
+Result<ClientTarget> client_target(const Context& context, const RunningServer& server,
+                                   const Installation& place) {
   const config::Config& settings = server.settings();
-  const auto port = static_cast<uint16_t>(
-      settings.secure_client_port >= 0 ? settings.secure_client_port : settings.client_port);
-  const auto ensemble = TRY(read_members(server.znodes()));
-  std::vector<std::string> addresses;
-  for (const state::ConfiguredMember& member : ensemble.members) {
-    addresses.push_back(
-        to_string(member.secure_client.value_or(HostPort{member.addresses.front().host, port})));
+  ClientTarget target;
+  target.addresses = client_addresses(settings, TRY(read_members(server.znodes())));
+  target.shared_address = target.addresses.front();
+  // The names of `init --names` come last.
+  for (const std::string& name : settings.client_tls.names) {
+    if (is_host(name)) target.shared_address = to_string(HostPort{name, client_port_of(settings)});
   }
-  if (addresses.empty()) addresses.push_back(to_string(HostPort{config::machine_name(), port}));
-  return addresses;
-}
-
-struct ClientFiles {
-  std::string ca;
-  std::string own;  // its certificate with the key, or its password
-  bool has_password = false;
-};
-
-std::string python_string(const std::string& text) {
-  // A JSON string is a Python string too.
-  const bool is_simple = text.find_first_of("'\\") == std::string::npos && escaped(text) == text;
-  return is_simple ? fmt::format("'{}'", text) : escaped_json(json_text(text));
-}
-
-void say_flags(Context& context, const std::vector<std::string>& addresses,
-               const ClientFiles& files) {
-  constexpr const char* kJava =
-      "Java     -Dzookeeper.client.secure=true\n"
-      "         -Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty\n";
-  const std::string pattern =
-      files.has_password
-          ? "kazoo    KazooClient({py_servers}, use_ssl=True, ca={py_ca},\n"
-            "         auth_data=[open({py_own}).read().strip().split(':', 1)])\n" +
-                std::string(kJava) +
-                "         -Dzookeeper.ssl.trustStore.location={ca}\n"
-                "         and addAuthInfo(\"digest\", ...) with the text after \"digest:\" in "
-                "{own}\n"
-                "topoctl  --servers {servers} --tls-ca {ca} --auth-file {own}"
-          : "Vitess   --topo-implementation=etcd2 --topo-global-server-address={servers}\n"
-            "         --topo-etcd-tls-ca={ca} --topo-etcd-tls-cert={own} "
-            "--topo-etcd-tls-key={own}\n"
-            "etcdctl  --endpoints={urls} --cacert={ca}\n"
-            "         --cert={own} --key={own}\n"
-            "kazoo    KazooClient({py_servers}, use_ssl=True, ca={py_ca},\n"
-            "         certfile={py_own}, keyfile={py_own})\n" +
-                std::string(kJava) +
-                "         -Dzookeeper.ssl.keyStore.location={own} "
-                "-Dzookeeper.ssl.trustStore.location={ca}\n"
-                "topoctl  --servers {servers} --tls-ca {ca} --tls-cert {own}";
-  const std::string servers = fmt::format("{}", fmt::join(addresses, ","));
-  const std::string urls = fmt::format("https://{}", fmt::join(addresses, ",https://"));
-  const std::string text = fmt::format(
-      fmt::runtime(pattern), fmt::arg("servers", shell_word(servers)),
-      fmt::arg("urls", shell_word(urls)), fmt::arg("ca", shell_word(files.ca)),
-      fmt::arg("own", shell_word(files.own)), fmt::arg("py_servers", python_string(servers)),
-      fmt::arg("py_ca", python_string(files.ca)), fmt::arg("py_own", python_string(files.own)));
-  say(context, files.own + ", " + files.ca);
-  for (const std::string& line : split(text, '\n')) say(context, line);
+  const size_t at = place.unit.find('@');
+  target.ensemble = at == std::string::npos ? target.addresses.front() : place.unit.substr(at + 1);
+  target.root = context.options().root.empty() ? kDefaultRoot : context.options().root;
+  return target;
 }
 
 // Under sudo they are his who typed it.
@@ -233,12 +218,16 @@ Result<std::string> new_password(const RunningServer& server, const std::string&
   constexpr size_t kPasswordBytes = 16;
   const std::string pair = name + ":" + to_hex(tls::random_bytes(kPasswordBytes));
   const std::string digest = state::digest_id(pair, server.settings().digest_algorithm);
-  TRY(change_client(server, name, [&](join::ListedClient& client) { client.digest = digest; }));
+  TRY(change_client(server, name, [&](join::ListedClient& client) {
+    client.digest = digest;
+    client.access = tls::Access::kReadWrite;
+  }));
   return "digest:" + pair + "\n";
 }
 
 Result<std::string> new_certificate(Context& context, const RunningServer& server,
-                                    const tls::Authority& authority, const ClientOptions& options) {
+                                    const tls::Authority& authority, const ClientOptions& options,
+                                    tls::Access access) {
   const int64_t ca_until_s = *authority.expiry_s(authority.name());
   int64_t made_s = 0;
   TRY(change_client(server, options.name, [&](join::ListedClient& client) {
@@ -246,12 +235,13 @@ Result<std::string> new_certificate(Context& context, const RunningServer& serve
     client.made_s = std::max(client.made_s, made_s);
     client.until_s = std::min(made_s + options.days * kSecondsPerDay, ca_until_s);
     client.authority = authority.name();
+    client.access = access;
   }));
   if (made_s + options.days * kSecondsPerDay > ca_until_s) {
     context.warn("the certificate expires with its CA, at " + time_text(ca_until_s) +
                  ": run topoctl rekey to create a new CA");
   }
-  const auto keys = *authority.sign_client(options.name, options.days, made_s);
+  const auto keys = *authority.sign_client(options.name, options.days, made_s, access);
   const int64_t from_s = tls::seconds_of(X509_get0_notBefore(keys.certificate.get()));
   if (from_s > wall_ms() / 1'000) {
     context.warn("the certificate is not valid before " + time_text(from_s) +
@@ -261,8 +251,51 @@ Result<std::string> new_certificate(Context& context, const RunningServer& serve
   return tls::to_pem(keys);
 }
 
-Result<int> let_client_in(Context& context, const RunningServer& server,
-                          const ClientOptions& options) {
+// The list must not show less access than an earlier certificate of the same name still has.
+Result<tls::Access> access_to_issue(const join::ClientList& list, const ClientOptions& options) {
+  const auto known = list.clients.find(options.name);
+  if (known == list.clients.end()) return options.access.value_or(tls::Access::kReadWrite);
+  const tls::Access before = known->second.access;
+  const tls::Access wanted = options.access.value_or(before);
+  if (options.has_password && wanted != tls::Access::kReadWrite) {
+    return failure(ExitCode::kConflict,
+                   fmt::format("{} has {} access, and a password cannot be restricted: use another "
+                               "name, or add --read-write",
+                               options.name, tls::access_name(before)));
+  }
+  if (wanted != before && before != tls::Access::kReadOnly && known->second.has_credentials()) {
+    return failure(ExitCode::kConflict,
+                   fmt::format("{0} has credentials with {1} access, which would stay valid: use "
+                               "another name, or first run topoctl client {0} --revoke",
+                               options.name, tls::access_name(before)));
+  }
+  return wanted;
+}
+
+int print_client(Context& context, const ClientOptions& options, tls::Access access,
+                 const ClientTarget& target, const ClientFiles& files) {
+  Json json = {{"name", options.name},
+               {"servers", target.addresses},
+               {"ca", files.ca},
+               {options.has_password ? "authFile" : "certificate", files.own},
+               {"access", std::string(tls::access_name(access))}};
+  std::string text = connection_flags(target, files);
+  if (!options.has_password) {
+    const std::string scrape = scrape_configuration(target, files);
+    json["prometheus"] = scrape;
+    text += "\nPrometheus needs read access to both files, and this in prometheus.yml:\n" + scrape;
+  }
+  say(context, files.own + ", " + files.ca);
+  for (const std::string& line : split(text, '\n')) say(context, line);
+  if (access != tls::Access::kReadWrite) {
+    context.out().note(
+        fmt::format("{} has {} access, and cannot write.", options.name, tls::access_name(access)));
+  }
+  return done_with(context, json);
+}
+
+Result<int> let_client_in(Context& context, const RunningServer& server, const Installation& place,
+                          const ClientOptions& options, tls::Access access) {
   const config::Config& settings = server.settings();
   const std::string& path = settings.client_tls.authority_file;
   const auto authority = TRY(authority_of(settings));
@@ -272,7 +305,7 @@ Result<int> let_client_in(Context& context, const RunningServer& server,
         ExitCode::kFailed,
         path + " " + invalid + ": check the clock, or create a new CA with topoctl rekey");
   }
-  const auto addresses = TRY(client_addresses(server));
+  const auto target = TRY(client_target(context, server, place));
   const std::string folder = options.out == "." ? "" : without_slash(options.out) + "/";
   const ClientFiles files{folder + "ca.pem",
                           folder + options.name + (options.has_password ? ".auth" : ".pem"),
@@ -287,15 +320,12 @@ Result<int> let_client_in(Context& context, const RunningServer& server,
     [[maybe_unused]] const int stays_ours = lchown(options.out.c_str(), owner.user, owner.group);
   }
   TRY(write_ca(settings, authority, files.ca));
-  const auto own = TRY(options.has_password ? new_password(server, options.name)
-                                            : new_certificate(context, server, authority, options));
+  const auto own =
+      TRY(options.has_password ? new_password(server, options.name)
+                               : new_certificate(context, server, authority, options, access));
   TRY(write_owned(files.own, own, of_who_typed(0600)));
-  if (options.adds_context) TRY(add_context(options.name, addresses, files));
-  say_flags(context, addresses, files);
-  return done_with(context, {{"name", options.name},
-                             {"servers", addresses},
-                             {"ca", files.ca},
-                             {options.has_password ? "authFile" : "certificate", files.own}});
+  if (options.adds_context) TRY(add_context(options.name, target.addresses, files));
+  return print_client(context, options, access, target, files);
 }
 
 Result<void> must_be_possible(const config::Config& settings, const ClientOptions& options) {
@@ -324,7 +354,10 @@ Result<int> run_client(Context& context, const ClientOptions& options) {
   const auto text = TRY(server.read(join::kClientsPath));
   const auto list = join::ClientList::parse(text);
   if (options.name.empty()) return list_clients(context, settings, list);
-  if (!options.revokes) return let_client_in(context, server, options);
+  if (!options.revokes) {
+    const tls::Access access = TRY(access_to_issue(list, options));
+    return let_client_in(context, server, place, options, access);
+  }
   if (!list.clients.contains(options.name)) {
     context.warn("no client " + options.name + " is known: topoctl client lists them");
   }
@@ -356,8 +389,9 @@ Command client_command() {
       "issue, renew, revoke or list client credentials",
       "Writes NAME.pem and ca.pem, and prints the connection flags for each kind of client. In\n"
       "ACLs the client is x509:CN=NAME. Run it again to renew; earlier certificates stay valid\n"
-      "until they expire.",
+      "until they expire. A renewal keeps --read-only and --backup, also after a revocation.",
       "topoctl client vtctld\n"
+      "topoctl client prometheus --read-only\n"
       "topoctl client vtctld --revoke\n"
       "topoctl client",
       with_options(declare_client, run_client)};

@@ -1,6 +1,13 @@
 #include "tools/ctl/setup/commands.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+
 #include "proto/base/codecs.h"
+#include "server/config/machine.h"
 #include "server/tls/secrets.h"
 #include "tools/ctl/cli/text.h"
 
@@ -11,15 +18,25 @@ std::vector<Command> setup_commands() {
           client_command(), leave_command(), rekey_command()};
 }
 
-void declare_where(CLI::App& app, Where& where) {
+namespace {
+
+std::array<CLI::Option*, 2> declare_instance(CLI::App& app, Where& where, const char* option) {
   CLI::Option* name =
-      app.add_option("--name", where.name,
+      app.add_option(option, where.name,
                      "instance name, for several on a machine: /etc/topod/NAME.cfg, topod@NAME")
           ->type_name("NAME");
-  app.add_option("--dir", where.dir,
-                 "keep all files in DIR and install no service, as in a container")
-      ->type_name(kDirectoryType)
-      ->excludes(name);
+  CLI::Option* dir =
+      app.add_option("--dir", where.dir,
+                     "keep all files in DIR and install no service, as in a container")
+          ->type_name(kDirectoryType)
+          ->excludes(name);
+  return {name, dir};
+}
+
+}  // namespace
+
+void declare_where(CLI::App& app, Where& where) {
+  for (CLI::Option* option : declare_instance(app, where, "--name")) option->group("");
 }
 
 void declare_new_server(CLI::App& app, NewServer& server) {
@@ -36,13 +53,13 @@ void declare_new_server(CLI::App& app, NewServer& server) {
   app.add_option("--names", server.names,
                  "additional names for the certificate, such as a DNS name for the cell")
       ->type_name("NAME,...");
-  app.add_option("--cell", server.cell, "cell (failure domain) that this server is in")
+  app.add_option("--in-cell", server.cell, "cell (failure domain) that this server is in")
       ->type_name("NAME");
   app.add_option("--key-store", server.key_store,
                  "this server's key and certificate, issued by your own CA")
       ->type_name(kFileType);
   app.add_flag("--no-backups", server.skips_backups, "do not enable nightly backups under systemd");
-  declare_where(app, server.where);
+  declare_instance(app, server.where, "--instance");
 }
 
 void say(Context& context, const std::string& line) {
@@ -55,8 +72,11 @@ int done_with(Context& context, const Json& json) {
   return kDone;
 }
 
-void schedule_backups(Context& context, const Service& service) {
-  if (!service.has_systemd()) return;
+void schedule_backups(Context& context, const Service& service, const NewServer& server) {
+  if (server.skips_backups || !service.has_systemd()) {
+    context.out().note("No backups are scheduled on this machine: see topoctl backup --help");
+    return;
+  }
   const std::string timer = service.backup_timer();
   if (service.enable_backups()) {
     context.out().note("Nightly backups are enabled: " + timer);
@@ -69,7 +89,7 @@ void schedule_backups(Context& context, const Service& service) {
 void tell_if_unmanaged(Context& context, const Installation& place, const Service& service) {
   if (service.has_systemd()) return;
   context.out().note("No service manages this server. To restart it: topod --config " +
-                     shell_word(place.config_file) + " (its log is " + place.log_file);
+                     shell_word(place.config_file) + " (its log is " + place.log_file + ")");
 }
 
 std::string new_secret() {
@@ -81,6 +101,39 @@ std::string peer_address_of(const config::Config& settings) {
   const state::ConfiguredMember* self = config::find_self(settings);
   if (self == nullptr || self->addresses.front().host.empty()) return "";
   return to_string(HostPort{self->addresses.front().host, self->addresses.front().quorum_port});
+}
+
+uint16_t client_port_of(const config::Config& settings) {
+  return static_cast<uint16_t>(settings.secure_client_port >= 0 ? settings.secure_client_port
+                                                                : settings.client_port);
+}
+
+std::vector<std::string> client_addresses(const config::Config& settings,
+                                          const state::Configuration& ensemble) {
+  const uint16_t port = client_port_of(settings);
+  if (ensemble.members.empty()) return {to_string(HostPort{config::machine_name(), port})};
+  std::vector<std::string> addresses;
+  addresses.reserve(ensemble.members.size());
+  for (const state::ConfiguredMember& member : ensemble.members) {
+    const auto& published = settings.secure_client_port >= 0 ? member.secure_client : member.client;
+    addresses.push_back(
+        to_string(published.value_or(HostPort{member.addresses.front().host, port})));
+  }
+  return addresses;
+}
+
+void tell_new_addresses(Context& context, const config::Config& settings,
+                        const state::Configuration& ensemble) {
+  const std::string servers =
+      fmt::format("{}", fmt::join(client_addresses(settings, ensemble), ","));
+  const std::string cell = ensemble.members.empty() ? "" : ensemble.members.front().cell;
+  const bool is_one_cell = !cell.empty() && std::ranges::all_of(ensemble.members, [&](auto& one) {
+    return one.cell == cell;
+  });
+  context.out().note("Update the server lists of the clients and of Prometheus: " + servers);
+  context.out().note(
+      "For a Vitess cell, run this on the global topology: topoctl cell update --cell-servers " +
+      shell_word(servers) + " " + (is_one_cell ? shell_operand(cell) : "CELL"));
 }
 
 }  // namespace topod::ctl

@@ -45,17 +45,17 @@ void declare_init(CLI::App& app, InitOptions& options) {
                "also accept the earlier CAs in that file, after a rekey that was not finished")
       ->needs(authority);
   CLI::Option* backup =
-      app.add_option("--from-backup", options.backup, "restore the data of this backup")
-          ->type_name(kDirectoryType)
-          ->check(CLI::ExistingDirectory.description(""));
+      app.add_option("--from-backup", options.backup, "restore this backup file or directory")
+          ->type_name(kFileType)
+          ->check(CLI::ExistingPath.description(""));
   app.add_option("--revocations-from", options.revocations_from, kRevocationsHelp)
-      ->type_name(kDirectoryType)
-      ->check(CLI::ExistingDirectory.description(""))
+      ->type_name(kFileType)
+      ->check(CLI::ExistingPath.description(""))
       ->needs(backup);
   app.add_option("--secrets", options.secrets,
                  "only write a peer secret and a CA to DIR, for a static configuration")
       ->type_name(kDirectoryType)
-      ->excludes("--address", "--name", "--dir", "--passwords", "--key-store", "--from-backup");
+      ->excludes("--address", "--instance", "--dir", "--passwords", "--key-store", "--from-backup");
 }
 
 Result<std::string> authority_for(const Context& context, const InitOptions& options) {
@@ -150,7 +150,14 @@ Result<int> run_init(Context& context, const InitOptions& options) {
                                                          : "keep their certificates.";
   say(context, fmt::format("Server 1 serves at {}. Clients {}", clients, access));
   Json json = TRY(invite(context, server, {.machines = 2}));
-  if (!wanted.skips_backups) schedule_backups(context, service);
+  context.out().note(fmt::format(
+      "Metrics are at https://{}/metrics, for clients with a certificate.{}", clients,
+      trust_store.empty() ? " To set up Prometheus: topoctl client prometheus --read-only" : ""));
+  schedule_backups(context, service, wanted);
+  if (options.authority.empty()) {
+    context.out().note("A restore also needs " + place.authority_file() +
+                       ", which no backup contains: keep a copy in a safe place.");
+  }
   tell_if_unmanaged(context, place, service);
   json["server"] = 1;
   json["clients"] = clients;
@@ -171,8 +178,8 @@ Command init_command() {
       "With --from-backup it restores a lost ensemble, and opens no port until the data is in\n"
       "place. All sessions and leases of the backup expire. Stop every old member first.",
       "topoctl init\n"
-      "topoctl init --from-backup /backup/2026-11-23 --authority /backup/authority.pem\n"
-      "topoctl init --name global --client-port 2182 --peer-port 2889 --cell zone1",
+      "topoctl init --from-backup /backup/topo.topod --authority /backup/authority.pem\n"
+      "topoctl init --instance global --client-port 2182 --peer-port 2889 --in-cell zone1",
       with_options(declare_init, run_init)};
 }
 

@@ -66,8 +66,9 @@ Result<Installation> Installation::at(const Where& where) {
     return std::isalnum(one) != 0 || one == '-' || one == '_';
   };
   if (!std::ranges::all_of(name, is_plain) || name == "topod") {
-    return failure(ExitCode::kUsage,
-                   "--name may contain only letters, digits, - and _, and cannot be \"topod\"");
+    return failure(
+        ExitCode::kUsage,
+        "an instance name may contain only letters, digits, - and _, and cannot be \"topod\"");
   }
   if (geteuid() != 0) return failure(ExitCode::kForbidden, "run this as root");
   const passwd* user = getpwnam(kServerUser);

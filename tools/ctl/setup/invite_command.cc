@@ -44,7 +44,8 @@ void declare_invite(CLI::App& app, InviteOptions& options) {
                               ->type_name("MACHINES")
                               ->check(CLI::Range(1, kMachinesMax).description(""));
   CLI::Option* replace =
-      app.add_option("--replace", options.who.replaces, "let the joining server replace server N")
+      app.add_option("--replace", options.who.replaces,
+                     "let the joining server replace server N, and take its cell")
           ->type_name("N");
   CLI::Option* minutes = app.add_option("--minutes", options.who.minutes,
                                         "minutes until the invitation expires (default: 60)")

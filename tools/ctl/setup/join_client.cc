@@ -65,6 +65,8 @@ class JoinConnection {
     }
   }
 
+  // Only a client port agrees to HTTP/2.
+  [[nodiscard]] bool is_client_port() const { return session_.has_agreed_protocol(); }
   [[nodiscard]] std::string binding() const { return session_.channel_binding(); }
   [[nodiscard]] std::string own_address() const {
     asio::error_code ignored;
@@ -143,9 +145,16 @@ Result<Admission> request_join_once(const std::string& address, const join::Toke
         ExitCode::kUsage,
         "this ensemble uses your own CA: give this machine's certificate with --key-store");
   };
+  static constexpr std::array<unsigned char, 3> kHttp2 = {2, 'h', '2'};
+  SSL_CTX_set_alpn_protos(context->get(), kHttp2.data(), kHttp2.size());
   JoinConnection connection(**context);
-  if (const auto opened = connection.open(members->front()); !opened)
-    return unreachable(opened.error());
+  const auto opened = connection.open(members->front());
+  if (connection.is_client_port()) {
+    return failure(ExitCode::kUsage, address +
+                                         " is a client port: use the member's peer port, as in the "
+                                         "printed command (by default 2888)");
+  }
+  if (!opened) return unreachable(opened.error());
   request.token_id = token.id;
   const auto answer = connection.ask(encode(request, token.key, connection.binding()));
   if (!answer) return unreachable(answer.error());

@@ -55,6 +55,14 @@ std::string address_beside(const std::string& member, const std::string& seen_as
   return name.empty() ? seen_as : name;
 }
 
+// Empty if the new server replaces no member, or one without a cell.
+std::string cell_of_replaced(const join::JoinResponse& response) {
+  const auto ensemble = state::parse_configuration(response.members);
+  if (!response.replaces || !ensemble) return "";
+  const state::ConfiguredMember* replaced = member_of(*ensemble, ServerId(*response.replaces));
+  return replaced == nullptr ? "" : replaced->cell;
+}
+
 Result<void> get_files(const Installation& place, const JoinOptions& options) {
   TRY(place.must_be_free());
   if (options.member.empty()) {
@@ -71,6 +79,7 @@ Result<void> get_files(const Installation& place, const JoinOptions& options) {
   const auto [response, seen_as] = TRY(request_join(
       options.member, token, request, wanted.key_store, std::chrono::seconds(options.wait_s)));
   if (wanted.address.empty()) wanted.address = address_beside(options.member, seen_as);
+  if (wanted.cell.empty()) wanted.cell = cell_of_replaced(response);
 
   TRY(place.write(place.joining_file(),
                   response.replaces ? std::to_string(*response.replaces) : ""));
@@ -159,6 +168,7 @@ Result<int> finish_joining(Context& context, const Installation& place, Service&
     say(context, fmt::format("Server {} is no longer a member. If it is still running, run topoctl "
                              "leave on its machine.",
                              replaces->value()));
+    tell_new_addresses(context, settings, members->ensemble);
   }
   const bool votes = !is_observer(members->ensemble, settings.server_id);
   return done_with(context, {{"server", number}, {"clients", clients}, {"votes", votes}});
@@ -181,7 +191,7 @@ Result<int> run_join(Context& context, const JoinOptions& options) {
   }
   const int code =
       TRY(finish_joining(context, place, service, std::chrono::seconds(options.wait_s)));
-  if (!options.server.skips_backups) schedule_backups(context, service);
+  schedule_backups(context, service, options.server);
   if (!options.runs) tell_if_unmanaged(context, place, service);
   return code;
 }

@@ -75,11 +75,13 @@ Result<std::string> take_out(Context& context, const RunningServer& server, bool
 Result<int> run_leave(Context& context, const LeaveOptions& options) {
   const auto place = TRY(installation_meant(context, options.where));
   const auto server = TRY(RunningServer::open(context, place));
+  const config::Config& settings = server.settings();
+  auto rest = TRY(read_members(server.znodes()));
   const auto changes = TRY(take_out(context, server, options.yes));
+  std::erase_if(rest.members, [&](const auto& one) { return one.id == settings.server_id; });
   server.znodes().client().close();
   // Before the stop, which ends a container and this program with it. Without its file nothing can
   // start it again, and the machine is free for another one.
-  const config::Config& settings = server.settings();
   std::error_code error;
   std::filesystem::rename(place.config_file, place.config_file + ".left", error);
   std::string kept = error ? place.config_file : "";
@@ -100,6 +102,7 @@ Result<int> run_leave(Context& context, const LeaveOptions& options) {
       fmt::format("Server {} has left and is stopped. Its secrets are deleted; its data is in {}.",
                   number, settings.data_dir));
   if (!changes.empty()) say(context, changes);
+  tell_new_addresses(context, settings, rest);
   return done_with(context, {{"server", number}, {"dataDir", settings.data_dir}});
 }
 

@@ -1,5 +1,6 @@
 setup_sources = files(
   'client_command.cc',
+  'client_flags.cc',
   'commands.cc',
   'init_command.cc',
   'installation.cc',

@@ -103,7 +103,7 @@ Result<void> check_new_server(NewServer& server) {
     }
   }
   if (!server.cell.empty() && !is_host(server.cell)) {
-    return failure(ExitCode::kUsage, "--cell may contain only letters, digits, dots, - and _");
+    return failure(ExitCode::kUsage, "--in-cell may contain only letters, digits, dots, - and _");
   }
   if (server.client_port == server.peer_port) {
     return failure(ExitCode::kUsage, "--client-port and --peer-port must differ");

@@ -6,7 +6,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
+#include <map>
 #include <thread>
 
 #include "proto/base/codecs.h"
@@ -22,8 +24,6 @@ namespace topod::ctl {
 
 namespace {
 
-// A line for each step that a member has taken.
-constexpr std::string_view kStepsPath = "/zookeeper/rekey";
 constexpr int kLastStep = 3;
 constexpr int kRefusalPollsMax = 600;
 // After an error, the background process tries again this much later.
@@ -78,6 +78,28 @@ Result<tls::Authority> authority_of(const config::Config& settings) {
   return std::move(*authority);
 }
 
+std::vector<uint32_t> members_holding_up_rekey(std::string_view steps,
+                                               const std::vector<uint32_t>& members) {
+  std::string latest;
+  std::map<std::string, std::map<int64_t, int64_t>> taken;  // by round and member
+  for (const std::string& line : split(steps, '\n')) {
+    const std::vector<std::string> words = split(line, ' ');
+    if (words.size() != 3) continue;
+    latest = words[0];
+    int64_t& step = taken[latest][parse_number(words[1]).value_or(-1)];
+    step = std::max(step, parse_number(words[2]).value_or(0));
+  }
+  auto& round = taken[latest];
+  // A member that joined after the rekey has taken no step.
+  const auto is_in_between = [&](uint32_t id) { return round[id] > 0 && round[id] < kLastStep; };
+  if (std::ranges::none_of(members, is_in_between)) return {};
+  int64_t furthest = 0;
+  for (const uint32_t id : members) furthest = std::max(furthest, round[id]);
+  std::vector<uint32_t> behind = members;
+  std::erase_if(behind, [&](uint32_t id) { return round[id] == furthest; });
+  return behind.empty() ? members : behind;
+}
+
 Rekeying::Rekeying(const config::Config& settings, std::string secrets)
     : settings_(settings),
       secrets_(std::move(secrets)),
@@ -114,7 +136,7 @@ Result<Rekeying::Progress> Rekeying::run(
 
 Result<Rekeying::Progress> Rekeying::advance(const RunningServer& server) const {
   const SecretsLock lock(settings_);
-  const auto steps = server.read(kStepsPath);
+  const auto steps = server.read(kRekeyStepsPath);
   const auto ensemble = steps.and_then([&](const auto&) { return read_members(server.znodes()); });
   if (!ensemble) return Progress{};
   const auto has_taken = [&](ServerId member, int step) {
@@ -133,7 +155,7 @@ Result<Rekeying::Progress> Rekeying::advance(const RunningServer& server) const 
       if (!note_step(server, step)) return Progress{};
     }
     // Of two members that take a step at the same time, at least one must see the other's.
-    const auto noted = server.read(kStepsPath);
+    const auto noted = server.read(kRekeyStepsPath);
     if (!noted) return Progress{};
     for (const auto& member : ensemble->members) {
       if (noted->find(line_of(member.id, step)) != std::string::npos) continue;
@@ -176,7 +198,7 @@ Result<void> Rekeying::take_step(const RunningServer& server, int step) const {
 Result<void> Rekeying::note_step(const RunningServer& server, int step) const {
   const std::string own = line_of(settings_.server_id, step);
   const std::string outdated = fmt::format(" {} 1", settings_.server_id.value());
-  return server.change(kStepsPath, [&](std::string_view text) {
+  return server.change(kRekeyStepsPath, [&](std::string_view text) {
     if (text.find(own) != std::string::npos) return std::string(text);
     std::string steps;
     for (const std::string& line : split(text, '\n')) {

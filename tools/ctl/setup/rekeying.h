@@ -22,6 +22,13 @@ namespace topod::ctl {
 
 [[nodiscard]] Result<tls::Authority> authority_of(const config::Config& settings);
 
+// A line for each step that a member has taken.
+inline constexpr std::string_view kRekeyStepsPath = "/zookeeper/rekey";
+// The members that the latest rekey in `steps`, the data of that znode, waits for. Empty if it is
+// complete.
+[[nodiscard]] std::vector<uint32_t> members_holding_up_rekey(std::string_view steps,
+                                                             const std::vector<uint32_t>& members);
+
 class Rekeying {
  public:
   struct Progress {

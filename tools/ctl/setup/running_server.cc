@@ -24,7 +24,7 @@ Result<Installation> installation_meant(const Context& context, const Where& whe
   const GlobalOptions& options = context.options();
   if (!options.servers.empty() || !options.sphere.empty()) {
     return failure(ExitCode::kUsage,
-                   "this command acts on the local server: remove --servers and --sphere");
+                   "this command acts on the local server: remove --servers and --context");
   }
   if (!where.name.empty() || !where.dir.empty()) return Installation::at(where);
   const std::string file =

@@ -1,11 +1,13 @@
 #include "tools/ctl/setup/settings.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 
 #include "proto/base/address.h"
+#include "server/config/config.h"
 #include "server/config/properties.h"
 #include "server/config/text_file.h"
 #include "server/state/server_lines.h"
@@ -80,7 +82,14 @@ std::string own_lines(const NewServer& server, uint32_t number, std::string_view
 
 constexpr const char* kHead =
     "# Written by topoctl {}; you may edit it. The server.N entries are only used to find peers:\n"
-    "# the membership is stored in the ensemble (topoctl member list).\n";
+    "# members, roles and cells are stored in the ensemble (topoctl member list).\n";
+
+constexpr const char* kRoleComment =
+    "# \":observer\" below is not this server's role: it only keeps a server without data from\n"
+    "# voting. Leave it as it is. topoctl member list shows who votes.\n";
+
+// As in the samples for Vitess, whose zk2 plug-in sends requests of up to 1.5 MiB.
+constexpr const char* kRequestLimit = "jute.maxbuffer=1677721\n";
 
 }  // namespace
 
@@ -108,10 +117,15 @@ std::string first_settings(const Installation& place, const NewServer& server, b
                            const std::string& trust_store) {
   std::string text = fmt::format(kHead, "init") + own_settings(place, server, 1, true);
   text += fmt::format("secureClientPort={}\nsslQuorum=true\n", server.client_port);
+  text += kRequestLimit;
   if (!server.key_store.empty()) text += setting("ssl.keyStore.location", server.key_store);
   if (!trust_store.empty()) text += setting("ssl.trustStore.location", trust_store);
   if (takes_passwords) {
     text += "ssl.clientAuth=want\nenforce.auth.enabled=true\nenforce.auth.schemes=x509,digest\n";
+  } else {
+    // For `topoctl watches`. It shows paths, so only where every client has a certificate.
+    text += fmt::format("4lw.commands.whitelist={},wchc\n",
+                        fmt::join(config::Config().four_letter_words, ","));
   }
   return text + own_lines(server, 1, "", true);
 }
@@ -127,8 +141,7 @@ std::string newcomer_settings(const Installation& place, const NewServer& server
     text += setting("secureClientPort", std::to_string(response.secure_client_port));
   }
   if (!response.trust_store.empty()) text += setting("ssl.trustStore.location", place.trust_file());
-  // Its own file must not let it vote.
-  return text + copied_settings(response, server.key_store) + response.members +
+  return text + copied_settings(response, server.key_store) + response.members + kRoleComment +
          own_lines(server, response.server, ":observer", has_only_tls);
 }
 

@@ -4,6 +4,7 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/inheritance.h"
+#include "tools/ctl/vitess/cell_members.h"
 #include "tools/ctl/vitess/message.h"
 #include "tools/ctl/vitess/topology.h"
 
@@ -18,7 +19,8 @@ struct CellsOptions {
 };
 
 void declare_cells(CLI::App& app, CellsOptions& options) {
-  app.add_flag("--check", options.check, "also check that each cell's servers respond");
+  app.add_flag("--check", options.check,
+               "also check that each cell's servers respond, and are its members");
 }
 
 std::string aliases_of(const Topology& topology, const std::string& cell) {
@@ -53,6 +55,7 @@ Result<int> run_cells(Context& context, const CellsOptions& options) {
   Table table(headings);
   Json json = Json::array();
   bool all_answer = true;
+  std::vector<Finding> mismatches;
   for (const auto& [name, cell] : topology.cells) {
     std::vector<Cell> row = {name, cell.servers, cell.root, std::to_string(cell.info.stat.version),
                              aliases_of(topology, name)};
@@ -66,13 +69,20 @@ Result<int> run_cells(Context& context, const CellsOptions& options) {
       entry["answers"] = answers;
       entry["answer"] = answer;
       all_answer = all_answer && answers;
+      if (auto found = answers ? check_members(context, name, cell) : std::nullopt) {
+        entry["members"] = to_json(*found);
+        mismatches.push_back(std::move(*found));
+      }
     }
     table.add(std::move(row));
     json.push_back(std::move(entry));
   }
   context.out().print(table, json);
   if (table.empty()) context.out().note("there are no cells in " + topology.root);
-  return all_answer ? kDone : kFound;
+  for (const Finding& found : mismatches) {
+    context.warn(found.what + ". To update the record: " + found.advice);
+  }
+  return all_answer && !any_trouble(mismatches) ? kDone : kFound;
 }
 
 // ---- cell add, update, delete ------------------------------------------------------------------

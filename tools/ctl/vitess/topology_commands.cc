@@ -3,6 +3,7 @@
 
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/vitess/cell_members.h"
 #include "tools/ctl/vitess/message.h"
 #include "tools/ctl/vitess/topology.h"
 #include "tools/ctl/vitess/topology_check.h"
@@ -296,9 +297,13 @@ Result<int> run_show(Context& context, const ShowOptions& options) {
 Result<int> run_validate(Context& context, const NoOptions& options) {
   (void)options;
   const auto topology = TRY(read_topology(context, {}));
-  const std::vector<Finding> findings = check_topology(topology);
+  std::vector<Finding> findings = check_topology(topology);
+  for (const auto& [name, cell] : topology.cells) {
+    if (!cell.unreadable.empty()) continue;
+    if (auto found = check_members(context, name, cell)) findings.push_back(std::move(*found));
+  }
   print_findings(context.out(), findings);
-  if (findings.empty() && context.out().format() == Format::kTable) {
+  if (!any_trouble(findings) && context.out().format() == Format::kTable) {
     size_t tablets = 0;
     for (const auto& [name, cell] : topology.cells) tablets += cell.tablets.size();
     if (topology.cells.empty() && topology.keyspaces.empty()) {
@@ -336,8 +341,8 @@ std::vector<Command> topology_commands() {
        reading_with_gaps(declare_show, run_show)},
       {"validate", group::kTopology, "check the Vitess records for consistency, and suggest fixes",
        "Checks shards and their primaries, tablets, replication and serving graphs, VSchemas,\n"
-       "cells and their roots, record sizes, and missing records. The exit code is 7 if anything\n"
-       "was found.",
+       "cells with their roots and servers, record sizes, and missing records. The exit code is 7\n"
+       "if there is a problem or a warning.",
        "topoctl validate\n"
        "topoctl validate -o json | jq -r '.[] | select(.severity == \"problem\").what'",
        reading_with_gaps(declare_nothing, run_validate)},

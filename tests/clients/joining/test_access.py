@@ -1,0 +1,121 @@
+"""topoctl client --read-only and --backup: what such a certificate can do, and that it stays so."""
+
+import queue
+import subprocess
+
+from harness.awaiting import await_that
+from kazoo.exceptions import NoAuthError
+from kazoo.security import OPEN_ACL_UNSAFE
+from topoctl.tool import DEADLINE, run_tool
+
+from .machines import MachinesCase
+
+
+def etcdctl(machine, files, *words, stdin=''):
+    (own,) = (path for path in files.iterdir() if path.name != 'ca.pem')
+    return subprocess.run(
+        ['etcdctl', f'--endpoints=https://{machine.address}', f'--cacert={files / "ca.pem"}',
+         f'--cert={own}', f'--key={own}', '--dial-timeout=120s', '--command-timeout=120s',
+         *map(str, words)],
+        input=stdin, capture_output=True, text=True, timeout=DEADLINE, check=False)
+
+
+def listed(machine):
+    return {one['name']: (one['access'], one['state'])
+            for one in machine.tool('client', '-o', 'json').json}
+
+
+class Access(MachinesCase):
+
+    def assert_only_reads(self, machine, files):
+        await_that(lambda: self.as_client(machine, files, 'ls', '/', code=None).code == 0,
+                   'the server uses the CA of this certificate')
+        self.as_client(machine, files, 'put', '/written', 'x', code=5)
+
+    def test_a_restricted_client_reads_and_watches_but_writes_by_neither_protocol(self):
+        first, second = self.machine(), self.machine()
+        second.join(first.init())
+        for option in ('--read-only', '--backup'):
+            with self.subTest(option):
+                second.tool('put', '/owner', 'shop')
+                name = option.strip('-')
+                files = self.files(first, name, option)
+                kazoo = self.kazoo([second], files, name)
+                events = queue.Queue()
+                self.assertEqual(kazoo.get('/owner', watch=events.put)[0], b'shop')
+                kazoo.add_auth('digest', 'someone:else')
+                transaction = kazoo.transaction()
+                transaction.create('/new')
+                for write in (lambda: kazoo.create('/new'),
+                              lambda: kazoo.create('/new', ephemeral=True),
+                              lambda: kazoo.set('/owner', b'other'),
+                              lambda: kazoo.set_acls('/owner', OPEN_ACL_UNSAFE),
+                              lambda: kazoo.delete('/owner'), transaction.commit):
+                    self.assertRaises(NoAuthError, write)
+                self.assertEqual(etcdctl(second, files, 'get', '/owner').stdout, '/owner\nshop\n')
+                for words, stdin in ((['put', '/new', 'x'], ''), (['del', '/owner'], ''),
+                                     (['txn'], '\nget /owner\n\nput /new x\n\n'),
+                                     (['lease', 'grant', 60], ''), (['compact', 1], ''),
+                                     (['lock', '/new', 'true'], '')):
+                    self.assertIn('permission denied',
+                                  etcdctl(second, files, *words, stdin=stdin).stderr, words)
+                self.assertIsNone(kazoo.exists('/new'))
+                self.assertTrue(events.empty())
+                first.tool('put', '/owner', 'changed')
+                self.assertEqual(events.get(timeout=DEADLINE).path, '/owner')
+
+    def test_only_a_backup_certificate_downloads_a_backup(self):
+        machine = self.machine()
+        machine.init()
+        machine.tool('put', '/owner', 'shop')
+        saved = self.folder / 'saved.topod'
+        for name, *more in (('writer',), ('reader', '--read-only')):
+            refused = etcdctl(machine, self.files(machine, name, *more), 'snapshot', 'save', saved)
+            self.assertIn('permission denied', refused.stderr)
+            self.assertFalse(saved.exists())
+        files = self.files(machine, 'nightly', '--backup')
+        done = etcdctl(machine, files, 'snapshot', 'save', saved)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        run_tool('restore', '--check', saved)
+        self.as_client(machine, files, 'backup', self.folder / 'taken.topod')
+        restored = self.machine()
+        restored.init('--from-backup', self.folder / 'taken.topod',
+                      '--authority', machine.folder / 'authority.pem')
+        self.assertEqual(self.as_client(restored, files, 'get', '/owner').out.strip(), 'shop')
+        self.assertEqual(listed(restored)['nightly'], ('backup', 'valid'))
+
+    def test_renewal_rekey_and_revocation_keep_the_restriction(self):
+        machine = self.machine()
+        machine.init()
+        first = self.files(machine, 'app', '--read-only')
+        self.assert_only_reads(machine, self.files(machine, 'app'))
+        machine.tool('rekey')
+        self.assert_only_reads(machine, first)
+        machine.tool('rekey', '--finish')
+        self.assertEqual(listed(machine), {'app': ('read-only', 'locked out')})
+        renewed = self.files(machine, 'app')
+        self.assert_only_reads(machine, renewed)
+        machine.tool('client', 'app', '--revoke')
+        self.assertEqual(listed(machine), {'app': ('read-only', 'revoked')})
+        self.assertIn('revoked', self.as_client(machine, renewed, 'ls', '/', code=5).err)
+        self.assert_only_reads(machine, self.files(machine, 'app'))
+        self.assertEqual(listed(machine), {'app': ('read-only', 'valid')})
+        self.as_client(machine, self.files(machine, 'app', '--read-write'), 'put', '/written', 'x')
+
+    def test_no_name_is_listed_with_less_access_than_it_has(self):
+        machine = self.machine()
+        machine.init('--passwords')
+        out = ('--out', self.folder)
+        self.files(machine, 'app')
+        self.files(machine, 'web', '--password')
+        for name in ('app', 'web'):
+            self.assertIn(f'first run topoctl client {name} --revoke',
+                          machine.tool('client', name, '--read-only', *out, code=6).err)
+        machine.tool('client', 'app', '--revoke')
+        self.assert_only_reads(machine, self.files(machine, 'app', '--read-only', '--days', 20))
+        self.assertIn('a password cannot be restricted',
+                      machine.tool('client', 'app', '--password', *out, code=6).err)
+        for other in ('--password', '--backup', '--revoke'):
+            machine.tool('client', 'new', '--read-only', other, code=2)
+        self.assertEqual(listed(machine), {'app': ('read-only', 'expiring'),
+                                           'web': ('read-write', 'password only')})

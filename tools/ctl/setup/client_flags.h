@@ -1,0 +1,29 @@
+// What `topoctl client` prints: the options by which each kind of client uses its new files.
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace topod::ctl {
+
+struct ClientFiles {
+  std::string ca;
+  std::string own;  // the certificate with its key, or the password
+  bool has_password = false;
+};
+
+struct ClientTarget {
+  std::vector<std::string> addresses;  // at least one
+  std::string shared_address;          // for clients that take only one
+  std::string ensemble;                // the label in Prometheus
+  std::string root;                    // of the global topology
+};
+
+// Each entry begins with the kind of client, and its further lines are indented.
+[[nodiscard]] std::string connection_flags(const ClientTarget& target, const ClientFiles& files);
+
+// A complete prometheus.yml, without the last line end. Only for a certificate.
+[[nodiscard]] std::string scrape_configuration(const ClientTarget& target,
+                                               const ClientFiles& files);
+
+}  // namespace topod::ctl

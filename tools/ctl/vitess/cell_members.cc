@@ -1,0 +1,112 @@
+#include "tools/ctl/vitess/cell_members.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+
+#include "tools/client/address.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/members/agreed_members.h"
+
+namespace topod::ctl {
+
+namespace {
+
+// The address as it is written, and each IP address that it resolves to, all with the port.
+std::set<std::string> endpoints_of(const HostPort& address) {
+  std::set<std::string> endpoints = {to_string(address)};
+  asio::io_context io;
+  asio::error_code unresolved;
+  for (const auto& entry : asio::ip::tcp::resolver(io).resolve(address.host, "", {}, unresolved)) {
+    endpoints.insert(to_string(HostPort{entry.endpoint().address().to_string(), address.port}));
+  }
+  return endpoints;
+}
+
+struct PublishedMember {
+  std::string address;
+  std::set<std::string> endpoints;
+  bool votes = false;
+  bool is_listed = false;
+};
+
+// Empty unless every member publishes such an address.
+std::vector<PublishedMember> members_with_address(const state::Configuration& ensemble,
+                                                  bool is_secure) {
+  std::vector<PublishedMember> members;
+  members.reserve(ensemble.members.size());
+  for (const state::ConfiguredMember& member : ensemble.members) {
+    std::optional<HostPort> address = is_secure ? member.secure_client : member.client;
+    if (!address) return {};
+    if (address->host.empty() || is_any_address(address->host)) {
+      address->host = member.addresses.front().host;
+    }
+    members.push_back({to_string(*address), endpoints_of(*address),
+                       member.role == state::MemberRole::kParticipant});
+  }
+  return members;
+}
+
+// Marks the members that the record lists, and returns its other addresses.
+std::vector<std::string> stale_addresses(const std::vector<client::Address>& listed,
+                                         std::vector<PublishedMember>& members) {
+  std::vector<std::string> stale;
+  for (const client::Address& address : listed) {
+    const auto endpoints = endpoints_of({address.host, parse_port(address.port).value_or(0)});
+    bool is_member = false;
+    for (PublishedMember& member : members) {
+      const auto is_shared = [&](const auto& one) { return member.endpoints.contains(one); };
+      if (std::ranges::any_of(endpoints, is_shared)) is_member = member.is_listed = true;
+    }
+    if (!is_member) stale.push_back(address.text());
+  }
+  return stale;
+}
+
+}  // namespace
+
+std::optional<Finding> compare_with_members(const std::string& name, const CellView& cell,
+                                            const state::Configuration& ensemble) {
+  const auto listed = client::parse_addresses(cell.servers);
+  if (!listed) return std::nullopt;
+  for (const bool is_secure : {true, false}) {
+    std::vector<PublishedMember> members = members_with_address(ensemble, is_secure);
+    if (members.empty()) continue;
+    const std::vector<std::string> stale = stale_addresses(*listed, members);
+    if (stale.size() == listed->size()) continue;
+    std::vector<std::string> wanted;
+    std::vector<std::string> missing;
+    for (const PublishedMember& member : members) {
+      if (member.votes || member.is_listed) wanted.push_back(member.address);
+      if (member.votes && !member.is_listed) missing.push_back(member.address);
+    }
+    if (stale.empty() && missing.empty()) break;
+    const std::string what =
+        stale.empty() ? fmt::format("cell {} does not list all voters of its ensemble: {}", name,
+                                    fmt::join(missing, ", "))
+                      : fmt::format("cell {} lists servers that are not in its ensemble: {}", name,
+                                    fmt::join(stale, ", "));
+    return Finding{stale.empty() ? Finding::Severity::kNote : Finding::Severity::kWarning,
+                   cell.info.path, what,
+                   "topoctl cell update --cell-servers " +
+                       shell_word(fmt::format("{}", fmt::join(wanted, ","))) + " " +
+                       shell_operand(name)};
+  }
+  return std::nullopt;
+}
+
+std::optional<Finding> check_members(Context& context, const std::string& name,
+                                     const CellView& cell) {
+  const auto ensemble = servers_of(context, name, cell).and_then([](Znodes* znodes) {
+    return read_members(*znodes);
+  });
+  return ensemble ? compare_with_members(name, cell, *ensemble) : std::nullopt;
+}
+
+}  // namespace topod::ctl
