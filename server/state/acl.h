@@ -39,6 +39,8 @@ inline constexpr std::string_view kSchemeX509 = "x509";
 inline constexpr std::string_view kSchemeSasl = "sasl";
 // Only of auth requests: who shows a key of `operator_keys` is super.
 inline constexpr std::string_view kSchemeOperator = "operator";
+// Of the identity that a read-only or backup certificate adds. No ACL can name it.
+inline constexpr std::string_view kSchemeRestricted = "restricted";
 
 struct StoredAclEntry {
   int32_t perms = 0;

@@ -6,6 +6,7 @@
 #include <compare>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "proto/etcd_status.h"
 #include "proto/ids.h"
@@ -30,9 +31,14 @@ enum class EtcdMethod : uint8_t {
   kAlarm,
   kHealth,  // of gRPC's own service, as probes ask it
   kHealthWatch,
-  kNothing,  // there is nothing to do, as with clients that tidy up, or to tell
+  kNothing,  // a change that topod does not need, such as a compaction
   kMoveLeader,
+  kEmptyList,  // of users or roles
+  kSnapshot,   // one request and many responses; the client port serves those who may ask for it
 };
+
+// Clients enable features by this version, such as requests for the progress of watches.
+inline constexpr std::string_view kEtcdVersion = "3.6.0";
 
 // These take any number of messages in either direction; the others one, and they answer with one
 // and the end, or with the end alone.
@@ -43,7 +49,7 @@ enum class EtcdMethod : uint8_t {
 
 // These may go on for ever, so nobody waits for their end.
 [[nodiscard]] constexpr bool is_endless(EtcdMethod method) {
-  return is_streaming(method) || method == EtcdMethod::kLock;
+  return is_streaming(method) || method == EtcdMethod::kLock || method == EtcdMethod::kSnapshot;
 }
 
 // One call. Streams are numbered within their connection, and no number is used twice.

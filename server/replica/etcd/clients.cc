@@ -18,6 +18,21 @@ constexpr uint64_t kEtcdNumbers = uint64_t{1} << 63;
 constexpr int64_t kEndAgainMs = 1'000;
 constexpr int64_t kAskForDeletionsMs = 1'000;
 
+// Whether a transaction or an alarm request changes anything depends on its message.
+bool always_changes(EtcdMethod method) {
+  switch (method) {
+    case EtcdMethod::kPut:
+    case EtcdMethod::kDeleteRange:
+    case EtcdMethod::kLeaseGrant:
+    case EtcdMethod::kLeaseRevoke:
+    case EtcdMethod::kLeaseKeepAlive:
+    case EtcdMethod::kLock:
+    case EtcdMethod::kNothing:
+    case EtcdMethod::kMoveLeader: return true;
+    default: return false;
+  }
+}
+
 int32_t op_of(EtcdMethod method) { return Usage::kEtcdOps + static_cast<int32_t>(method); }
 }  // namespace
 
@@ -44,6 +59,8 @@ void EtcdClients::opened(ConnectionId id, std::string_view address, uint16_t por
 void EtcdClients::proved(ConnectionId id, std::vector<state::AuthId> ids) {
   Connection* const connection = connections_.find(id);
   if (connection == nullptr) return;
+  // Only a client of the operator's socket is super and nothing else.
+  connection->is_authenticated_enough |= ids.size() == 1 && ids[0].scheme == state::kSchemeSuper;
   // Of too many to be kept, it has none.
   static_cast<void>(connection->add_ids(std::move(ids), parts_.config.required_schemes));
 }
@@ -58,14 +75,17 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
   Call& call = calls_[stream];
   call.method = method;
   ++call.unanswered;
-  if (!connection->is_authenticated_enough) return refuse(stream, etcd::kDenied);
+  if (!connection->is_authenticated_enough ||
+      (connection->is_restricted && always_changes(method))) {
+    return refuse(stream, etcd::kDenied);
+  }
   const bool is_probe = method == EtcdMethod::kHealth || method == EtcdMethod::kHealthWatch ||
                         method == EtcdMethod::kStatus;
   if (!deletions_due_ms_ && !is_probe) {
     deletions_due_ms_ = now.monotonic_ms();
     ask_for_deletions();
   }
-  if (!is_probe && (!held_.empty() || state::pending_rewind(parts_.state) != SessionId{})) {
+  if (!is_probe && (!held_.empty() || must_hold())) {
     held_.push_back({stream, method, std::string(bytes), {}, -1});
     return;
   }
@@ -73,9 +93,15 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
 }
 
 // Until the first leader has stamped the mark of a rewind, the revision may be lower than the ones
-// that clients saw after an earlier restore of the same backup.
+// that clients saw after an earlier restore of the same backup. A new ensemble cannot serve etcd
+// until it has raised its feature level.
+bool EtcdClients::must_hold() const {
+  return state::pending_rewind(parts_.state) != SessionId{} ||
+         (parts_.forwarding.awaits_founding() && !is_hopeless_);
+}
+
 void EtcdClients::release_held() {
-  if (held_.empty() || state::pending_rewind(parts_.state) != SessionId{}) return;
+  if (held_.empty() || must_hold()) return;
   for (const Read& held : std::exchange(held_, {})) {
     if (calls_.contains(held.stream)) take(held.stream, held.method, held.message);
   }
@@ -102,6 +128,9 @@ void EtcdClients::answered(const EtcdStream& stream) {
 
 void EtcdClients::end(const EtcdStream& stream, EtcdStatus status) {
   if (!calls_.contains(stream)) return;
+  if (status.code == etcd::kPermissionDenied) {
+    connections_.find(stream.connection)->usage.deny(op_of(calls_.at(stream).method), {});
+  }
   answers_.end(stream, std::move(status));
   cancelled(stream);
 }
@@ -191,6 +220,7 @@ void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::stri
   }
   if (!has_memory_for(op, bytes, deep_bytes)) return refuse(stream, kEtcdNoMemory);
   Connection& connection = *connections_.find(stream.connection);
+  if (connection.is_restricted) return refuse(stream, etcd::kDenied);
   ++connection.etcd_writes;
   entry_.clear_time_ms();
   const uint64_t number = parts_.forwarding.number(entry_);
@@ -260,6 +290,9 @@ void EtcdClients::answer_write(const entry::Entry& entry, const state::Effects& 
   Usage& usage = connections_.find(stream.connection)->usage;
   usage.slowest_us.note(op_of(call.method), took_us);
   usage.znodes += growth_by(effects);
+  if (effects.etcd_code == etcd::kPermissionDenied) {
+    usage.deny(op_of(call.method), entry.etcd_write().body());
+  }
   if (is_queued) {
     locks_.queued(stream, entry.etcd_write(), effects.body, now_);
     return answer_locks();

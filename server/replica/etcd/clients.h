@@ -157,6 +157,7 @@ class EtcdClients {
   // etcd_clients.cc
   void write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
              bool makes_space, size_t deep_bytes = 0);
+  [[nodiscard]] bool must_hold() const;
   [[nodiscard]] std::optional<etcd::Refusal> why_not_write(bool makes_space) const;
   [[nodiscard]] bool has_memory_for(state::EtcdWrite op, std::string_view bytes,
                                     size_t deep_bytes) const;
@@ -203,6 +204,9 @@ class EtcdClients {
   void list_leases(const EtcdStream& stream);
   void list_members(const EtcdStream& stream);
   [[nodiscard]] state::EtcdReader reader_of(const EtcdStream& stream) const;
+  [[nodiscard]] bool is_restricted(const EtcdStream& stream) const {
+    return connections_.find(stream.connection)->is_restricted;
+  }
   // Nothing: it has been answered with an error.
   template <class Request>
   [[nodiscard]] std::optional<Request> parse(const EtcdStream& stream, std::string_view bytes);
@@ -223,8 +227,8 @@ class EtcdClients {
   std::map<uint64_t, Write> writes_;  // by their forward numbers
   size_t write_bytes_ = 0;
   Histogram writes_us_;
-  std::vector<Read> held_;      // messages of any method, while a rewind is pending
-  std::vector<Read> gathered_;  // in this turn
+  std::vector<Read> held_;                       // messages of any method, while `must_hold`
+  std::vector<Read> gathered_;                   // in this turn
   std::map<uint64_t, std::vector<Read>> asked_;  // by the number that the leader was given
   std::deque<Read> confirmed_;                   // and not answered yet
   std::deque<EtcdRange> ranges_;                 // with a part of their answers

@@ -6,14 +6,12 @@
 
 #include "proto/base/address.h"
 #include "proto/etcd_status.h"
+#include "server/replica/etcd/calls.h"
 #include "server/state/configuration.h"
 
 namespace topod::replica {
 
 namespace {
-
-// Of etcd's API as it is served here: clients want a version of etcd's.
-constexpr std::string_view kEtcdVersion = "3.5.0";
 
 std::vector<state::ConfiguredMember> configured_members(const ReplicaConfig& config) {
   std::string lines;
@@ -22,7 +20,7 @@ std::vector<state::ConfiguredMember> configured_members(const ReplicaConfig& con
   return parsed ? parsed->members : std::vector<state::ConfiguredMember>{};
 }
 
-std::string url_of(const std::string& host, uint16_t port, bool is_secure = false) {
+std::string url_of(const std::string& host, uint16_t port, bool is_secure) {
   return (is_secure ? "https://" : "http://") + to_string(HostPort{host, port});
 }
 
@@ -45,7 +43,7 @@ etcd::MemberListResponse members_of(const ReplicaConfig& config, const state::St
     shown.set_id(member.id.value());
     shown.set_name("server." + std::to_string(member.id.value()));
     for (const state::PeerAddress& address : member.addresses) {
-      shown.add_peer_urls(url_of(address.host, address.quorum_port));
+      shown.add_peer_urls(url_of(address.host, address.quorum_port, config.peer_port_is_secure));
     }
     shown.set_is_learner(member.role == state::MemberRole::kObserver);
     if (member.client) {
@@ -70,6 +68,7 @@ etcd::StatusResponse status_of(const ReplicaConfig& config, const state::State& 
                                const zab::Zab& zab) {
   etcd::StatusResponse response;
   response.set_version(std::string(kEtcdVersion));
+  response.set_storage_version(std::string(kEtcdVersion));
   // Clients divide by it.
   const auto bytes = std::max<int64_t>(static_cast<int64_t>(state.tree.data_bytes()), 1);
   response.set_db_size(bytes);
@@ -80,9 +79,10 @@ etcd::StatusResponse status_of(const ReplicaConfig& config, const state::State& 
   response.set_raft_applied_index(applied);
   response.set_raft_term(epoch_of(state.applied).value());
   if (!zab.leader()) response.add_errors(etcd::kNoLeader.status().text);
-  const auto self = std::find_if(config.members.begin(), config.members.end(),
-                                 [&](const zab::PeerConfig& one) { return one.id == config.self; });
-  response.set_is_learner(self != config.members.end() && self->observer);
+  // The ensemble's configuration counts, not this server's file. A guest is in no list yet.
+  const std::vector<zab::PeerConfig>& members = zab.membership().members();
+  const auto self = std::ranges::find(members, config.self, &zab::PeerConfig::id);
+  response.set_is_learner(self == members.end() ? !members.empty() : self->observer);
   return response;
 }
 
@@ -92,7 +92,7 @@ etcd::AlarmResponse alarms_of(const ReplicaConfig& config, const zab::Zab& zab) 
       zab.memory_space() != zab::MemorySpace::kEnough) {
     etcd::AlarmMember& alarm = *response.add_alarms();
     alarm.set_member_id(config.self.value());
-    alarm.set_alarm(etcd::ALARM_NOSPACE);
+    alarm.set_alarm(etcd::NOSPACE);
   }
   return response;
 }

@@ -20,6 +20,10 @@ constexpr size_t kUnitWorkBytes = 128;
 // HealthCheckResponse: its only field is the status, SERVING or NOT_SERVING.
 constexpr std::string_view kServing("\x08\x01", 2);
 constexpr std::string_view kNotServing("\x08\x02", 2);
+constexpr etcd::Refusal kSnapshotDenied{
+    etcd::kPermissionDenied,
+    "permission denied: a snapshot needs the superuser's certificate, or one made by `topoctl "
+    "client NAME --backup`; on the server's machine, run `topoctl backup`"};
 }  // namespace
 
 template <class Request>
@@ -75,7 +79,9 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
       break;
     case EtcdMethod::kAlarm:
       if (const auto request = parse<etcd::AlarmRequest>(stream, bytes)) {
-        if (request->action() != etcd::AlarmRequest::ACTIVATE) {
+        if (request->action() != etcd::AlarmRequest::GET && is_restricted(stream)) {
+          refuse(stream, etcd::kDenied);
+        } else if (request->action() != etcd::AlarmRequest::ACTIVATE) {
           answer<etcd::AlarmResponse>(stream, alarms_of(parts_.config, parts_.zab));
         } else {
           refuse(stream, etcd::kNoSuchAlarm);
@@ -97,11 +103,13 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
       }
       break;
     case EtcdMethod::kLeaseLeases: wait(stream, method, bytes); break;
-    case EtcdMethod::kHealth:
-      answers_.answer_as_is(stream,
-                            std::string(parts_.forwarding.is_serving() ? kServing : kNotServing));
+    case EtcdMethod::kHealth: {
+      // A follower that is cut off keeps its role for a while, but cannot confirm a read.
+      const bool has_quorum = parts_.forwarding.is_serving() && !parts_.zab.outage_since_ms();
+      answers_.answer_as_is(stream, std::string(has_quorum ? kServing : kNotServing));
       answered(stream);
       break;
+    }
     case EtcdMethod::kHealthWatch:
       // Without a leader it ends like all calls, and its client asks again.
       if (!parts_.forwarding.is_serving()) return refuse(stream, etcd::kNoLeader);
@@ -112,7 +120,9 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
         move_leader(stream, request->target_id());
       }
       break;
-    case EtcdMethod::kNothing: answer<etcd::LeaseRevokeResponse>(stream, {}); break;
+    case EtcdMethod::kNothing:
+    case EtcdMethod::kEmptyList: answer<etcd::LeaseRevokeResponse>(stream, {}); break;
+    case EtcdMethod::kSnapshot: refuse(stream, kSnapshotDenied); break;
   }
 }
 
@@ -279,11 +289,13 @@ void EtcdClients::txn(const EtcdStream& stream, std::string_view bytes) {
   if (const auto objection = known ? known : state::objection_to_depth(*request)) {
     return refuse(stream, *objection);
   }
+  const bool is_read_only = state::is_read_only(*request);
+  if (!is_read_only && is_restricted(stream)) return refuse(stream, etcd::kDenied);
   check_size({.stream = stream,
               .check = state::EtcdSizeCheck(parts_.state, *request,
                                             {.memory_bytes = parts_.config.memory.scratch_bytes}),
               .op = state::EtcdWrite::kTxn,
-              .is_read_only = state::is_read_only(*request),
+              .is_read_only = is_read_only,
               .makes_space = state::only_deletes(*request),
               .deep_bytes = deep_key_bytes(*request)},
              bytes);

@@ -54,8 +54,11 @@ void EtcdWatches::message(const EtcdStream& stream, const etcd::WatchRequest& re
       break;
     }
     case etcd::WatchRequest::kProgressRequest:
-      awaiting_progress_.insert(stream);
-      tell_progress();
+      if (tell_progress(stream)) {
+        awaiting_progress_.erase(stream);
+      } else {
+        awaiting_progress_.insert(stream);
+      }
       break;
     case etcd::WatchRequest::REQUEST_UNION_NOT_SET: break;
   }
@@ -203,7 +206,7 @@ void EtcdWatches::catch_up() {
       tell_of_history(id, found->second);
     }
   }
-  tell_progress();
+  if (behind_.empty()) tell_awaited_progress();
 }
 
 void EtcdWatches::tell_of_history(const WatchId& id, Watch& watch) {
@@ -251,29 +254,26 @@ void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
   watch.missed.reset();
 }
 
-bool EtcdWatches::is_behind(const EtcdStream& stream) const {
-  return std::any_of(behind_.begin(), behind_.end(),
-                     [&](const WatchId& id) { return id.stream == stream; });
-}
-
 // It begins behind the present: told of progress, its client would go back to this revision.
 bool EtcdWatches::is_ahead(const Watch& watch) const {
   return watch.from.value() - 1 > state::revision_of(state_).value();
 }
 
-// It says that every watch of the stream has been told of all up to its revision.
-void EtcdWatches::tell_progress() {
-  std::erase_if(awaiting_progress_, [&](const EtcdStream& stream) {
-    if (is_behind(stream)) return false;
-    for (auto one = watches_.lower_bound({stream, 0});
-         one != watches_.end() && one->first.stream == stream; ++one) {
-      if (is_ahead(one->second)) return true;
-    }
-    etcd::WatchResponse response;
-    response.set_watch_id(-1);
-    answers_.tell(stream, std::move(response));
-    return true;
-  });
+// The response promises that every watch of the stream has all events up to its revision.
+bool EtcdWatches::tell_progress(const EtcdStream& stream) {
+  for (auto one = watches_.lower_bound({stream, 0});
+       one != watches_.end() && one->first.stream == stream; ++one) {
+    if (one->second.is_behind || is_ahead(one->second)) return false;
+  }
+  etcd::WatchResponse response;
+  response.set_watch_id(-1);
+  answers_.tell(stream, std::move(response));
+  return true;
+}
+
+void EtcdWatches::tell_awaited_progress() {
+  std::erase_if(awaiting_progress_,
+                [&](const EtcdStream& stream) { return tell_progress(stream); });
 }
 
 // ---- telling ---------------------------------------------------------------------------------
@@ -375,6 +375,7 @@ void EtcdWatches::remove(const EtcdStream& stream) {
 }
 
 void EtcdWatches::tick(Moment now) {
+  tell_awaited_progress();
   if (now.monotonic_ms() - progress_ms_ < limits::kEtcdProgressMs) return;
   progress_ms_ = now.monotonic_ms();
   for (const auto& [id, watch] : watches_) {

@@ -116,13 +116,14 @@ class EtcdWatches {
   // Each makes one response at most.
   void tell_of_history(const WatchId& id, Watch& watch);
   void tell_of_state(const WatchId& id, Watch& watch);
-  [[nodiscard]] bool is_behind(const EtcdStream& stream) const;
   [[nodiscard]] bool is_ahead(const Watch& watch) const;
   void erase(WatchId id);  // a copy: callers name it by the key that goes
   [[nodiscard]] bool wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const;
   void add(const WatchId& id, const Watch& watch, const EtcdEvent& event, Response& response);
   void send(const WatchId& id, Response& response, bool is_fragment = false);
-  void tell_progress();
+  // False: not yet, because a watch of the stream is behind or starts in the future.
+  [[nodiscard]] bool tell_progress(const EtcdStream& stream);
+  void tell_awaited_progress();
 
   const ReplicaConfig& config_;
   const state::State& state_;
@@ -142,7 +143,7 @@ class EtcdWatches {
   std::map<ConnectionId, Held> counts_;
   size_t memory_bytes_ = 0;
   std::map<EtcdStream, int64_t> next_numbers_;
-  std::set<EtcdStream> awaiting_progress_;  // they have asked while one of their watches was behind
+  std::set<EtcdStream> awaiting_progress_;  // their requests could not be answered at once
   int64_t progress_ms_ = 0;                 // when it was last told
 };
 

@@ -154,6 +154,7 @@ void Clients::answer_write(const entry::Entry& entry, const state::Effects& effe
     return;
   }
   connection->usage.znodes += growth_by(effects);
+  connection->usage.note_write(front.op, entry.write().body(), effects.error, effects.body);
   replies_.answer(*connection, front, effects.error, effects.body);
   connection->pop_pending(outstanding_);
   // Nothing is answered after closeSession.

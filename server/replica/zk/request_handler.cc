@@ -92,6 +92,7 @@ void RequestHandler::execute(Connection& connection, const RequestHeader& header
   }
   replies_.finish(connection, place, xid, op, arrived_us);
   replies_.count_request(connection, op, arrived_us, error);
+  if (error == ErrorCode::kNoAuth) connection.usage.deny(header.op, body);
   // Events that setWatches fires at once are sent before its reply.
   if (!events_.empty()) connection.out.own.insert(place, events_);
 }
@@ -119,13 +120,16 @@ ErrorCode RequestHandler::answer(Connection& connection, OpCode op, std::string_
       return ErrorCode::kOk;
     case OpCode::kReconfig:
       if (const auto move = LeaderMoveRequest::parse(body)) {
+        if (connection.is_restricted && !move->is_query) return ErrorCode::kNoAuth;
         return leader_moves_.answer(connection, *move, now_, out);
       }
+      if (connection.is_restricted) return ErrorCode::kNoAuth;
       if (is_reconfig_disabled()) return ErrorCode::kReconfigDisabled;
       break;
     default: break;
   }
   if (is_write(op)) {  // nothing was tried
+    if (is_forbidden(connection, op)) return ErrorCode::kNoAuth;
     if (must_not_own(connection, op, body)) return refuse_ephemeral(op, body, out);
     RequestStats& stats = replies_.requests();
     ++(has_memory_for(op, body) ? stats.writes_without_room : stats.writes_without_memory);
@@ -156,7 +160,7 @@ bool RequestHandler::is_held_by(const Connection& connection, OpCode read,
 
 bool RequestHandler::may_log(const Connection& connection, OpCode write,
                              std::string_view body) const {
-  if (!connection.may_ask(write)) return false;
+  if (!connection.may_ask(write) || is_forbidden(connection, write)) return false;
   if (write == OpCode::kReconfig && (is_reconfig_disabled() || LeaderMoveRequest::parse(body))) {
     return false;
   }
@@ -164,6 +168,14 @@ bool RequestHandler::may_log(const Connection& connection, OpCode write,
   const zab::DiskSpace space = forwarding_.disk_space();
   return admits(space, zab::Need::kRoom) ||
          (admits(space, zab::Need::kReserve) && makes_space(write, body));
+}
+
+// A restricted client may only close its session, and only if that deletes nothing.
+bool RequestHandler::is_forbidden(const Connection& connection, OpCode write) const {
+  if (!connection.is_restricted) return false;
+  if (write != OpCode::kCloseSession) return true;
+  const state::Session* const session = state_.sessions.find(connection.session);
+  return session != nullptr && !session->ephemerals.empty();
 }
 
 bool RequestHandler::has_memory_for(OpCode write, std::string_view body) const {

@@ -91,6 +91,7 @@ class RequestHandler {
  private:
   [[nodiscard]] bool may_log(const Connection& connection, OpCode write,
                              std::string_view body) const;
+  [[nodiscard]] bool is_forbidden(const Connection& connection, OpCode write) const;
   [[nodiscard]] bool has_memory_for(OpCode write, std::string_view body) const;
   [[nodiscard]] uint32_t watch_limit_of(const Connection& connection) const;
   [[nodiscard]] ErrorCode answer(Connection& connection, OpCode op, std::string_view body,

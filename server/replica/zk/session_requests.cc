@@ -81,6 +81,8 @@ bool SessionRequests::ask_to_attach(Connection& connection, SessionId id,
         !state::equal_in_constant_time(session->secret, password)) {
       return false;
     }
+    // A backup contains the passwords of sessions, and must not let its reader release their locks.
+    if (connection.is_restricted && !session->ephemerals.empty()) return false;
     // It must not expire while the log entry is on its way.
     tracker_.touch(id, connection.timeout_ms, now_);
   }

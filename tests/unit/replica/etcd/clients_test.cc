@@ -303,5 +303,59 @@ TEST_F(EtcdCalls, AllMembersAreListedAndEachTellsWhoLeads) {
   EXPECT_GT(status.db_size(), 0) << "clients divide by it";
 }
 
+TEST_F(EtcdCalls, AFollowerThatHearsNoLeaderIsNotHealthy) {
+  Client& client = ensemble_.open_etcd(follower_);
+  const auto is_healthy = [&] {
+    ensemble_.etcd_answers.clear();
+    ensemble_.call(client, EtcdMethod::kHealth, "");
+    return ensemble_.etcd_answers.at(0).message.value().text() == "\x08\x01";
+  };
+  EXPECT_TRUE(ensemble_.await(is_healthy));
+  ensemble_.set_filter([&](int, int to, peer::Message&) { return to != follower_; });
+  EXPECT_TRUE(ensemble_.await([&] { return !is_healthy(); }, 1'000));
+}
+
+// ---- restricted certificates -------------------------------------------------------------------
+
+TEST_F(EtcdCalls, ARestrictedClientReadsAndChangesNothing) {
+  Client& writer = ensemble_.open_etcd(leader_);
+  const int64_t lease = grant(writer, 600);
+  put(writer, "/a", "1", lease);
+  Client& reader = ensemble_.open_etcd(leader_);
+  ensemble_.replica(leader_)
+      .etcd(ensemble_.now(leader_))
+      .proved(reader.connection, {{"super", ""}, {"restricted", "read-only"}});
+  const Zxid before = ensemble_.replica(leader_).state().applied;
+  const auto code_of = [&](EtcdMethod method, const auto& request) {
+    ask<etcd::LeaseRevokeResponse>(reader, method, request);
+    return ended_.value_or(EtcdStatus{-1, ""}).code;
+  };
+  const auto expect_denied = [&](EtcdMethod method, const auto& request) {
+    EXPECT_EQ(code_of(method, request), etcd::kPermissionDenied) << static_cast<int>(method);
+  };
+  expect_denied(EtcdMethod::kPut, put_of("/a", "2"));
+  expect_denied(EtcdMethod::kDeleteRange, with_key<etcd::DeleteRangeRequest>("/a"));
+  etcd::LeaseRevokeRequest of_lease;
+  of_lease.set_id(lease);
+  for (const EtcdMethod method :
+       {EtcdMethod::kLeaseGrant, EtcdMethod::kLeaseRevoke, EtcdMethod::kLeaseKeepAlive,
+        EtcdMethod::kLock, EtcdMethod::kNothing, EtcdMethod::kMoveLeader, EtcdMethod::kSnapshot}) {
+    expect_denied(method, of_lease);
+  }
+  etcd::AlarmRequest alarm;
+  EXPECT_EQ(code_of(EtcdMethod::kAlarm, alarm), 0);
+  alarm.set_action(etcd::AlarmRequest::DEACTIVATE);
+  expect_denied(EtcdMethod::kAlarm, alarm);
+  etcd::TxnRequest txn;
+  txn.add_success()->mutable_request_range()->set_key("/a");
+  EXPECT_EQ(code_of(EtcdMethod::kTxn, txn), 0);
+  *txn.add_failure()->mutable_request_txn()->add_failure()->mutable_request_put() =
+      put_of("/b", "in a branch that is not taken");
+  expect_denied(EtcdMethod::kTxn, txn);
+  EXPECT_EQ(code_of(EtcdMethod::kLeaseTimeToLive, of_lease), 0);
+  EXPECT_EQ(get(reader, "/a"), "1");
+  EXPECT_EQ(ensemble_.replica(leader_).state().applied, before);
+}
+
 }  // namespace
 }  // namespace topod::replica

@@ -219,8 +219,33 @@ TEST_F(EtcdWatching, NoProgressIsToldThatLiesBeforeTheBeginningOfAWatch) {
     return take<etcd::WatchResponse>(stream).size();
   };
   EXPECT_EQ(answers_to_progress(), 0U);
-  put(client, "/b", "2");
+  const int64_t reached = put(client, "/b", "2");
+  ensemble_.advance(100);
+  const auto late = take<etcd::WatchResponse>(stream);
+  ASSERT_EQ(late.size(), 1U) << "the request has waited";
+  EXPECT_EQ(late[0].header().revision(), reached);
   EXPECT_EQ(answers_to_progress(), 1U);
+}
+
+// Kubernetes serves a list from its cache once a watch has reached the revision of a read.
+TEST_F(EtcdWatching, ProgressReachesTheRevisionOfAReadAfterEveryEarlierEvent) {
+  Client& writer = ensemble_.open_etcd(leader_);
+  Client& client = ensemble_.open_etcd(follower_);
+  const EtcdStream stream = watch(client, "/a");
+  EXPECT_THAT(told(stream), ElementsAre("created"));
+  etcd::WatchRequest progress;
+  progress.mutable_progress_request();
+  for (const char* key : {"/a", "/b", "/a"}) {
+    put(writer, key, "1");
+    grant(writer, 600);  // takes a zxid, but no revision
+    const auto read = ask<etcd::RangeResponse>(client, EtcdMethod::kRange,
+                                               with_key<etcd::RangeRequest>("/other"));
+    ensemble_.send(client, stream, EtcdMethod::kWatch, progress.SerializeAsString());
+    const auto responses = take<etcd::WatchResponse>(stream);
+    ASSERT_EQ(responses.size(), std::string_view(key) == "/a" ? 2U : 1U);
+    EXPECT_EQ(responses.back().watch_id(), -1);
+    EXPECT_EQ(responses.back().header().revision(), read.header().revision());
+  }
 }
 
 TEST_F(EtcdWatching, ManyWatchesOfOneStreamEndOneByOne) {

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "proto/leader_move.h"
 #include "tests/unit/proto/encode.h"
 #include "tests/unit/replica/replica_driver.h"
 
@@ -50,6 +51,50 @@ TEST(Identity, ThatIsTooLongIsNotServed) {
   driver.flush();
   EXPECT_FALSE(driver.next_connect_response(client));
   EXPECT_EQ(driver.closed(client), CloseReason::kAuthenticationFailed);
+}
+
+TEST(Identity, OfARestrictedCertificateLogsNoWriteEvenIfItIsSuper) {
+  for (const bool has_local_sessions : {false, true}) {
+    ReplicaConfig config = ReplicaDriver::default_config();
+    config.local_sessions = config.local_sessions_upgrade = has_local_sessions;
+    ReplicaDriver driver(config);
+    const ConnectionId client =
+        connect_proved(driver, {{"super", ""}, {"restricted", "read-only"}});
+    const Zxid before = driver.replica().state().applied;
+    const auto error_of = [&](OpCode op, const std::string& body) {
+      driver.request(client, 1, op, body);
+      driver.flush();
+      return driver.next_reply(client).value().error;
+    };
+    for (int32_t number = -20; number < 200; ++number) {
+      const auto op = static_cast<OpCode>(number);
+      if (!is_write(op) || op == OpCode::kCloseSession) continue;
+      EXPECT_EQ(error_of(op, {}), ErrorCode::kNoAuth) << number;
+    }
+    EXPECT_EQ(error_of(OpCode::kReconfig, encode(LeaderMoveRequest{})), ErrorCode::kNoAuth);
+    EXPECT_EQ(error_of(OpCode::kReconfig, encode(LeaderMoveRequest{.is_query = true})),
+              ErrorCode::kOk);
+    driver.exists(client, 2, "/", true);
+    EXPECT_EQ(driver.next_reply(client).value().error, ErrorCode::kOk);
+    EXPECT_EQ(driver.replica().state().applied, before);
+    EXPECT_EQ(error_of(OpCode::kCloseSession, {}), ErrorCode::kOk);
+  }
+}
+
+TEST(Identity, OfARestrictedCertificateResumesNoSessionThatOwnsAZnode) {
+  for (const bool owns : {false, true}) {
+    ReplicaDriver driver;
+    const ConnectionId owner = driver.connect();
+    if (owns) driver.create(owner, 1, "/lock", CreateMode::kEphemeral);
+    driver.flush();
+    const std::string password = driver.password(owner);
+    const ConnectionId reader = driver.open();
+    driver.replica().client_proved(reader, {{"restricted", "backup"}});
+    driver.send_connect(reader, driver.session(owner).value(), password);
+    driver.flush();
+    EXPECT_EQ(driver.closed(reader), owns ? CloseReason::kSessionRefused : CloseReason::kNone);
+    EXPECT_EQ(driver.closed(owner), owns ? CloseReason::kNone : CloseReason::kSessionMoved);
+  }
 }
 
 // ---- logins by SASL ---------------------------------------------------------------------------
