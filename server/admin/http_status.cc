@@ -31,6 +31,8 @@ http::Answer readiness(const AdminSource& source) {
     return {.status = 503, .body = "not serving: no quorum, or not up to date with its leader\n"};
   }
   if (stats.is_read_only) return {.status = 503, .body = "read-only: there is no quorum\n"};
+  // A follower that is cut off keeps its role until syncLimit closes its link.
+  if (stats.outage_since_ms) return {.status = 503, .body = "not serving: the leader is silent\n"};
   switch (stats.disk_space) {
     case zab::DiskSpace::kEnough: break;
     // Clients must be able to come, or nobody could delete anything.
@@ -49,7 +51,7 @@ http::Answer readiness(const AdminSource& source) {
 }  // namespace
 
 http::Answer HttpStatus::answer(std::string_view path) const {
-  if (path == "/healthz") return healthz();
+  if (path == "/healthz" || path == "/livez") return healthz();
   if (path == "/readyz") return readyz();
   if (path == "/record") return record();
   if (path == kCommandsPath || path == "/commands/") {
@@ -95,6 +97,10 @@ http::Answer HttpStatus::record() const {
 }
 
 http::Answer HttpStatus::command(std::string_view name) const {
+  // With status 200, a backup job would keep the error text as its backup.
+  if (auto error = unsupported_command(name)) {
+    return {.status = 501, .type = kJson, .body = std::move(*error)};
+  }
   const Command* known = find_command(name);
   // As ZooKeeper: what went wrong stands in the answer.
   if (known == nullptr) return {.type = kJson, .body = unknown_command(name)};

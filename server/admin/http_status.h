@@ -1,12 +1,13 @@
 // The status of a server over HTTP:
 //
-//   /healthz           200 while the event loop answers (or the server is starting): it lives
+//   /healthz, /livez   200 while the event loop answers, or the server is starting
 //   /readyz            200 while it serves clients with a quorum behind it, else 503 and why
 //   /commands          the commands; /commands/NAME in the JSON of ZooKeeper's AdminServer
 //   /record            the files of the recorder, if the word `past` is answered
 //
-// Nothing here changes anything. Every answer that needs the server's state is asked of the loop,
-// through `HttpStatus::Loop`, and is 503 when the loop does not answer in time. Any thread.
+// Two commands reset counters; nothing else changes anything. Every answer that needs the server's
+// state is asked of the loop, through `HttpStatus::Loop`, and is 503 when the loop does not answer
+// in time. Any thread.
 #pragma once
 
 #include <functional>

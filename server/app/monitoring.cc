@@ -3,6 +3,9 @@
 #include <chrono>
 #include <utility>
 
+#include <asio/post.hpp>
+
+#include "server/admin/command_json.h"
 #include "server/app/options.h"
 #include "server/net/listening_socket.h"
 #include "server/record/record_file.h"
@@ -93,7 +96,8 @@ Result<> Monitoring::serve_status() {
       .handler = [this](const auto& request) { return status_.answer(request.path); },
       .threads = kStatusThreads,
       .needs_tls = config_.status_needs_tls,
-      .needs_certificate = config_.status_needs_certificate};
+      .needs_certificate = config_.status_needs_certificate,
+      .method_hint = admin::kRestoreHint};
   if (config_.status_needs_tls || config_.status_takes_tls) {
     service.keys = TRY(tls::PortKeys::load(status_tls(config_), "ssl.quorum."));
     keys_.emplace_back("status", service.keys);
@@ -118,8 +122,19 @@ void Monitoring::serve(const monitor::MetricsSource& source) {
   gate_.open();
 }
 
+void Monitoring::serve_metrics_on(net::EtcdPort& port) {
+  port.serve_metrics([this](const std::string& query, bool with_gzip, auto done) {
+    if (!renderer_) renderer_.emplace(1);
+    http::Request request{.path = "/metrics", .query = query, .accepts_gzip = with_gzip};
+    asio::post(*renderer_, [this, scrape = std::move(request), deliver = std::move(done)] {
+      deliver(metrics_.answer(scrape).body);
+    });
+  });
+}
+
 void Monitoring::stop() {
   gate_.close();
+  renderer_.reset();
   http_.reset();
 }
 

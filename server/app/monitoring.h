@@ -14,6 +14,7 @@
 #include <vector>
 
 #include <asio/io_context.hpp>
+#include <asio/thread_pool.hpp>
 
 #include "proto/base/error.h"
 #include "server/admin/http_status.h"
@@ -21,6 +22,7 @@
 #include "server/http/server.h"
 #include "server/loop/loop_gate.h"
 #include "server/monitor/metrics_source.h"
+#include "server/net/client/etcd_port.h"
 #include "server/tls/port_keys.h"
 
 namespace topod::server {
@@ -39,6 +41,8 @@ class Monitoring {
   [[nodiscard]] uint16_t metrics_port() const { return metrics_port_; }
   [[nodiscard]] uint16_t metrics_https_port() const { return metrics_https_port_; }
   void serve(const monitor::MetricsSource& source);
+  // The client ports serve the same page, whether or not a port for metrics is configured.
+  void serve_metrics_on(net::EtcdPort& port);
   void stop();
   // The configuration has other four-letter words.
   void words_changed() { status_.set_words(config_.four_letter_words); }
@@ -62,7 +66,8 @@ class Monitoring {
 
   admin::HttpStatus status_;
   admin::MetricsPage metrics_;
-  std::unique_ptr<http::Server> http_;  // null: no port is asked for
+  std::unique_ptr<http::Server> http_;         // null: no port is asked for
+  std::optional<asio::thread_pool> renderer_;  // from the first scrape of a client port on
   std::vector<NamedKeys> keys_;
   uint16_t metrics_port_ = 0;
   uint16_t metrics_https_port_ = 0;

@@ -3,9 +3,12 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
+#include "server/grpc/json_call.h"
 #include "server/grpc/message_queue.h"
 #include "server/grpc/message_reader.h"
 #include "server/replica/etcd/calls.h"
@@ -17,8 +20,11 @@ struct Call {
 
   // Of the request's headers.
   std::string path;
-  bool is_post = false;
+  enum class Verb : uint8_t { kOther, kGet, kHead, kPost } verb = Verb::kOther;
   bool is_grpc = false;
+  bool has_origin = false;
+  bool accepts_gzip = false;
+  bool expects_continue = false;
   bool needs_leader = false;  // "hasleader", as clients with WithRequireLeader send it
   size_t header_bytes = 0;
 
@@ -26,6 +32,10 @@ struct Call {
   MessageReader reader;
   std::optional<std::string> request;  // of a method that takes one message, until it is complete
   bool is_given = false;               // the service knows of it
+
+  // Set if the request is not gRPC. Its body is then in `request`.
+  std::unique_ptr<JsonCall> json;
+  size_t converting_bytes = 0;  // of a long answer that is not JSON yet
 
   MessageQueue unsent;
   std::optional<replica::EtcdStatus> end;  // nothing is added to `unsent` after it

@@ -9,12 +9,13 @@
 #include <string>
 #include <string_view>
 
+#include "proto/etcd_status.h"
 #include "proto/limits.h"
 #include "server/replica/etcd/calls.h"
 
 namespace topod::grpc {
 
-// The first bytes of a client that speaks gRPC. Others begin with a word of HTTP/1.1.
+// The first bytes of a client that speaks HTTP/2. Others begin with a word of HTTP/1.1.
 inline constexpr std::string_view kHttp2 = "PRI ";
 inline constexpr std::array<std::string_view, 3> kHttp1{"GET ", "HEAD", "POST"};
 
@@ -22,14 +23,23 @@ inline constexpr std::array<std::string_view, 3> kHttp1{"GET ", "HEAD", "POST"};
 // for each context that watches. A stream with one watch takes about 1.4 kB.
 inline constexpr uint32_t kCallsPerConnectionMax = 50'000;
 
+// The longest request unless jute.maxbuffer is set. This is etcd's default.
+inline constexpr size_t kEtcdRequestBytes = size_t{1'536} * 1024;
+// Clients compare this text with etcd's, so only the server's log can name the setting.
+inline constexpr etcd::Refusal kTooLarge{etcd::kInvalidArgument, "request is too large"};
+
 struct SessionLimits {
-  size_t message_bytes_max = limits::kMaxFrameBytes;
+  size_t message_bytes_max = kEtcdRequestBytes;
   // Answers that are not with the socket yet, beyond which no more is asked of the service.
   size_t unsent_pause_bytes = limits::kUnsentPauseBytes;
   uint32_t calls_max = kCallsPerConnectionMax;
+
+  // Of a request in JSON, where base64 and the names of fields make a message longer.
+  [[nodiscard]] size_t body_bytes_max() const { return 2 * message_bytes_max; }
 };
 
-// Whom a session tells of calls, from within `receive`, `resume` and `step`.
+// A session tells it of calls from within `receive`, `resume` and `step`. It never answers from
+// within these functions.
 class Service {
  public:
   virtual ~Service() = default;
@@ -44,6 +54,12 @@ class Service {
   virtual void finished(std::optional<replica::EtcdMethod> /*method*/, int32_t /*code*/) {}
   // The client has as many calls as it may. HTTP/2 makes it hold back the next until one ends.
   virtual void calls_limit_reached() {}
+  // A call has been refused with `kTooLarge`.
+  virtual void request_too_large() {}
+  // GET /metrics. True: the answer will be the whole page. False: the client may not see it.
+  virtual bool scrape(int32_t /*stream*/, const std::string& /*query*/, bool /*with_gzip*/) {
+    return false;
+  }
 };
 
 class ClientSession {

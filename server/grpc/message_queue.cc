@@ -17,6 +17,13 @@ void MessageQueue::add(replica::ClientBytes&& message) {
   own_size_ += last.own_size();
 }
 
+void MessageQueue::add_text(std::string text) {
+  if (text.empty()) return;
+  size_ += text.size();
+  own_size_ += text.size();
+  messages_.emplace_back(std::move(text));
+}
+
 void MessageQueue::take(size_t bytes, std::string& out) {
   CHECK(bytes <= size_);
   size_ -= bytes;

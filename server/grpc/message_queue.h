@@ -12,6 +12,8 @@ namespace topod::grpc {
 class MessageQueue {
  public:
   void add(replica::ClientBytes&& message);
+  // Without the prefix, for a response that is not gRPC.
+  void add_text(std::string text);
   // Appends the next bytes to `out`: so many, of which there must be enough.
   void take(size_t bytes, std::string& out);
   // Forgets all messages of which nothing has been taken.

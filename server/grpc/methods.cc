@@ -16,7 +16,7 @@ struct Served {
   std::string_view path;
   EtcdMethod method;
 };
-constexpr std::array<Served, 24> kServed{{
+constexpr std::array<Served, 25> kServed{{
     {"/etcdserverpb.KV/Range", EtcdMethod::kRange},
     {"/etcdserverpb.KV/Put", EtcdMethod::kPut},
     {"/etcdserverpb.KV/DeleteRange", EtcdMethod::kDeleteRange},
@@ -33,15 +33,16 @@ constexpr std::array<Served, 24> kServed{{
     {"/etcdserverpb.Maintenance/Status", EtcdMethod::kStatus},
     {"/etcdserverpb.Maintenance/Alarm", EtcdMethod::kAlarm},
     {"/etcdserverpb.Maintenance/MoveLeader", EtcdMethod::kMoveLeader},
+    {"/etcdserverpb.Maintenance/Snapshot", EtcdMethod::kSnapshot},
     {"/grpc.health.v1.Health/Check", EtcdMethod::kHealth},
     {"/grpc.health.v1.Health/Watch", EtcdMethod::kHealthWatch},
     // History is cut, and space freed, by itself. There are no users and roles.
     {"/etcdserverpb.KV/Compact", EtcdMethod::kNothing},
     {"/etcdserverpb.Maintenance/Defragment", EtcdMethod::kNothing},
-    {"/etcdserverpb.Auth/AuthStatus", EtcdMethod::kNothing},
+    {"/etcdserverpb.Auth/AuthStatus", EtcdMethod::kEmptyList},
     {"/etcdserverpb.Auth/AuthDisable", EtcdMethod::kNothing},
-    {"/etcdserverpb.Auth/UserList", EtcdMethod::kNothing},
-    {"/etcdserverpb.Auth/RoleList", EtcdMethod::kNothing},
+    {"/etcdserverpb.Auth/UserList", EtcdMethod::kEmptyList},
+    {"/etcdserverpb.Auth/RoleList", EtcdMethod::kEmptyList},
 }};
 
 struct Refused {
@@ -51,7 +52,7 @@ struct Refused {
 constexpr std::string_view kMembers = "topoctl member changes the members of an ensemble";
 constexpr std::string_view kCompares =
     "the servers compare their states by themselves, and topoctl doctor tells of a difference";
-constexpr std::array<Refused, 10> kRefused{{
+constexpr std::array<Refused, 9> kRefused{{
     {"/etcdserverpb.KV/RangeStream", "Range answers however much there is"},
     {"/etcdserverpb.Cluster/MemberAdd", kMembers},
     {"/etcdserverpb.Cluster/MemberRemove", kMembers},
@@ -59,7 +60,6 @@ constexpr std::array<Refused, 10> kRefused{{
     {"/etcdserverpb.Cluster/MemberPromote", kMembers},
     {"/etcdserverpb.Maintenance/Hash", kCompares},
     {"/etcdserverpb.Maintenance/HashKV", kCompares},
-    {"/etcdserverpb.Maintenance/Snapshot", "topoctl backup makes a copy of a running server"},
     {"/etcdserverpb.Maintenance/Downgrade",
      "until its feature level is raised an ensemble can go back to the version before"},
     {"/v3electionpb.Election/Campaign", "locks and the client's own elections work"},

@@ -6,6 +6,7 @@
 
 #include "proto/base/check.h"
 #include "proto/etcd_status.h"
+#include "server/grpc/http2_header.h"
 #include "server/grpc/methods.h"
 #include "server/grpc/percent.h"
 
@@ -26,26 +27,11 @@ constexpr size_t kWatcherUnsentBytesMax = size_t{32} * 1024 * 1024;
 // A status may quote a key.
 constexpr size_t kStatusBytesMax = 1'000;
 
-constexpr etcd::Refusal kTooLarge{etcd::kInvalidArgument, "request is too large"};
 constexpr etcd::Refusal kTooSlow{
     etcd::kUnavailable,
     "the client does not take its events, and may go on from the last one that it has"};
 constexpr etcd::Refusal kCompressed{etcd::kUnimplemented, "messages may not be compressed"};
 constexpr etcd::Refusal kNotOneMessage{etcd::kUnimplemented, "this method takes one message"};
-
-uint8_t* bytes_of(std::string_view text) {
-  return reinterpret_cast<uint8_t*>(const_cast<char*>(text.data()));  // nghttp2 only reads them
-}
-
-// `value` must live until the frame has been sent.
-nghttp2_nv fixed_header(std::string_view name, std::string_view value) {
-  return {bytes_of(name), bytes_of(value), name.size(), value.size(),
-          NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE};
-}
-
-nghttp2_nv header(std::string_view name, std::string_view value) {
-  return {bytes_of(name), bytes_of(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NO_COPY_NAME};
-}
 
 const std::array kAnswerHeaders{fixed_header(":status", "200"),
                                 fixed_header("content-type", "application/grpc")};
@@ -54,6 +40,12 @@ bool is_grpc_type(std::string_view type) {
   constexpr std::string_view kGrpc = "application/grpc";
   return type.starts_with(kGrpc) &&
          (type.size() == kGrpc.size() || type[kGrpc.size()] == '+' || type[kGrpc.size()] == ';');
+}
+
+Call::Verb verb_of(std::string_view method) {
+  if (method == "POST") return Call::Verb::kPost;
+  if (method == "HEAD") return Call::Verb::kHead;
+  return method == "GET" ? Call::Verb::kGet : Call::Verb::kOther;
 }
 
 // Headers that end an answer, and what their values lie in.
@@ -122,8 +114,8 @@ const nghttp2_session_callbacks* Session::callbacks() {
           return 0;
         });
     nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(
-        callbacks, [](nghttp2_session*, const nghttp2_frame*, int error, void* self) {
-          static_cast<Session*>(self)->error_ = nghttp2_strerror(error);
+        callbacks, [](nghttp2_session*, const nghttp2_frame* frame, int error, void* self) {
+          static_cast<Session*>(self)->received_invalid_frame(*frame, error);
           return 0;
         });
     return callbacks;
@@ -177,7 +169,10 @@ int Session::received_header(const nghttp2_frame& frame, std::string_view name,
   // Resets the stream.
   if (call->header_bytes > kHeaderBytesMax) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
   if (name == ":path") call->path = value;
-  if (name == ":method") call->is_post = value == "POST";
+  if (name == ":method") call->verb = verb_of(value);
+  if (name == "origin") call->has_origin = true;
+  if (name == "accept-encoding") call->accepts_gzip |= http::accepts_gzip(value);
+  if (name == "expect") call->expects_continue = value == "100-continue";
   if (name == "content-type") call->is_grpc = is_grpc_type(value);
   if (name == "hasleader") call->needs_leader = value == "true";
   return 0;
@@ -195,15 +190,19 @@ void Session::received_frame(const nghttp2_frame& frame) {
   if (ends_stream(frame) && !call->end) client_ended(stream, *call);
 }
 
+// When grpc-go closes a connection, its GOAWAY names a stream that this server never opened.
+void Session::received_invalid_frame(const nghttp2_frame& frame, int error) {
+  if (frame.hd.type == NGHTTP2_GOAWAY && frame.goaway.error_code == NGHTTP2_NO_ERROR) {
+    has_client_left_ = true;
+  } else {
+    error_ = nghttp2_strerror(error);
+  }
+}
+
 void Session::begin_call(int32_t stream, Call& call) {
   if (calls_.size() == limits_.calls_max) service_.calls_limit_reached();
   const std::string path = std::move(call.path);  // frees it
-  if (!call.is_post || !call.is_grpc) {
-    call.end = EtcdStatus{};
-    const nghttp2_nv status = fixed_header(":status", "415");
-    nghttp2_submit_response(http_.get(), stream, &status, 1, nullptr);
-    return;
-  }
+  if (call.verb != Call::Verb::kPost || !call.is_grpc) return begin_json(stream, call, path);
   const auto method = method_of(path);
   if (method) {
     call.method = *method;
@@ -217,7 +216,11 @@ void Session::received_data(int32_t stream, std::string_view bytes) {
   Call* call = find(stream);
   if (call == nullptr || call->end) return;
   gathered_bytes_ -= call->gathered_bytes();
-  read_messages(stream, *call, bytes);
+  if (call->json) {
+    read_body(stream, *call, bytes);
+  } else {
+    read_messages(stream, *call, bytes);
+  }
   const size_t bytes_max = kGatheredMessagesMax * limits_.message_bytes_max;
   if (!call->end && gathered_bytes_ + call->gathered_bytes() > bytes_max) {
     give_up(stream, *call, etcd::kTooManyRequests);
@@ -236,7 +239,10 @@ void Session::read_messages(int32_t stream, Call& call, std::string_view bytes) 
       case MessageReader::Verdict::kMessage: take_message(stream, call, message); break;
       case MessageReader::Verdict::kNeedMore: return;
       case MessageReader::Verdict::kCompressed: end(stream, call, kCompressed.status()); return;
-      case MessageReader::Verdict::kTooLong: end(stream, call, kTooLarge.status()); return;
+      case MessageReader::Verdict::kTooLong:
+        service_.request_too_large();
+        end(stream, call, kTooLarge.status());
+        return;
     }
   }
 }
@@ -257,7 +263,7 @@ void Session::take_message(int32_t stream, Call& call, std::string_view message)
 
 void Session::client_ended(int32_t stream, Call& call) {
   if (call.request) gathered_bytes_ -= call.request->size();
-  if (!is_streaming(*call.method) && !call.request) {
+  if (!call.request && !is_streaming(*call.method)) {
     end(stream, call, kNotOneMessage.status());
   } else if (may_give()) {
     give(stream, call, call.request);
@@ -273,19 +279,17 @@ bool Session::may_give() const {
   return !is_paused_ && waiting_.empty() && unsent_answers_bytes_ <= limits_.unsent_pause_bytes;
 }
 
-template <class Change>
-void Session::change_unsent(Call& call, const Change& change) {
-  const size_t before = call.unsent.size();
-  own_unsent_bytes_ -= call.unsent.own_size();
-  change(call.unsent);
-  own_unsent_bytes_ += call.unsent.own_size();
-  const size_t more = call.unsent.size() - before;  // modulo 2^64
-  unsent_bytes_ += more;
-  if (call.method != replica::EtcdMethod::kWatch) unsent_answers_bytes_ += more;
+void Session::forget_unsent(Call& call) {
+  change_unsent(call, [&](MessageQueue& unsent) {
+    unsent = {};
+    call.converting_bytes = 0;
+  });
 }
 
 void Session::give(int32_t stream, Call& call, const std::optional<std::string_view>& message) {
-  if (message) {
+  if (call.json) {
+    give_json(stream, call, *message);
+  } else if (message) {
     call.is_given = true;
     if (!service_.message(stream, *call.method, *message)) is_paused_ = true;
   } else if (call.is_given) {
@@ -320,6 +324,7 @@ void Session::credit(int32_t stream, size_t bytes) {
 }
 
 bool Session::step() {
+  if (!converting_.empty()) convert_piece();
   bool has_told = !given_up_.empty();
   for (const int32_t stream : std::exchange(given_up_, {})) service_.cancelled(stream);
   if (!is_paused_ && (!waiting_.empty() || !owed_.empty())) {
@@ -357,6 +362,14 @@ void Session::answer(int32_t stream, std::optional<replica::ClientBytes> message
                      const std::optional<EtcdStatus>& status) {
   Call* call = find(stream);
   if (call == nullptr || call->end) return;
+  if (call->json) {
+    send_part(stream, *call, call->json->answer(message, status));
+    if (call->converting_bytes > 0) converting_.push_back(stream);
+    if (call->end && !status) given_up_.push_back(stream);
+    if (!call->end && call->unsent.size() > kWatcherUnsentBytesMax)
+      give_up(stream, *call, kTooSlow);
+    return;
+  }
   if (message) {
     change_unsent(*call, [&](MessageQueue& unsent) { unsent.add(std::move(*message)); });
   }
@@ -369,14 +382,17 @@ void Session::answer(int32_t stream, std::optional<replica::ClientBytes> message
   }
 }
 
+void Session::respond(int32_t stream, Call& call, std::span<const nghttp2_nv> headers) {
+  call.is_answered = true;
+  nghttp2_data_provider source{};
+  source.source.ptr = &call;
+  source.read_callback = read_answer;
+  nghttp2_submit_response(http_.get(), stream, headers.data(), headers.size(), &source);
+}
+
 void Session::send_messages(int32_t stream, Call& call) {
   if (!call.is_answered) {
-    call.is_answered = true;
-    nghttp2_data_provider source{};
-    source.source.ptr = &call;
-    source.read_callback = read_answer;
-    nghttp2_submit_response(http_.get(), stream, kAnswerHeaders.data(), kAnswerHeaders.size(),
-                            &source);
+    respond(stream, call, kAnswerHeaders);
   } else if (call.is_idle) {
     call.is_idle = false;
     nghttp2_session_resume_data(http_.get(), stream);
@@ -392,7 +408,9 @@ ssize_t Session::read_answer(nghttp2_session* http, int32_t stream, uint8_t* /*r
   Call& call = *static_cast<Call*>(source->ptr);
   const size_t size = std::min(length, call.unsent.size());
   *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
-  if (call.unsent.size() == size && call.end) {
+  if (call.unsent.size() == size && call.end && call.json) {
+    *flags |= NGHTTP2_DATA_FLAG_EOF;
+  } else if (call.unsent.size() == size && call.end) {
     *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
     const Trailers trailers(*call.end);
     nghttp2_submit_trailer(http, stream, trailers.headers.data(), trailers.count());
@@ -414,6 +432,7 @@ int Session::send_answer(nghttp2_session* /*http*/, nghttp2_frame* /*frame*/, co
 }
 
 void Session::end(int32_t stream, Call& call, EtcdStatus status) {
+  if (call.json) return send_part(stream, call, call.json->end(status));
   // Its client has asked to be told so, and goes on with another member.
   if (call.needs_leader && status.text == etcd::kLeaderChanged.status().text) {
     status = etcd::kNoLeader.status();
@@ -445,10 +464,11 @@ void Session::give_up(int32_t stream, Call& call, const etcd::Refusal& why) {
 void Session::sent_frame(const nghttp2_frame& frame) {
   const int32_t stream = frame.hd.stream_id;
   if (frame.hd.type == NGHTTP2_GOAWAY && frame.goaway.error_code != NGHTTP2_NO_ERROR) {
-    if (error_.empty()) error_ = nghttp2_http2_strerror(frame.goaway.error_code);
+    if (error_.empty() && !has_client_left_)
+      error_ = nghttp2_http2_strerror(frame.goaway.error_code);
   }
   // A client that is still sending would go on for nothing.
-  if (frame.hd.type == NGHTTP2_HEADERS && ends_stream(frame) &&
+  if ((frame.hd.type == NGHTTP2_HEADERS || frame.hd.type == NGHTTP2_DATA) && ends_stream(frame) &&
       nghttp2_session_get_stream_remote_close(http_.get(), stream) == 0) {
     nghttp2_submit_rst_stream(http_.get(), NGHTTP2_FLAG_NONE, stream, NGHTTP2_NO_ERROR);
   }
@@ -458,7 +478,7 @@ void Session::closed_stream(int32_t stream) {
   Call* call = find(stream);
   if (call == nullptr) return;
   gathered_bytes_ -= call->gathered_bytes();
-  change_unsent(*call, [](MessageQueue& unsent) { unsent = {}; });
+  forget_unsent(*call);
   if (call->is_awaited()) given_up_.push_back(stream);
   calls_.erase(stream);
 }
@@ -482,9 +502,8 @@ bool Session::ping() {
 }
 
 void Session::forget_answers() {
-  for (auto& [stream, call] : calls_) {
-    change_unsent(call, [](MessageQueue& unsent) { unsent = {}; });
-  }
+  for (auto& [stream, call] : calls_) forget_unsent(call);
+  converting_.clear();
 }
 
 bool Session::is_over() const {

@@ -1,6 +1,6 @@
 // One connection of an etcd client without its socket: bytes in, bytes out. What HTTP/2 takes is
 // nghttp2's work, such as headers, flow control, pings and limits against floods; here its streams
-// become calls and their messages, as gRPC frames them.
+// become calls and their messages, as gRPC frames them. Other requests go to the JSON gateway.
 //
 // Back-pressure: when the service has enough, or the client does not take its answers, messages
 // wait here and the client is given no more credit. The socket is read all the same: pings must be
@@ -16,6 +16,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -37,6 +38,7 @@ class Session final : public ClientSession {
   void receive(std::string_view bytes) override;
   void write(std::string& out, size_t bytes_max) override;
   bool step() override;
+  [[nodiscard]] size_t take_work_bytes() override { return std::exchange(work_bytes_, 0); }
   void resume() override;
   void answer(int32_t stream, std::optional<replica::ClientBytes> message,
               const std::optional<replica::EtcdStatus>& end) override;
@@ -45,7 +47,7 @@ class Session final : public ClientSession {
   void forget_answers() override;
 
   [[nodiscard]] bool has_output() const override {
-    return !is_broken_ && nghttp2_session_want_write(http_.get()) != 0;
+    return !is_broken_ && (nghttp2_session_want_write(http_.get()) != 0 || !converting_.empty());
   }
   [[nodiscard]] bool is_greeted() const override { return is_greeted_; }
   [[nodiscard]] bool is_over() const override;
@@ -74,6 +76,7 @@ class Session final : public ClientSession {
   int received_header(const nghttp2_frame& frame, std::string_view name, std::string_view value);
   void received_frame(const nghttp2_frame& frame);
   void received_data(int32_t stream, std::string_view bytes);
+  void received_invalid_frame(const nghttp2_frame& frame, int error);
   void sent_frame(const nghttp2_frame& frame);
   void closed_stream(int32_t stream);
 
@@ -85,13 +88,31 @@ class Session final : public ClientSession {
   [[nodiscard]] bool may_give() const;
   // What is unsent is changed by `change` alone, so that it is counted.
   template <class Change>
-  void change_unsent(Call& call, const Change& change);
+  void change_unsent(Call& call, const Change& change) {
+    const size_t before = call.unsent.size() + call.converting_bytes;
+    own_unsent_bytes_ -= call.unsent.own_size() + call.converting_bytes;
+    change(call.unsent);
+    own_unsent_bytes_ += call.unsent.own_size() + call.converting_bytes;
+    const size_t more = call.unsent.size() + call.converting_bytes - before;  // modulo 2^64
+    unsent_bytes_ += more;
+    if (call.method != replica::EtcdMethod::kWatch) unsent_answers_bytes_ += more;
+  }
+  void forget_unsent(Call& call);
   void give(int32_t stream, Call& call, const std::optional<std::string_view>& message);
   void give_waiting();
   void credit(int32_t stream, size_t bytes);
   void send_messages(int32_t stream, Call& call);
   void end(int32_t stream, Call& call, replica::EtcdStatus status);
   void give_up(int32_t stream, Call& call, const etcd::Refusal& why);
+  // Submits the headers of a response whose body is `call.unsent`.
+  void respond(int32_t stream, Call& call, std::span<const nghttp2_nv> headers);
+
+  // session_json.cc
+  void begin_json(int32_t stream, Call& call, std::string_view target);
+  void read_body(int32_t stream, Call& call, std::string_view bytes);
+  void give_json(int32_t stream, Call& call, std::string_view body);
+  void convert_piece();
+  void send_part(int32_t stream, Call& call, std::optional<HttpPart> part);
 
   Service& service_;
   SessionLimits limits_;
@@ -99,6 +120,8 @@ class Session final : public ClientSession {
   std::deque<Waiting> waiting_;
   std::vector<std::pair<int32_t, size_t>> owed_;  // credit of what came meanwhile, by stream
   std::vector<int32_t> given_up_;                 // of which the service does not know yet
+  std::deque<int32_t> converting_;                // streams with a long answer for JSON
+  size_t work_bytes_ = 0;
   std::string* out_ = nullptr;  // where `write` writes to, and until it is so long
   size_t out_bytes_max_ = 0;
   size_t gathered_bytes_ = 0;  // of incomplete messages
@@ -109,6 +132,7 @@ class Session final : public ClientSession {
   bool is_paused_ = false;  // by the service
   bool is_greeted_ = false;
   bool has_gone_away_ = false;
+  bool has_client_left_ = false;  // it has sent GOAWAY without an error
   bool is_broken_ = false;
   std::unique_ptr<nghttp2_session, Free> http_;  // last: it points to the calls
 };

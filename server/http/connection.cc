@@ -70,7 +70,9 @@ void Connection::take_request() {
   const auto length = parse_request(input_, request, port_.body_bytes_max());
   if (!length) {
     is_head_ = keeps_connection_ = false;
-    answer({.status = length.error().status, .body = std::string(length.error().why)});
+    const Refusal& refusal = length.error();
+    const std::string_view hint = refusal.status == 405 ? port_.method_hint() : "";
+    answer({.status = refusal.status, .body = std::string(refusal.why).append(hint)});
     return;
   }
   if (*length == 0) {

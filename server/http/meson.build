@@ -1,6 +1,7 @@
 # An HTTP server without what it serves; topoctl has it, too.
 http_server_lib = static_library('http_server',
   'answer.cc',
+  'body_reader.cc',
   'connection.cc',
   'port.cc',
   'request.cc',

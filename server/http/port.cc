@@ -23,7 +23,9 @@ constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 constexpr auto kRefreshPeriod = std::chrono::seconds(10);
 
 // Probes of Kubernetes speak HTTPS and have neither a token nor a certificate.
-bool is_probe(std::string_view path) { return path == "/healthz" || path == "/readyz"; }
+bool is_probe(std::string_view path) {
+  return path == "/healthz" || path == "/livez" || path == "/readyz";
+}
 
 std::string text_of(const tcp::endpoint& endpoint) {
   asio::ip::address address = endpoint.address();

@@ -33,7 +33,8 @@ struct Service {
   bool needs_tls = false;                         // else plain requests are answered, too
   bool needs_certificate = false;                 // or a token, if there are any
   Timeouts timeouts = {};
-  size_t body_bytes_max = 0;  // of POST; 0: only GET and HEAD are served
+  size_t body_bytes_max = 0;          // of POST; 0: only GET and HEAD are served
+  std::string_view method_hint = {};  // appended to the refusal of another method
 };
 
 class Port {
@@ -54,6 +55,7 @@ class Port {
   void ask_more(std::shared_ptr<Connection> who, decltype(Answer::more) more);
   void closed(const Connection& connection);
   [[nodiscard]] const Timeouts& timeouts() const { return service_.timeouts; }
+  [[nodiscard]] std::string_view method_hint() const { return service_.method_hint; }
   [[nodiscard]] size_t body_bytes_max() const { return service_.body_bytes_max; }
   // For one more session; null: the port does not speak TLS.
   [[nodiscard]] tls::ContextPtr tls_context() const;

@@ -56,16 +56,6 @@ std::string_view without_host(std::string_view target) {
   return target;
 }
 
-Parsed take_target(std::string_view target, Request& request) {
-  target = without_host(target);
-  const size_t end = std::min(target.find('?'), target.size());
-  auto path = percent_decoded(target.substr(0, end));
-  if (!path || !path->starts_with('/')) return refuse(400, "the path is malformed\n");
-  request.path = without_detours(*path);
-  request.query = target.substr(std::min(end + 1, target.size()));
-  return {};
-}
-
 // "GET /metrics HTTP/1.1"
 Parsed take_first_line(std::string_view line, Request& request, bool serves_post) {
   const size_t target = line.find(' ');
@@ -83,19 +73,7 @@ Parsed take_first_line(std::string_view line, Request& request, bool serves_post
   request.is_post = serves_post && method == "POST";
   if (method != "GET" && !request.is_head && !request.is_post)
     return refuse(405, "only GET and HEAD are served\n");
-  return take_target(line.substr(target + 1, version - target - 1), request);
-}
-
-// "gzip;q=0" means that it is not accepted.
-bool accepts_gzip(std::string_view encodings) {
-  for (const std::string_view encoding : split(encodings, ',')) {
-    const auto parts = split(encoding, ';');
-    if (lower_case(trimmed(parts.front())) != "gzip") continue;
-    if (parts.size() == 1) return true;
-    const std::string weight = lower_case(trimmed(parts[1]));
-    return !weight.starts_with("q=0") || weight.find_first_of("123456789") != std::string::npos;
-  }
-  return false;
+  return parse_target(line.substr(target + 1, version - target - 1), request);
 }
 
 bool names(std::string_view list, std::string_view wanted) {
@@ -108,8 +86,7 @@ struct Headers {
   bool is_kept = false;
   bool is_ended = false;
   bool has_body = false;
-  bool is_chunked = false;
-  size_t body_bytes = 0;
+  bool has_other_coding = false;  // than "chunked"
 };
 
 Parsed take_header(std::string_view line, Request& request, Headers& headers) {
@@ -133,15 +110,18 @@ Parsed take_header(std::string_view line, Request& request, Headers& headers) {
     headers.is_kept = headers.is_kept || names(value, "keep-alive");
     headers.is_ended = headers.is_ended || names(value, "close");
   } else if (name == "transfer-encoding") {
-    headers.has_body = headers.is_chunked = true;
+    headers.has_other_coding |= request.is_chunked || lower_case(value) != "chunked";
+    headers.has_body = request.is_chunked = true;
+  } else if (name == "expect") {
+    request.expects_continue = names(value, "100-continue");
   } else if (name == "content-length") {
     if (value.empty() || value.find_first_not_of("0123456789") != std::string_view::npos) {
       return refuse(400, "Content-Length is malformed\n");
     }
     headers.has_body = headers.has_body || value.find_first_not_of('0') != std::string_view::npos;
     // What is too great for a number is so for a body.
-    const auto read = std::from_chars(value.begin(), value.end(), headers.body_bytes);
-    if (read.ec != std::errc()) headers.body_bytes = std::string_view::npos;
+    const auto read = std::from_chars(value.begin(), value.end(), request.body_bytes);
+    if (read.ec != std::errc()) request.body_bytes = std::string_view::npos;
   }
   return {};
 }
@@ -171,8 +151,30 @@ std::optional<std::string> percent_decoded(std::string_view text) {
   return decoded;
 }
 
-tl::expected<size_t, Refusal> parse_request(std::string_view bytes, Request& request,
-                                            size_t body_bytes_max) {
+tl::expected<void, Refusal> parse_target(std::string_view target, Request& request) {
+  target = without_host(target);
+  const size_t end = std::min(target.find('?'), target.size());
+  auto path = percent_decoded(target.substr(0, end));
+  if (!path || !path->starts_with('/')) return refuse(400, "the path is malformed\n");
+  request.path = without_detours(*path);
+  request.query = target.substr(std::min(end + 1, target.size()));
+  return {};
+}
+
+// "gzip;q=0" means that it is not accepted.
+bool accepts_gzip(std::string_view encodings) {
+  for (const std::string_view encoding : split(encodings, ',')) {
+    const auto parts = split(encoding, ';');
+    if (lower_case(trimmed(parts.front())) != "gzip") continue;
+    if (parts.size() == 1) return true;
+    const std::string weight = lower_case(trimmed(parts[1]));
+    return !weight.starts_with("q=0") || weight.find_first_of("123456789") != std::string::npos;
+  }
+  return false;
+}
+
+tl::expected<size_t, Refusal> parse_head(std::string_view bytes, Request& request,
+                                         bool serves_post) {
   request = {};
   Headers headers;
   bool has_begun = false;
@@ -198,22 +200,32 @@ tl::expected<size_t, Refusal> parse_request(std::string_view bytes, Request& req
     } else if (has_begun) {
       parsed = take_header(line, request, headers);
     } else {
-      parsed = take_first_line(line, request, body_bytes_max > 0);
+      parsed = take_first_line(line, request, serves_post);
     }
     has_begun = true;
   }
   if (!parsed) return tl::unexpected(parsed.error());
-  if (request.is_post) {
-    if (headers.is_chunked) return refuse(400, "a body needs a Content-Length\n");
-    if (headers.body_bytes > body_bytes_max) return refuse(413, "the body is too long\n");
-    if (bytes.size() - at < headers.body_bytes) return 0;
-    request.body = bytes.substr(at, headers.body_bytes);
-    request.keeps_connection = headers.is_kept && !headers.is_ended;
-    return at + headers.body_bytes;
+  if (request.is_post && headers.has_other_coding) {
+    return refuse(501, "the only transfer coding that is served is chunked\n");
   }
-  // Where a body ends is not looked for, so nothing can follow it.
-  request.keeps_connection = headers.is_kept && !headers.is_ended && !headers.has_body;
+  if (request.is_post && request.is_chunked && request.body_bytes > 0) {
+    return refuse(400, "a chunked body cannot have a Content-Length\n");
+  }
+  // Only the body of a POST is read, so no request can follow another body.
+  request.keeps_connection =
+      headers.is_kept && !headers.is_ended && (request.is_post || !headers.has_body);
   return at;
+}
+
+tl::expected<size_t, Refusal> parse_request(std::string_view bytes, Request& request,
+                                            size_t body_bytes_max) {
+  const auto head_bytes = parse_head(bytes, request, body_bytes_max > 0);
+  if (!head_bytes || *head_bytes == 0 || !request.is_post) return head_bytes;
+  if (request.is_chunked) return refuse(400, "a body needs a Content-Length\n");
+  if (request.body_bytes > body_bytes_max) return refuse(413, "the body is too long\n");
+  if (bytes.size() - *head_bytes < request.body_bytes) return 0;
+  request.body = bytes.substr(*head_bytes, request.body_bytes);
+  return *head_bytes + request.body_bytes;
 }
 
 }  // namespace topod::http

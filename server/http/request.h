@@ -29,6 +29,10 @@ struct Request {
   // answer, although HTTP/1.1 could keep it: people and scripts that write a request by hand wait
   // for the end.
   bool keeps_connection = false;
+  // How the body of a POST is sent.
+  size_t body_bytes = 0;
+  bool is_chunked = false;
+  bool expects_continue = false;  // the client waits for status 100 before it sends the body
 };
 
 // %2F and the like; nothing if a percent sign is followed by anything else, or stands for a NUL.
@@ -38,6 +42,15 @@ struct Refusal {
   int status = 400;
   std::string_view why;
 };
+
+// Sets the path and the query.
+[[nodiscard]] tl::expected<void, Refusal> parse_target(std::string_view target, Request& request);
+// `encodings` is the value of an Accept-Encoding header.
+[[nodiscard]] bool accepts_gzip(std::string_view encodings);
+
+// Like `parse_request`, but stops before the body, which a `BodyReader` can read.
+[[nodiscard]] tl::expected<size_t, Refusal> parse_head(std::string_view bytes, Request& request,
+                                                       bool serves_post);
 
 // Takes the request that these bytes begin with, and returns its length; 0: its end has not come
 // yet. After a refusal nobody knows where the next request begins. POST is refused unless it may

@@ -1,13 +1,17 @@
 // Between the loop and the connections of etcd's clients, which speak gRPC over HTTP/2. What that
 // takes (streams, flow control, framing, pings, limits) belongs to server/net and server/grpc; here
-// only calls and their messages pass. All calls are made on the loop's thread.
+// only calls and their messages pass. Calls are made on the loop's thread, unless noted.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
+#include "proto/base/error.h"
 #include "proto/ids.h"
 #include "server/replica/etcd/calls.h"
 #include "server/state/state.h"
@@ -52,5 +56,17 @@ class EtcdNet {
   // Messages may be given again.
   virtual void resume_etcd(ConnectionId id) = 0;
 };
+
+// The bytes of one backup file. It is read and destroyed on a thread of the client port, and may
+// block there. Destroying it cancels the backup.
+class BackupStream {
+ public:
+  virtual ~BackupStream() = default;
+  // The next piece. Empty: the file is complete.
+  virtual Result<std::string> next() = 0;
+};
+
+// Called on the loop's thread, so it must not touch files.
+using OpenBackup = std::function<std::unique_ptr<BackupStream>()>;
 
 }  // namespace topod::loop

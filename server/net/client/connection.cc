@@ -11,6 +11,7 @@
 #include "server/grpc/client_session.h"
 #include "server/net/client/listener.h"
 #include "server/system/clock.h"
+#include "server/tls/access.h"
 
 namespace topod::net {
 
@@ -28,6 +29,12 @@ constexpr std::string_view kTelnetInterrupt = "\xff\xf4\xff\xfd";
 // kazoo and the C client would not notice a second answer in a record of TLS. The Go client does,
 // and is the one that speaks TLS and leaves out the last byte of a connect request.
 constexpr int32_t kGoConnectBytes = 44;
+
+bool is_forbidden_word(std::string_view word, const ClientWire& wire) {
+  if (word != "srst" && word != "crst" && word != "stmk") return false;
+  const tls::CertificatePtr certificate = wire.certificate();
+  return certificate != nullptr && tls::access_of(*certificate) != tls::Access::kReadWrite;
+}
 }  // namespace
 
 ClientConnection::ClientConnection(ClientListener& listener, ConnectionId id, ClientWire wire,
@@ -208,7 +215,11 @@ bool ClientConnection::process_word() {
     return true;
   }
   four_letter_ = true;  // the answer may tell of this connection
-  loop::WordAnswer answer = listener_.handler().four_letter_word(word, pending.substr(kWordBytes));
+  loop::WordAnswer answer{loop::WordAnswer::Kind::kAnswer,
+                          "this command is not executed because the certificate is read-only.\n"};
+  if (!is_forbidden_word(word, wire_)) {
+    answer = listener_.handler().four_letter_word(word, pending.substr(kWordBytes));
+  }
   four_letter_ = answer.kind != loop::WordAnswer::Kind::kNoWord;
   switch (answer.kind) {
     case loop::WordAnswer::Kind::kNoWord: return false;
@@ -233,10 +244,16 @@ void ClientConnection::begin_tls() {
 }
 
 void ClientConnection::bad_frame(int32_t length) {
+  if (any_frame_ && length > 0) {
+    listener_.handler().note_failure({.kind = loop::Failure::Kind::kTooLarge,
+                                      .connection = id_,
+                                      .bytes = length,
+                                      .frame = reader_.pending().substr(sizeof length)});
+  }
   ++listener_.stats().bad_frames;
   fail(any_frame_
            ? "frame length " + std::to_string(length) + " is not between 1 and " +
-                 std::to_string(listener_.options().max_frame_bytes)
+                 std::to_string(listener_.options().max_frame_bytes) + " (jute.maxbuffer)"
            : std::string(
                  "first bytes are neither a connect request nor a known four-letter command"));
 }

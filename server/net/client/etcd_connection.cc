@@ -6,10 +6,12 @@
 #include <asio/buffer.hpp>
 #include <asio/post.hpp>
 
+#include "proto/base/address.h"
 #include "proto/limits.h"
 #include "server/grpc/json_session.h"
 #include "server/grpc/methods.h"
 #include "server/grpc/session.h"
+#include "server/net/client/identities.h"
 #include "server/net/client/listener.h"
 #include "server/system/clock.h"
 
@@ -26,6 +28,11 @@ constexpr int64_t kPongMs = 20'000;
 constexpr int64_t kEtcdLingerMs = 2'000;
 // A buffer that has grown beyond this is not kept: idle connections are many.
 constexpr size_t kKeptOutBytes = size_t{4} * 1024;
+// A connection that asks nothing for so long is an etcd client's spare one. The server must keep
+// events for it, because the client's watches move here when another member fails.
+constexpr int64_t kSpareConnectionMs = 1'000;
+// More of a backup is handed to a session only while it has less than this to send.
+constexpr size_t kDownloadUnsentBytes = size_t{128} * 1024;
 }  // namespace
 
 EtcdConnection::EtcdConnection(ClientListener& listener, ConnectionId id, ClientWire wire,
@@ -37,11 +44,13 @@ EtcdConnection::EtcdConnection(ClientListener& listener, ConnectionId id, Client
 
 loop::EtcdHandler& EtcdConnection::handler() { return listener_.etcd().handler(); }
 
-void EtcdConnection::start(std::string_view bytes) {
+void EtcdConnection::start(std::string url, std::vector<state::AuthId> ids,
+                           std::string_view bytes) {
+  url_ = std::move(url);
+  ids_ = std::move(ids);
   busy_since_ms_ = opened_ms_;
-  const grpc::SessionLimits limits{
-      .message_bytes_max = static_cast<size_t>(listener_.options().max_frame_bytes),
-      .unsent_pause_bytes = listener_.options().unsent_pause_bytes};
+  const grpc::SessionLimits limits{.message_bytes_max = listener_.options().max_etcd_request_bytes,
+                                   .unsent_pause_bytes = listener_.options().unsent_pause_bytes};
   grpc::Service& service = *this;
   if (bytes.starts_with(grpc::kHttp2)) {
     session_ = std::make_unique<grpc::Session>(service, limits);
@@ -95,7 +104,19 @@ void EtcdConnection::take(std::string_view bytes) {
 
 // ---- calls --------------------------------------------------------------------------------------
 
+void EtcdConnection::introduce() {
+  if (std::exchange(is_introduced_, true)) return;
+  ++listener_.stats().etcd.connections;
+  handler().etcd_opened(id_, address_, port_, std::move(url_));
+  if (!ids_.empty()) handler().etcd_proved(id_, ids_);
+}
+
 bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::string_view message) {
+  if (method == replica::EtcdMethod::kSnapshot && may_download_backup(ids_)) {
+    begin_download(stream);
+    return true;
+  }
+  introduce();
   if (!handler().etcd_message({id_, stream}, method, message)) return false;
   if (listener_.options().max_requests_per_second > 0) {
     listener_.asked(*this);
@@ -113,7 +134,10 @@ bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::st
 
 void EtcdConnection::ended(int32_t stream) { handler().etcd_ended({id_, stream}); }
 
-void EtcdConnection::cancelled(int32_t stream) { handler().etcd_cancelled({id_, stream}); }
+void EtcdConnection::cancelled(int32_t stream) {
+  listener_.etcd().downloads().cancel({id_, stream});
+  if (is_introduced_) handler().etcd_cancelled({id_, stream});
+}
 
 void EtcdConnection::finished(std::optional<replica::EtcdMethod> method, int32_t code) {
   const std::string_view name = method ? grpc::name_of(*method) : "refused";
@@ -121,6 +145,41 @@ void EtcdConnection::finished(std::optional<replica::EtcdMethod> method, int32_t
 }
 
 void EtcdConnection::calls_limit_reached() { listener_.etcd().note_calls_limit(*this); }
+
+void EtcdConnection::request_too_large() {
+  introduce();
+  listener_.etcd().note_too_large(*this);
+}
+
+// The metrics name clients' addresses and paths, so an anonymous client does not get them.
+bool EtcdConnection::scrape(int32_t stream, const std::string& query, bool with_gzip) {
+  if (ids_.empty() && wire_.certificate() == nullptr) return false;
+  is_tool_ = true;
+  return listener_.etcd().scrape({id_, stream}, query, with_gzip);
+}
+
+void EtcdConnection::begin_download(int32_t stream) {
+  is_tool_ = true;
+  const tls::CertificatePtr certificate = wire_.certificate();
+  std::string client = certificate == nullptr
+                           ? "the operator's socket"
+                           : name_for_log(X509_get_subject_name(certificate.get())) + " at " +
+                                 to_string(HostPort{address_, port_});
+  EtcdPort& port = listener_.etcd();
+  if (auto refusal = port.downloads().begin({id_, stream}, std::move(client))) {
+    port.refuse_later({id_, stream}, std::move(*refusal));
+  }
+}
+
+size_t EtcdConnection::continue_download() {
+  if (!is_tool_ || closing() || session_->unsent_answers_bytes() >= kDownloadUnsentBytes) return 0;
+  auto next = listener_.etcd().downloads().next(id_, system::coarse_ms());
+  if (!next) return 0;
+  const size_t bytes = next->message ? next->message->size() : 0;
+  session_->answer(next->stream.stream, std::move(next->message), next->end);
+  send_in_turn();
+  return bytes;
+}
 
 void EtcdConnection::answer(replica::EtcdAnswer answer) {
   session_->answer(answer.stream.stream, std::move(answer.message), answer.end);
@@ -149,7 +208,7 @@ size_t EtcdConnection::resume_sending(size_t bytes_max) {
   size_t written = write(bytes_max);
   if (is_dropped_) return written;
   session_->step();
-  written += session_->take_work_bytes();
+  written += session_->take_work_bytes() + continue_download();
   tell_if_full();
   note_unsent();
   if (unsent_bytes() > listener_.options().max_unsent_bytes) {
@@ -182,6 +241,7 @@ size_t EtcdConnection::write(size_t bytes_max) {
 }
 
 void EtcdConnection::tell_if_full() {
+  if (!is_introduced_) return;
   const bool is_full = session_->unsent_answers_bytes() > listener_.options().unsent_pause_bytes;
   if (std::exchange(is_full_, is_full) != is_full) handler().etcd_full(id_, is_full);
 }
@@ -216,6 +276,10 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
     ++listener_.stats().sessionless_closed;
     return "the client sent no request in time";
   }
+  if (!is_tool_ && now_ms - opened_ms_ >= kSpareConnectionMs) introduce();
+  if (listener_.etcd().downloads().has_stalled(id_, now_ms)) {
+    return "the client stopped reading its backup";
+  }
   if (now_ms - heard_ms_ < kSilentMs) return std::nullopt;
   if (pinged_ms_ < 0) {
     if (!session_->ping()) {
@@ -234,7 +298,11 @@ void EtcdConnection::drop() {
 }
 
 void EtcdConnection::tell_closed(std::string_view reason) {
-  listener_.etcd().closed(*this, reason);
+  if (!reason.empty()) listener_.etcd().log_close(*this, reason);
+  listener_.etcd().downloads().cancel_all(id_);
+  if (!is_introduced_) return;
+  --listener_.stats().etcd.connections;
+  handler().etcd_closed(id_);
 }
 
 }  // namespace topod::net

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "proto/ids.h"
 #include "server/grpc/client_session.h"
@@ -22,8 +23,11 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   EtcdConnection(ClientListener& listener, ConnectionId id, ClientWire wire, std::string address,
                  uint16_t port, int64_t now_ms);
 
-  // `bytes` have been read already, and decrypted; they tell if the client speaks gRPC or JSON.
-  void start(std::string_view bytes);
+  // `url`: where the client has reached this server. `ids`: what it has proved. `bytes` have been
+  // read already, and decrypted; they tell the version of HTTP.
+  void start(std::string url, std::vector<state::AuthId> ids, std::string_view bytes);
+  // A backup has more to send.
+  void wake() { send_in_turn(); }
   void answer(replica::EtcdAnswer answer);
   void resume();
   void resume_reading() override;
@@ -50,7 +54,15 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   void cancelled(int32_t stream) override;
   void finished(std::optional<replica::EtcdMethod> method, int32_t code) override;
   void calls_limit_reached() override;
+  void request_too_large() override;
+  bool scrape(int32_t stream, const std::string& query, bool with_gzip) override;
 
+  // Tells the loop of this connection, once. The first etcd client makes every later write keep its
+  // events, so the loop never hears of a connection that only scrapes or downloads.
+  void introduce();
+  void begin_download(int32_t stream);
+  // Returns the bytes that it has handed to the session.
+  size_t continue_download();
   [[nodiscard]] loop::EtcdHandler& handler();
   void wait_readable();
   void read();
@@ -66,7 +78,11 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   int64_t heard_ms_;                              // when anything came last
   int64_t pinged_ms_ = -1;                        // since then
   int64_t busy_since_ms_ = 0;                     // with the requests that came at once
-  bool is_full_ = false;                          // the loop knows that the client takes no answers
+  std::string url_;
+  std::vector<state::AuthId> ids_;
+  bool is_introduced_ = false;
+  bool is_tool_ = false;  // it has scraped or downloaded
+  bool is_full_ = false;  // the loop knows that the client takes no answers
 };
 
 }  // namespace topod::net

@@ -3,12 +3,24 @@
 #include <string>
 #include <utility>
 
+#include <asio/post.hpp>
+
 #include "proto/base/address.h"
 #include "server/net/client/etcd_connection.h"
 #include "server/net/client/listener.h"
 #include "server/system/clock.h"
 
 namespace topod::net {
+
+namespace {
+// Scrapes that wait for the one thread that renders them. Further ones are refused.
+constexpr size_t kWaitingScrapesMax = 16;
+}  // namespace
+
+EtcdPort::EtcdPort(asio::io_context& io, ClientListener& listener)
+    : io_(io), listener_(listener), downloads_(io, [this](ConnectionId id) {
+        if (const auto connection = listener_.find<EtcdConnection>(id)) connection->wake();
+      }) {}
 
 void EtcdPort::start(loop::EtcdHandler& handler) {
   handler_ = &handler;
@@ -25,10 +37,43 @@ void EtcdPort::resume_etcd(ConnectionId id) {
   if (connection != nullptr) connection->resume();
 }
 
+bool EtcdPort::scrape(const replica::EtcdStream& stream, const std::string& query, bool with_gzip) {
+  if (!render_metrics_) return false;
+  if (scrapes_ == kWaitingScrapesMax) {
+    refuse_later(stream, {etcd::kUnavailable, "too many scrapes are waiting; try again later"});
+    return true;
+  }
+  ++scrapes_;
+  render_metrics_(query, with_gzip, [this, stream](std::string page) {
+    asio::post(io_, [this, stream, text = std::move(page)]() mutable {
+      --scrapes_;
+      answer_etcd({stream, replica::ClientBytes(std::move(text)), replica::EtcdStatus{}});
+    });
+  });
+  return true;
+}
+
+void EtcdPort::refuse_later(const replica::EtcdStream& stream, replica::EtcdStatus status) {
+  asio::post(io_, [this, stream, end = std::move(status)] {
+    answer_etcd({stream, std::nullopt, end});
+  });
+}
+
+void EtcdPort::note_too_large(const EtcdConnection& connection) {
+  listener_.handler().note_failure(
+      {.kind = loop::Failure::Kind::kTooLarge, .connection = connection.id()});
+  log_.log(system::coarse_ms(), system::LogLevel::kWarn,
+           "refused a request of an etcd client as too large. To accept it, raise jute.maxbuffer "
+           "on all servers",
+           {{"limit", listener_.options().max_etcd_request_bytes},
+            {"peer", to_string(HostPort{connection.address(), connection.port()})},
+            {"connection", connection.id().value()}});
+}
+
 void EtcdPort::note_end(const EtcdConnection& connection, std::string_view error) {
   if (error.empty()) return;
   ++listener_.stats().bad_frames;
-  log(connection, "HTTP/2: " + std::string(error));
+  log_close(connection, "HTTP/2: " + std::string(error));
 }
 
 void EtcdPort::note_calls_limit(const EtcdConnection& connection) {
@@ -40,13 +85,7 @@ void EtcdPort::note_calls_limit(const EtcdConnection& connection) {
             {"connection", connection.id().value()}});
 }
 
-void EtcdPort::closed(const EtcdConnection& connection, std::string_view reason) {
-  --listener_.stats().etcd.connections;
-  if (!reason.empty()) log(connection, reason);
-  handler_->etcd_closed(connection.id());
-}
-
-void EtcdPort::log(const EtcdConnection& connection, std::string_view reason) {
+void EtcdPort::log_close(const EtcdConnection& connection, std::string_view reason) {
   log_.log(system::coarse_ms(), system::LogLevel::kWarn, "closed connection of an etcd client",
            {{"reason", reason},
             {"peer", to_string(HostPort{connection.address(), connection.port()})},

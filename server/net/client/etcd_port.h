@@ -3,11 +3,18 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
+#include <functional>
+#include <string>
 #include <string_view>
+#include <utility>
+
+#include <asio/io_context.hpp>
 
 #include "proto/ids.h"
 #include "proto/limits.h"
 #include "server/loop/etcd_interfaces.h"
+#include "server/net/client/backup_downloads.h"
 #include "server/system/logging.h"
 
 namespace topod::net {
@@ -17,10 +24,16 @@ class EtcdConnection;
 
 class EtcdPort final : public loop::EtcdNet {
  public:
-  explicit EtcdPort(ClientListener& listener) : listener_(listener) {}
+  // Renders the page of metrics on another thread, and calls `done` on that thread.
+  using RenderMetrics = std::function<void(const std::string& query, bool with_gzip,
+                                           std::function<void(std::string page)> done)>;
+
+  EtcdPort(asio::io_context& io, ClientListener& listener);
 
   // Nobody is served before.
   void start(loop::EtcdHandler& handler);
+  void serve_metrics(RenderMetrics render) { render_metrics_ = std::move(render); }
+  void serve_backups(loop::OpenBackup open) { downloads_.set_source(std::move(open)); }
   [[nodiscard]] bool is_served() const { return handler_ != nullptr; }
   [[nodiscard]] loop::EtcdHandler& handler() const { return *handler_; }
   // Where its connections read to, one after the other.
@@ -30,16 +43,24 @@ class EtcdPort final : public loop::EtcdNet {
   void answer_etcd(replica::EtcdAnswer answer) override;
   void resume_etcd(ConnectionId id) override;
 
-  // For its connections: one ends because of what the client has sent, if there is an error.
+  // For its connections. False: no metrics are served.
+  [[nodiscard]] bool scrape(const replica::EtcdStream& stream, const std::string& query,
+                            bool with_gzip);
+  [[nodiscard]] BackupDownloads& downloads() { return downloads_; }
+  // Ends the call after the session has returned, which cannot take an answer before.
+  void refuse_later(const replica::EtcdStream& stream, replica::EtcdStatus status);
+  void note_too_large(const EtcdConnection& connection);
+  // One ends because of what the client has sent, if there is an error.
   void note_end(const EtcdConnection& connection, std::string_view error);
   void note_calls_limit(const EtcdConnection& connection);
-  // `reason`: for the log; empty: nothing was wrong.
-  void closed(const EtcdConnection& connection, std::string_view reason);
+  void log_close(const EtcdConnection& connection, std::string_view reason);
 
  private:
-  void log(const EtcdConnection& connection, std::string_view reason);
-
+  asio::io_context& io_;
   ClientListener& listener_;
+  RenderMetrics render_metrics_;
+  size_t scrapes_ = 0;  // that are being rendered, or wait for it
+  BackupDownloads downloads_;
   loop::EtcdHandler* handler_ = nullptr;
   system::RateLimitedLog log_{"client"};
   std::array<char, limits::kReadChunkBytes> room_;

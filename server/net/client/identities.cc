@@ -6,6 +6,7 @@
 #include <memory>
 #include <string_view>
 
+#include "server/tls/access.h"
 #include "server/tls/openssl.h"
 #include "server/tls/subject.h"
 
@@ -48,7 +49,16 @@ std::vector<state::AuthId> identities_of(const X509& certificate, const ClientTl
     }
   }
   if (tls.with_san_ids) add_san_ids(certificate, ids);
+  if (const tls::Access access = tls::access_of(certificate); access != tls::Access::kReadWrite) {
+    ids.push_back({std::string(state::kSchemeRestricted), std::string(tls::access_name(access))});
+  }
   return ids;
+}
+
+bool may_download_backup(const std::vector<state::AuthId>& ids) {
+  const auto restricted = std::ranges::find(ids, state::kSchemeRestricted, &state::AuthId::scheme);
+  if (restricted != ids.end()) return restricted->id == tls::access_name(tls::Access::kBackup);
+  return std::ranges::find(ids, state::kSchemeSuper, &state::AuthId::scheme) != ids.end();
 }
 
 std::string name_for_log(const X509_NAME* name) {

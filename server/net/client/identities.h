@@ -11,10 +11,14 @@
 
 namespace topod::net {
 
-// Its ids of the scheme x509, and `super` if the configuration says so; none if its subject is
-// empty or has text that is not valid.
+// Its ids of the scheme x509, and `super` if the configuration says so; none of these if its
+// subject is empty or has text that is not valid. A read-only or backup certificate adds a
+// `restricted` id.
 [[nodiscard]] std::vector<state::AuthId> identities_of(const X509& certificate,
                                                        const ClientTls& tls);
+
+// A backup has all data and secrets, whatever their ACLs.
+[[nodiscard]] bool may_download_backup(const std::vector<state::AuthId>& ids);
 
 // Of a subject or issuer, not longer than a line of the log should be.
 [[nodiscard]] std::string name_for_log(const X509_NAME* name);

@@ -40,7 +40,7 @@ ClientListener::ClientListener(asio::io_context& io, ClientOptions options)
       sweep_timer_(io),
       check_timer_(io),
       rate_timer_(io),
-      etcd_(*this) {}
+      etcd_(io, *this) {}
 
 Result<> ClientListener::listen() {
   const auto listen_at = [this](Acceptor& acceptor, const auto& address, const char* port) {
@@ -140,6 +140,8 @@ void ClientListener::begin_etcd(ClientConnection& connection, ClientWire wire,
   std::vector<state::AuthId> ids;
   if (const tls::CertificatePtr certificate = wire.certificate()) {
     ids = identities_of(*certificate, options_.tls);
+  } else if (wire.is_local_socket()) {
+    ids.push_back({std::string(state::kSchemeSuper), ""});
   }
   ++per_address_[address];
   failed(connection, {});
@@ -147,13 +149,19 @@ void ClientListener::begin_etcd(ClientConnection& connection, ClientWire wire,
   const auto etcd = std::make_shared<EtcdConnection>(*this, id, std::move(wire), address, port,
                                                      system::coarse_ms());
   add(etcd);
-  ++stats_.etcd.connections;
-  etcd_.handler().etcd_opened(id, address, port, std::move(url));
-  if (!ids.empty()) etcd_.handler().etcd_proved(id, std::move(ids));
-  etcd->start(bytes);
+  etcd->start(std::move(url), std::move(ids), bytes);
 }
 
 void ClientListener::handshake_ended(HandshakeResult result) {
+  // Load balancers and probes connect and send nothing.
+  if (result.failure && *result.failure != loop::HandshakeFailure::kSilent) {
+    handler_->note_failure(
+        {.kind = loop::Failure::Kind::kHandshake,
+         .address = result.address,
+         .why = result.why,
+         .reason = loop::kHandshakeFailures[static_cast<size_t>(*result.failure)],
+         .subject = result.subject});
+  }
   if (result.session == nullptr || stopping_) {
     forget(result.address);
     return;
@@ -245,6 +253,7 @@ void ClientListener::check_some_certificates() {
 
 void ClientListener::set_limits(const ClientOptions& options) {
   static_cast<config::ConnectionLimits&>(options_) = options;
+  options_.max_etcd_request_bytes = options.max_etcd_request_bytes;
   options_.unsent_pause_bytes = options.unsent_pause_bytes;
   options_.max_large_frame_bytes = options.max_large_frame_bytes;
 }
@@ -275,6 +284,7 @@ void ClientListener::close_all() {
   rate_timer_.cancel();
   if (handshakes_) handshakes_->stop();
   for (const auto& socket : all()) failed(*socket, {});
+  etcd_.downloads().stop();
 }
 
 size_t ClientListener::send(ConnectionId id, replica::ClientBytes& bytes) {

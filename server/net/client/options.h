@@ -11,6 +11,7 @@
 #include "proto/base/address.h"
 #include "proto/limits.h"
 #include "server/config/config.h"
+#include "server/grpc/client_session.h"
 #include "server/tls/port_keys.h"
 
 namespace topod::net {
@@ -38,6 +39,7 @@ struct ClientOptions : config::ConnectionLimits {
   std::optional<HostPort> secure;
   // Where etcd's clients look: it takes what `plain` does, or `secure` where that is alone.
   std::optional<HostPort> etcd;
+  size_t max_etcd_request_bytes = grpc::kEtcdRequestBytes;
   bool takes_tls_on_plain_port = false;
   ClientTls tls;
   int backlog = -1;  // -1: the system's maximum

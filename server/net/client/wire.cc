@@ -2,6 +2,7 @@
 
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
@@ -106,6 +107,13 @@ size_t ClientWire::unacknowledged_bytes() {
   int queued = 0;
   if (ioctl(socket_.native_handle(), SIOCOUTQ, &queued) != 0) return 0;
   return static_cast<size_t>(queued);
+}
+
+bool ClientWire::is_local_socket() {
+  int domain = 0;
+  socklen_t size = sizeof domain;
+  return getsockopt(socket_.native_handle(), SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 &&
+         domain == AF_UNIX;
 }
 
 bool ClientWire::has_unread_bytes() {

@@ -25,6 +25,8 @@ class ClientWire {
 
   [[nodiscard]] asio::ip::tcp::socket& socket() { return socket_; }
   [[nodiscard]] bool is_secure() const { return session_ != nullptr; }
+  // It has come by the operator's socket, and not by TCP.
+  [[nodiscard]] bool is_local_socket();
   // The client's; null: it has shown none.
   [[nodiscard]] tls::CertificatePtr certificate() const {
     return session_ == nullptr ? nullptr : session_->peer_certificate();

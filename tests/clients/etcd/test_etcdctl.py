@@ -170,7 +170,7 @@ class Etcdctl(EtcdCase):
     def test_what_is_refused_names_what_there_is_instead(self):
         with tempfile.TemporaryDirectory(prefix='etcd-') as folder:
             self.endpoints = self.endpoints.split(',')[0]  # it takes no more
-            self.assert_refused('topoctl backup', 'snapshot', 'save', f'{folder}/snapshot')
+            self.assert_refused('NAME --backup', 'snapshot', 'save', f'{folder}/snapshot')
         self.assert_refused('authentication is not enabled', 'user', 'get', 'root')
 
     def test_any_bytes_are_a_key(self):

@@ -65,7 +65,16 @@ class Json(EtcdCase):
 
     def test_metrics_say_whether_there_is_a_leader(self):
         self.connection.request('GET', '/metrics')
-        self.assertIn(b'\netcd_server_has_leader 1\n', self.connection.getresponse().read())
+        page = self.connection.getresponse().read()
+        self.assertIn(b'\netcd_server_has_leader 1\n', page)
+        self.assertNotIn(b'topod_', page, 'a client without a certificate gets no more')
+
+    def test_a_body_may_be_chunked(self):
+        pieces = iter([b'{"key":', json.dumps(coded('/json-chunked') + '\n').encode(), b'}'])
+        self.connection.request('POST', '/v3/kv/put', pieces)
+        self.assertEqual(self.connection.getresponse().status, 200)
+        self.assertEqual(etcdctl(self.endpoints, 'get', '/json-chunked').stdout,
+                         '/json-chunked\n\n')
 
     def test_errors_have_a_status_and_a_text(self):
         refused = self.ask('/kv/put', value=coded('no key'))

@@ -95,7 +95,8 @@ class LongFramesAreTold(ComplaintCase):
         for client in clients:
             self.assert_closed_silently(client)
         self.assert_told(f'client: closed connection reason="frame length {TOO_LONG} is not between 1 '
-                         'and 2000" peer=127.0.0.1', 'large_requests_rejected', 'bad_frame')
+                         r'and 2000 \(jute.maxbuffer\)" peer=127.0.0.1', 'large_requests_rejected',
+                         'bad_frame')
 
 
 class UnknownOperationsAreTold(ComplaintCase):

@@ -92,6 +92,18 @@ int32_t Client::call(std::string_view path, std::string body, bool ends, std::st
   const std::array headers{header_of(":method", "POST"),    header_of(":scheme", "http"),
                            header_of(":path", path),        header_of(":authority", kAuthority),
                            header_of("content-type", type), header_of("te", "trailers")};
+  return submit(headers, std::move(body), ends);
+}
+
+int32_t Client::http(std::string_view method, std::string_view path, std::string body,
+                     std::string_view name, std::string_view value) {
+  const std::array headers{header_of(":method", method), header_of(":scheme", "https"),
+                           header_of(":path", path), header_of(":authority", "topod"),
+                           header_of(name, value)};
+  return submit(headers, std::move(body), true);
+}
+
+int32_t Client::submit(std::span<const nghttp2_nv> headers, std::string body, bool ends) {
   nghttp2_data_provider source{};
   source.read_callback = read_body;
   const int32_t stream = nghttp2_submit_request(http_.get(), nullptr, headers.data(),

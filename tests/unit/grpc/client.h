@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,6 +39,9 @@ class Client {
   // Returns the stream. More may follow unless it `ends`.
   int32_t call(std::string_view path, std::string body, bool ends = true,
                std::string_view type = "application/grpc");
+  // A request that is not gRPC, perhaps with one more header.
+  int32_t http(std::string_view method, std::string_view path, std::string body = {},
+               std::string_view name = "accept", std::string_view value = "*/*");
   void send(int32_t stream, std::string_view body, bool ends = false);
   void cancel(int32_t stream);
   void ping();
@@ -65,6 +69,7 @@ class Client {
   struct Free {
     void operator()(nghttp2_session* session) const { nghttp2_session_del(session); }
   };
+  int32_t submit(std::span<const nghttp2_nv> headers, std::string body, bool ends);
   static ssize_t read_body(nghttp2_session* http, int32_t stream, uint8_t* room, size_t length,
                            uint32_t* flags, nghttp2_data_source* source, void* self);
 
@@ -91,9 +96,17 @@ class NotingService final : public Service {
   void cancelled(int32_t stream) override { cancelled_streams.push_back(stream); }
 
   void calls_limit_reached() override { ++limits_reached; }
+  void request_too_large() override { ++too_large; }
+  bool scrape(int32_t, const std::string& query, bool) override {
+    scrapes.push_back(query);
+    return has_certificate;
+  }
 
   bool takes_more = true;
+  bool has_certificate = false;
   int limits_reached = 0;
+  int too_large = 0;
+  std::vector<std::string> scrapes;
   std::vector<Message> messages;
   std::vector<int32_t> ended_streams;
   std::vector<int32_t> cancelled_streams;

@@ -174,5 +174,70 @@ TEST_F(JsonCalls, WhatIsNoHttpEndsTheConnection) {
   EXPECT_TRUE(session_.is_over());
 }
 
+TEST_F(JsonCalls, AChunkedBodyMayArriveByteByByteAfterStatus100) {
+  session_.receive(
+      "POST /v3/watch HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue\r\n\r\n");
+  EXPECT_EQ(read(), "HTTP/1.1 100 Continue\r\n\r\n");
+  for (const char byte : std::string_view("1;a=b\r\n{\r\n18\r\n}{\"progress_request\":{}}\r\n"
+                                          "0\r\nTrailer: x\r\n\r\n")) {
+    EXPECT_THAT(service_.messages, IsEmpty());
+    session_.receive({&byte, 1});
+  }
+  ASSERT_THAT(service_.messages, SizeIs(2));
+  EXPECT_EQ(service_.messages[0].stream, service_.messages[1].stream);
+}
+
+TEST_F(JsonCalls, MalformedChunksEndTheConnection) {
+  for (const std::string& body : {std::string("x\r\n"), std::string("1\r\n{}\r\n"),
+                                  std::string(20, 'f') + "\r\n", std::string(10'000, '0')}) {
+    JsonSession session(service_, {});
+    session.receive("POST /v3/kv/put HTTP/1.1\r\nConnection: keep-alive\r\n" +
+                    ("Transfer-Encoding: chunked\r\n\r\n" + body));
+    std::string said;
+    session.write(said, SIZE_MAX);
+    EXPECT_THAT(said, StartsWith("HTTP/1.1 400 "));
+    EXPECT_TRUE(session.is_over());
+  }
+  EXPECT_THAT(service_.messages, IsEmpty());
+}
+
+TEST_F(JsonCalls, ARequestThatIsTooLargeNamesTheSettingAndKeepsTheConnection) {
+  // The first is too large once it is decoded, and the second is not even kept.
+  for (const size_t bytes : {kEtcdRequestBytes / 3 * 4, 3 * kEtcdRequestBytes}) {
+    post("/v3/kv/put", R"({"value":")" + std::string(bytes, 'A') + "\"}");
+    EXPECT_THAT(read(), AllOf(StartsWith("HTTP/1.1 400 "), HasSubstr("request is too large"),
+                              HasSubstr("jute.maxbuffer")));
+  }
+  EXPECT_EQ(service_.too_large, 2);
+  post("/v3/kv/put", "{}");
+  EXPECT_THAT(service_.messages, SizeIs(1));
+}
+
+TEST_F(JsonCalls, RoutesThatAreNotServedAnswerAsTheirGrpcCalls) {
+  post("/v3/auth/authenticate", R"({"name":"root","password":"x"})");
+  EXPECT_THAT(read(), AllOf(StartsWith("HTTP/1.1 412 "),
+                            HasSubstr(R"("error":"etcdserver: authentication is not enabled")")));
+  post("/v3/cluster/member/add", "{}");
+  EXPECT_THAT(read(), AllOf(StartsWith("HTTP/1.1 501 "), HasSubstr("topoctl member")));
+}
+
+TEST_F(JsonCalls, OnlyReadinessDependsOnTheQuorum) {
+  const auto get = [&](const std::string& path) {
+    session_.receive("GET " + path + " HTTP/1.1\r\nConnection: keep-alive\r\n\r\n");
+  };
+  for (const char* path : {"/livez", "/livez?verbose", "/health?exclude=NOSPACE&serializable=true",
+                           "/readyz?exclude=linearizable_read"}) {
+    get(path);
+    EXPECT_THAT(read(), StartsWith("HTTP/1.1 200 ")) << path;
+  }
+  EXPECT_THAT(service_.messages, IsEmpty());
+  for (const char* path : {"/readyz", "/health", "/health?serializable=false"}) {
+    get(path);
+    session_.answer(service_.messages.back().stream, replica::ClientBytes("\x08\x02"),
+                    EtcdStatus{});
+    EXPECT_THAT(read(), StartsWith("HTTP/1.1 503 ")) << path;
+  }
+}
+
 }  // namespace
 }  // namespace topod::grpc

@@ -14,10 +14,10 @@ TEST(EtcdMethods, AreFoundByThePathOfTheCall) {
 }
 
 TEST(EtcdMethods, OneThatIsNotServedIsRefusedWithWhatThereIsInstead) {
-  const auto snapshot = method_of("/etcdserverpb.Maintenance/Snapshot");
-  ASSERT_FALSE(snapshot.has_value());
-  EXPECT_EQ(snapshot.error().code, etcd::kUnimplemented);
-  EXPECT_THAT(snapshot.error().text, testing::HasSubstr("topoctl backup"));
+  const auto add = method_of("/etcdserverpb.Cluster/MemberAdd");
+  ASSERT_FALSE(add.has_value());
+  EXPECT_EQ(add.error().code, etcd::kUnimplemented);
+  EXPECT_THAT(add.error().text, testing::HasSubstr("topoctl member"));
   const auto unknown = method_of("/" + std::string(10'000, 'x'));
   ASSERT_FALSE(unknown.has_value());
   EXPECT_EQ(unknown.error().code, etcd::kUnimplemented);

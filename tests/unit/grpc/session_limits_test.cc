@@ -32,6 +32,7 @@ TEST_F(GrpcLimits, AMessageThatIsTooLongIsRefusedInEtcdsWords) {
   talk();
   EXPECT_EQ(client_.status(stream), "3");
   EXPECT_EQ(client_.heard(stream).headers.at("grpc-message"), "etcdserver: request is too large");
+  EXPECT_EQ(service_.too_large, 1);
   EXPECT_THAT(service_.messages, IsEmpty());
 }
 

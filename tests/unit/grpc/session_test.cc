@@ -132,17 +132,24 @@ TEST_F(GrpcSession, ACallThatIsGivenUpNeedsNoAnswer) {
 }
 
 TEST_F(GrpcSession, AnUnknownMethodIsRefusedWhileTheClientIsStillSending) {
-  const int32_t stream = client_.call("/etcdserverpb.Maintenance/Snapshot", framed(""), false);
+  const int32_t stream = client_.call("/etcdserverpb.Cluster/MemberAdd", framed(""), false);
   talk();
   EXPECT_EQ(client_.status(stream), "12");
-  EXPECT_THAT(client_.heard(stream).headers.at("grpc-message"), HasSubstr("topoctl backup"));
+  EXPECT_THAT(client_.heard(stream).headers.at("grpc-message"), HasSubstr("topoctl member"));
   EXPECT_EQ(client_.heard(stream).closed, NGHTTP2_NO_ERROR);
 }
 
-TEST_F(GrpcSession, WhatIsNoGrpcIsRefusedByHttp) {
-  const int32_t stream = client_.call(kRange, "{}", true, "application/json");
-  talk();
-  EXPECT_EQ(client_.heard(stream).headers.at(":status"), "415");
+TEST_F(GrpcSession, AGoAwayThatNamesAStreamOfTheClientIsAnErrorOnlyIfItSaysSo) {
+  for (const char code : {'\0', '\1'}) {
+    Session server(service_, {});
+    Client client;
+    client.talk_to(server);
+    server.receive(std::string("\0\0\x08\x07\0\0\0\0\0\x7f\xff\xff\xff\0\0\0", 16) + code);
+    std::string last_words;
+    server.write(last_words, SIZE_MAX);
+    EXPECT_TRUE(server.is_over());
+    EXPECT_EQ(server.error().empty(), code == '\0') << server.error();
+  }
 }
 
 // So a client that is told that its write was not carried out can believe it.

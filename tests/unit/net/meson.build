@@ -1,4 +1,5 @@
 test('client_port', executable('client_port_test',
+    'client/backup_downloads_test.cc',
     'client/etcd_port_test.cc',
     'client/listener_test.cc',
     'client/refusal_log_test.cc',

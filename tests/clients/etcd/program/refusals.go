@@ -24,7 +24,7 @@ func checkRefusals(endpoints string) {
 	client := connect(endpoints)
 	_, err := client.Put(soon(), "", "x")
 	tap.Error(rpctypes.ErrEmptyKey, err, "no key")
-	_, err = client.Put(soon(), "/refusals/long", string(make([]byte, 1_100_000)))
+	_, err = client.Put(soon(), "/refusals/long", string(make([]byte, 1_600_000)))
 	tap.Error(rpctypes.ErrRequestTooLarge, err, "a value that is too long")
 	_, err = client.Put(soon(), "/refusals/x", "x", clientv3.WithLease(12345))
 	tap.Error(rpctypes.ErrLeaseNotFound, err, "a lease that nobody has granted")
@@ -39,7 +39,7 @@ func checkRefusals(endpoints string) {
 	if err == nil {
 		_, err = new(bytes.Buffer).ReadFrom(snapshot)
 	}
-	refused(err, codes.Unimplemented, "topoctl backup", "Snapshot")
+	refused(err, codes.PermissionDenied, "NAME --backup", "Snapshot")
 	_, err = client.UserGet(soon(), "root")
 	refused(err, codes.FailedPrecondition, "authentication is not enabled", "UserGet")
 }

@@ -134,9 +134,15 @@ TEST_F(EtcdClients, WhoSaysNothingAfterTheFirstWordsIsClosed) {
   start();
   is_silent_ = true;
   asio::write(socket_, asio::buffer(std::string_view("PRI * HTTP/2.0\r\n")));
-  EXPECT_TRUE(talk_until([&] { return !etcd_.closed.empty(); }));
-  EXPECT_EQ(listener_->port_stats().sessionless_closed, 1U);
+  EXPECT_TRUE(talk_until([&] { return listener_->port_stats().sessionless_closed == 1; }));
+  EXPECT_EQ(etcd_.closed, etcd_.opened);
   EXPECT_EQ(listener_->socket_count(), 0U);
+}
+
+TEST_F(EtcdClients, TheLoopHearsOfAConnectionThatAsksNothing) {
+  start();
+  EXPECT_TRUE(talk_until([&] { return !etcd_.opened.empty(); }));
+  EXPECT_EQ(listener_->port_stats().etcd.connections, 1U);
 }
 
 // Its answer may come in the same tick of the coarse clock.

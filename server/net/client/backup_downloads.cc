@@ -1,0 +1,123 @@
+#include "server/net/client/backup_downloads.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <asio/post.hpp>
+
+#include "proto/etcd.pb.h"
+#include "proto/limits.h"
+#include "server/system/clock.h"
+#include "server/system/logging.h"
+
+namespace topod::net {
+
+namespace {
+// Of the file, in one message.
+constexpr size_t kBackupMessageBytes = size_t{64} * 1024;
+constexpr etcd::Refusal kTooManyDownloads{
+    etcd::kFailedPrecondition,
+    "this server is already sending as many backups as it can; try again later, or ask another "
+    "member"};
+constexpr const char* kDownloadCancelled = "the download was cancelled";
+}  // namespace
+
+std::optional<replica::EtcdStatus> BackupDownloads::begin(const replica::EtcdStream& stream,
+                                                          std::string client) {
+  if (!open_) return etcd::kStopped.status();
+  if (downloads_.size() == kBackupDownloadsMax) return kTooManyDownloads.status();
+  if (!worker_) worker_.emplace(1);
+  Download& download = downloads_[stream];
+  download.client = std::move(client);
+  download.source = std::make_shared<Source>();
+  download.source->stream = open_();
+  read_piece(stream, download);
+  return std::nullopt;
+}
+
+void BackupDownloads::read_piece(const replica::EtcdStream& stream, Download& download) {
+  download.piece.reset();
+  download.taken_bytes = 0;
+  asio::post(*worker_, [this, stream, source = download.source] {
+    if (source->is_cancelled) return;
+    asio::post(io_, [this, stream, piece = source->stream->next()]() mutable {
+      take_piece(stream, std::move(piece));
+    });
+  });
+}
+
+void BackupDownloads::take_piece(const replica::EtcdStream& stream, Result<std::string> piece) {
+  const auto download = downloads_.find(stream);
+  if (download == downloads_.end()) return;
+  download->second.piece = std::move(piece);
+  download->second.waits_since_ms = system::coarse_ms();
+  wake_(stream.connection);
+}
+
+std::optional<replica::EtcdAnswer> BackupDownloads::next(ConnectionId id, int64_t now_ms) {
+  const auto found = std::ranges::find_if(downloads_, [&](const auto& item) {
+    return item.first.connection == id && item.second.piece.has_value();
+  });
+  if (found == downloads_.end()) return std::nullopt;
+  replica::EtcdAnswer answer{found->first, std::nullopt, std::nullopt};
+  Download& download = found->second;
+  const Result<std::string>& piece = *download.piece;
+  if (!piece || piece->empty()) {
+    answer.end = piece ? replica::EtcdStatus{}
+                       : replica::EtcdStatus{etcd::kFailedPrecondition,
+                                             "the backup failed: " + piece.error().text()};
+    finish(found, answer.end->text);
+    return answer;
+  }
+  etcd::SnapshotResponse response;
+  response.set_blob(piece->substr(download.taken_bytes, kBackupMessageBytes));
+  answer.message.emplace(response.SerializeAsString());
+  download.taken_bytes += response.blob().size();
+  download.total_bytes += response.blob().size();
+  download.waits_since_ms = now_ms;
+  if (download.taken_bytes == piece->size()) read_piece(answer.stream, download);
+  return answer;
+}
+
+bool BackupDownloads::has_stalled(ConnectionId id, int64_t now_ms) const {
+  return std::ranges::any_of(downloads_, [&](const auto& item) {
+    return item.first.connection == id && item.second.piece.has_value() &&
+           now_ms - item.second.waits_since_ms >= limits::kBackupStallMs;
+  });
+}
+
+void BackupDownloads::cancel(const replica::EtcdStream& stream) {
+  const auto found = downloads_.find(stream);
+  if (found != downloads_.end()) finish(found, kDownloadCancelled);
+}
+
+void BackupDownloads::cancel_all(ConnectionId id) {
+  for (auto one = downloads_.begin(); one != downloads_.end();) {
+    one = one->first.connection == id ? finish(one, kDownloadCancelled) : std::next(one);
+  }
+}
+
+void BackupDownloads::stop() {
+  open_ = nullptr;
+  while (!downloads_.empty()) finish(downloads_.begin(), "the server is stopping");
+  if (worker_) worker_->join();
+  worker_.reset();
+}
+
+BackupDownloads::Downloads::iterator BackupDownloads::finish(Downloads::iterator download,
+                                                             const std::string& error) {
+  Download& finished = download->second;
+  if (error.empty()) {
+    system::log_info("backup", "sent a backup to a client",
+                     {{"client", finished.client}, {"bytes", finished.total_bytes}});
+  } else {
+    system::log_warn(
+        "backup", "a client's backup is incomplete",
+        {{"client", finished.client}, {"bytes", finished.total_bytes}, {"why", error}});
+  }
+  finished.source->is_cancelled = true;
+  asio::post(*worker_, [source = std::move(finished.source)] { source->stream.reset(); });
+  return downloads_.erase(download);
+}
+
+}  // namespace topod::net

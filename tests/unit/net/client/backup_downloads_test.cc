@@ -1,0 +1,126 @@
+#include "server/net/client/backup_downloads.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <asio/executor_work_guard.hpp>
+
+#include "proto/etcd.pb.h"
+#include "proto/limits.h"
+#include "server/net/client/identities.h"
+#include "server/system/clock.h"
+
+namespace topod::net {
+namespace {
+
+struct SourceCounts {
+  std::thread::id loop = std::this_thread::get_id();
+  std::atomic<size_t> reads = 0;
+  std::atomic<size_t> open = 0;
+};
+
+class ListedPieces final : public loop::BackupStream {
+ public:
+  ListedPieces(std::vector<Result<std::string>> pieces, SourceCounts& counts)
+      : pieces_(std::move(pieces)), counts_(counts) {
+    ++counts_.open;
+  }
+  ~ListedPieces() override {
+    EXPECT_NE(std::this_thread::get_id(), counts_.loop);
+    --counts_.open;
+  }
+  Result<std::string> next() override {
+    EXPECT_NE(std::this_thread::get_id(), counts_.loop);
+    ++counts_.reads;
+    return pieces_.at(next_++);
+  }
+
+ private:
+  std::vector<Result<std::string>> pieces_;
+  SourceCounts& counts_;
+  size_t next_ = 0;
+};
+
+class BackupDownloading : public testing::Test {
+ protected:
+  BackupDownloading() {
+    downloads_.set_source([this] { return std::make_unique<ListedPieces>(pieces_, counts_); });
+  }
+  replica::EtcdAnswer next() {
+    while (true) {
+      if (auto answer = downloads_.next(stream_.connection, system::coarse_ms())) return *answer;
+      io_.run_one();
+    }
+  }
+
+  std::vector<Result<std::string>> pieces_{std::string(200'000, 'a'), std::string("b"),
+                                           std::string()};
+  const replica::EtcdStream stream_{ConnectionId(1), 1};
+  SourceCounts counts_;
+  asio::io_context io_;
+  asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
+  BackupDownloads downloads_{io_, [](ConnectionId) {}};
+};
+
+TEST_F(BackupDownloading, TheMessagesAreTheFile) {
+  ASSERT_FALSE(downloads_.begin(stream_, "a test"));
+  std::string file;
+  replica::EtcdAnswer answer = next();
+  for (; answer.message; answer = next()) {
+    etcd::SnapshotResponse response;
+    ASSERT_TRUE(response.ParseFromString(answer.message->text()));
+    file += response.blob();
+  }
+  EXPECT_TRUE(file == std::string(200'000, 'a') + "b");
+  EXPECT_EQ(answer.end, replica::EtcdStatus{});
+}
+
+TEST_F(BackupDownloading, AFailureEndsTheCallWithItsReason) {
+  pieces_ = {failure("cannot read the database")};
+  ASSERT_FALSE(downloads_.begin(stream_, "a test"));
+  EXPECT_THAT(next().end.value_or(replica::EtcdStatus{}).text,
+              testing::EndsWith("cannot read the database"));
+}
+
+TEST_F(BackupDownloading, NothingIsReadAheadOfAClientThatStalls) {
+  ASSERT_FALSE(downloads_.begin(stream_, "a test"));
+  EXPECT_FALSE(downloads_.has_stalled(stream_.connection, INT64_MAX)) << "the server is slow";
+  const int64_t before_ms = system::coarse_ms();
+  EXPECT_TRUE(next().message);
+  EXPECT_FALSE(downloads_.has_stalled(stream_.connection, before_ms + limits::kBackupStallMs - 1));
+  EXPECT_TRUE(
+      downloads_.has_stalled(stream_.connection, system::coarse_ms() + limits::kBackupStallMs));
+  EXPECT_FALSE(downloads_.has_stalled(ConnectionId(2), INT64_MAX));
+  downloads_.stop();
+  EXPECT_EQ(counts_.reads, 1U);
+  EXPECT_EQ(counts_.open, 0U);
+}
+
+TEST_F(BackupDownloading, AClientThatGoesMakesRoomForTheNext) {
+  for (size_t i = 0; i < kBackupDownloadsMax; ++i) {
+    ASSERT_FALSE(downloads_.begin({ConnectionId(2), static_cast<int32_t>(i)}, "a test"));
+  }
+  EXPECT_TRUE(downloads_.begin(stream_, "a test"));
+  downloads_.cancel_all(ConnectionId(2));
+  ASSERT_FALSE(downloads_.begin(stream_, "a test"));
+  EXPECT_TRUE(next().message);
+  EXPECT_EQ(counts_.open, 1U);
+}
+
+TEST(BackupRight, BelongsToABackupCertificateAndToAnUnrestrictedSuperuser) {
+  EXPECT_TRUE(may_download_backup({{"x509", "CN=a"}, {"restricted", "backup"}}));
+  EXPECT_TRUE(may_download_backup({{"x509", "CN=a"}, {"super", ""}}));
+  EXPECT_FALSE(may_download_backup({{"super", ""}, {"restricted", "read-only"}}));
+  EXPECT_FALSE(may_download_backup({{"x509", "CN=a"}}));
+  EXPECT_FALSE(may_download_backup({}));
+}
+
+}  // namespace
+}  // namespace topod::net
