@@ -17,6 +17,7 @@ bool is_port(std::string_view text) {
 
 std::optional<Address> parse(std::string_view text) {
   if (text.starts_with('/')) return Address{std::string(text), ""};
+  if (text.find('/') != std::string_view::npos) return std::nullopt;
   Address address;
   std::string_view rest;
   if (text.starts_with('[')) {
@@ -38,6 +39,11 @@ std::optional<Address> parse(std::string_view text) {
   return address;
 }
 
+std::string_view advice_on(std::string_view text) {
+  if (text.find("://") != std::string_view::npos) return "; remove the URL scheme";
+  return text.find('/') == std::string_view::npos ? "" : "; remove the chroot";
+}
+
 }  // namespace
 
 std::string Address::text() const {
@@ -56,7 +62,10 @@ tl::expected<std::vector<Address>, std::string> parse_addresses(std::string_view
     while (one.ends_with(' ')) one.remove_suffix(1);
     if (one.empty()) continue;
     const std::optional<Address> address = parse(one);
-    if (!address) return tl::unexpected("not host:port: '" + std::string(one) + "'");
+    if (!address) {
+      return tl::unexpected("not host:port: '" + std::string(one) + "'" +
+                            std::string(advice_on(one)));
+    }
     addresses.push_back(*address);
   }
   if (addresses.empty()) return tl::unexpected(std::string("no servers are named"));

@@ -21,6 +21,8 @@ namespace {
 
 // Events that wait for next_news; a program that does not ask loses the oldest.
 constexpr size_t kNewsMax = 1'000'000;
+// With `fails_if_all_down`, a server that has just been started has this long to open its port.
+constexpr auto kStartGrace = std::chrono::milliseconds(500);
 
 Result<void> without_body(Result<Reply> reply) {
   if (!reply) return tl::unexpected(std::move(reply.error()));
@@ -113,8 +115,7 @@ Result<std::unique_ptr<Client>> Client::connect(Options options) {
   if (!servers) return tl::unexpected(bad_argument(servers.error()));
   const std::string named = options.servers;
   std::unique_ptr<Client> client(new Client(std::move(*servers), std::move(options)));
-  const auto wait = std::chrono::milliseconds(client->shared_->options.call_timeout_ms);
-  const SessionState state = client->wait_for_state(SessionState::kConnected, wait);
+  const SessionState state = client->await_first_session();
   if (state == SessionState::kConnected) return client;
   const std::string why = client->why_lost();
   if (state == SessionState::kAuthenticationFailed) {
@@ -295,6 +296,16 @@ auto Client::ask(Question question) const {
   auto answer = promise->get_future();
   post([promise, question](Connection& connection) { promise->set_value(question(connection)); });
   return answer.get();
+}
+
+SessionState Client::await_first_session() {
+  const Options& options = shared_->options;
+  const auto all_down = [](const Connection& connection) { return connection.are_all_down(); };
+  for (std::chrono::milliseconds left(options.call_timeout_ms);; left -= kStartGrace) {
+    const bool is_last = !options.fails_if_all_down || left <= kStartGrace;
+    const SessionState now = wait_for_state(SessionState::kConnected, is_last ? left : kStartGrace);
+    if (is_last || now != SessionState::kConnecting || ask(all_down)) return now;
+  }
 }
 
 std::string Client::why_lost() const {

@@ -45,6 +45,9 @@ struct Options {
   // A login by SASL to this host, begun on each connection; none: nobody logs in. On the client's
   // thread.
   std::function<std::unique_ptr<Login>(const std::string& host)> log_in = {};
+  // `connect` fails before its timeout if every server refuses the connection or has an unknown
+  // host name. It still waits for a server that runs, for example through an election.
+  bool fails_if_all_down = false;
 
   [[nodiscard]] bool has_identity() const { return !identities.empty() || log_in != nullptr; }
 };
@@ -128,6 +131,7 @@ class Client {
  private:
   struct Shared;
   explicit Client(std::vector<Address> servers, Options options);
+  [[nodiscard]] SessionState await_first_session();
   [[nodiscard]] std::future<Result<Reply>> begin_call(Request request, int64_t deadline_ms);
   // Asks the client's thread.
   template <class Question>

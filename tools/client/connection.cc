@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <ctime>
 #include <span>
 #include <utility>
@@ -181,6 +182,7 @@ void Connection::connect(const Address& server) {
       [this, link, host = server.host](asio::error_code error,
                                        const asio::ip::tcp::resolver::results_type& endpoints) {
         if (link != link_) return;
+        if (error == asio::error::host_not_found) down_.insert(session_.server());
         if (error) return broken(link, "resolve: " + error.message() + "; is the name right?");
         for (const auto& entry : endpoints) link->endpoints.push_back(entry.endpoint());
         // One name may stand for all servers, and the first of them take connections and serve
@@ -203,7 +205,11 @@ void Connection::resolved(const std::shared_ptr<Link>& link, const std::string& 
 void Connection::connected(const std::shared_ptr<Link>& link, asio::error_code error,
                            const std::string& host) {
   if (link != link_) return;
+  if (error == asio::error::connection_refused || (host.empty() && error.value() == ENOENT)) {
+    down_.insert(session_.server());
+  }
   if (error) return broken(link, "connect: " + error.message() + "; is it running?");
+  was_open_ = true;
   asio::error_code ignored;
   link->socket.set_option(asio::ip::tcp::no_delay(true), ignored);
   // Not for what the program starts: it would hold the connection open.

@@ -12,6 +12,7 @@
 #include <limits>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -59,6 +60,8 @@ class Connection {
   [[nodiscard]] const Session& session() const { return session_; }
   // Of the server that the session is connected to, or tries.
   [[nodiscard]] const Address& server() const { return servers_[session_.server()]; }
+  // No server has ever accepted a connection, and each has refused one or has an unknown name.
+  [[nodiscard]] bool are_all_down() const { return !was_open_ && down_.size() == servers_.size(); }
 
  private:
   struct Link;
@@ -86,6 +89,8 @@ class Connection {
   int64_t alarm_ms_ = kNever;  // for which the timer is set
   std::shared_ptr<Link> link_;
   size_t attempts_ = 0;
+  bool was_open_ = false;
+  std::set<size_t> down_;  // indexes of `servers_`
   std::map<CallId, Handler> handlers_;
   CallId last_call_ = 0;
   std::map<ObserverId, Observer> observers_;

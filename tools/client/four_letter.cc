@@ -34,7 +34,7 @@ class Inquiry {
                               });
     }
     io_.run_for(timeout);
-    if (!trouble_) trouble_ = "timed out";
+    if (!trouble_) trouble_ = is_connecting_ ? "connect: timed out" : "timed out";
     if (!trouble_->empty()) return tl::unexpected(server_.text() + ": " + *trouble_);
     return std::move(answer_);
   }
@@ -47,7 +47,9 @@ class Inquiry {
   }
 
   void connect(const asio::ip::tcp::resolver::results_type& endpoints) {
+    is_connecting_ = true;
     asio::async_connect(socket_, endpoints, [this](asio::error_code error, const auto&) {
+      is_connecting_ = false;
       if (fails("connect", error)) return;
       if (tls_ != nullptr) {
         end_ = tls_->begin(server_.host);
@@ -92,6 +94,7 @@ class Inquiry {
   std::string unsent_;
   std::string answer_;
   std::optional<std::string> trouble_;  // empty: it went well
+  bool is_connecting_ = false;
   bool is_refused_ = false;
   std::array<char, 16'384> piece_{};
   std::unique_ptr<TlsEnd> end_;
