@@ -21,6 +21,8 @@ constexpr size_t kClockLength = 8;
 constexpr int64_t kLongWaitMs = 5 * 60'000;
 // Primaries in a lost cell that are named; of more, only the number.
 constexpr size_t kNamedMax = 5;
+// A shorter fsync only slows writes down, and the page shows it as a warning.
+constexpr double kFsyncProblemMs = 1'000;
 
 bool is_good(const Finding& finding) { return finding.severity == Severity::kGood; }
 
@@ -60,11 +62,23 @@ class Grouping {
 
   std::vector<Incident> run() {
     for (const JudgedEnsemble& one : ensembles_) {
-      if (silent_.contains(one.name)) add_silent(one);
+      if (!silent_.contains(one.name)) continue;
+      const auto first = std::ranges::find(incidents_, title_of(one.same_as), &Incident::where);
+      if (first == incidents_.end()) {
+        add_silent(one);
+      } else {
+        add_lost_cell(one, *first);
+      }
     }
     for (const JudgedEnsemble& one : ensembles_) {
+      if (silent_.contains(one.name) || !one.same_as.empty()) continue;
       for (const Finding& finding : one.findings) {
-        if (!silent_.contains(one.name) && is_trouble(finding)) add_finding(one, finding);
+        if (!is_trouble(finding)) continue;
+        if (finding.id() == "disk.slow") {
+          add_slow_disk(one, finding);
+        } else {
+          add_finding(one, finding);
+        }
       }
     }
     for (const Finding& finding : records_) add_record(finding);
@@ -155,6 +169,27 @@ class Grouping {
       if (effect.where != kEnsemble || effect.is_over) continue;
       incident->parts.push_back("In " + title_of(one.name) + ": " + effect.what + ".");
     }
+  }
+
+  // The disks of an ensemble are usually slow together, so they make one incident.
+  void add_slow_disk(const JudgedEnsemble& one, const Finding& finding) {
+    const std::string link = "#/servers/" + one.name;
+    const bool is_problem = finding.numbers.value("flushMs", 0.0) >= kFsyncProblemMs;
+    const auto incident = std::ranges::find_if(incidents_, [&](const Incident& other) {
+      return other.id == finding.id() && other.link == link;
+    });
+    if (incident == incidents_.end()) {
+      add_finding(one, finding);
+      Incident& added = incidents_.back();
+      if (added.id == finding.id() && !is_problem) added.severity = Severity::kWarning;
+      return;
+    }
+    incident->where = "several servers of " + one.name;
+    if (is_problem && finding.severity < incident->severity) {
+      incident->severity = finding.severity;
+      incident->what = finding.what;
+    }
+    add_said(finding, *incident);
   }
 
   // ---- records -----------------------------------------------------------------------------
@@ -277,7 +312,7 @@ Json IncidentMemory::message(const std::vector<Incident>& incidents,
   Json good = Json::array();
   for (const JudgedEnsemble& ensemble : ensembles) {
     for (const Finding& finding : ensemble.findings) {
-      if (!is_good(finding)) continue;
+      if (!is_good(finding) || !ensemble.same_as.empty()) continue;
       const bool is_whole = finding.where == kEnsemble;
       good.push_back(
           {ensemble.name + (is_whole ? "" : ", " + finding.where), finding.what, finding.id()});

@@ -20,6 +20,7 @@ struct JudgedEnsemble {
   std::string name;  // "global", or that of the cell
   MemberList members;
   std::vector<Finding> findings;
+  std::string same_as = {};  // the first name of these servers, if they have several
 };
 
 struct Incident {

@@ -26,7 +26,7 @@ constexpr auto kLookBetween = milliseconds(50);
 SessionPlaces places_of(const std::vector<MemberReport>& reports, const client::Tls* tls) {
   SessionPlaces places;
   for (const MemberReport& report : reports) {
-    const auto address = client::parse_addresses(report.address);
+    const auto address = client::parse_addresses(report.endpoint());
     if (!report.answers() || !address) continue;
     const auto text =
         client::four_letter_word(address->front(), "cons", milliseconds(kAnswerMs), tls);

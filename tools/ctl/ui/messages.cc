@@ -177,6 +177,17 @@ const Json* MemberList::known(const MemberReport& report) const {
   return nullptr;
 }
 
+bool MemberList::overlaps(const MemberList& other) const {
+  return std::ranges::any_of(members_, [&](const Json& ours) {
+    const std::string address = string_of(ours, "address");
+    // "server.3" stands for a member whose address is unknown.
+    return address.find_first_of(":/") != std::string::npos &&
+           std::ranges::any_of(other.members_, [&](const Json& theirs) {
+             return string_of(theirs, "address") == address;
+           });
+  });
+}
+
 void MemberList::take(const std::vector<MemberReport>& reports, int64_t now_ms) {
   const bool is_silent = std::none_of(reports.begin(), reports.end(),
                                       [](const MemberReport& one) { return one.answers(); });

@@ -45,6 +45,8 @@ class MemberList {
   void take(const std::vector<MemberReport>& reports, int64_t now_ms);
 
   [[nodiscard]] const std::vector<Json>& members() const { return members_; }
+  // Both lists are of one ensemble: they have a member's address in common.
+  [[nodiscard]] bool overlaps(const MemberList& other) const;
   // Since when nobody answers; 0: somebody does, or nobody was asked.
   [[nodiscard]] int64_t silent_since_ms() const { return silent_since_ms_; }
   // When somebody did; 0: never.

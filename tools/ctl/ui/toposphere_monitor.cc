@@ -20,13 +20,10 @@ constexpr int64_t kHourMs = 3'600'000;
 // With these, other commands speak to the same servers.
 Json options_of(const GlobalOptions& options) {
   const std::pair<const char*, const std::string&> given[] = {
-      {"--config", options.config_file},
-      {"--servers", options.servers},
-      {"--sphere", options.sphere},
-      {"--root", options.root},
-      {"--auth-file", options.auth_file},
-      {"--tls-ca", options.tls.ca},
-      {"--tls-cert", options.tls.certificate},
+      {"--config", options.config_file}, {"--servers", options.servers},
+      {"--context", options.sphere},     {"--topod-config", options.topod_config},
+      {"--root", options.root},          {"--auth-file", options.auth_file},
+      {"--tls-ca", options.tls.ca},      {"--tls-cert", options.tls.certificate},
       {"--tls-key", options.tls.key}};
   Json words = Json::array();
   for (const auto& [name, value] : given) {
@@ -267,7 +264,9 @@ bool ToposphereMonitor::look_at_members(Ensemble& one) {
                                                     {round.at_ms - past::kRecentMs, round.at_ms},
                                                     one.name == kGlobal));
   one.queues.places = std::move(round.places);
-  changes_.take("members " + one.name, facts_of(one.name, one.judged.members), round.at_ms);
+  if (one.judged.same_as.empty()) {
+    changes_.take("members " + one.name, facts_of(one.name, one.judged.members), round.at_ms);
+  }
   board_.put("ensemble " + one.name, ensemble_message(one.name, one.root, one.judged.members));
   if (round.records_number != one.records_seen) {
     one.records_seen = round.records_number;
@@ -306,11 +305,19 @@ void ToposphereMonitor::judge() {
     return one.round_seen != 0 && (one.tree_seen != 0 || !one.tree->why().empty());
   };
   bool is_known = is_heard(*global_);
+  Json same_as = Json::object();
   for (const auto& [name, cell] : cells_) {
+    const MemberList& members = cell->judged.members;
+    const auto first = std::ranges::find_if(judged, [&members](const JudgedEnsemble& one) {
+      return one.same_as.empty() && one.members.overlaps(members);
+    });
+    cell->judged.same_as = first == judged.end() ? "" : first->name;
+    if (first != judged.end()) same_as[name] = first->name;
     queues.push_back(cell->queues);
     judged.push_back(cell->judged);
     is_known = is_known && is_heard(*cell);
   }
+  board_.put("shared", {{"type", "shared"}, {"sameAs", std::move(same_as)}});
   board_.put("queues", queues_message(root_, queues, past_holds_));
   board_.put("events", changes_.message());
   // Half of the answers would look like half of the servers.

@@ -160,7 +160,7 @@ std::vector<Command> ui_commands() {
        "credentials. It is read-only without --write. From another machine, use ssh -L\n"
        "PORT:127.0.0.1:PORT.",
        "topoctl ui --open\n"
-       "topoctl --sphere production ui --port 8080",
+       "topoctl --context production ui --port 8080",
        reading(ui::declare_ui, ui::run_ui)},
   };
 }

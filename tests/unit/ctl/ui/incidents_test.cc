@@ -88,6 +88,38 @@ TEST(Incidents, OneSilentServerIsOneWhateverTheOthersSayOfIt) {
   EXPECT_THAT(found[0].parts, SizeIs(1));
 }
 
+TEST(Incidents, AnEnsembleWithTwoNamesIsReportedOnce) {
+  for (const std::set<uint32_t>& silent : {std::set<uint32_t>{3}, {1, 2, 3}}) {
+    const JudgedEnsemble global = judged("global", silent);
+    JudgedEnsemble cell = global;
+    cell.name = "zone1";
+    cell.same_as = "global";
+    EXPECT_TRUE(cell.members.overlaps(global.members));
+    EXPECT_FALSE(cell.members.overlaps(judged("zone2", silent).members));
+    EXPECT_THAT(incidents({global, cell}), SizeIs(1));
+  }
+}
+
+TEST(Incidents, SlowDisksAreOneWarningUntilAnFsyncTakesASecond) {
+  JudgedEnsemble global = judged("global", {});
+  for (int64_t id = 1; id <= 3; ++id) {
+    global.findings.push_back({.where = "server " + std::to_string(id),
+                               .what = "the disk is slow",
+                               .advice = "",
+                               .key = "disk.slow/now",
+                               .numbers = {{"flushMs", 182}},
+                               .servers = {id}});
+  }
+  auto found = incidents({global});
+  ASSERT_THAT(found, SizeIs(1));
+  EXPECT_EQ(found[0].severity, Finding::Severity::kWarning);
+  EXPECT_THAT(found[0].said, SizeIs(3));
+  global.findings.back().numbers["flushMs"] = 1'000;
+  found = incidents({global});
+  ASSERT_THAT(found, SizeIs(1));
+  EXPECT_EQ(found[0].severity, Finding::Severity::kProblem);
+}
+
 // Sentences are for people, and change.
 TEST(Incidents, DoNotDependOnWhatIsSaid) {
   const auto shown = [](const std::vector<JudgedEnsemble>& ensembles) {

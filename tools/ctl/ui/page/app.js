@@ -15,7 +15,7 @@ import {
 } from './parts.js';
 import {servers_view} from './servers.js';
 import {shards_view} from './shards.js';
-import {all_ensembles, ensemble_of, now, state} from './state.js';
+import {distinct_ensembles, ensemble_of, now, state} from './state.js';
 import {reveal, tree_view} from './tree.js';
 import {ask, changed, close_dialog, draw_with, say, ui} from './ui.js';
 import {found_by} from './znodes.js';
@@ -55,7 +55,7 @@ function hits() {
       to_shard(`${one.keyspace}/${one.shard}`),
     ),
   );
-  for (const ensemble of all_ensembles().map(ensemble_of)) {
+  for (const ensemble of distinct_ensembles().map(ensemble_of)) {
     some(
       ensemble.members.filter((one) => one.address.includes(text)),
       2,

@@ -23,7 +23,7 @@ import {
   topoctl,
   whole,
 } from './parts.js';
-import {all_ensembles, ensemble_of, findings_on, lock_of, lock_on_shard, lost_since, state} from './state.js';
+import {distinct_ensembles, ensemble_of, findings_on, lock_of, lock_on_shard, lost_since, state} from './state.js';
 import {ui} from './ui.js';
 
 // ---- what is wrong -------------------------------------------------------------------------------
@@ -77,7 +77,7 @@ function verdict() {
     );
   }
   const {incidents, good, heard} = state.findings;
-  const servers = all_ensembles().reduce((sum, name) => sum + ensemble_of(name).members.length, 0);
+  const servers = distinct_ensembles().reduce((sum, name) => sum + ensemble_of(name).members.length, 0);
   return h(
     'section',
     {class: 'verdict', 'aria-label': 'What is wrong'},
@@ -365,6 +365,7 @@ const worst = (name, key) => {
 
 function figure_row(title, hint, values_of, unit) {
   const cell = (name) => {
+    if (state.same_as.has(name)) return h('div', {role: 'cell', key: name, class: 'figure'});
     const values = values_of(name);
     const last = last_of(values.slice(-2));
     return h(
@@ -391,7 +392,7 @@ function plain_row(title, hint, text_of) {
       h(
         'div',
         {role: 'cell', key: name, class: `figure ${stale_class(name)}`},
-        text_of(ensemble_of(name)),
+        state.same_as.has(name) ? null : text_of(ensemble_of(name)),
       ),
     ),
   );
@@ -461,7 +462,9 @@ function picture() {
           h(
             'div',
             {role: 'cell', key: name, class: `members ${stale_class(name)}`},
-            ensemble_of(name).members.map((one) => member_line(one, name)),
+            state.same_as.has(name)
+              ? h('span', {class: 'dim'}, `same servers as ${state.same_as.get(name)}`)
+              : ensemble_of(name).members.map((one) => member_line(one, name)),
           ),
         ),
       ),

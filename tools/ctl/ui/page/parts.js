@@ -123,7 +123,7 @@ export function in_shell(word) {
 }
 export const shell_operand = (word) => `${word.startsWith('-') ? '-- ' : ''}${in_shell(word)}`;
 // To the servers that this page is about.
-export const topoctl = (...words) => ['topoctl', ...state.hello.options, ...words].map(in_shell).join(' ');
+export const topoctl = (...words) => ['topoctl', ...words, ...state.hello.options].map(in_shell).join(' ');
 
 export function copyable(text) {
   const done = ui.copied === text;

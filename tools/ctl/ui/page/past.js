@@ -50,6 +50,8 @@ export function past_of(ensemble) {
 
 export function choose_minute(at) {
   ui.minute = Math.round(at);
+  // The clients appear below these controls, and the click may have been far below.
+  document.querySelector('.figures .tools')?.scrollIntoView({block: 'nearest'});
   changed();
 }
 

@@ -3,7 +3,7 @@ import {line_chart} from './chart.js';
 import {h} from './dom.js';
 import {ago, bytes, clock, day_and_clock, empty, icon, in_ms, latency_kind, per_second, short_number, told, whole} from './parts.js';
 import {causes_of, choose_minute, clients_of, past_of} from './past.js';
-import {all_ensembles, ensemble_of, now, state} from './state.js';
+import {distinct_ensembles, ensemble_of, names_of, now, state} from './state.js';
 import {changed, ui} from './ui.js';
 
 const CHARTS = [
@@ -97,7 +97,7 @@ function figures_of(chosen, live, ensembles) {
     h(
       'div',
       {class: 'tools'},
-      h('h2', {}, chosen.name),
+      h('h2', {}, names_of(chosen.name)),
       h(
         'div',
         {class: 'choice', role: 'group', 'aria-label': 'Ensemble'},
@@ -148,7 +148,6 @@ function figures_of(chosen, live, ensembles) {
       ),
       h('span', {class: 'dim'}, ui.at === null ? '' : `at ${clock(from + ui.at * (until - from))}`),
     ),
-    causes_of(past, from, until),
     clients_of(chosen.name),
     h(
       'div',
@@ -177,12 +176,13 @@ function figures_of(chosen, live, ensembles) {
         }),
       ),
     ),
+    causes_of(past, from, until),
   );
 }
 
 export function servers_view(rest) {
-  const ensembles = all_ensembles().map(ensemble_of);
-  const chosen = state.ensembles.get(rest) || ensembles[0];
+  const ensembles = distinct_ensembles().map(ensemble_of);
+  const chosen = state.ensembles.get(state.same_as.get(rest) || rest) || ensembles[0];
   if (!chosen) {
     return h('main', {class: 'page', id: 'main'}, empty('Asking', 'No server has answered yet.'));
   }
@@ -226,7 +226,7 @@ export function servers_view(rest) {
             h(
               'th',
               {colspan: 11, scope: 'rowgroup'},
-              h('a', {href: `#/servers/${one.name}`}, one.name),
+              h('a', {href: `#/servers/${one.name}`}, names_of(one.name)),
               ' ',
               h(
                 'span',

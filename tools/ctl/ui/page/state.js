@@ -13,6 +13,7 @@ export const state = {
   trees: new Map(), // how many znodes, and a number that grows with each change
   shards: new Map(),
   cells: [],
+  same_as: new Map(), // for a cell on the servers of global or of another cell, that name
 };
 
 // By how much topoctl's clock is ahead of ours.
@@ -56,6 +57,9 @@ const apply = {
       if (name !== 'global' && !m.list.includes(name)) state.ensembles.delete(name);
     }
     index();
+  },
+  shared(m) {
+    state.same_as = new Map(Object.entries(m.sameAs));
   },
   tablets(m) {
     state.tablets.set(m.cell, m.list);
@@ -113,6 +117,9 @@ export const now = () => ui.cut || Date.now() + ahead;
 const UNKNOWN = {members: [], lost: null, heard: null, root: ''};
 export const ensemble_of = (name) => state.ensembles.get(name) || UNKNOWN;
 export const all_ensembles = () => ['global', ...state.cells].filter((name) => state.ensembles.has(name));
+export const distinct_ensembles = () => all_ensembles().filter((name) => !state.same_as.has(name));
+// "global, zone1" for servers that hold both topologies.
+export const names_of = (name) => [name, ...state.cells.filter((cell) => state.same_as.get(cell) === name)].join(', ');
 export const lost_since = (name) => ensemble_of(name).lost;
 
 export const findings_on = (id) =>
