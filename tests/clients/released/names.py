@@ -51,6 +51,7 @@ ROUTES = '/healthz /readyz /commands'.split()
 OPTION = re.compile(r'^  (?:(-\w),)?(--[\w-]+)(?: \S*?\{([\w,]+)\})?', re.MULTILINE)
 # Whatever the configuration is asked about, this key must be unknown.
 NO_KEY = 'no.such.key'
+NO_OPTION = '--no-such-option'
 
 
 def said(program: pathlib.Path, *words: str) -> str:
@@ -72,6 +73,17 @@ def exit_codes(name: str, text: str) -> set[str]:
     return {f'exit code {name} {code}' for code in re.findall(r'(?<!\S)(\d)(?= )', codes)}
 
 
+def is_hidden_option(topoctl: pathlib.Path, name: str) -> bool:
+    """Whether topoctl accepts a listed option that its --help does not show."""
+    words = name.split()
+    if words[:2] != ['option', 'topoctl'] or not words[-1].startswith('-'):
+        return False
+    # The error names the first unknown option, and nothing is run.
+    done = subprocess.run([topoctl, *words[2:], 'value', NO_OPTION], capture_output=True,
+                          text=True, timeout=60, check=False)
+    return f'there is no option {NO_OPTION};' in done.stderr
+
+
 def of_programs(build: pathlib.Path) -> set[str]:
     topod, topoctl = build / 'server/topod', build / 'tools/ctl/topoctl'
     topobench = build / 'tools/bench/topobench'
@@ -82,6 +94,7 @@ def of_programs(build: pathlib.Path) -> set[str]:
     for command in set(re.findall(r"^ +'([a-z -]+)'\) command=", completion, re.MULTILINE)):
         names.add(f'command topoctl {command}')
         names |= options(f'topoctl {command}', said(topoctl, *command.split(), '--help'))
+    names |= {name for name in listed() - names if is_hidden_option(topoctl, name)}
     loads = said(topobench, '--help').partition('Subcommands:')[2]
     for load in re.findall(r'^  ([a-z-]+) ', loads, re.MULTILINE):
         names.add(f'command topobench {load}')

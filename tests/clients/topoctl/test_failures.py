@@ -36,13 +36,13 @@ class Failures(ToolCase):
                                 (['lock', '/a/..', '--', 'true'], 'invalid path'),
                                 (['copy', '/zookeeper', '/a//b'], 'invalid path'),
                                 (['--root', 'vitess', 'cells'], 'a path must start with /'),
-                                (['locks', 'brake', '/a'], 'a path must start with /: brake'),
+                                (['locks', 'brake', '/a'], 'there is no command brake'),
                                 (['watch', '/', '--timeout', '-1'], '-1'),
                                 (['watch', '/', '-n', '-1'], '-1'),
                                 (['du', '--top', '-1'], '-1'),
                                 (['tablets', '-t', 'bogus'], 'unknown tablet type BOGUS'),
                                 (['help', 'nonsense'], 'there is no command nonsense'),
-                                (['--config', '/dev/null', '--sphere', 'x', 'ls', '/'], 'no toposphere x'),
+                                (['--config', '/dev/null', '--context', 'x', 'ls', '/'], 'no context x'),
                                 (['put', '-f', '', '/x'], 'the file name is empty'),
                                 ):
             answer = self.tool(*arguments, code=2)

@@ -16,6 +16,7 @@ COMMANDS = {
     'init': [], 'join': [], 'invite': [], 'client': [], 'leave': [], 'rekey': [],
     'ui': [], 'member list': [], 'member can-stop': ['1'], 'leader move': [],
     'elect': ['x'], 'status': [], 'doctor': [], 'record': [], 'top': [],
+    'sessions': [], 'watches': [], 'history': ['/x'], 'revert': ['/x', '--at', '5m'],
     'backup': ['/tmp/x', '--data-dir', '/nonexistent'],
     'restore': ['/nonexistent', '--check'], 'four': ['ruok'], 'help': [], 'completion': ['bash'],
 }

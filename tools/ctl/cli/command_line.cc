@@ -6,9 +6,13 @@
 #include <array>
 #include <cstdlib>
 #include <iterator>
+#include <map>
+#include <span>
 
 #include "server/config/version.h"
 #include "tools/ctl/cli/completion.h"
+#include "tools/ctl/cli/connect_string.h"
+#include "tools/ctl/cli/habits.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
@@ -20,8 +24,8 @@ constexpr const char* kIntroduction =
     "and members, and the cells, keyspaces, shards and tablets of a Vitess topology.";
 
 constexpr const char* kFooter =
-    "topoctl takes the servers from the first of these that is set: --servers, the toposphere (a\n"
-    "named deployment) in --sphere or TOPOCTL_SPHERE, TOPOCTL_SERVERS, the default toposphere of\n"
+    "topoctl takes the servers from the first of these that is set: --servers, the context (a\n"
+    "named deployment) in --context or TOPOCTL_CONTEXT, TOPOCTL_SERVERS, the default context of\n"
     "the configuration file, 127.0.0.1:2181. If the local server has no plain-text port there,\n"
     "topoctl connects to the socket in its data directory, where root is the superuser.\n\n"
     "The configuration file, ~/.config/topoctl/config or TOPOCTL_CONFIG:\n"
@@ -37,7 +41,7 @@ constexpr const char* kFooter =
     "The file does not list cells: --cell NAME reads their addresses from the global topology.\n\n"
     "Examples:\n"
     "  topoctl tree /vitess\n"
-    "  topoctl --sphere production tablets --keyspace commerce\n"
+    "  topoctl --context production tablets --keyspace commerce\n"
     "  topoctl status -o json | jq .\n"
     "  topoctl get --help\n\n";
 
@@ -48,14 +52,42 @@ constexpr std::array<std::string_view, 19> kWithoutCell = {
     "validate", "ui",       "backup",      "restore",     "help",      "completion", "init",
     "join",     "invite",   "client",      "leave",       "rekey"};
 
-bool ignores_cell(const std::string& command) {
-  return std::find(kWithoutCell.begin(), kWithoutCell.end(), command) != kWithoutCell.end();
+// Their only path is the operand "path", which a chroot is put in front of.
+constexpr std::string_view kWithChroot[] = {"ls",      "tree",    "get",     "stat",    "put",
+                                            "edit",    "rm",      "find",    "du",      "watch",
+                                            "acl get", "acl set", "watches", "history", "revert"};
+// They read no znodes, so a chroot means nothing to them.
+constexpr std::string_view kWithoutPaths[] = {"status", "doctor",   "top",        "record",
+                                              "four",   "sessions", "member list"};
+
+bool is_among(std::span<const std::string_view> commands, std::string_view command) {
+  return std::ranges::find(commands, command) != commands.end();
+}
+
+Result<void> apply_chroot(const std::string& chroot, CLI::App& app, const std::string& command) {
+  if (chroot.empty() || is_among(kWithoutPaths, command)) return {};
+  CLI::Option* option = app.get_option_no_throw("path");
+  if (option == nullptr || !is_among(kWithChroot, command)) {
+    return failure(ExitCode::kUsage, "`" + command + "` does not support a chroot: remove " +
+                                         chroot +
+                                         " from --servers, and start its paths or --root with it");
+  }
+  const std::string path = chroot + (option->empty() ? "/" : option->results().front());
+  option->clear();
+  option->add_result(path);
+  option->run_callback();
+  return {};
+}
+
+int report_failure(const Failure& why) {
+  std::fprintf(stderr, "topoctl: %s\n", escaped(why.what).c_str());
+  return static_cast<int>(why.code);
 }
 
 // Why an option would have no effect, whatever the command does; empty: none would.
 std::string useless_option(const GlobalOptions& options, const CLI::App& program,
                            const CLI::App& app, const std::string& command) {
-  if (!options.cell.empty() && ignores_cell(command)) {
+  if (!options.cell.empty() && is_among(kWithoutCell, command)) {
     return "`" + command + "` does not connect to a cell: remove --cell";
   }
   // "locks PATH break PATH": what is said to the first word is not for the second.
@@ -109,6 +141,8 @@ std::vector<Command> all_commands() {
   add_group(all, search_commands());
   add_group(all, watch_commands());
   add_group(all, transfer_commands());
+  all.push_back(history_command());
+  all.push_back(revert_command());
   add_group(all, mirror_commands());
   add_group(all, cell_commands());
   add_group(all, topology_commands());
@@ -117,6 +151,7 @@ std::vector<Command> all_commands() {
   add_group(all, setup_commands());
   add_group(all, ensemble_commands());
   all.push_back(top_command());
+  add_group(all, listing_commands());
   add_group(all, member_commands());
   add_group(all, maintenance_commands());
   add_group(all, backup_commands());
@@ -139,10 +174,10 @@ CommandLine::CommandLine() : app_(std::make_unique<CLI::App>(kIntroduction, "top
 void CommandLine::add_global_options(CLI::App& app) {
   app.set_version_flag("--version", "topoctl " + std::string(config::topod_version()));
   app.add_option("--servers", options_.servers,
-                 "comma-separated server addresses (default: 127.0.0.1:2181)")
+                 "addresses or URLs, with an optional /chroot (default: 127.0.0.1:2181)")
       ->type_name("HOST:PORT,...");
-  app.add_option("--sphere", options_.sphere,
-                 "use this toposphere (named deployment) from the configuration file")
+  app.add_option("--context", options_.sphere,
+                 "use this context (named deployment) from the configuration file")
       ->type_name("NAME");
   app.add_option("--cell", options_.cell,
                  "connect to the servers of this cell instead of the global topology")
@@ -166,8 +201,11 @@ void CommandLine::add_global_options(CLI::App& app) {
                  "private key of the client certificate (default: the --tls-cert file)")
       ->type_name(kFileType);
   app.add_option("--request-timeout", options_.timeout_s,
-                 "seconds to wait for each response (default: 10)")
+                 "seconds to wait for each response (default: 10), and for a server to start")
       ->type_name("S")
+      ->transform(
+          CLI::AsNumberWithUnit(std::map<std::string, double>{{"ms", 0.001}, {"s", 1}, {"m", 60}})
+              .description(""))
       ->check(CLI::Range(0.05, 3'600.0).description(""));
   app.add_option("-o,--output", options_.output,
                  "table for people, json or text for scripts (default: table)")
@@ -217,8 +255,9 @@ void CommandLine::add(const Command& command) {
   bound_.push_back({app, command.name, command.configure(*app)});
 }
 
-int CommandLine::complain(const CLI::ParseError& error) const {
+int CommandLine::complain(const CLI::ParseError& error, const std::string& unknown_word) const {
   if (error.get_exit_code() == 0) return app_->exit(error);  // help and version
+  if (!unknown_word.empty()) return report_failure({ExitCode::kUsage, unknown_word});
   const CLI::App* at = app_.get();
   std::string name = "topoctl";
   while (!at->get_subcommands().empty()) {
@@ -226,40 +265,51 @@ int CommandLine::complain(const CLI::ParseError& error) const {
     name += " " + at->get_name();
   }
   std::string what = error.what();
-  // What the parser calls a missing command may be one that it does not know.
-  const std::vector<std::string> rest = app_->remaining(true);
   if (error.get_name() == "RequiredError" && at->get_require_subcommand_min() > 0) {
-    what = rest.empty() ? "a command is missing" : "there is no command " + rest.front();
+    what = "a command is missing";
   }
   if (error.get_name() == "ExcludesError") what += ": remove one of them";
-  std::fprintf(stderr, "topoctl: %s; see `%s --help`\n", escaped(what).c_str(), name.c_str());
-  return static_cast<int>(ExitCode::kUsage);
+  return report_failure({ExitCode::kUsage, what + "; see `" + name + " --help`"});
+}
+
+Result<int> CommandLine::run_parsed(const Bound& bound) {
+  const ConnectString target = TRY(parse_connect_string(options_.servers));
+  options_.servers = target.servers;
+  options_.is_timeout_explicit = app_->count("--request-timeout") > 0;
+  Context context(options_, Output(format_named(options_.output), wants_colour(options_.colour)));
+  TRY(context.check_files());
+  const std::string useless = useless_option(options_, *app_, *bound.app, bound.name);
+  if (!useless.empty()) return failure(ExitCode::kUsage, useless);
+  if (!target.chroot.empty() && !options_.cell.empty()) {
+    return failure(ExitCode::kUsage, "--cell does not support a chroot in --servers: use --root");
+  }
+  TRY(apply_chroot(target.chroot, *bound.app, bound.name));
+  if (target.needs_tls) {
+    const auto tls = TRY(context.tls());
+    if (!tls) return failure(ExitCode::kUsage, "https needs the servers' CA: give --tls-ca FILE");
+  }
+  Result<int> ended = bound.run(context);
+  context.out().flush();
+  if (ended && context.out().failed()) {
+    return failure(ExitCode::kFailed, "the output could not be written");
+  }
+  return ended;
 }
 
 int CommandLine::run(int count, const char* const* arguments) {
+  const auto translation =
+      translate(*app_, std::vector<std::string>(arguments + std::min(count, 1), arguments + count));
+  if (!translation) return report_failure(translation.error());
   try {
-    app_->parse(count, arguments);
+    // The parser takes the words from the end.
+    app_->parse(std::vector<std::string>(translation->words.rbegin(), translation->words.rend()));
   } catch (const CLI::ParseError& error) {
-    return complain(error);
+    return complain(error, translation->complaint);
   }
-  Context context(options_, Output(format_named(options_.output), wants_colour(options_.colour)));
   for (const Bound& bound : bound_) {
     if (!bound.app->parsed() || !bound.app->get_subcommands().empty()) continue;
-    const auto files = context.check_files();
-    const std::string useless =
-        files ? useless_option(options_, *app_, *bound.app, bound.name) : files.error().what;
-    const Result<int> ended =
-        useless.empty() ? bound.run(context) : failure(ExitCode::kUsage, useless);
-    context.out().flush();
-    if (!ended) {
-      std::fprintf(stderr, "topoctl: %s\n", escaped(ended.error().what).c_str());
-      return static_cast<int>(ended.error().code);
-    }
-    if (context.out().failed()) {
-      std::fprintf(stderr, "topoctl: the output could not be written\n");
-      return static_cast<int>(ExitCode::kFailed);
-    }
-    return *ended;
+    const Result<int> ended = run_parsed(bound);
+    return ended ? *ended : report_failure(ended.error());
   }
   return static_cast<int>(ExitCode::kUsage);
 }

@@ -32,7 +32,8 @@ class CommandLine {
   void add_global_options(CLI::App& app);
   void add(const Command& command);
   [[nodiscard]] CLI::App* parent_of(const std::string& group_name);
-  [[nodiscard]] int complain(const CLI::ParseError& error) const;
+  [[nodiscard]] int complain(const CLI::ParseError& error, const std::string& unknown_word) const;
+  [[nodiscard]] Result<int> run_parsed(const Bound& bound);
 
   GlobalOptions options_;
   std::unique_ptr<CLI::App> app_;

@@ -16,7 +16,7 @@ std::vector<const CLI::App*> subcommands_of(const CLI::App& app) {
 std::string flags_of(const CLI::App& app) {
   std::string words;
   for (const CLI::Option* option : app.get_options()) {
-    if (!option->nonpositional()) continue;
+    if (!option->nonpositional() || option->get_group().empty()) continue;  // or hidden
     for (const std::string& name : option->get_lnames()) words += " --" + name;
     for (const std::string& name : option->get_snames()) words += " -" + name;
   }
@@ -113,9 +113,10 @@ _topoctl_paths() {
   done
   for ((i = 0; i < ${#words[@]}; i++)); do
     case ${words[i]} in
-      --servers|--sphere|--cell|--config|--auth-file|--tls-ca|--tls-cert|--tls-key)
+      --tls-*=*) options+=("${words[i]}") ;;
+      --servers|--context|--sphere|--cell|--config|--topod-config|--auth-file|--tls-*)
         options+=("${words[i]}" "${words[i + 1]}") ;;
-      --servers=*|--sphere=*|--cell=*|--config=*|--auth-file=*|--tls-ca=*|--tls-cert=*|--tls-key=*)
+      --servers=*|--context=*|--sphere=*|--cell=*|--config=*|--topod-config=*|--auth-file=*)
         options+=("${words[i]}") ;;
     esac
   done

@@ -27,4 +27,6 @@ Result<void> accept_or_tell(const Context& context, const std::string& cost, boo
   return {};
 }
 
+bool is_interactive() { return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1; }
+
 }  // namespace topod::ctl

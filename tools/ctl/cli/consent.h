@@ -15,4 +15,7 @@ namespace topod::ctl {
 [[nodiscard]] Result<void> accept_or_tell(const Context& context, const std::string& cost,
                                           bool yes);
 
+// Standard input and standard error are terminals, so a person sees a question and can answer it.
+[[nodiscard]] bool is_interactive();
+
 }  // namespace topod::ctl

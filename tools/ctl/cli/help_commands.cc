@@ -2,6 +2,7 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/command_line.h"
 #include "tools/ctl/cli/completion.h"
+#include "tools/ctl/cli/habits.h"
 
 namespace topod::ctl {
 
@@ -38,12 +39,12 @@ Result<int> run_help(Context& context, const HelpOptions& options) {
   const CommandLine line;
   const CLI::App* app = &line.app();
   std::string before;
-  for (const std::string& word : options.command) {
+  const Translation translation = TRY(translate(*app, options.command));
+  for (const std::string& word : translation.words) {
+    if (word.starts_with('-')) break;  // part of an alias
     before += (before.empty() ? "" : " ") + app->get_name();
-    const auto found =
-        app->get_subcommands([&](const CLI::App* one) { return one->get_name() == word; });
-    if (found.empty()) return failure(ExitCode::kUsage, "there is no command " + word);
-    app = found.front();
+    app = subcommand_named(*app, word);
+    if (app == nullptr) return failure(ExitCode::kUsage, "there is no command " + word);
   }
   context.out().print_data(app->help(before));
   return kDone;

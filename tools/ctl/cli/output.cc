@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <numeric>
 
 #include "proto/base/check.h"
 #include "tools/ctl/cli/text.h"
@@ -38,15 +39,36 @@ void Table::add(std::vector<Cell> row) {
   rows_.push_back(std::move(row));
 }
 
-std::string Table::as_table(bool colour) const {
-  if (rows_.empty()) return {};
+std::vector<size_t> Table::column_widths() const {
   std::vector<size_t> widths;
+  widths.reserve(headings_.size());
   for (const std::string& heading : headings_) widths.push_back(display_width(heading));
   for (const auto& row : rows_) {
     for (size_t i = 0; i < row.size(); ++i) {
       widths[i] = std::max(widths[i], display_width(escaped(row[i].text)));
     }
   }
+  return widths;
+}
+
+void Table::fit(size_t width, std::span<const std::string_view> dispensable) {
+  for (const std::string_view heading : dispensable) {
+    const std::vector<size_t> widths = column_widths();
+    const size_t gaps = kGap.size() * (widths.size() - 1);
+    if (std::accumulate(widths.begin(), widths.end(), gaps) <= width) return;
+    const auto found = std::ranges::find(headings_, heading);
+    CHECK(found != headings_.end());
+    const ptrdiff_t column = found - headings_.begin();
+    headings_.erase(found);
+    for (auto& row : rows_) row.erase(row.begin() + column);
+    std::erase(right_, static_cast<size_t>(column));
+    for (size_t& other : right_) other -= other > static_cast<size_t>(column) ? 1U : 0U;
+  }
+}
+
+std::string Table::as_table(bool colour) const {
+  if (rows_.empty()) return {};
+  const std::vector<size_t> widths = column_widths();
   std::string text;
   const auto add_line = [&](const auto& content_of, const auto& colour_of) {
     std::string line;

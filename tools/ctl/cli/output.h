@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdio>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,12 +44,16 @@ class Table {
     return *this;
   }
   void add(std::vector<Cell> row);
+  // Removes these columns, in this order, until the lines are at most `width` wide.
+  void fit(size_t width, std::span<const std::string_view> dispensable);
   [[nodiscard]] bool empty() const { return rows_.empty(); }
   [[nodiscard]] size_t size() const { return rows_.size(); }
   [[nodiscard]] std::string as_table(bool colour) const;
   [[nodiscard]] std::string as_text() const;
 
  private:
+  [[nodiscard]] std::vector<size_t> column_widths() const;
+
   std::vector<std::string> headings_;
   std::vector<size_t> right_;
   std::vector<std::vector<Cell>> rows_;

@@ -22,7 +22,8 @@ struct Servers {
   auto addresses = client::parse_addresses(list);
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
   const auto tls = TRY(context.tls());
-  return Servers{std::move(*addresses), tls, {context.timeout_ms(), tls.get()}};
+  return Servers{
+      std::move(*addresses), tls, {context.timeout_ms(), tls.get(), context.local_server()}};
 }
 
 [[nodiscard]] inline bool nobody_runs(const std::vector<MemberReport>& reports) {

@@ -34,14 +34,20 @@ bool has_same_shape(const Stat& a, const Stat& b) {
          a.aversion == b.aversion;
 }
 
-Result<Node> Znodes::get(const std::string& path) { return client_->get(path); }
+client::Result<client::Reply> Znodes::read(client::Request request) {
+  return is_past() ? past_(request) : client_->call(std::move(request));
+}
+
+Result<Node> Znodes::get(const std::string& path) {
+  return read(client::get_request(path)).and_then(client::node);
+}
 
 Result<std::optional<Node>> Znodes::get_if_there(const std::string& path) {
-  return client::if_there(client_->get(path));
+  return client::if_there(read(client::get_request(path)).and_then(client::node));
 }
 
 Result<std::optional<Stat>> Znodes::exists(const std::string& path) {
-  return client_->exists(path);
+  return client::if_there(read(client::exists_request(path)).and_then(client::stat_of));
 }
 
 Result<bool> Znodes::is_there(const std::string& path) {
@@ -51,7 +57,11 @@ Result<bool> Znodes::is_there(const std::string& path) {
   return tl::unexpected(stat.error());
 }
 
-Result<Children> Znodes::children(const std::string& path) { return client_->children(path); }
+Result<Children> Znodes::children(const std::string& path) {
+  Children children = TRY(read(client::children_request(path)).and_then(client::children));
+  std::ranges::sort(children.names);
+  return children;
+}
 
 Result<std::vector<std::string>> Znodes::children_if_there(const std::string& path) {
   auto children = client_->children(path);
@@ -105,14 +115,19 @@ Result<void> Znodes::remove(const std::string& path, int32_t version) {
 
 Result<void> Znodes::sync() {
   // A server without a quorum has nobody to catch up with.
-  if (client_->is_read_only()) return {};
+  if (is_past() || client_->is_read_only()) return {};
   TRY(client_->sync());
   return {};
 }
 
 Result<std::vector<client::Result<client::Reply>>> Znodes::call_all(
     std::vector<client::Request> requests) {
-  auto replies = client_->call_all(requests);
+  std::vector<client::Result<client::Reply>> replies;
+  if (is_past()) {
+    std::ranges::transform(requests, std::back_inserter(replies), std::cref(past_));
+    return replies;
+  }
+  replies = client_->call_all(requests);
   // Of those that a connection took with it, the longest may be why it was lost.
   const client::Request* longest = nullptr;
   const client::Error* error = nullptr;

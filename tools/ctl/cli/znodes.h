@@ -55,6 +55,10 @@ class Znodes {
         tls_(std::move(tls)),
         has_identity_(has_identity),
         client_(std::move(client)) {}
+  // A past tree, whose reads `answer` serves. It has no `client` and takes no writes.
+  using Answer = std::function<client::Result<client::Reply>(const client::Request&)>;
+  explicit Znodes(Answer answer) : has_identity_(false), past_(std::move(answer)) {}
+  [[nodiscard]] bool is_past() const { return past_ != nullptr; }
 
   [[nodiscard]] const std::string& addresses() const { return addresses_; }
   // Null: they are spoken with in plain text.
@@ -114,6 +118,7 @@ class Znodes {
                                                 const WalkOptions& options);
 
  private:
+  [[nodiscard]] client::Result<client::Reply> read(client::Request request);
   // Why this one failed: it may have been too long.
   [[nodiscard]] Failure failure_of_request(const client::Error& error,
                                            const client::Request& request);
@@ -123,6 +128,7 @@ class Znodes {
   std::shared_ptr<client::Tls> tls_;
   bool has_identity_;
   std::unique_ptr<client::Client> client_;
+  Answer past_;
   bool leaves_out_ = false;
   std::set<std::string> left_out_;
 };

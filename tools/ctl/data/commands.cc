@@ -3,12 +3,14 @@
 #include <cstdlib>
 
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/json_stream.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
 #include "tools/ctl/data/editor.h"
 #include "tools/ctl/data/removal.h"
 #include "tools/ctl/data/value.h"
+#include "tools/ctl/history/past.h"
 #include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
@@ -23,12 +25,14 @@ constexpr size_t kValueWidth = 100;
 struct LsOptions {
   std::string path = "/";
   bool is_long = false;
+  PastOptions past;
 };
 
 void declare_ls(CLI::App& app, LsOptions& options) {
   add_path(app, options.path);
   app.add_flag("-l,--long", options.is_long,
                "show the size, child count, version and age of each child");
+  add_past_options(app, options.past);
 }
 
 Json long_json(const Znode& znode) {
@@ -41,7 +45,7 @@ Json long_json(const Znode& znode) {
 }
 
 Result<int> run_ls(Context& context, const LsOptions& options) {
-  const auto znodes = TRY(context.znodes());
+  const auto znodes = TRY(znodes_at(context, options.past));
   auto children = TRY(znodes->children(options.path));
   if (!options.is_long) {
     std::string lines;
@@ -79,6 +83,7 @@ struct TreeOptions {
   std::string path = "/";
   int depth = 1'000'000;
   bool values = false;
+  PastOptions past;
 };
 
 void declare_tree(CLI::App& app, TreeOptions& options) {
@@ -88,6 +93,7 @@ void declare_tree(CLI::App& app, TreeOptions& options) {
       ->type_name("N")
       ->check(CLI::Range(0, 1'000'000).description(""));
   app.add_flag("-v,--values", options.values, "show each znode's decoded data on one line");
+  add_past_options(app, options.past);
 }
 
 // Prints each znode as the walk reaches it.
@@ -157,7 +163,7 @@ class TreePrinter {
 };
 
 Result<int> run_tree(Context& context, const TreeOptions& options) {
-  const auto znodes = TRY(context.znodes());
+  const auto znodes = TRY(znodes_at(context, options.past));
   TreePrinter printer(context.out(), options.values);
   const auto enter = [&](const Znode& znode, const WalkPosition& position) -> Result<void> {
     printer.enter(znode, position);
@@ -178,6 +184,7 @@ struct GetOptions {
   std::string path;
   bool raw = false;
   std::string type;
+  PastOptions past;
 };
 
 void declare_get(CLI::App& app, GetOptions& options) {
@@ -187,6 +194,7 @@ void declare_get(CLI::App& app, GetOptions& options) {
                  "decode as this record type (default: inferred from the path)")
       ->type_name("RECORD")
       ->excludes(raw);
+  add_past_options(app, options.past);
 }
 
 Result<int> run_get(Context& context, const GetOptions& options) {
@@ -197,7 +205,7 @@ Result<int> run_get(Context& context, const GetOptions& options) {
   if (!options.type.empty() && !type) {
     return failure(ExitCode::kUsage, "there is no record type " + options.type);
   }
-  const auto znodes = TRY(context.znodes());
+  const auto znodes = TRY(znodes_at(context, options.past));
   const auto node = TRY(znodes->get(options.path));
   // Records are known by their file's name.
   const std::string decoded_as = type ? join_path(options.path, *type) : options.path;
@@ -277,6 +285,7 @@ struct RmOptions {
   std::string path;
   bool recursive = false;
   bool dry_run = false;
+  bool yes = false;
   int32_t version = kAnyVersion;
 };
 
@@ -285,6 +294,7 @@ void declare_rm(CLI::App& app, RmOptions& options) {
   auto* recursive =
       app.add_flag("-r,--recursive", options.recursive, "also remove all descendants");
   app.add_flag("--dry-run", options.dry_run, "show what would be removed, and remove nothing");
+  app.add_flag("-y,--yes", options.yes, "with -r, do not ask for confirmation on a terminal");
   app.add_option("--version", options.version, "remove only if the znode has this version")
       ->type_name("N")
       ->excludes(recursive);
@@ -336,10 +346,22 @@ Result<int> print_removal(Output& out, Znodes& znodes, const RmOptions& options)
   return kDone;
 }
 
+Result<void> confirm_removal(Znodes& znodes, const std::string& path) {
+  size_t count = 0;
+  TRY(visit_bottom_up(znodes, path, [&count](const std::string&) {
+    ++count;
+    return Result<void>();
+  }));
+  return accept_cost("this removes " + path + " on " + znodes.addresses() + ", " +
+                         std::to_string(count) + (count == 1 ? " znode" : " znodes") + " in all",
+                     false);
+}
+
 Result<int> run_rm(Context& context, const RmOptions& options) {
   const auto znodes = TRY(context.znodes());
   if (options.dry_run) return print_removal(context.out(), *znodes, options);
   if (options.recursive) {
+    if (!options.yes && is_interactive()) TRY(confirm_removal(*znodes, options.path));
     const auto count = TRY(remove_subtree(*znodes, options.path));
     context.out().print_done(options.path + " removed, " + std::to_string(count) + " znodes in all",
                              {{"path", options.path}, {"done", "removed"}, {"znodes", count}});
@@ -390,7 +412,7 @@ std::vector<Command> data_commands() {
       {"rm", group::kData, "remove a znode, or a subtree with -r",
        "-r is not atomic: it also removes znodes that other clients create in the subtree while "
        "it\n"
-       "runs, and an interruption leaves part of the subtree.",
+       "runs, and an interruption leaves part of the subtree. On a terminal, -r asks first.",
        "topoctl rm /vitess/global/metadata/owner\n"
        "topoctl rm -r --dry-run /vitess/zone3\n"
        "topoctl rm -r /vitess/zone3",

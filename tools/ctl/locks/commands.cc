@@ -38,7 +38,7 @@ void find_sessions(const Znodes& znodes, int64_t timeout_ms, SessionPlaces& plac
   if (!servers) return;
   for (const MemberReport& member : ask_members(*servers, {timeout_ms, znodes.tls()})) {
     if (!member.answers()) continue;
-    const auto address = client::parse_addresses(member.address);
+    const auto address = client::parse_addresses(member.endpoint());
     if (!address) continue;
     const auto text = client::four_letter_word(address->front(), "cons",
                                                std::chrono::milliseconds(timeout_ms), znodes.tls());

@@ -89,7 +89,7 @@ class Ensemble {
   }
 
   [[nodiscard]] Result<std::vector<Connection>> connections(const MemberReport& report) const {
-    const auto address = client::parse_addresses(report.address);
+    const auto address = client::parse_addresses(report.endpoint());
     if (!report.answers() || !address) return failure(ExitCode::kUnreachable, report.unreachable);
     const auto text = client::four_letter_word(address->front(), "cons",
                                                std::chrono::milliseconds(timeout_ms_), tls_.get());
@@ -274,6 +274,7 @@ Result<int> show_on_screen(Context& context, Output& out, const TopOptions& opti
       if (key == Terminal::kQuit) return kDone;
       view.sorted_by = measure_named({&*key, 1}).value_or(view.sorted_by);
       view.clients_max = std::max(Terminal::rows(), taken + 3) - taken;
+      view.width = Terminal::columns();
       Terminal::clear();
       print(out, view);
       out.print_line("");
@@ -308,8 +309,10 @@ Result<int> run_top(Context& context, const TopOptions& options) {
   context.allow_read_only();
   Output json(Format::kJson, false);
   Output& out = options.json ? json : context.out();
-  const View view{
-      .servers = {}, .sorted_by = *measure_named(options.sort), .is_by_cells = options.cells};
+  const View view{.servers = {},
+                  .sorted_by = *measure_named(options.sort),
+                  .is_by_cells = options.cells,
+                  .width = Terminal::columns()};
   if (!options.who.empty()) return show_connections(context, out, options);
   if (!options.at.empty() || !options.records.empty())
     return show_past(context, out, options, view);

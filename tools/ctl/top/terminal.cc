@@ -34,6 +34,11 @@ size_t Terminal::rows() {
   return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0 ? size.ws_row : kUsualRows;
 }
 
+size_t Terminal::columns() {
+  winsize size{};
+  return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : SIZE_MAX;
+}
+
 void Terminal::clear() { std::fputs("\x1b[H\x1b[J", stdout); }
 
 std::optional<char> Terminal::key(int64_t within_ms) const {

@@ -22,6 +22,8 @@ class Terminal {
   // Standard output is one.
   [[nodiscard]] static bool is_there();
   [[nodiscard]] static size_t rows();
+  // Unlimited if standard output is not a terminal.
+  [[nodiscard]] static size_t columns();
   static void clear();
   // Nothing: none was pressed in so long a time. ^C and the end of the input are `kQuit`.
   [[nodiscard]] std::optional<char> key(int64_t within_ms) const;

@@ -15,6 +15,11 @@ namespace topod::ctl::top {
 namespace {
 
 constexpr size_t kPathsShown = 4;
+// The order in which columns give way on a narrow terminal.
+constexpr std::string_view kDispensableOfServers[] = {"ZNODES", "WATCHES",  "FREE",    "CONNS",
+                                                      "BUSY",   "FLUSH ms", "WRITE ms"};
+constexpr std::string_view kDispensableOfClients[] = {
+    "LOCKS", "ZNODES", "LEFT/s", "REFUSED", "BYTES/s", "NEW/s", "MOSTLY", "WATCH", "SESS", "REQ/s"};
 
 // Each member counts its own connections, so they are added.
 struct Client {
@@ -222,6 +227,7 @@ Table servers_table(const View& view) {
     if (!row.is_known) std::fill(cells.begin() + 2, cells.end(), Cell(""));
     table.add(std::move(cells));
   }
+  table.fit(view.width, kDispensableOfServers);
   return table;
 }
 
@@ -240,6 +246,9 @@ Table clients_table(const View& view, bool is_for_people) {
     cells.emplace_back(client.mostly);
     table.add(std::move(cells));
   }
+  std::vector dispensable(std::begin(kDispensableOfClients), std::end(kDispensableOfClients));
+  std::erase(dispensable, kMeasures[view.sorted_by].heading);
+  if (is_for_people) table.fit(view.width, dispensable);
   return table;
 }
 
@@ -324,7 +333,9 @@ void print(Output& out, const View& view) {
   int64_t rest = 100;
   for (const auto& [share, path] : paths_of(view)) {
     const int64_t percent = std::llround(100 * share);
-    if (percent > 0) paths += fmt::format("{} {} %   ", path, percent);
+    const std::string entry = fmt::format("{} {} %   ", path, percent);
+    if (percent == 0 || display_width(escaped(paths + entry + "other 100 %")) > view.width) break;
+    paths += entry;
     rest -= percent;
   }
   if (!paths.empty()) {

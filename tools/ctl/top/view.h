@@ -56,6 +56,7 @@ struct View {
   bool is_by_cells = false;  // a line for each ensemble
   bool is_past = false;
   size_t clients_max = 20;
+  size_t width = SIZE_MAX;  // of the terminal
 };
 
 // Also gives the page of `topoctl ui` the clients of a minute.

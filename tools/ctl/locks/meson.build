@@ -1,0 +1,5 @@
+locks_sources = files(
+  'child_process.cc',
+  'commands.cc',
+  'queues.cc',
+)

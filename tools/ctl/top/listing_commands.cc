@@ -1,0 +1,183 @@
+// topoctl sessions and topoctl watches: lists that each member has only for its own clients.
+#include <algorithm>
+#include <chrono>
+#include <map>
+
+#include "tools/client/four_letter.h"
+#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/servers.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/members/connections.h"
+
+namespace topod::ctl {
+
+namespace {
+
+Result<std::string> listing_of(const MemberReport& member, const std::string& word,
+                               const Asking& asking) {
+  const auto address = client::parse_addresses(member.endpoint());
+  if (!member.answers() || !address) return failure(ExitCode::kUnreachable, member.unreachable);
+  auto text = client::four_letter_word(address->front(), word,
+                                       std::chrono::milliseconds(asking.timeout_ms), asking.tls);
+  if (!text) return failure(ExitCode::kUnreachable, text.error());
+  if (text->starts_with(word + " is not executed")) {
+    return failure(ExitCode::kFailed, word + " is disabled. Add it to 4lw.commands.whitelist in " +
+                                          "that server's configuration, and reload the server");
+  }
+  if (text->empty() || text->starts_with("This ZooKeeper instance is not")) {
+    return failure(ExitCode::kUnreachable, "the server has just stopped serving");
+  }
+  return std::move(*text);
+}
+
+using MemberVisitor = std::function<Result<void>(const MemberReport&, const Asking&)>;
+
+// Returns the exit code, which is that of the last member that had to be skipped.
+Result<int> visit_members(Context& context, const MemberVisitor& visit) {
+  const auto servers = TRY(find_servers(context));
+  int code = kDone;
+  for (const MemberReport& member : ask_members(servers.addresses, servers.asking)) {
+    if (const auto done = visit(member, servers.asking); !done) {
+      context.warn(name_of(member) + " was skipped: " + done.error().what);
+      code = static_cast<int>(done.error().code);
+    }
+  }
+  return code;
+}
+
+Json member_id_json(const MemberReport& member) { return member.id ? Json(*member.id) : Json(); }
+
+// ---- sessions ----------------------------------------------------------------------------------
+
+struct SessionsOptions {
+  std::string address;
+};
+
+void declare_sessions(CLI::App& app, SessionsOptions& options) {
+  app.add_option("address", options.address, "show only the sessions from this IP address")
+      ->type_name("ADDRESS");
+}
+
+Result<int> run_sessions(Context& context, const SessionsOptions& options) {
+  Table table({"SESSION", "CLIENT", "SERVER", "CONNECTED", "TIMEOUT ms", "REQUESTS", "LAST"});
+  table.right(3).right(4).right(5);
+  Json json = Json::array();
+  const auto add = [&](const MemberReport& member, const Asking& asking) -> Result<void> {
+    const std::string cons = TRY(listing_of(member, "cons", asking));
+    std::vector<Connection> connections = connections_in(cons);
+    std::ranges::stable_sort(connections, {}, &Connection::established_ms);
+    for (const Connection& one : connections) {
+      const bool is_wanted = options.address.empty() || one.address == options.address;
+      if (one.session.empty() || !is_wanted) continue;
+      table.add({one.session, one.peer, member.address, age_text(wall_ms() - one.established_ms),
+                 std::to_string(one.timeout_ms), std::to_string(one.received), one.last_op});
+      json.push_back({{"session", one.session},
+                      {"client", one.peer},
+                      {"server", member.address},
+                      {"serverId", member_id_json(member)},
+                      {"established", one.established_ms},
+                      {"timeoutMs", one.timeout_ms},
+                      {"received", one.received},
+                      {"last", one.last_op}});
+    }
+    return {};
+  };
+  const int code = TRY(visit_members(context, add));
+  context.out().print(table, json);
+  if (table.empty() && code == kDone) {
+    context.out().note("no session is connected" +
+                       (options.address.empty() ? "" : " from " + options.address));
+  }
+  return code;
+}
+
+// ---- watches -----------------------------------------------------------------------------------
+
+struct WatchesOptions {
+  std::string path = "/";
+  std::string session;
+};
+
+void declare_watches(CLI::App& app, WatchesOptions& options) {
+  add_path(app, options.path)->description("show only the watches in this subtree");
+  app.add_option("--session", options.session, "show only the watches of this session")
+      ->type_name("ID")
+      ->check([](const std::string& text) {
+        return parse_number(text) ? "" : "a session id is a number such as 0x1f: " + text;
+      });
+}
+
+struct ListedWatch {
+  std::string path;
+  std::string session;
+  std::string client;
+  std::string server;
+  auto operator<=>(const ListedWatch&) const = default;
+};
+
+Result<int> run_watches(Context& context, const WatchesOptions& options) {
+  std::vector<ListedWatch> watches;
+  const auto add = [&](const MemberReport& member, const Asking& asking) -> Result<void> {
+    const std::string wchc = TRY(listing_of(member, "wchc", asking));
+    std::map<std::string, std::string> clients;
+    for (const Connection& one : connections_in(listing_of(member, "cons", asking).value_or(""))) {
+      clients[one.session] = one.peer;
+    }
+    // A session's id is followed by its paths, each indented by a tab.
+    std::string session;
+    for (const std::string& line : split(wchc, '\n')) {
+      if (!line.starts_with('\t')) {
+        session = line;
+        continue;
+      }
+      const std::string path = line.substr(1);
+      if (options.path != "/" && path != options.path && !is_below(path, options.path)) continue;
+      if (options.session.empty() || parse_number(session) == parse_number(options.session)) {
+        watches.push_back({path, session, clients[session], member.address});
+      }
+    }
+    return {};
+  };
+  const int code = TRY(visit_members(context, add));
+  // A watch that changes during the listing may be listed twice.
+  std::ranges::sort(watches);
+  watches.erase(std::unique(watches.begin(), watches.end()), watches.end());
+  Table table({"PATH", "SESSION", "CLIENT", "SERVER"});
+  Json json = Json::array();
+  for (const auto& [path, session, peer, server] : watches) {
+    if (context.out().is_json()) {
+      json.push_back({{"path", path}, {"session", session}, {"client", peer}, {"server", server}});
+    } else {
+      table.add({path, session, peer, server});
+    }
+  }
+  context.out().print(table, json);
+  if (watches.empty() && code == kDone)
+    context.out().note("there are no watches in " + options.path);
+  return code;
+}
+
+}  // namespace
+
+std::vector<Command> listing_commands() {
+  return {
+      {"sessions", group::kServers, "list the connected sessions of all members",
+       "A session between two connections and an etcd lease are not listed. If a member cannot be\n"
+       "asked, the others are still listed, and the exit code is not 0.",
+       "topoctl sessions\n"
+       "topoctl sessions 10.0.3.7 -o json\n"
+       "topoctl find --session 0x100000a3f2b0001    # its ephemeral znodes",
+       reading(declare_sessions, run_sessions)},
+      {"watches", group::kServers, "list the watched paths of all members, with their sessions",
+       "Requires wchc in 4lw.commands.whitelist. As in ZooKeeper, one-time watches on children "
+       "are\n"
+       "not listed, and neither are the watches of etcd clients. `topoctl top --sort watches` "
+       "shows\n"
+       "the number of watches for each client.",
+       "topoctl watches /vitess/zone1\n"
+       "topoctl watches --session 0x100000a3f2b0001 -o json",
+       reading(declare_watches, run_watches)},
+  };
+}
+
+}  // namespace topod::ctl
