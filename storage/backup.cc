@@ -1,6 +1,7 @@
 #include "storage/backup.h"
 
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -10,7 +11,9 @@
 #include <cerrno>
 #include <csignal>
 #include <cstddef>
+#include <cstdio>
 #include <filesystem>
+#include <fstream>
 #include <span>
 #include <system_error>
 #include <variant>
@@ -200,12 +203,40 @@ Result<> copy_tree(const std::string& tree_dir, const std::string& to, const Cop
   ::waitpid(writer, nullptr, 0);
   if (code == kTooSlow) {
     return failure(
-        path + ": the disk is so slow that the on-disk database grew by " +
+        path +
+        ": the server's writes overtook the backup: the disk is so slow that the on-disk "
+        "database grew by " +
         std::to_string(limits::kSnapshotMaxGrowthBytes >> 30) +
-        " GiB during the backup, because it cannot reuse free space until the backup ends");
+        " GiB during the backup, because it cannot reuse free space until the backup ends. Back "
+        "up to a faster disk, or when there are fewer writes");
   }
   if (code != 0) return io_failure("write", path, code);
   return sent;
+}
+
+void note_backup(const std::string& data_dir, int64_t time_ms) {
+  namespace fs = std::filesystem;
+  constexpr int kEarlierMax = 2;
+  const std::string path = data_dir + "/backup-times";
+  std::string text = std::to_string(time_ms / 1'000);
+  std::error_code ignored;
+  if (fs::is_regular_file(fs::symlink_status(path, ignored))) {
+    std::ifstream earlier(path);
+    int64_t seconds = 0;
+    for (int kept = 0; kept < kEarlierMax && earlier >> seconds; ++kept, earlier.ignore()) {
+      text += "," + std::to_string(seconds);
+    }
+  }
+  // The caller may be root in the server's directory: no link is followed, and the server can read
+  // the file.
+  const std::string draft = path + ".new";
+  fs::remove(draft, ignored);
+  std::FILE* file = std::fopen(draft.c_str(), "wx");
+  if (file == nullptr) return;
+  const bool is_written =
+      fchmod(fileno(file), 0644) == 0 && std::fputs((text + "\n").c_str(), file) >= 0;
+  if (std::fclose(file) == 0 && is_written) fs::rename(draft, path, ignored);
+  fs::remove(draft, ignored);
 }
 
 Result<> adopt_tree(const DataDir& directory, const std::string& log_dir, const std::string& copy,

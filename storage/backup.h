@@ -28,6 +28,10 @@ struct CopyOptions {
 Result<> copy_tree(const std::string& tree_dir, const std::string& to,
                    const CopyOptions& options = {});
 
+// Notes the time of a backup in the data directory's file `backup-times`, from which the server
+// reports it. A failure is ignored, because the backup itself is complete.
+void note_backup(const std::string& data_dir, int64_t time_ms);
+
 // Moves this copy into a new data directory as its tree and begins a log that continues from the
 // copy's checkpoint. The first leader skips `skipped_epochs`. `founding` is the log's FOUNDING
 // record; without one, the first start bootstraps an ensemble. Durable when it returns; after a

@@ -210,15 +210,15 @@ Result<> DataDir::lock_log(FileSystem& log_files, const std::string& log_dir) {
 }
 
 // Within the data directory the place is noted relative to it, so that both can move.
-Result<std::string> DataDir::log_path() const {
-  const std::string file = path_ + "/" + std::string(kLogLocationName);
-  const auto exists = TRY(files_->exists(file));
-  if (!exists) return absolute_path(wal_path());
-  const auto text = read_small_file(*files_, file);
+Result<std::string> log_path(FileSystem& files, const std::string& data_dir) {
+  const std::string file = data_dir + "/" + std::string(kLogLocationName);
+  const auto exists = TRY(files.exists(file));
+  if (!exists) return absolute_path(data_dir + "/wal");
+  const auto text = read_small_file(files, file);
   if (!text && text.error().code != EIO) return text;
   const std::string noted = text ? text->substr(0, text->find('\n')) : std::string();
-  if (noted.empty()) return absolute_path(wal_path());  // the note is lost
-  return absolute_path(noted.starts_with('/') ? noted : path_ + "/" + noted);
+  if (noted.empty()) return absolute_path(data_dir + "/wal");  // the note is lost
+  return absolute_path(noted.starts_with('/') ? noted : data_dir + "/" + noted);
 }
 
 Result<std::string> DataDir::find_log(const std::string& log_dir) const {

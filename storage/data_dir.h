@@ -5,6 +5,7 @@
 //   wal/               the log, with a copy of identity
 //   log-location       text: the folder of the log, if that is not wal/
 //   tree.<generation>/ the stored tree; the next generation is a snapshot being installed
+//   history/           past trees and entries (see archive.h); not needed for a start
 //   restored.new/      the tree of a restore that is under way or was interrupted
 //   damaged-<n>/       what was put aside, by an operator's order or because the ensemble has
 //                      something better; no server goes on from it, topoctl backup may read it
@@ -28,6 +29,7 @@ namespace topod::storage {
 // Named in `identity`.
 inline constexpr uint32_t kDirectoryFormatVersion = 1;
 
+inline constexpr std::string_view kHistoryName = "history";
 inline constexpr std::string_view kLogLocationName = "log-location";
 // Not named as the tree that a first start makes: a server must not begin empty where a restore was
 // interrupted.
@@ -44,6 +46,8 @@ Result<std::string> set_aside(FileSystem& files, const std::string& folder,
 // Without "." and "..", so that two can be compared.
 [[nodiscard]] std::string absolute_path(const std::string& path);
 [[nodiscard]] std::string tree_path(const std::string& data_dir, uint64_t generation);
+// The directory that held the log when the server last ran; wal/ if no other was noted.
+[[nodiscard]] Result<std::string> log_path(FileSystem& files, const std::string& data_dir);
 // Of the finished trees, in ascending order.
 [[nodiscard]] Result<std::vector<uint64_t>> generations(FileSystem& files,
                                                         const std::string& data_dir);
@@ -101,8 +105,7 @@ class DataDir {
     return storage::generations(*files_, path_);
   }
 
-  // The folder that the log was in when the server last ran; wal/ if nothing else was noted.
-  [[nodiscard]] Result<std::string> log_path() const;
+  [[nodiscard]] Result<std::string> log_path() const { return storage::log_path(*files_, path_); }
   // The first of these that holds a log: `log_dir`, the noted one, wal/. Without any, the noted
   // one.
   [[nodiscard]] Result<std::string> find_log(const std::string& log_dir = {}) const;

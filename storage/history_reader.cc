@@ -26,8 +26,12 @@ std::optional<LogContents> contents_at_head(FileSystem& file_system, const std::
 
 }  // namespace
 
-HistoryReader::HistoryReader(FileSystem& file_system, std::string dir, const LogIdentity& identity)
-    : file_system_(file_system), dir_(std::move(dir)), identity_(identity) {}
+HistoryReader::HistoryReader(FileSystem& file_system, std::string dir, const LogIdentity& identity,
+                             std::function<bool()> is_cancelled)
+    : file_system_(file_system),
+      dir_(std::move(dir)),
+      identity_(identity),
+      is_cancelled_(std::move(is_cancelled)) {}
 
 HistoryAnswer HistoryReader::read(const HistoryRequest& request) {
   HistoryAnswer answer;
@@ -62,7 +66,7 @@ HistoryReader::Cursor* HistoryReader::cursor_for(const HistoryRequest& request, 
   }
   const auto start = start_for(request, why);
   if (!start) return nullptr;
-  auto reader = LogReader::open(file_system_, dir_, identity_, *start, request.end);
+  auto reader = LogReader::open(file_system_, dir_, identity_, *start, request.end, is_cancelled_);
   if (!reader) {
     why = reader.error().what;
     return nullptr;

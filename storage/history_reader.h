@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -21,6 +22,12 @@
 #include "storage/log_reader.h"
 
 namespace topod::storage {
+
+// The part of the log that is on the disk.
+struct DurableLog {
+  LogPosition end;
+  Zxid last;
+};
 
 struct HistoryRequest {
   LinkId link;
@@ -42,7 +49,9 @@ struct HistoryAnswer {
 
 class HistoryReader {
  public:
-  HistoryReader(FileSystem& file_system, std::string dir, const LogIdentity& identity);
+  // `is_cancelled` as for LogReader::open.
+  HistoryReader(FileSystem& file_system, std::string dir, const LogIdentity& identity,
+                std::function<bool()> is_cancelled = {});
 
   [[nodiscard]] HistoryAnswer read(const HistoryRequest& request);
   // The peer will send no further request.
@@ -68,6 +77,7 @@ class HistoryReader {
   FileSystem& file_system_;
   const std::string dir_;
   const LogIdentity identity_;
+  std::function<bool()> is_cancelled_;
   std::map<uint64_t, Zxid> heads_;  // segment -> last transaction before it
   std::map<LinkId, Cursor> cursors_;
 };

@@ -1,6 +1,7 @@
 #include "storage/lmdb.h"
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -116,6 +117,16 @@ Result<Environment> Environment::open(const std::string& path, const Options& op
             (options.is_file ? unsigned{MDB_NOSUBDIR} : 0U);
   }
   if (code == MDB_SUCCESS) code = mdb_env_open(raw, path.c_str(), flags, kFileMode);
+  if (rlimit limit{};
+      code == ENOMEM && getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
+    return topod::failure(
+        path + ": cannot map the database, which reserves " +
+        std::to_string(options.map_bytes >> 20) +
+        " MiB of address space (not of memory), because " + "`ulimit -v` (LimitAS) allows " +
+        std::to_string(limit.rlim_cur >> 20) +
+        " MiB. Remove that limit, or lower the server's mapBytes. To limit memory, use " +
+        "maxMemoryBytes or a cgroup");
+  }
   if (code != MDB_SUCCESS) return failure(path, code, "open");
   if (!options.read_only) {
     TRY(environment.forget_dead_readers());

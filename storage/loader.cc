@@ -11,13 +11,14 @@
 #include "storage/lmdb.h"
 #include "storage/lmdb_pages.h"
 #include "storage/row_writer.h"
+#include "storage/snapshot_stream.h"
 #include "storage/store.h"
 
 namespace topod::storage {
 
 namespace {
 
-// Znodes that have been read and checked. Their views lie in LMDB's map, or in `contents`.
+// Znodes that have been read and checked. Their views lie in the source, or in `contents`.
 struct NodeBatch {
   // Enough to be worth a thread, few enough to stay in a cache.
   static constexpr size_t kBytes = size_t{2} * 1024 * 1024;
@@ -26,12 +27,88 @@ struct NodeBatch {
   bool is_last = false;
 };
 
-// One pass over all tables of one read transaction.
+// Each table is read once, in key order. Views live as long as the source.
+class TableSource {
+ public:
+  virtual ~TableSource() = default;
+  virtual Result<std::optional<lmdb::Row>> next(Table table) = 0;
+  virtual Result<std::optional<std::string_view>> meta(std::string_view key) = 0;
+  // Counted, so it is safe to make room for that many.
+  virtual Result<uint64_t> node_count() = 0;
+  [[nodiscard]] virtual std::optional<uint64_t> transaction_id() const = 0;
+};
+
+class StoredTables final : public TableSource {
+ public:
+  StoredTables(const lmdb::Transaction& transaction, const TableHandles& tables)
+      : transaction_(transaction), tables_(tables) {}
+
+  Result<std::optional<lmdb::Row>> next(Table table) override {
+    std::optional<lmdb::Cursor>& cursor = cursors_[static_cast<size_t>(table)];
+    if (!cursor) {
+      auto opened = TRY(lmdb::Cursor::open(transaction_, tables_[static_cast<size_t>(table)]));
+      cursor.emplace(std::move(opened));
+    }
+    return cursor->next();
+  }
+  Result<std::optional<std::string_view>> meta(std::string_view key) override {
+    return transaction_.get(tables_[static_cast<size_t>(Table::kMeta)], key);
+  }
+  // check_pages has verified this number.
+  Result<uint64_t> node_count() override {
+    const auto stat = TRY(transaction_.stat(tables_[static_cast<size_t>(Table::kNodes)]));
+    return stat.ms_entries;
+  }
+  [[nodiscard]] std::optional<uint64_t> transaction_id() const override {
+    return transaction_.id();
+  }
+
+ private:
+  const lmdb::Transaction& transaction_;
+  const TableHandles& tables_;
+  std::array<std::optional<lmdb::Cursor>, kCountedTables> cursors_;
+};
+
+class StreamedTables final : public TableSource {
+ public:
+  explicit StreamedTables(const StreamedTree& tree) : tree_(tree) {}
+
+  // Finds the first row of each table. False: the stream is malformed.
+  [[nodiscard]] bool index() {
+    StreamedRows rows(tree_.rows);
+    for (size_t last = 0;;) {
+      const StreamedRows here = rows;
+      const auto row = rows.next();
+      if (!row) return !rows.malformed();
+      const auto table = static_cast<size_t>(row->table);
+      if (table < std::exchange(last, table)) return false;
+      if (left_[table]++ == 0) cursors_[table] = here;
+    }
+  }
+  Result<std::optional<lmdb::Row>> next(Table table) override {
+    const auto index = static_cast<size_t>(table);
+    if (left_[index] == 0) return std::nullopt;
+    --left_[index];
+    const auto row = cursors_[index]->next();
+    return lmdb::Row{row->key, row->value};
+  }
+  Result<std::optional<std::string_view>> meta(std::string_view key) override {
+    return std::string_view(key == kCheckpointKey ? tree_.checkpoint : tree_.totals);
+  }
+  Result<uint64_t> node_count() override { return left_[static_cast<size_t>(Table::kNodes)]; }
+  [[nodiscard]] std::optional<uint64_t> transaction_id() const override { return std::nullopt; }
+
+ private:
+  const StreamedTree& tree_;
+  std::array<std::optional<StreamedRows>, kCountedTables> cursors_;
+  std::array<uint64_t, kCountedTables> left_{};
+};
+
+// One pass over all tables.
 class Scan {
  public:
-  Scan(const lmdb::Transaction& transaction, const TableHandles& tables, std::string where,
-       LoadVisitor& visitor)
-      : transaction_(transaction), tables_(tables), where_(std::move(where)), visitor_(visitor) {}
+  Scan(TableSource& source, std::string where, LoadVisitor& visitor)
+      : source_(source), where_(std::move(where)), visitor_(visitor) {}
 
   Result<Loaded> run();
   Result<CheckpointMeta> read_checkpoint() {
@@ -43,18 +120,15 @@ class Scan {
   // Rows of one table, hash-checked and counted.
   class Rows {
    public:
-    Rows(Scan& scan, Table table, lmdb::Cursor cursor)
-        : scan_(scan), table_(table), cursor_(std::move(cursor)) {}
+    Rows(Scan& scan, Table table) : scan_(scan), table_(table) {}
     Result<std::optional<lmdb::Row>> next();
 
    private:
     Scan& scan_;
     Table table_;
-    lmdb::Cursor cursor_;
     std::string last_key_;
   };
 
-  Result<Rows> rows_of(Table table);
   Result<std::string_view> meta_row(std::string_view key);
   Result<> read_meta();
   Result<> read_totals();
@@ -80,8 +154,7 @@ class Scan {
     return damaged(where_ + ": " + what);
   }
 
-  const lmdb::Transaction& transaction_;
-  const TableHandles& tables_;
+  TableSource& source_;
   const std::string where_;
   LoadVisitor& visitor_;
   Loaded loaded_;
@@ -89,7 +162,7 @@ class Scan {
 };
 
 Result<std::optional<lmdb::Row>> Scan::Rows::next() {
-  const auto row = TRY(cursor_.next());
+  const auto row = TRY(scan_.source_.next(table_));
   if (!row) return std::optional<lmdb::Row>();
   const lmdb::Row& found = *row;
   if (!row_is_intact(table_, found.key, found.value)) {
@@ -106,13 +179,8 @@ Result<std::optional<lmdb::Row>> Scan::Rows::next() {
   return row;
 }
 
-Result<Scan::Rows> Scan::rows_of(Table table) {
-  auto cursor = TRY(lmdb::Cursor::open(transaction_, tables_[static_cast<size_t>(table)]));
-  return Rows(*this, table, std::move(cursor));
-}
-
 Result<std::string_view> Scan::meta_row(std::string_view key) {
-  const auto row = TRY(transaction_.get(tables_[static_cast<size_t>(Table::kMeta)], key));
+  const auto row = TRY(source_.meta(key));
   if (!row) return damage("table meta has no row \"" + std::string(key) + "\"");
   if (!row_is_intact(Table::kMeta, key, *row)) {
     return damage("table meta, row \"" + std::string(key) + "\": its hash is wrong");
@@ -144,7 +212,7 @@ Result<> Scan::read_totals() {
 }
 
 Result<> Scan::read_acls() {
-  Rows rows = TRY(rows_of(Table::kAcls));
+  Rows rows(*this, Table::kAcls);
   AclChunk list;  // whose chunks are being gathered
   std::string content;
   uint32_t chunks_missing = 0;
@@ -174,11 +242,10 @@ Result<> Scan::read_acls() {
 }
 
 Result<> Scan::read_nodes() {
-  Rows rows = TRY(rows_of(Table::kNodes));
-  Rows chunks = TRY(rows_of(Table::kData));
-  // Counted by check_pages, so it is safe to make room for that many.
-  const auto stat = TRY(transaction_.stat(tables_[static_cast<size_t>(Table::kNodes)]));
-  visitor_.expect_nodes(stat.ms_entries);
+  Rows rows(*this, Table::kNodes);
+  Rows chunks(*this, Table::kData);
+  const uint64_t count = TRY(source_.node_count());
+  visitor_.expect_nodes(count);
   NodeBatch batch;
   NodeBatch next;
   TRY(read_batch(rows, chunks, next));
@@ -247,7 +314,7 @@ Result<> Scan::gather_content(const NodeHeader& header, Rows& chunks, std::strin
 
 template <class Row>
 Result<> Scan::read_rows(Table table, Decoder<Row> decode, Visit<Row> visit, uint64_t& count) {
-  Rows rows = TRY(rows_of(table));
+  Rows rows(*this, table);
   std::string why;
   while (true) {
     const auto row = TRY(rows.next());
@@ -278,9 +345,9 @@ Result<> Scan::compare_totals() {
   if (found_.hash_sum != written.hash_sum) {
     return damage("all rows are intact, but some are not as last written");
   }
-  if (transaction_.id() != written.transaction_id) {
-    return damage("transaction " + std::to_string(transaction_.id()) +
-                  " holds the rows of transaction " + std::to_string(written.transaction_id));
+  if (const auto id = source_.transaction_id(); id && *id != written.transaction_id) {
+    return damage("transaction " + std::to_string(*id) + " holds the rows of transaction " +
+                  std::to_string(written.transaction_id));
   }
   if (loaded_.nodes != loaded_.meta.znode_count) {
     return damage("there are " + std::to_string(loaded_.nodes) + " znodes, the checkpoint had " +
@@ -396,7 +463,15 @@ class Salvage {
 class OpenTree {
  public:
   static Result<OpenTree> open(const std::string& tree_dir);
-  Scan scan(LoadVisitor& visitor) { return Scan(*transaction_, tables_, file_, visitor); }
+  Result<Loaded> load(LoadVisitor& visitor) {
+    StoredTables source(*transaction_, tables_);
+    return Scan(source, file_, visitor).run();
+  }
+  Result<CheckpointMeta> read_checkpoint() {
+    StoredTables source(*transaction_, tables_);
+    LoadVisitor nobody;
+    return Scan(source, file_, nobody).read_checkpoint();
+  }
   Salvage salvage(SalvageVisitor& visitor) {
     return Salvage(*transaction_, tables_, file_, visitor);
   }
@@ -428,12 +503,19 @@ Result<OpenTree> OpenTree::open(const std::string& tree_dir) {
 
 Result<Loaded> load_tree(const std::string& tree_dir, LoadVisitor& visitor) {
   auto tree = TRY(OpenTree::open(tree_dir));
-  return tree.scan(visitor).run();
+  return tree.load(visitor);
+}
+
+Result<Loaded> load_streamed_tree(const StreamedTree& tree, const std::string& where,
+                                  LoadVisitor& visitor) {
+  StreamedTables source(tree);
+  if (!source.index()) return damaged(where + ": a row is malformed or out of order");
+  return Scan(source, where, visitor).run();
 }
 
 Result<CheckpointMeta> salvage_tree(const std::string& tree_dir, SalvageVisitor& visitor) {
   auto tree = TRY(OpenTree::open(tree_dir));
-  auto meta = TRY(tree.scan(visitor).read_checkpoint());
+  auto meta = TRY(tree.read_checkpoint());
   visitor.begin(meta);
   TRY(tree.salvage(visitor).run());
   return meta;
@@ -441,8 +523,7 @@ Result<CheckpointMeta> salvage_tree(const std::string& tree_dir, SalvageVisitor&
 
 Result<CheckpointMeta> read_checkpoint(const std::string& tree_dir) {
   auto tree = TRY(OpenTree::open(tree_dir));
-  LoadVisitor nobody;
-  return tree.scan(nobody).read_checkpoint();
+  return tree.read_checkpoint();
 }
 
 }  // namespace topod::storage

@@ -41,6 +41,16 @@ struct Loaded {
 // kMissing: no tree there. kNewerVersion: of a newer topod. kDamaged: what and where.
 [[nodiscard]] Result<Loaded> load_tree(const std::string& tree_dir, LoadVisitor& visitor);
 
+// A tree in memory: the values of its two meta rows, and all pieces of its snapshot stream.
+struct StreamedTree {
+  std::string checkpoint;
+  std::string totals;
+  std::string rows;
+};
+// The same checks and errors. `where` names the tree in them.
+[[nodiscard]] Result<Loaded> load_streamed_tree(const StreamedTree& tree, const std::string& where,
+                                                LoadVisitor& visitor);
+
 // Receives what is left of a damaged tree: access control lists, sessions, members, then znodes in
 // order of their ids. What the functions of LoadVisitor return is ignored.
 class SalvageVisitor : public LoadVisitor {

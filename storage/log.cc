@@ -147,6 +147,22 @@ bool Log::has_room(size_t record_bytes) const {
   return !spares_.empty() && head_bytes() + batch_bytes(record_bytes) <= spares_.front().size;
 }
 
+Result<> Log::enlarge_segments_for(size_t record_bytes) {
+  const size_t needed = head_bytes() + batch_bytes(record_bytes);
+  if (needed > options_.segment_bytes && options_.segment_bytes < limits::kSegmentBytes) {
+    options_.segment_bytes = limits::kSegmentBytes;
+    spare_file_.reset();
+    spare_written_ = 0;
+  }
+  if (needed > options_.segment_bytes) return {};
+  while (!spares_.empty() && spares_.front().size < needed) {
+    TRY(file_system_.remove(segment_path(dir_, spares_.back().number)));
+    TRY(file_system_.sync_dir(dir_));
+    spares_.pop_back();
+  }
+  return {};
+}
+
 size_t Log::head_bytes() const {
   RecordBatch batch;
   contents_.repeat_into(batch);
@@ -353,6 +369,12 @@ Result<> Log::trim(LogPosition keep) {
     TRY(give_up_oldest());
   }
   return {};
+}
+
+Result<> Log::shrink() {
+  const bool is_due =
+      oldest_is_superfluous() && retained_bytes() - old_.front().size >= options_.rest_bytes;
+  return is_due ? give_up_oldest() : Result<>();
 }
 
 Result<> Log::release() {

@@ -27,12 +27,17 @@
 
 namespace topod::storage {
 
+// The usual size of a segment. One of limits::kSegmentBytes holds any record.
+inline constexpr size_t kSmallSegmentBytes = size_t{16} * 1024 * 1024;
+
 struct LogOptions {
-  size_t segment_bytes = limits::kSegmentBytes;
+  size_t segment_bytes = kSmallSegmentBytes;
   // Kept before the checkpoint's position for peers that were away for a while.
   size_t retain_bytes = limits::kLogRetainBytes;
   // New segments are numbered from here, or on from the last one if that is higher.
   uint64_t first_new_segment = 1;
+  // `Log::shrink` keeps only this much.
+  size_t rest_bytes = SIZE_MAX;
 };
 
 // Why a log cannot be used: the disk refuses, or what it holds is damaged.
@@ -64,6 +69,10 @@ class Log {
   // Whether a batch with so many bytes of records fits into prepared space.
   [[nodiscard]] bool has_room(size_t record_bytes) const;
 
+  // If such a batch fits no segment, gives up the prepared ones and continues with large ones.
+  Result<> enlarge_segments_for(size_t record_bytes);
+  [[nodiscard]] size_t segment_bytes() const { return options_.segment_bytes; }
+
   // Makes the records durable as one batch; `pieces` are whole encoded records. Requires
   // `has_room`. Returns the end of the log, a place for a checkpoint that covers all of it.
   // After an error nothing but destruction is allowed.
@@ -91,6 +100,8 @@ class Log {
   // After `trim`, on a full disk: gives it back what no restart needs, but for a segment to go on
   // in.
   Result<> release();
+  // After `trim`, while little is written: frees one more segment, down to `rest_bytes`.
+  Result<> shrink();
   // Of all segments that hold records.
   [[nodiscard]] uint64_t retained_bytes() const;
   // Prepared and not used.

@@ -20,7 +20,8 @@ std::vector<uint64_t> segments_between(const std::vector<uint64_t>& segments, Lo
 }  // namespace
 
 Result<LogReader> LogReader::open(FileSystem& file_system, const std::string& dir,
-                                  const LogIdentity& identity, LogPosition from, LogPosition end) {
+                                  const LogIdentity& identity, LogPosition from, LogPosition end,
+                                  const std::function<bool()>& is_cancelled) {
   const auto segments = list_segments(file_system, dir);
   if (!segments) return damaged(segments.error().what);
   LogScan scan;
@@ -33,6 +34,7 @@ Result<LogReader> LogReader::open(FileSystem& file_system, const std::string& di
   }
   BatchWalker walker(file_system, dir, identity, range);
   while (walker.end() < end) {
+    if (is_cancelled && is_cancelled()) return failure("reading the log was interrupted");
     const auto step = walker.next();
     if (!step) return damaged(step.error().what);
     if (*step == BatchWalker::Step::kStop) {

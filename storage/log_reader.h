@@ -5,6 +5,7 @@
 // retention removes a segment meanwhile, reading it fails: the history is gone.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "proto/base/error.h"
@@ -15,8 +16,10 @@ namespace topod::storage {
 class LogReader {
  public:
   // Goes through the log twice, first to find truncations. `from` may be anywhere in a segment.
+  // `is_cancelled` can end the first pass with an error.
   static Result<LogReader> open(FileSystem& file_system, const std::string& dir,
-                                const LogIdentity& identity, LogPosition from, LogPosition end);
+                                const LogIdentity& identity, LogPosition from, LogPosition end,
+                                const std::function<bool()>& is_cancelled = {});
   // With what `scan_log` found out about the same log.
   LogReader(FileSystem& file_system, const std::string& dir, const LogIdentity& identity,
             const LogScan& scan, LogPosition from);

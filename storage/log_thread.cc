@@ -188,6 +188,10 @@ bool LogThread::write_pieces(uint64_t records, size_t bytes) {
 bool LogThread::wait_for_room(size_t bytes) {
   while (!log_->has_room(bytes)) {
     if (!trim_log()) return false;
+    if (const auto enlarged = log_->enlarge_segments_for(bytes); !enlarged) {
+      fail(enlarged.error());
+      return false;
+    }
     if (Clock::now() < prepare_at_) {
       if (!wait_for_retry(prepare_at_)) return false;
       continue;
@@ -231,9 +235,21 @@ bool LogThread::trim_log() {
   return true;
 }
 
+// Removing a file can stall the disk, so the segments of a burst go one by one, and only after it.
+bool LogThread::shrink_log(Clock::time_point now) {
+  if (std::exchange(segment_, log_->end().segment) != log_->end().segment) {
+    shrink_at_ = now + options_.shrink_after;
+  }
+  if (now < shrink_at_) return true;
+  shrink_at_ = now + std::chrono::seconds(1);
+  const auto shrunk = log_->shrink();
+  if (!shrunk) fail(shrunk.error());
+  return shrunk.has_value();
+}
+
 bool LogThread::housekeep() {
-  if (!trim_log()) return false;
   const auto now = Clock::now();
+  if (!trim_log() || !shrink_log(now)) return false;
   if (unsealed_ && now >= seal_at_) {
     const auto sealed = log_->seal();
     if (!sealed) {

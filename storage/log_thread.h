@@ -43,6 +43,8 @@ struct LogThreadOptions {
   std::chrono::milliseconds retry_space_after{1'000};
   size_t max_batch_bytes = limits::kMaxBatchBytes;
   uint32_t max_batch_records = limits::kMaxBatchRecords;
+  // Once no segment has been entered for this long, the log shrinks by one segment a second.
+  std::chrono::milliseconds shrink_after{10'000};
 };
 
 struct LogCallbacks {
@@ -94,6 +96,7 @@ class LogThread {
   bool wait_for_room(size_t bytes);
   bool trim_log();
   bool housekeep();
+  bool shrink_log(Clock::time_point now);
   bool prepare(size_t budget_bytes);
   bool wait_until_writable(size_t bytes);
   bool wait_for_retry(Clock::time_point retry_at);
@@ -129,6 +132,8 @@ class LogThread {
   bool unsealed_ = true;
   Clock::time_point seal_at_;
   Clock::time_point prepare_at_;
+  Clock::time_point shrink_at_;
+  uint64_t segment_ = 0;  // in which the log ended when `shrink_at_` was set
 
   std::thread thread_;  // last: everything else exists when it starts
 };

@@ -16,6 +16,8 @@ storage_sources = files(
 
 # The tree at rest: LMDB.
 storage_sources += files(
+  'archive.cc',
+  'archive_format.cc',
   'atomic_file.cc',
   'backup.cc',
   'checkpoint.cc',
@@ -41,8 +43,10 @@ storage_lib = static_library('storage', storage_sources,
   include_directories : root_include,
   # proto/limits.h must not stand in for <limits.h>.
   implicit_include_directories : false,
-  dependencies : [proto_dep, entry_dep, expected_dep, xxhash_dep, lmdb_dep, threads])
+  dependencies : [proto_dep, entry_dep, expected_dep, xxhash_dep, lmdb_dep, crypto_dep, zlib_dep,
+                  threads])
 storage_dep = declare_dependency(
   link_with : storage_lib,
   include_directories : root_include,
-  dependencies : [proto_dep, entry_dep, expected_dep, xxhash_dep, lmdb_dep, threads])
+  dependencies : [proto_dep, entry_dep, expected_dep, xxhash_dep, lmdb_dep, crypto_dep, zlib_dep,
+                  threads])

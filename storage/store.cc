@@ -1,6 +1,7 @@
 #include "storage/store.h"
 
 #include <algorithm>
+#include <bit>
 #include <optional>
 #include <utility>
 
@@ -20,6 +21,9 @@ constexpr size_t kListPages = 64;
 constexpr size_t kLogBytes = 2 * limits::kSegmentBytes;
 // Where files are copy-on-write, the tree leaves the log this much, for sessions and deletes.
 constexpr size_t kLogReserveBytes = limits::kSegmentBytes / 4;
+
+// A disk is about to be full if it has fewer of the largest steps left.
+constexpr size_t kShortDiskSteps = 8;
 
 // Pages that the transaction may take beyond the end of the file.
 size_t pages_estimate(const Checkpoint& checkpoint, const TreePages& pages, size_t page_bytes) {
@@ -154,8 +158,8 @@ size_t Store::bytes_with(const Checkpoint& checkpoint) const {
 
 Result<> Store::prepare(const Checkpoint& checkpoint) {
   const size_t least = bytes_with(checkpoint) + space().reserve_bytes();
-  const size_t next = std::max(options_.extend_bytes / 2,
-                               pages_estimate(checkpoint, pages_, page_bytes_) * page_bytes_);
+  const size_t next =
+      std::max(step_bytes() / 2, pages_estimate(checkpoint, pages_, page_bytes_) * page_bytes_);
   asked_bytes_ = std::max(asked_bytes_, least + next);
   TRY(extend_file(least + next, least));
   const size_t wanted = least + next - environment_.used_pages() * page_bytes_;
@@ -288,8 +292,16 @@ Result<> Store::finish(lmdb::Transaction& transaction, RowWriter& writer,
   return {};
 }
 
+// Before the disk is full, even a small tree gets a whole step: deletes can only make room for
+// writes in a file that is several times as long as the reserve.
+size_t Store::step_bytes() const {
+  if (disk_bytes_ < kShortDiskSteps * options_.extend_bytes) return options_.extend_bytes;
+  const size_t eighth = std::bit_floor(environment_.used_pages() * page_bytes_ / 8);
+  return std::min(options_.extend_bytes, std::max(eighth, kTreeExtendBytesMin));
+}
+
 size_t Store::in_steps(size_t bytes) const {
-  const size_t step = options_.extend_bytes;
+  const size_t step = step_bytes();
   return (bytes + step - 1) / step * step;
 }
 

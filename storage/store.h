@@ -80,8 +80,8 @@ class Store {
  public:
   struct Options {
     size_t map_bytes = limits::kMapBytes;
-    // The file is extended in advance, in steps of this size, so that a full disk is noticed before
-    // a transaction and not within one.
+    // The file is extended in advance, so that a full disk is noticed before a transaction and not
+    // within one. A step is about an eighth of the tree, from kTreeExtendBytesMin up to this size.
     size_t extend_bytes = limits::kTreeExtendBytes;
     // For all but LMDB's own calls; must outlive the store.
     FileSystem* files = &posix_file_system();
@@ -148,6 +148,7 @@ class Store {
   [[nodiscard]] tl::unexpected<Error> no_space() const;
   [[nodiscard]] size_t overwritable_bytes(size_t wanted) const;
   [[nodiscard]] size_t bytes_with(const Checkpoint& checkpoint) const;
+  [[nodiscard]] size_t step_bytes() const;
   [[nodiscard]] size_t in_steps(size_t bytes) const;
   Result<> extend_file(size_t bytes, size_t least_bytes);
   Result<> set_map(size_t bytes);

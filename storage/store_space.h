@@ -9,6 +9,9 @@ namespace topod::storage {
 // The roots, the free list and LMDB's table of tables.
 inline constexpr size_t kFixedTreePages = 128;
 
+// The smallest step by which the file is extended.
+inline constexpr size_t kTreeExtendBytesMin = size_t{4} * 1024 * 1024;
+
 struct TreePages {
   size_t data = 0;    // leaves of Table::kData
   size_t leaf = 0;    // of all other tables

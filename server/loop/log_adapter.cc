@@ -1,5 +1,6 @@
 #include "server/loop/log_adapter.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <asio/post.hpp>
@@ -12,9 +13,10 @@ namespace topod::loop {
 namespace {
 
 // Of the prepared space, when the disk gives no more: for sessions and for writes that make space.
-constexpr size_t kReserveBytes = limits::kSegmentBytes / 4;
-// Of the reserve: for what the members of an ensemble must note to agree at all.
-constexpr size_t kLastBytes = limits::kSegmentBytes / 16;
+// It is at most half a segment.
+constexpr size_t kReserveBytesMax = limits::kSegmentBytes / 4;
+// One such part of the reserve is for what the members of an ensemble must note to agree at all.
+constexpr size_t kReserveParts = 4;
 
 }  // namespace
 
@@ -23,6 +25,7 @@ LogAdapter::LogAdapter(asio::io_context& io, std::unique_ptr<storage::Log> log, 
     : io_(io),
       events_(std::move(events)),
       warning_ms_(warning_ms),
+      reserve_bytes_(std::min(kReserveBytesMax, log->segment_bytes() / 2)),
       index_(*log),
       history_(storage::HistoryReader(log->file_system(), log->dir(), log->identity()),
                [this](const storage::HistoryRequest& request, storage::HistoryAnswer answer) {
@@ -81,8 +84,8 @@ zab::DiskSpace LogAdapter::disk_space() const {
   if (!is_full_) return zab::DiskSpace::kEnough;
   const size_t taken = thread_->queued_bytes();
   const size_t room = thread_->room_bytes();
-  if (room < taken + kLastBytes) return zab::DiskSpace::kNone;
-  return room < taken + kReserveBytes ? zab::DiskSpace::kReserve : zab::DiskSpace::kEnough;
+  if (room < taken + reserve_bytes_ / kReserveParts) return zab::DiskSpace::kNone;
+  return room < taken + reserve_bytes_ ? zab::DiskSpace::kReserve : zab::DiskSpace::kEnough;
 }
 
 void LogAdapter::end_hold(LinkId link) { index_.end_hold(link, system::monotonic_ms()); }

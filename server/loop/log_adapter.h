@@ -48,6 +48,7 @@ class LogAdapter final : public LogStore {
   [[nodiscard]] storage::LogPosition restart_position(Zxid applied) {
     return index_.restart_position(applied);
   }
+  [[nodiscard]] storage::DurableLog durable_log() const { return index_.durable_log(); }
   // A restart needs the log only from here on.
   void trim(storage::LogPosition keep);
   // The same, and the stored tree needs the space of older segments, which are only kept for peers.
@@ -69,6 +70,7 @@ class LogAdapter final : public LogStore {
   asio::io_context& io_;
   Events events_;
   int64_t warning_ms_;
+  size_t reserve_bytes_;
   FlushStats flushes_;
   LoopInbox<storage::LogDurable> inbox_{io_,
                                         [this](const storage::LogDurable& done) { durable(done); }};

@@ -40,6 +40,9 @@ class LogIndex {
   [[nodiscard]] storage::LogPosition restart_position(Zxid applied) {
     return positions_.restart_position(applied);
   }
+  [[nodiscard]] storage::DurableLog durable_log() const {
+    return {end_, positions_.last_durable()};
+  }
   // The newest tree whose installation was logged in this run; 0: none.
   [[nodiscard]] uint64_t logged_generation() const { return logged_generation_; }
 

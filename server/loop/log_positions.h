@@ -20,7 +20,7 @@ class LogPositions {
   // The log as it was found: it ends at `end` with `last`; a restart would begin at `from`.
   void start(storage::LogPosition from, Zxid last, storage::LogPosition end) {
     safe_ = from;
-    last_ = highest_ = last;
+    last_ = highest_ = last_durable_ = last;
     durable_.assign({{last, end}});
   }
 
@@ -43,9 +43,13 @@ class LogPositions {
     const Submitted& turn = submitted_.front();
     // Of a turn that was cut in two, anything may be in the first part.
     const Zxid highest = turn.number == number ? turn.last : turn.highest;
+    if (turn.number == number) last_durable_ = turn.last;
     while (!durable_.empty() && durable_.back().highest >= highest) durable_.pop_back();
     durable_.push_back({highest, end});
   }
+
+  // The last zxid of the last turn that is durable as a whole.
+  [[nodiscard]] Zxid last_durable() const { return last_durable_; }
 
   [[nodiscard]] storage::LogPosition restart_position(Zxid applied) {
     if (MUTANT(CheckpointPlaceTooLate) && !durable_.empty()) return durable_.back().end;
@@ -73,6 +77,7 @@ class LogPositions {
   uint64_t added_ = 0;
   Zxid highest_;
   Zxid last_;
+  Zxid last_durable_;
 };
 
 }  // namespace topod::loop

@@ -10,7 +10,7 @@ namespace {
 
 // One request may delete many znodes: at most one for so many of its bytes.
 constexpr size_t kBytesPerDelete = 32;
-constexpr size_t kAlwaysPreparedBytes = limits::kTreeExtendBytes / 2;
+constexpr size_t kAlwaysPreparedBytes = storage::kTreeExtendBytesMin / 2;
 
 bool has_room(const storage::StoreSpace& space, const CheckpointBacklog& backlog, bool is_short) {
   // Requests wait until the log has shrunk, or until clients are told.

@@ -93,6 +93,9 @@ Result<> move_data(const config::Config& config, storage::FileSystem& log_files,
   for (const uint64_t generation : generations) {
     TRY(files.rename(dir.tree_path(generation), storage::tree_path(aside, generation)));
   }
+  // The history may be missing, and no start depends on it.
+  const std::string history = "/" + std::string(storage::kHistoryName);
+  static_cast<void>(files.rename(dir.path() + history, aside + history));
   for (const std::string& folder : {aside, dir.path()}) TRY(files.sync_dir(folder));
   return set_aside_log(config, log_files, dir.wal_path(), aside);
 }

@@ -41,6 +41,20 @@ tl::unexpected<Error> log_failure(const storage::LogOpenError& error) {
   return tl::unexpected(std::get<Error>(error));
 }
 
+// The WAL that is kept for peers outside bursts of writes, unless logRetainBytes is set.
+constexpr size_t kLogRestBytes = size_t{32} * 1024 * 1024;
+
+storage::LogOptions log_options_of(const config::Config& config, const StartOptions& start) {
+  storage::LogOptions options{.retain_bytes = config.log_retain_bytes};
+  // A released topod, after a downgrade, cannot enlarge a segment for a long record.
+  if (static_cast<size_t>(config.max_frame_bytes) > options.segment_bytes / 4) {
+    options.segment_bytes = limits::kSegmentBytes;
+  }
+  if (start.segment_bytes > 0) options.segment_bytes = start.segment_bytes;
+  if (!config.value_hashes.contains("logRetainBytes")) options.rest_bytes = kLogRestBytes;
+  return options;
+}
+
 // One start: the directory, the tree, the log behind it.
 class Opening {
  public:
@@ -50,8 +64,7 @@ class Opening {
         options_(options),
         entropy_(entropy),
         data_(std::move(dir)),
-        log_options_{.segment_bytes = options.segment_bytes,
-                     .retain_bytes = config.log_retain_bytes} {
+        log_options_(log_options_of(config, options)) {
     data_.feature_level = options.feature_level;
     data_.log_files = options.log_files;
     data_.log_dir = log_folder(config);

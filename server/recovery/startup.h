@@ -30,7 +30,7 @@ struct StartOptions {
   bool discard_damaged = false;
   // Disk of the log and size of its files; changed only by tests.
   storage::FileSystem* log_files = &storage::posix_file_system();
-  size_t segment_bytes = limits::kSegmentBytes;
+  size_t segment_bytes = 0;  // 0: as the configuration needs them
   // What this server knows; changed only by tests, which upgrade it.
   uint32_t feature_level = state::kFeatureLevel;
 };

@@ -5,6 +5,7 @@
 
 #include "server/recovery/state_rows.h"
 #include "server/system/logging.h"
+#include "storage/archive_format.h"
 #include "storage/loader.h"
 #include "storage/log_recovery.h"
 
@@ -70,11 +71,11 @@ std::string too_new(const std::string& what, uint32_t needed, uint32_t present) 
   return why;
 }
 
-Result<StoredTree> load_stored_tree(const std::string& path, uint32_t feature_level) {
-  StoredTree tree;
-  StateLoader loader(tree.state);
-  const auto loaded = TRY(storage::load_tree(path, loader));
-  const storage::CheckpointMeta& meta = tree.meta = loaded.meta;
+namespace {
+
+// Completes a tree whose rows have been loaded.
+Result<StoredTree> verified_tree(StoredTree tree, const std::string& path, uint32_t feature_level) {
+  const storage::CheckpointMeta& meta = tree.meta;
   if (meta.feature_level > feature_level) {
     return failure(too_new(path, meta.feature_level, feature_level));
   }
@@ -88,6 +89,26 @@ Result<StoredTree> load_stored_tree(const std::string& path, uint32_t feature_le
                    system::hex(meta.zxid.value()));
   }
   return tree;
+}
+
+}  // namespace
+
+Result<StoredTree> load_stored_tree(const std::string& path, uint32_t feature_level) {
+  StoredTree tree;
+  StateLoader loader(tree.state);
+  const auto loaded = TRY(storage::load_tree(path, loader));
+  tree.meta = loaded.meta;
+  return verified_tree(std::move(tree), path, feature_level);
+}
+
+Result<StoredTree> load_base_tree(const std::string& path, storage::FileSystem& files,
+                                  int64_t* time_ms) {
+  StoredTree tree;
+  StateLoader loader(tree.state);
+  const auto loaded = TRY(storage::load_base(files, path, loader));
+  tree.meta = loaded.tree.meta;
+  if (time_ms != nullptr) *time_ms = loaded.time_ms;
+  return verified_tree(std::move(tree), path, state::kFeatureLevel);
 }
 
 Result<std::optional<uint64_t>> current_generation(const storage::DataDir& dir,

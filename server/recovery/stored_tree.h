@@ -28,6 +28,12 @@ struct StoredTree {
 [[nodiscard]] Result<StoredTree> load_stored_tree(const std::string& path,
                                                   uint32_t feature_level = state::kFeatureLevel);
 
+// The same for a base of the history or a backup file (storage/archive_format.h). `time_ms`, if
+// given, receives the time when it was taken.
+[[nodiscard]] Result<StoredTree> load_base_tree(
+    const std::string& path, storage::FileSystem& files = storage::posix_file_system(),
+    int64_t* time_ms = nullptr);
+
 // The tree that a server which does not run goes on from: of several, the one whose installation is
 // in the log. nullopt: there is none.
 [[nodiscard]] Result<std::optional<uint64_t>> current_generation(const storage::DataDir& dir,

@@ -2,6 +2,9 @@
 # libFuzzer, which comes with clang; every compiler builds NAME_replay, a test over the inputs
 # that are kept in corpus/NAME_fuzz.
 fuzzed = {
+  'archive_fuzz.cc' : declare_dependency(
+    sources : files('../unit/storage/simulated_file.cc'),
+    dependencies : storage_dep),
   'client_frame_fuzz.cc' : state_dep,
   'config_fuzz.cc' : config_dep,
   'configuration_fuzz.cc' : state_dep,

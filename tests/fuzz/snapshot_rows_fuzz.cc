@@ -4,12 +4,12 @@
 // Input: a piece as in storage/snapshot_stream.h; it is read as it is, and once more with the
 // right hash in each row.
 #include <cstdint>
-#include <cstring>
 #include <string>
 #include <string_view>
 
 #include "proto/base/check.h"
 #include "storage/snapshot_stream.h"
+#include "tests/fuzz/sealed_rows.h"
 
 namespace topod::storage {
 namespace {
@@ -27,25 +27,6 @@ size_t read_rows(std::string_view piece) {
   }
   CHECK(rows.malformed() == (at < piece.size()));
   return at;
-}
-
-std::string with_right_hashes(std::string piece) {
-  size_t at = 0;
-  while (at + 4 <= piece.size()) {
-    const auto key_bytes = static_cast<uint8_t>(piece[at + 1]);
-    uint16_t value_bytes = 0;
-    std::memcpy(&value_bytes, &piece[at + 2], sizeof value_bytes);
-    const size_t value_at = at + 4 + key_bytes;
-    if (static_cast<uint8_t>(piece[at]) >= kCountedTables || key_bytes > RowKey::kBytesMax ||
-        value_bytes < kHashBytes || value_bytes > kRowBytesMax ||
-        value_at + value_bytes > piece.size()) {
-      break;
-    }
-    seal_row(static_cast<Table>(piece[at]), std::string_view(piece).substr(at + 4, key_bytes),
-             &piece[value_at], value_bytes);
-    at = value_at + value_bytes;
-  }
-  return piece;
 }
 
 }  // namespace

@@ -71,7 +71,15 @@ Result<DataFiles> find_files(const std::string& data_dir, const std::string& log
   files.snapshots = TRY(files_named(folder, kSnapshotPrefix));
   files.logs = TRY(files_named(files.log_dir, kLogPrefix));
   if (files.snapshots.empty() && files.logs.empty()) {
-    return failure(Error::kMissing, folder + " holds no snapshot and no log of ZooKeeper");
+    const auto names = TRY(storage::posix_file_system().list(folder));
+    std::string why = folder + " holds no snapshot and no log of ZooKeeper";
+    if (!names.empty()) {
+      why +=
+          ", which are found by the names snapshot.ZXID and log.ZXID. To restore a renamed "
+          "snapshot, give the path of the file itself, such as " +
+          folder + "/" + names.front();
+    }
+    return failure(Error::kMissing, why);
   }
   return files;
 }

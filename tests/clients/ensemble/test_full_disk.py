@@ -252,6 +252,20 @@ class OneServerTest(unittest.TestCase):
     def tool(self, *arguments, **named):
         return run_tool('--servers', self.server.address, *arguments, **named)
 
+    def test_the_history_yields_before_any_write_is_refused_and_returns(self):
+        def has_history():
+            return any((self.disk.folder / 'history').glob('base-*'))
+
+        await_that(has_history, 'the first base')
+        with open(self.disk.ballast, 'wb') as ballast:
+            os.posix_fallocate(ballast.fileno(), 0, 100 << 20)
+        await_that(lambda: not has_history(), 'the history is removed')
+        with WireClient(self.server) as client:
+            client.create('/large', DATA)
+        self.assertNotIn('the disk is full', self.server.log_text())
+        self.disk.free()
+        await_that(has_history, 'a new base')
+
     def ready(self):
         try:
             with urllib.request.urlopen(f'http://{LOOPBACK}:{self.admin_port}/readyz') as answer:

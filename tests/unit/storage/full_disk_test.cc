@@ -18,12 +18,14 @@ namespace {
 
 class FullDiskTest : public StoreTest {
  protected:
-  // On a disk that has no more than it gives at once.
+  // On a disk that has no more than the file has been given.
   void create_on_full_disk() {
     Store::Options options = small_store();
     options.extend_bytes = size_t{12} << 20;
     options.files = &disk_;
     create(options);
+    const auto file = disk_.open(dir_ + "/" + std::string(kTreeFileName), {.write = true});
+    ASSERT_TRUE(file.value()->allocate(options.extend_bytes, false));
     disk_.full = true;
   }
   void write(const Checkpoint& checkpoint) {

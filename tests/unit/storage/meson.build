@@ -1,5 +1,6 @@
 # The log.
 storage_test_sources = files(
+  'archive_test.cc',
   'data_dir_crash_test.cc',
   'file_test.cc',
   'history_reader_test.cc',
@@ -13,6 +14,7 @@ storage_test_sources = files(
   'log_workload.cc',
   'simulated_file.cc',
   'simulated_file_test.cc',
+  'tree_model.cc',
 )
 
 if storage_test_sources.length() > 0

@@ -2,18 +2,18 @@
 
 #include <fmt/format.h>
 #include <openssl/evp.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
-#include <algorithm>
 #include <array>
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <memory>
-#include <unordered_map>
 #include <utility>
 
 #include "server/recovery/stopped_tree.h"
-#include "server/state/acl.h"
+#include "storage/archive_format.h"
 #include "storage/backup.h"
 #include "storage/data_dir.h"
 #include "storage/loader.h"
@@ -30,6 +30,8 @@ namespace fs = std::filesystem;
 constexpr const char* kBackupFormat = "topod backup 1";
 constexpr const char* kBackupManifest = "manifest.json";
 constexpr const char* kTree = "tree";
+constexpr const char* kOtherSourcesAdvice =
+    "ZooKeeper's files need `topoctl restore --from-zookeeper`, and an export `topoctl import`";
 
 std::string tree_of(const std::string& backup) { return (fs::path(backup) / kTree).string(); }
 std::string file_of(const std::string& backup) {
@@ -52,89 +54,77 @@ Result<std::string> sha256_of(const std::string& path) {
   return to_hex({reinterpret_cast<const char*>(bytes.data()), length});
 }
 
-// What the copied tree is, once all of it has been read and found intact.
-Result<Manifest> describe(const std::string& backup) {
+Result<Manifest> manifest_of(const storage::CheckpointMeta& meta, uint64_t sessions,
+                             const std::string& file, int64_t time_ms) {
+  auto sha256 = TRY(sha256_of(file));
+  std::error_code ignored;
+  return Manifest{.zxid = meta.zxid,
+                  .znodes = meta.znode_count,
+                  .sessions = sessions,
+                  .data_bytes = meta.data_bytes,
+                  .file_bytes = fs::file_size(file, ignored),
+                  .digest = fmt::format("{:016x}{:016x}", meta.digest_high, meta.digest_low),
+                  .sha256 = std::move(sha256),
+                  .time = time_text(time_ms / 1'000)};
+}
+
+topod::Result<storage::Loaded> verify_tree(const std::string& tree_dir) {
   storage::LoadVisitor hashes_only;
-  const auto loaded = TRY(storage::load_tree(tree_of(backup), hashes_only));
-  auto sha256 = TRY(sha256_of(file_of(backup)));
-  return Manifest{
-      .zxid = loaded.meta.zxid,
-      .znodes = loaded.nodes,
-      .sessions = loaded.sessions,
-      .data_bytes = loaded.meta.data_bytes,
-      .file_bytes = fs::file_size(file_of(backup)),
-      .digest = fmt::format("{:016x}{:016x}", loaded.meta.digest_high, loaded.meta.digest_low),
-      .sha256 = std::move(sha256),
-      .time = time_text(wall_ms() / 1'000)};
+  return storage::load_tree(tree_dir, hashes_only);
+}
+
+bool is_plain_file(const std::string& path) {
+  std::error_code error;
+  return fs::is_regular_file(path, error);
+}
+
+// A pipe is not read, because its bytes would be gone.
+bool has_magic(const std::string& path, std::streamoff offset, std::string_view magic) {
+  if (!is_plain_file(path)) return false;
+  std::string found(magic.size(), '\0');
+  std::ifstream(path, std::ios::binary).seekg(offset).read(found.data(), std::ssize(found));
+  return found == magic;
+}
+
+tl::unexpected<Failure> backup_file_failure(const std::string& path, const Error& error) {
+  if (error.kind != Error::kForeign) return tl::unexpected(Failure(error));
+  return failure(ExitCode::kUsage, path + " is not a topod backup, or its beginning is corrupt. " +
+                                       kOtherSourcesAdvice);
+}
+
+// Says why the copy of a running server's tree could not be made, or is corrupt.
+Error explain_failed_copy(Error error, const std::string& tree) {
+  const bool is_read_only = access((tree + "/lock.mdb").c_str(), W_OK) != 0 && errno == EROFS;
+  std::error_code ignored;
+  if (is_read_only && error.kind == Error::kDamaged) {
+    error.what = "the server's writes overtook the backup, which cannot register as a reader of " +
+                 tree + " on a read-only mount. Mount the data directory read-write, or back up " +
+                 "over the network (" + error.what + ")";
+  } else if (error.code == MDB_MAP_RESIZED || !fs::exists(tree, ignored)) {
+    error.what =
+        "the server overtook the backup: it has enlarged or replaced its database "
+        "meanwhile. Repeat the backup (" +
+        error.what + ")";
+  }
+  return error;
 }
 
 // Of a server that runs: its last checkpoint. Of one that is stopped: also what its log holds.
-topod::Result<> copy_data(const std::string& data_dir, const std::string& log_dir,
-                          const std::string& to, bool without_damaged) {
+topod::Result<storage::Loaded> copy_data(const std::string& data_dir, const std::string& log_dir,
+                                         const std::string& to, bool without_damaged) {
   auto stopped = storage::DataDir::open_existing(storage::posix_file_system(), data_dir, log_dir);
   if (stopped) {
     const auto written =
         recovery::write_stopped_tree(std::move(*stopped), to, without_damaged, log_dir);
     if (!written) return topod::failure(written.error().what);
-    return {};
+    return verify_tree(to);
   }
   if (stopped.error().kind != Error::kLocked) return tl::unexpected(stopped.error());
   const std::string tree = TRY(storage::current_tree(data_dir));
-  return storage::copy_tree(tree, to);
+  auto copied = storage::copy_tree(tree, to).and_then([&] { return verify_tree(to); });
+  if (!copied) return tl::unexpected(explain_failed_copy(copied.error(), tree));
+  return copied;
 }
-
-// Rows become znodes with paths: parents come before their children.
-class Reader : public storage::LoadVisitor {
- public:
-  explicit Reader(Exported& into) : into_(into) {}
-
-  bool acl(const storage::AclRow& row, std::string& why) override {
-    const auto acl = state::parse_acl(row.serialized);
-    if (!acl) {
-      why = "an ACL cannot be decoded";
-      return false;
-    }
-    Acls& acls = acls_[row.id.value()];
-    for (const auto& entry : *acl) acls.push_back({entry.perms, entry.scheme, entry.id});
-    return true;
-  }
-  bool node(const storage::NodeRow& row, std::string& why) override {
-    std::string path;
-    if (row.parent.value() != 0) {
-      const auto parent = paths_.find(row.parent.value());
-      if (parent == paths_.end()) {
-        why = "its parent is missing";
-        return false;
-      }
-      path = parent->second + "/" + std::string(row.name);
-    }
-    paths_[row.id.value()] = path;
-    if (path == "/zookeeper" || is_below(path, "/zookeeper")) return true;
-    const auto acls = acls_.find(row.acl.value());
-    ExportedNode node;
-    if (!row.data_is_null) node.data = std::string(row.data);
-    node.acls = acls == acls_.end() ? client::open_acls() : acls->second;
-    node.is_ephemeral = row.kind == storage::StoredKind::kEphemeral;
-    node.is_container = row.kind == storage::StoredKind::kContainer;
-    if (row.kind == storage::StoredKind::kTtl) node.ttl_ms = row.owner_or_ttl_ms;
-    node.children_created = row.children_created;
-    node.stat.version = row.version;
-    node.stat.aversion = row.aversion;
-    node.stat.czxid = row.czxid.value();
-    node.stat.mzxid = row.mzxid.value();
-    node.stat.pzxid = row.pzxid.value();
-    node.stat.ctime_ms = row.ctime_ms;
-    node.stat.mtime_ms = row.mtime_ms;
-    node.stat.data_length = static_cast<int32_t>(row.data.size());
-    into_.nodes.emplace(std::move(path), std::move(node));
-    return true;
-  }
-
- private:
-  Exported& into_;
-  std::unordered_map<uint32_t, Acls> acls_;
-  std::unordered_map<uint64_t, std::string> paths_;
-};
 
 }  // namespace
 
@@ -172,62 +162,62 @@ Result<void> remove_unfinished(const std::string& folder) {
   return {};
 }
 
-// The times of the last ones, which the server passes on: so doctor sees when a series ends. A
-// directory that cannot be written to is none the worse for a backup.
-void note_backup(const std::string& data_dir) {
-  constexpr size_t kEarlierMax = 2;
-  const std::string path = data_dir + "/backup-times";
-  std::error_code ignored;
-  const bool is_plain = fs::is_regular_file(fs::symlink_status(path, ignored));
-  const auto earlier = split(trimmed(is_plain ? read_file(path).value_or("") : ""), ',');
-  std::string text = std::to_string(wall_ms() / 1'000);
-  for (size_t i = 0; i < std::min(earlier.size(), kEarlierMax) && parse_number(earlier[i]); ++i) {
-    text += "," + earlier[i];
-  }
-  // This may be root in the server's folder: it follows no link, and the server can read it.
-  const std::string draft = path + ".new";
-  fs::remove(draft, ignored);
-  std::FILE* file = std::fopen(draft.c_str(), "wx");
-  if (file == nullptr) return;
-  const bool is_written =
-      fchmod(fileno(file), 0644) == 0 && std::fputs((text + "\n").c_str(), file) >= 0;
-  if (std::fclose(file) == 0 && is_written) fs::rename(draft, path, ignored);
-  fs::remove(draft, ignored);
+topod::Result<> pack_tree(const std::string& tree_dir, const std::string& file, int64_t time_ms) {
+  const auto store = TRY(storage::Store::open(tree_dir, {}));
+  auto snapshot = TRY(store.snapshot());
+  const storage::Producer produce = TRY(storage::base_producer(std::move(snapshot), time_ms));
+  return storage::write_whole_file(storage::posix_file_system(), file, produce);
 }
 
-}  // namespace
+// Writes a tree into the directory that it is given, and verifies it.
+using TreeMaker = std::function<topod::Result<storage::Loaded>(const std::string& tree_dir)>;
 
-Result<Manifest> make_backup(const std::string& data_dir, const std::string& out,
-                             bool without_damaged, const std::string& log_dir) {
+// The backup gets its name when it is complete: what bears it is a whole backup.
+Result<Manifest> assemble_backup(const BackupTarget& target, int64_t time_ms,
+                                 const TreeMaker& make_tree) {
+  const std::string& out = target.path;
   std::error_code error;
   if (fs::exists(out, error)) return failure(ExitCode::kConflict, out + " already exists");
-  // It gets its name when it is complete: what bears it is a whole backup.
-  const std::string unfinished = out + ".new";
+  const std::string unfinished = out + (target.is_file ? ".new-tree" : ".new");
   TRY(remove_unfinished(unfinished));
   storage::FileSystem& files = storage::posix_file_system();
   TRY(storage::make_dirs(files, unfinished));
-  if (auto copied = copy_data(data_dir, log_dir, tree_of(unfinished), without_damaged); !copied) {
+  const auto made = make_tree(tree_of(unfinished));
+  if (!made) {
     // A disk that hangs would hold us, too; the next backup of this name removes what is there.
-    if (copied.error().kind != Error::kHangs) fs::remove_all(unfinished, error);
-    return tl::unexpected(copied.error());
+    if (made.error().kind != Error::kHangs) fs::remove_all(unfinished, error);
+    return tl::unexpected(made.error());
   }
-  auto manifest = TRY(describe(unfinished));
+  if (target.is_file) {
+    const auto packed = pack_tree(tree_of(unfinished), out, time_ms);
+    fs::remove_all(unfinished, error);
+    TRY(packed);
+    return manifest_of(made->meta, made->sessions, out, time_ms);
+  }
+  auto manifest = TRY(manifest_of(made->meta, made->sessions, file_of(unfinished), time_ms));
   const std::string text = json_text(to_json(manifest)) + "\n";
   TRY(write_file((fs::path(unfinished) / kBackupManifest).string(), text));
-  TRY(files.rename(unfinished, out).and_then([&] {
-    return files.sync_dir(storage::parent_of(out));
-  }));
-  note_backup(data_dir);
+  TRY(files.rename(unfinished, out));
+  TRY(files.sync_dir(storage::parent_of(out)));
   return manifest;
 }
 
-Result<Manifest> check_backup(const std::string& backup) {
+Result<Manifest> check_backup_directory(const std::string& backup) {
+  std::error_code error;
+  if (fs::is_directory(backup, error) && !is_backup(backup)) {
+    return failure(ExitCode::kNotFound, backup + " is not a topod backup: it has no " +
+                                            kBackupManifest + ". " + kOtherSourcesAdvice);
+  }
+  if (!fs::exists(backup, error) && !error) {
+    return failure(ExitCode::kNotFound, "there is no backup " + backup);
+  }
   const auto text = TRY(read_file((fs::path(backup) / kBackupManifest).string()));
   const Json written = Json::parse(text, nullptr, false);
   if (!written.is_object() || !written.contains("format") || written["format"] != kBackupFormat) {
     return failure(ExitCode::kUsage, backup + " is not a backup");
   }
-  auto found = TRY(describe(backup));
+  const auto loaded = TRY(verify_tree(tree_of(backup)));
+  auto found = TRY(manifest_of(loaded.meta, loaded.sessions, file_of(backup), wall_ms()));
   Json now = to_json(found);
   for (const char* key : {"sha256", "zxid", "znodes", "sessions", "dataBytes", "digest"}) {
     if (!written.contains(key) || written[key] != now[key]) {
@@ -239,23 +229,72 @@ Result<Manifest> check_backup(const std::string& backup) {
   return found;
 }
 
+}  // namespace
+
+Result<Manifest> make_backup(const std::string& data_dir, const BackupTarget& target,
+                             bool without_damaged, const std::string& log_dir) {
+  auto manifest = TRY(assemble_backup(target, wall_ms(), [&](const std::string& to) {
+    return copy_data(data_dir, log_dir, to, without_damaged);
+  }));
+  storage::note_backup(data_dir, wall_ms());
+  return manifest;
+}
+
+Result<Manifest> write_backup(const recovery::StoredTree& tree, int64_t time_ms,
+                              const BackupTarget& target) {
+  return assemble_backup(target, time_ms,
+                         [&](const std::string& to) -> topod::Result<storage::Loaded> {
+                           TRY(recovery::create_stored_tree(to, {}, tree.state, tree.meta));
+                           return verify_tree(to);
+                         });
+}
+
+Result<Manifest> check_backup(const std::string& backup) {
+  TRY(refuse_etcd_data(backup));
+  if (!is_plain_file(backup)) return check_backup_directory(backup);
+  storage::LoadVisitor hashes_only;
+  const auto base = storage::load_base(storage::posix_file_system(), backup, hashes_only);
+  if (!base) return backup_file_failure(backup, base.error());
+  return manifest_of(base->tree.meta, base->tree.sessions, backup, base->time_ms);
+}
+
+Result<LoadedBackup> open_backup(const std::string& backup) {
+  TRY(refuse_etcd_data(backup));
+  if (!is_plain_file(backup)) {
+    auto manifest = TRY(check_backup_directory(backup));
+    auto tree = TRY(recovery::load_stored_tree(tree_of(backup)));
+    return LoadedBackup{std::move(manifest), std::move(tree)};
+  }
+  int64_t time_ms = 0;
+  auto tree = recovery::load_base_tree(backup, storage::posix_file_system(), &time_ms);
+  if (!tree) return backup_file_failure(backup, tree.error());
+  auto manifest = TRY(manifest_of(tree->meta, tree->state.sessions.size(), backup, time_ms));
+  return LoadedBackup{std::move(manifest), std::move(*tree)};
+}
+
 Result<recovery::StoredTree> load_backup(const std::string& backup) {
-  return TRY(recovery::load_stored_tree(tree_of(backup)));
+  auto loaded = TRY(open_backup(backup));
+  return std::move(loaded.tree);
 }
 
 bool is_backup(const std::string& path) {
+  constexpr std::string_view kGzipMagic = "\x1f\x8b";
   std::error_code error;
-  return fs::exists(fs::path(path) / kBackupManifest, error);
+  return has_magic(path, 0, kGzipMagic) || fs::exists(fs::path(path) / kBackupManifest, error);
 }
 
-Result<Exported> read_backup(const std::string& path) {
-  Exported result;
-  result.is_backup = true;
-  result.root = "/";
-  Reader reader(result);
-  const auto loaded = TRY(storage::load_tree(tree_of(path), reader));
-  result.zxid = loaded.meta.zxid;
-  return result;
+Result<void> refuse_etcd_data(const std::string& path) {
+  constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";
+  constexpr std::streamoff kBoltMagicOffset = 16;
+  for (const char* database : {"", "/member/snap/db", "/snap/db"}) {
+    if (!has_magic(path + database, kBoltMagicOffset, kBoltMagic)) continue;
+    return failure(ExitCode::kUsage,
+                   path + " is " + (*database == '\0' ? "a snapshot" : "a data directory") +
+                       " of etcd, whose files topod cannot read. Start an etcd on these data, run "
+                       "`etcdctl get --prefix / -w json > keys.json`, and load the keys with "
+                       "`topoctl import keys.json`");
+  }
+  return {};
 }
 
 }  // namespace topod::ctl

@@ -1,12 +1,13 @@
-// A backup: a folder with the stored tree of a server as it was at one zxid, and a manifest.
+// A backup holds the stored tree of a server at one zxid, with ACLs, versions, times and sessions.
+// It is one file (a base, see storage/archive_format.h), or a directory:
 //
 //   OUT/manifest.json   what it is: zxid, counts, digest, and the hash of tree/data.mdb
-//   OUT/tree/data.mdb   the tree as topod stores it, with ACLs, versions, times, sessions
+//   OUT/tree/data.mdb   the tree as topod stores it
 //
 // It is copied from the data directory of a server on this machine, which may be running: LMDB
 // shows the copier one checkpoint, however much is written meanwhile. Of a server that is stopped,
 // what its log holds beyond the checkpoint is included. Every row is checked against its hash
-// before the manifest is written, and again before anything is restored.
+// before the backup gets its name, and again before anything is restored.
 #pragma once
 
 #include <string>
@@ -14,7 +15,6 @@
 #include "server/recovery/stored_tree.h"
 #include "tools/ctl/cli/json.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {
 
@@ -30,22 +30,37 @@ struct Manifest {
 };
 [[nodiscard]] Json to_json(const Manifest& manifest);
 
-// `out` must not exist. Takes the space of the stored tree. `without_damaged`: also if the log of a
-// stopped server is damaged or missing, with what stands before the damage. `log_dir`: where a
-// stopped server has its log, if its data directory does not say so any more.
-[[nodiscard]] Result<Manifest> make_backup(const std::string& data_dir, const std::string& out,
+inline constexpr const char* kBackupFileSuffix = ".topod";
+
+struct BackupTarget {
+  std::string path;  // must not exist
+  bool is_file = true;
+};
+
+// Takes the space of the stored tree; for a file, only until that is written. `without_damaged`:
+// also if the log of a stopped server is damaged or missing, with what stands before the damage.
+// `log_dir`: where a stopped server has its log, if its data directory does not say so any more.
+[[nodiscard]] Result<Manifest> make_backup(const std::string& data_dir, const BackupTarget& target,
                                            bool without_damaged = false,
                                            const std::string& log_dir = {});
+// The backup of a tree in memory, which is dated `time_ms`.
+[[nodiscard]] Result<Manifest> write_backup(const recovery::StoredTree& tree, int64_t time_ms,
+                                            const BackupTarget& target);
 
-// Reads the manifest and compares file, rows, counts and digest with it.
+// Verifies the file, every row, the counts and, for a directory, the manifest.
 [[nodiscard]] Result<Manifest> check_backup(const std::string& backup);
 
-// The whole tree of a backup, in memory.
+struct LoadedBackup {
+  Manifest manifest;
+  recovery::StoredTree tree;
+};
+// The same, and the whole tree in memory.
+[[nodiscard]] Result<LoadedBackup> open_backup(const std::string& backup);
 [[nodiscard]] Result<recovery::StoredTree> load_backup(const std::string& backup);
 
-// Whether that is the folder of a backup.
+// Whether the path looks like a backup of either form.
 [[nodiscard]] bool is_backup(const std::string& path);
-// Its znodes, for diff and import.
-[[nodiscard]] Result<Exported> read_backup(const std::string& path);
+// Fails, and explains the migration, if the path is a snapshot or a data directory of etcd.
+[[nodiscard]] Result<void> refuse_etcd_data(const std::string& path);
 
 }  // namespace topod::ctl

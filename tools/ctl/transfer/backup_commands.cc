@@ -5,7 +5,9 @@
 #include "server/state/server_lines.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/history/past.h"
 #include "tools/ctl/transfer/backup.h"
+#include "tools/ctl/transfer/backup_download.h"
 #include "tools/ctl/transfer/from_zookeeper.h"
 #include "tools/ctl/transfer/restore.h"
 
@@ -18,6 +20,7 @@ struct BackupOptions {
   std::string data_dir;
   std::string log_dir;
   bool discard_damaged = false;
+  PastOptions past;
 };
 
 // A script with a variable that is not set gives an empty name.
@@ -28,16 +31,17 @@ CLI::Option* takes_folder(CLI::Option* option) {
 }
 
 void declare_backup(CLI::App& app, BackupOptions& options) {
-  takes_folder(app.add_option("backup", options.backup, "directory to create for the backup"))
+  takes_folder(app.add_option("backup", options.backup, "file to create, such as NAME.topod"))
+      ->type_name(kFileType)
       ->required();
-  takes_folder(
-      app.add_option("--data-dir", options.data_dir, "dataDir of a server on this machine"))
-      ->required();
+  takes_folder(app.add_option("--data-dir", options.data_dir,
+                              "data directory to read (default: that of this machine's server)"));
   takes_folder(
       app.add_option("--data-log-dir", options.log_dir,
                      "the server's dataLogDir (default: as recorded in its data directory)"));
   app.add_flag("--discard-damaged", options.discard_damaged,
                "skip corrupt or missing log entries (the server must be stopped)");
+  add_past_options(app, options.past);
 }
 
 std::string manifest_text(const Manifest& manifest) {
@@ -45,12 +49,47 @@ std::string manifest_text(const Manifest& manifest) {
                      size_text(manifest.data_bytes), hex_number(manifest.zxid.value()));
 }
 
+// The servers that the command line, the environment or the configuration file name; empty if the
+// server of this machine is meant.
+Result<std::string> remote_servers(Context& context) {
+  std::string addresses = TRY(context.addresses());
+  const GlobalOptions& given = context.options();
+  const bool is_usual = addresses == kDefaultServers || context.local_server() != nullptr;
+  if (is_usual && given.servers.empty() && given.tls.ca.empty()) addresses.clear();
+  return addresses;
+}
+
+Result<Manifest> take_backup(Context& context, const BackupOptions& options) {
+  // With --data-dir, the released versions wrote a directory.
+  const BackupTarget target{without_slash(options.backup),
+                            options.backup.ends_with(kBackupFileSuffix) ||
+                                (options.data_dir.empty() && !options.backup.ends_with('/'))};
+  if (options.past.is_set()) {
+    PastOptions wanted = options.past;
+    wanted.data_dir = options.data_dir;
+    const auto past = TRY(load_past(context, wanted));
+    return write_backup(past.tree, past.time_ms, target);
+  }
+  std::string data_dir = options.data_dir;
+  if (data_dir.empty()) {
+    const std::string servers = TRY(remote_servers(context));
+    if (!servers.empty()) {
+      if (!target.is_file || options.discard_damaged || !options.log_dir.empty()) {
+        return failure(ExitCode::kUsage,
+                       "a backup over the network is one file, and takes neither --data-log-dir "
+                       "nor --discard-damaged. To read a data directory, give --data-dir");
+      }
+      return download_backup(context, servers, target.path);
+    }
+    data_dir = TRY(local_data_dir(context));
+  }
+  return make_backup(data_dir, target, options.discard_damaged, options.log_dir);
+}
+
 Result<int> run_backup(Context& context, const BackupOptions& options) {
-  // Its unfinished form bears its name with an end of its own.
-  const std::string folder = without_slash(options.backup);
-  const auto manifest =
-      TRY(make_backup(options.data_dir, folder, options.discard_damaged, options.log_dir));
-  context.out().print_done(folder + ": " + manifest_text(manifest), to_json(manifest));
+  const auto manifest = TRY(take_backup(context, options));
+  context.out().print_done(without_slash(options.backup) + ": " + manifest_text(manifest),
+                           to_json(manifest));
   return kDone;
 }
 
@@ -69,7 +108,8 @@ struct RestoreOptions {
 void declare_restore(CLI::App& app, RestoreOptions& options) {
   takes_folder(
       app.add_option("backup", options.backup,
-                     "backup directory, or the ZooKeeper data to read with --from-zookeeper"))
+                     "backup file or directory, or the data to read with --from-zookeeper"))
+      ->type_name(kFileType)
       ->required();
   auto* check = app.add_flag("--check", options.check, "only verify the backup");
   takes_folder(app.add_option("--data-dir", options.data_dir, "data directory to create"))
@@ -102,6 +142,7 @@ std::string text_of(const ZookeeperData& data) {
 }
 
 Result<int> run_from_zookeeper(Context& context, const RestoreOptions& options) {
+  TRY(refuse_etcd_data(options.backup));
   const zookeeper::Source source{without_slash(options.backup),
                                  without_slash(options.zookeeper_log_dir), options.discard_damaged};
   const zookeeper::Report report = [&](const std::string& what) { context.warn(what); };
@@ -143,14 +184,18 @@ Result<int> run_restore(Context& context, const RestoreOptions& options) {
 std::vector<Command> backup_commands() {
   return {
       {"backup", group::kServers, "take a consistent online backup of a server's data",
-       "Run it on the machine, or in the container, of any member, as a user who can write its\n"
-       "data directory. The server keeps running. The backup holds its last checkpoint, about a\n"
-       "second old, at one zxid, with ACLs, versions, timestamps and sessions. The backup of a\n"
-       "stopped server holds every write. Every row is verified against its checksum. A backup\n"
-       "takes as much space as the on-disk database. To save a subtree over the network, use\n"
-       "`topoctl export`.",
-       "topoctl backup --data-dir /var/lib/topod /backup/$(date +%F)\n"
-       "topoctl restore --check /backup/2026-11-23",
+       "A backup holds the tree at one zxid, with ACLs, versions, timestamps and sessions, and\n"
+       "every row is verified. Any one member is enough, and it keeps running.\n\n"
+       "By default the data directory of this machine's server is read, which needs write access\n"
+       "to it. The backup of a running server is about a second old; that of a stopped server\n"
+       "holds every write. With --servers or --context, the backup is taken over the network,\n"
+       "with a certificate from `topoctl client NAME --backup`.\n\n"
+       "The result is one compressed file. With --data-dir, a name that does not end in .topod\n"
+       "gets a directory instead, which older versions can restore too.",
+       "topoctl backup /backup/$(date +%F).topod\n"
+       "topoctl --context production backup production.topod\n"
+       "topoctl backup before.topod --at 10m\n"
+       "topoctl restore --check /backup/2026-11-23.topod",
        with_options(declare_backup, run_backup)},
       {"restore", group::kServers,
        "create a data directory from a backup or from ZooKeeper's files",
@@ -170,12 +215,12 @@ std::vector<Command> backup_commands() {
        "expire, as they do with --discard-damaged. Missing or unreadable data is reported with "
        "its\n"
        "file and position.",
-       "topoctl restore /backup/2026-11-23 --data-dir /var/lib/topod\n"
-       "topoctl restore /backup/2026-11-23 --data-dir /var/lib/topod --server-id 2\n"
+       "topoctl restore /backup/2026-11-23.topod --data-dir /var/lib/topod\n"
+       "topoctl restore /backup/2026-11-23.topod --data-dir /var/lib/topod --server-id 2\n"
        "topoctl restore --from-zookeeper /var/lib/zookeeper --check\n"
        "topoctl restore --from-zookeeper /var/lib/zookeeper --data-dir /var/lib/topod\n"
-       "topoctl import /backup/2026-11-23 / --dry-run\n"
-       "topoctl diff file:/backup/2026-11-23 production:/",
+       "topoctl import /backup/2026-11-23.topod / --dry-run\n"
+       "topoctl diff file:/backup/2026-11-23.topod production:/",
        with_options(declare_restore, run_restore)},
   };
 }

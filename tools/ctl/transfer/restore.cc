@@ -92,21 +92,24 @@ void forget_old_ensemble(state::State& state) {
 }  // namespace
 
 Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget target) {
-  RestoreReport report{.manifest = TRY(check_backup(source.backup)), .authorized = {}};
+  LoadedBackup backup = TRY(open_backup(source.backup));
+  RestoreReport report{.manifest = backup.manifest, .authorized = {}};
   std::optional<join::ClientList> later;
   if (!source.revocations_from.empty()) {
     later = TRY(later_clients(source.revocations_from, report.manifest.zxid));
   }
-  auto [meta, state] = TRY(load_backup(source.backup));
+  auto& [meta, state] = backup.tree;
   auto clients = join::ClientList::parse(data_at(state, join::kClientsPath));
   if (later) {
     merge_clients(clients, *later);
     write_superuser_znode(state, join::kClientsPath, clients.text());
   }
   for (const auto& [name, client] : clients.clients) {
-    if (client.until_s != 0 || !client.digest.empty()) report.authorized.push_back(name);
+    if (client.has_credentials()) report.authorized.push_back(name);
   }
-  report.may_lack_revocations = !later && !clients.clients.empty();
+  // An ensemble made by `init` has invitations, and may have got its first client after the backup.
+  report.may_lack_revocations =
+      !later && (!clients.clients.empty() || !data_at(state, join::kInvitationsPath).empty());
   forget_old_ensemble(state);
   recovery::rewind(state);
   if (source.raises_feature_level) state.feature_level = state::kFeatureLevel;

@@ -26,7 +26,7 @@ struct RestoreReport {
   Manifest manifest;
   // The clients that `topoctl client` has authorized and not revoked in the restored tree.
   std::vector<std::string> authorized;
-  // The backup is of an ensemble with `topoctl client` entries, and no later data was consulted.
+  // The backup is of an ensemble that can have such clients, and no later data was consulted.
   bool may_lack_revocations = false;
 };
 

@@ -1,0 +1,106 @@
+#include "server/loop/archiver.h"
+
+#include <sched.h>
+
+#include <chrono>
+#include <exception>
+#include <future>
+#include <utility>
+
+#include "server/system/clock.h"
+#include "server/system/logging.h"
+
+namespace topod::loop {
+
+namespace {
+
+constexpr auto kArchiveStepPeriod = std::chrono::milliseconds(500);
+constexpr int64_t kHistoryDayMs = 86'400'000;
+
+// A thread cannot raise its priority again, so each file gets a thread of its own.
+Result<> run_when_idle(const std::function<Result<>()>& write) {
+  try {
+    return std::async(std::launch::async,
+                      [&] {
+                        const sched_param none{};
+                        sched_setscheduler(0, SCHED_IDLE, &none);
+                        return write();
+                      })
+        .get();
+  } catch (const std::exception& error) {  // no thread or no memory
+    return failure(error.what());
+  }
+}
+
+void log_archive_failure(const Error& error) {
+  if (error.kind == Error::kNoSpace) {
+    system::log_info("history", "history is not kept while the disk is short of space");
+  } else {
+    system::log_warn("history",
+                     "cannot write the history; the server continues and tries again every minute",
+                     {{"why", error.what}});
+  }
+}
+
+}  // namespace
+
+Archiver::Archiver(const config::Config& config, std::string log_dir,
+                   const storage::LogIdentity& identity, const TreeAdapter& tree,
+                   const LogAdapter& log)
+    : tree_(tree), log_(log) {
+  stats_.retain_ms = config.history_days * kHistoryDayMs;
+  storage::ArchiveOptions options{.data_dir = config.data_dir,
+                                  .log_dir = std::move(log_dir),
+                                  .identity = identity,
+                                  .retain_ms = stats_.retain_ms,
+                                  .max_bytes = config.history_bytes,
+                                  .run = run_when_idle,
+                                  .is_cancelled = [this] { return is_stopping_ || is_disk_full_; }};
+  tick();
+  thread_ = std::thread(&Archiver::run, this, storage::Archive(std::move(options)));
+}
+
+void Archiver::tick() {
+  is_disk_full_ = tree_.budget().is_full;
+  const std::lock_guard lock(mutex_);
+  store_ = tree_.is_replacing() ? nullptr : tree_.store();
+  durable_ = log_.durable_log();
+}
+
+HistoryStats Archiver::stats() const {
+  const std::lock_guard lock(mutex_);
+  return stats_;
+}
+
+void Archiver::stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  stopped_.notify_one();
+  if (thread_.joinable()) thread_.join();
+}
+
+void Archiver::run(storage::Archive archive) {
+  Result<> last;
+  std::unique_lock lock(mutex_);
+  do {
+    auto store = store_.lock();
+    if (!store) continue;
+    const storage::DurableLog durable = durable_;
+    lock.unlock();
+    auto done = archive.step(*store, durable, is_disk_full_, system::SystemClock().now().wall_ms);
+    store.reset();
+    if (!done && !is_stopping_ && (last || last.error().kind != done.error().kind)) {
+      log_archive_failure(done.error());
+    }
+    last = std::move(done);
+    lock.lock();
+    stats_.begin_ms = archive.begin_ms();
+    stats_.bytes = archive.bytes();
+    stats_.failures = archive.failures();
+    stats_.lacks_space = !last && last.error().kind == Error::kNoSpace;
+  } while (!stopped_.wait_for(lock, kArchiveStepPeriod, [this] { return is_stopping_.load(); }));
+}
+
+}  // namespace topod::loop

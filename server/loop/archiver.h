@@ -1,0 +1,52 @@
+// The thread that keeps the history (storage/archive.h). Its files are written by a helper thread
+// at idle priority, for which the event loop never waits. A failure is logged and ends nothing.
+//
+// The public functions are for the loop's thread. Only `stop` waits for a disk.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+
+#include "server/config/config.h"
+#include "server/loop/history_stats.h"
+#include "server/loop/log_adapter.h"
+#include "server/loop/tree_adapter.h"
+#include "storage/archive.h"
+
+namespace topod::loop {
+
+class Archiver {
+ public:
+  Archiver(const config::Config& config, std::string log_dir, const storage::LogIdentity& identity,
+           const TreeAdapter& tree, const LogAdapter& log);
+  ~Archiver() { stop(); }
+  Archiver(const Archiver&) = delete;
+  Archiver& operator=(const Archiver&) = delete;
+
+  // Tells the thread the state of the stored tree and of the WAL.
+  void tick();
+  [[nodiscard]] HistoryStats stats() const;
+  // Abandons the file that is being written. The next start archives what the WAL still holds.
+  void stop();
+
+ private:
+  void run(storage::Archive archive);
+
+  const TreeAdapter& tree_;
+  const LogAdapter& log_;
+  std::atomic<bool> is_stopping_ = false;
+  std::atomic<bool> is_disk_full_ = false;
+
+  mutable std::mutex mutex_;  // never held during a system call
+  std::condition_variable stopped_;
+  std::weak_ptr<const storage::Store> store_;  // empty while the tree is being replaced
+  storage::DurableLog durable_;
+  HistoryStats stats_;
+  std::thread thread_;
+};
+
+}  // namespace topod::loop

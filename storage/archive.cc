@@ -1,0 +1,299 @@
+#include "storage/archive.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cinttypes>
+#include <cstdio>
+#include <cstdlib>
+#include <tuple>
+#include <utility>
+
+#include "storage/atomic_file.h"
+
+namespace topod::storage {
+
+namespace {
+
+// History leaves this much of the disk free, and as much again as the stored tree takes.
+constexpr uint64_t kKeptFreeBytes = uint64_t{256} * 1024 * 1024;
+// The longest time for which entries are only in the WAL, where a snapshot would void them.
+constexpr int64_t kLogEveryMs = 3'600'000;
+// A base keeps the tree's pages from being reused, so it waits for the end of a burst of writes:
+// until the WAL has not entered a new segment for kBurstMs, but no longer than kBaseWaitMsMax.
+constexpr int64_t kBurstMs = 5'000;
+constexpr int64_t kBaseWaitMsMax = 3'600'000;
+constexpr int64_t kAfterFailureMs = 60'000;
+
+std::string history_dir(const std::string& data_dir) {
+  return data_dir + "/" + std::string(kHistoryName);
+}
+
+std::string file_name(const HistoryFile& file) {
+  const auto after = static_cast<uint64_t>(file.after.value());
+  const auto through = static_cast<uint64_t>(file.through.value());
+  std::array<char, 80> name{};
+  if (file.is_base) {
+    std::snprintf(name.data(), name.size(), "base-%016" PRIx64 "-%" PRId64, through, file.time_ms);
+  } else {
+    std::snprintf(name.data(), name.size(), "log-%016" PRIx64 "-%016" PRIx64 "-%" PRId64, after,
+                  through, file.time_ms);
+  }
+  return name.data();
+}
+
+std::optional<HistoryFile> parse_file_name(const std::string& name) {
+  HistoryFile file;
+  uint64_t after = 0;
+  uint64_t through = 0;
+  file.is_base =
+      std::sscanf(name.c_str(), "base-%16" SCNx64 "-%18" SCNd64, &through, &file.time_ms) == 2;
+  if (!file.is_base && std::sscanf(name.c_str(), "log-%16" SCNx64 "-%16" SCNx64 "-%18" SCNd64,
+                                   &after, &through, &file.time_ms) != 3) {
+    return std::nullopt;
+  }
+  file.through = Zxid(static_cast<int64_t>(through));
+  file.after = file.is_base ? file.through : Zxid(static_cast<int64_t>(after));
+  if (file_name(file) != name) return std::nullopt;
+  return file;
+}
+
+// A clock that was set back must not make anything wait until it has caught up.
+bool has_passed(int64_t span_ms, int64_t since_ms, int64_t now_ms) {
+  return std::abs(now_ms - since_ms) >= span_ms;
+}
+
+tl::unexpected<Error> history_yields() {
+  return failure(Error::kNoSpace, "the disk is short of space");
+}
+
+}  // namespace
+
+Result<std::vector<HistoryFile>> list_history(FileSystem& files, const std::string& data_dir) {
+  std::vector<HistoryFile> found;
+  const std::string dir = history_dir(data_dir);
+  const bool exists = TRY(files.exists(dir));
+  if (!exists) return found;
+  const auto names = TRY(files.list(dir));
+  for (const std::string& name : names) {
+    auto file = parse_file_name(name);
+    if (!file) continue;
+    file->path.append(dir).append("/").append(name);
+    const auto opened = files.open(file->path, {});
+    if (!opened && opened.error().code == ENOENT) continue;
+    if (opened) file->bytes = (*opened)->size().value_or(0);
+    found.push_back(std::move(*file));
+  }
+  std::ranges::sort(found, {}, [](const HistoryFile& file) {
+    return std::tuple(file.through, file.is_base, file.time_ms);
+  });
+  return found;
+}
+
+Result<> Archive::step(const Store& store, const DurableLog& log, bool is_disk_full,
+                       int64_t now_ms) {
+  if (!is_open_ ||
+      (!files_.empty() && !options_.files->exists(files_.back().path).value_or(true))) {
+    const auto opened = open();
+    if (!opened) ++failures_;
+    TRY(opened);
+  }
+  if (options_.retain_ms == 0) return {};
+  kept_free_bytes_ = kKeptFreeBytes + store.used_bytes();
+  while (!files_.empty() && (is_disk_full || !has_free(0))) TRY(remove_oldest());
+  // A base is smaller than the stored tree.
+  if (files_.empty() && (is_disk_full || !has_free(store.used_bytes()))) return history_yields();
+  if (failed_ms_ && !has_passed(kAfterFailureMs, *failed_ms_, now_ms)) {
+    return tl::unexpected(failure_);
+  }
+  failed_ms_.reset();
+  if (const auto done = advance(store, log, now_ms); !done) {
+    ++failures_;
+    failed_ms_ = now_ms;
+    failure_ = done.error();
+    is_open_ = false;  // the file may exist all the same
+    if (failure_.kind == Error::kNoSpace && !files_.empty()) TRY(remove_oldest());
+    return done;
+  }
+  return expire(now_ms);
+}
+
+Result<> Archive::open() {
+  FileSystem& files = *options_.files;
+  const std::string dir = history_dir(options_.data_dir);
+  const bool exists = TRY(files.exists(dir));
+  if (exists && options_.retain_ms == 0) {
+    TRY(remove_folder(files, dir));
+    TRY(files.sync_dir(options_.data_dir));
+  } else if (exists) {
+    const auto names = TRY(files.list(dir));
+    for (const std::string& name : names) {
+      if (name.ends_with(kDraftSuffix)) TRY(files.remove(dir + "/" + name));
+    }
+  }
+  files_ = TRY(list_history(files, options_.data_dir));
+  if (!files_.empty() && !files_.front().is_base) TRY(remove_oldest());
+  is_open_ = true;
+  return {};
+}
+
+Result<> Archive::advance(const Store& store, const DurableLog& log, int64_t now_ms) {
+  std::optional<Snapshot> snapshot;
+  auto taken = TRY(store.snapshot());
+  snapshot.emplace(std::move(taken));
+  const CheckpointMeta meta = TRY(snapshot->meta());
+  const bool is_same_tree = store.dir() == tree_dir_;
+  if (is_same_tree && segment_ > 0 && meta.log_segment > segment_) new_segment_ms_ = now_ms;
+  if (!is_same_tree || meta.log_segment != segment_) is_log_due_ = true;
+  tree_dir_ = store.dir();
+  segment_ = meta.log_segment;
+  if (!base_ms_) base_ms_ = now_ms;
+  // The data were replaced by older ones, whose future may be another.
+  while (!files_.empty() && files_.back().through > meta.zxid) {
+    TRY(options_.files->remove(files_.back().path));
+    files_.pop_back();
+  }
+
+  const bool may_write_base = !new_segment_ms_ || has_passed(kBurstMs, *new_segment_ms_, now_ms) ||
+                              has_passed(kBaseWaitMsMax, *base_ms_, now_ms);
+  if (!may_write_base || !needs_base(meta.zxid, now_ms)) snapshot.reset();
+  const Store* const held = snapshot ? &store : nullptr;
+  if (!files_.empty() && !has_gap_ && files_.back().through < meta.zxid) {
+    if (log.last < meta.zxid) return {};  // a follower may apply entries before its own fsync
+    if (held != nullptr || is_log_due_ || has_passed(kLogEveryMs, files_.back().time_ms, now_ms)) {
+      TRY(write_log(meta, log.end, held, now_ms));
+      if (has_gap_ && held == nullptr && may_write_base) return advance(store, log, now_ms);
+    }
+  }
+  is_log_due_ = false;
+  if (!snapshot) return {};
+  base_ms_ = now_ms;
+  const Producer produce = TRY(base_producer(std::move(*snapshot), now_ms));
+  TRY(write({.path = {}, .is_base = true, .after = meta.zxid, .through = meta.zxid}, held, now_ms,
+            produce));
+  has_gap_ = false;
+  return {};
+}
+
+// Sets `has_gap_` instead if the entries are gone, or if the logs have outgrown their limit.
+Result<> Archive::write_log(const CheckpointMeta& meta, LogPosition end, const Store* held,
+                            int64_t now_ms) {
+  has_gap_ = held == nullptr && share_of_logs() > 2;
+  if (has_gap_) return {};
+  Zxid last = files_.back().through;
+  HistoryReader reader(*options_.log_files, options_.log_dir, options_.identity,
+                       [&] { return must_stop(held); });
+  BlockWriter blocks(kArchivedLogFormat);
+  TRY(blocks.check());
+  const auto produce = [&](std::string& bytes) -> Result<bool> {
+    const auto answer = reader.read({LinkId(1), last, meta.zxid, kArchivePieceBytes, end});
+    if (answer.transactions.empty()) {
+      has_gap_ = !must_stop(held);
+      return failure(answer.why);
+    }
+    RecordBatch batch;
+    for (const LogRecord& record : answer.transactions) {
+      batch.add(record.kind, record.zxid, record.number, record.payload);
+    }
+    blocks.add(batch.bytes());
+    last = answer.transactions.back().zxid;
+    if (last == meta.zxid) {
+      blocks.add(closing_record(meta).bytes());
+      blocks.finish();
+    }
+    bytes = blocks.take();
+    return last != meta.zxid;
+  };
+  auto written = write({.path = {}, .after = last, .through = meta.zxid}, held, now_ms, produce);
+  if (!has_gap_) return written;
+  // The empty tree of a member that had not synchronized yet is nobody's past.
+  return files_.back().through == Zxid() ? remove_oldest() : Result<>();
+}
+
+Result<> Archive::write(HistoryFile file, const Store* held, int64_t now_ms,
+                        const Producer& produce) {
+  FileSystem& files = *options_.files;
+  const std::string dir = history_dir(options_.data_dir);
+  if (files_.empty()) {
+    TRY(files.make_dir(dir));
+    TRY(files.sync_dir(options_.data_dir));
+  }
+  file.time_ms = now_ms;
+  file.path = dir + "/" + file_name(file);
+  const Producer checked = [&](std::string& bytes) -> Result<bool> {
+    if (must_stop(held)) return failure("writing " + file.path + " was interrupted");
+    if (!has_free(0)) return history_yields();
+    const bool has_more = TRY(produce(bytes));
+    file.bytes += bytes.size();
+    return has_more;
+  };
+  TRY(options_.run([&] { return write_whole_file(files, file.path, checked); }));
+  files_.push_back(std::move(file));
+  return {};
+}
+
+// The newest base always stays. An older one stays while the window and the size limit allow.
+Result<> Archive::expire(int64_t now_ms) {
+  while (!files_.empty()) {
+    const auto second = std::find_if(files_.begin() + 1, files_.end(),
+                                     [](const HistoryFile& file) { return file.is_base; });
+    if (second == files_.end()) break;
+    if (now_ms - second->time_ms < options_.retain_ms && bytes() <= options_.max_bytes) break;
+    TRY(remove_oldest());
+  }
+  return {};
+}
+
+// Removes the oldest base and the logs up to the next one.
+Result<> Archive::remove_oldest() {
+  do {
+    const auto removed = options_.files->remove(files_.front().path);
+    if (!removed && removed.error().code != ENOENT) return removed;
+    files_.erase(files_.begin());
+  } while (!files_.empty() && !files_.front().is_base);
+  return {};
+}
+
+bool Archive::must_stop(const Store* held) const {
+  return options_.is_cancelled() || (held != nullptr && held->awaits_snapshots());
+}
+
+bool Archive::has_free(uint64_t bytes) const {
+  const auto free = options_.files->free_bytes(options_.data_dir);
+  return !free || *free >= kept_free_bytes_ + bytes;
+}
+
+bool Archive::needs_base(Zxid zxid, int64_t now_ms) const {
+  const auto base = std::find_if(files_.rbegin(), files_.rend(),
+                                 [](const HistoryFile& file) { return file.is_base; });
+  if (base == files_.rend()) return true;
+  return base->through < zxid &&
+         (has_gap_ || has_passed(options_.retain_ms, base->time_ms, now_ms) || share_of_logs() > 1);
+}
+
+// The size of the logs after the newest base, as a multiple of the size that justifies a new base.
+double Archive::share_of_logs() const {
+  uint64_t logs = 0;
+  auto file = files_.rbegin();
+  for (; file != files_.rend() && !file->is_base; ++file) logs += file->bytes;
+  const uint64_t base = file == files_.rend() ? 0 : file->bytes;
+  return static_cast<double>(logs) /
+         static_cast<double>(std::max<uint64_t>({options_.max_bytes / 2, base, 1}));
+}
+
+int64_t Archive::begin_ms() const {
+  int64_t begin_ms = 0;
+  for (size_t at = has_gap_ ? 0 : files_.size(); at-- > 0;) {
+    if (files_[at].is_base) begin_ms = files_[at].time_ms;
+    if (at > 0 && files_[at - 1].through != files_[at].after) break;
+  }
+  return begin_ms;
+}
+
+uint64_t Archive::bytes() const {
+  uint64_t bytes = 0;
+  for (const HistoryFile& file : files_) bytes += file.bytes;
+  return bytes;
+}
+
+}  // namespace topod::storage

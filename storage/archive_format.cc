@@ -1,0 +1,311 @@
+#include "storage/archive_format.h"
+
+#include <openssl/evp.h>
+#include <zlib.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <span>
+#include <utility>
+
+#include "proto/base/check.h"
+#include "storage/atomic_file.h"
+
+namespace topod::storage {
+
+namespace {
+
+constexpr size_t kSha256Bytes = 32;
+constexpr size_t kTrailerAlignBytes = 512;
+constexpr int kGzipWindowBits = 15 + 16;
+constexpr int kGzipMemoryLevel = 8;
+// zlib is given at most this much input or output space at once.
+constexpr size_t kCodecStepBytes = size_t{64} * 1024;
+// A block of a log is one piece, whose last record may have any allowed length.
+constexpr size_t kBlockBytesMax = limits::kMaxRecordBytes + 16 * kArchivePieceBytes;
+// One large fsync would hold up those of the WAL on the same disk.
+constexpr size_t kUnsyncedBytesMax = size_t{2} * 1024 * 1024;
+
+template <class Value>
+std::string_view raw_bytes(const Value& value) {
+  return {reinterpret_cast<const char*>(&value), sizeof value};
+}
+
+Result<std::string> read_whole_file(FileSystem& files, const std::string& path) {
+  const auto file = TRY(files.open(path, {}));
+  const uint64_t size = TRY(file->size());
+  std::string bytes(size, '\0');
+  const size_t count = TRY(file->read(0, std::as_writable_bytes(std::span(bytes))));
+  bytes.resize(count);
+  return bytes;
+}
+
+Result<> write_draft(FileSystem& files, const std::string& path, const Producer& produce) {
+  const auto file = TRY(files.open(path, {.write = true, .create = true}));
+  uint64_t written = 0;
+  uint64_t synced = 0;
+  std::string bytes;
+  for (bool has_more = true; has_more;) {
+    has_more = TRY(produce(bytes));
+    if (!bytes.empty()) TRY(file->write(written, std::as_bytes(std::span(bytes))));
+    written += bytes.size();
+    if (has_more && written - synced < kUnsyncedBytesMax) continue;
+    TRY(file->sync());
+    synced = written;
+  }
+  return {};
+}
+
+Result<std::string> required_block(BlockReader& blocks) {
+  const auto block = TRY(blocks.next());
+  if (!block) return blocks.corrupt("its header is incomplete");
+  return std::string(*block);
+}
+
+}  // namespace
+
+// ---- blocks --------------------------------------------------------------------------------
+
+struct BlockWriter::Codec {
+  z_stream zlib{};
+  EVP_MD_CTX* sha256 = EVP_MD_CTX_new();
+  uint64_t file_bytes = 0;
+  std::string output;
+};
+
+BlockWriter::BlockWriter(std::string_view format) : codec_(std::make_unique<Codec>()) {
+  is_intact_ = codec_->sha256 != nullptr &&
+               EVP_DigestInit_ex(codec_->sha256, EVP_sha256(), nullptr) == 1 &&
+               deflateInit2(&codec_->zlib, Z_BEST_SPEED, Z_DEFLATED, kGzipWindowBits,
+                            kGzipMemoryLevel, Z_DEFAULT_STRATEGY) == Z_OK;
+  add(format);
+}
+
+BlockWriter::~BlockWriter() {
+  deflateEnd(&codec_->zlib);
+  EVP_MD_CTX_free(codec_->sha256);
+}
+
+void BlockWriter::add(std::string_view block) {
+  CHECK(block.size() <= kBlockBytesMax);
+  const auto length = static_cast<uint32_t>(block.size());
+  compress(raw_bytes(length), Z_NO_FLUSH);
+  compress(block, Z_NO_FLUSH);
+}
+
+void BlockWriter::compress(std::string_view bytes, int flush) {
+  if (!is_intact_) return;
+  z_stream& zlib = codec_->zlib;
+  zlib.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));
+  zlib.avail_in = static_cast<uInt>(bytes.size());
+  std::array<char, kCodecStepBytes> space;
+  do {
+    zlib.next_out = reinterpret_cast<Bytef*>(space.data());
+    zlib.avail_out = kCodecStepBytes;
+    CHECK(deflate(&zlib, flush) != Z_STREAM_ERROR);
+    emit({space.data(), space.size() - zlib.avail_out});
+  } while (zlib.avail_out == 0);
+}
+
+void BlockWriter::emit(std::string_view bytes) {
+  EVP_DigestUpdate(codec_->sha256, bytes.data(), bytes.size());
+  codec_->file_bytes += bytes.size();
+  codec_->output += bytes;
+}
+
+void BlockWriter::finish() {
+  if (!is_intact_) return;
+  compress({}, Z_FINISH);
+  emit(std::string(round_up(codec_->file_bytes, kTrailerAlignBytes) - codec_->file_bytes, '\0'));
+  std::array<unsigned char, kSha256Bytes> hash{};
+  EVP_DigestFinal_ex(codec_->sha256, hash.data(), nullptr);
+  codec_->output += raw_bytes(hash);
+}
+
+std::string BlockWriter::take() { return std::exchange(codec_->output, {}); }
+
+Result<> BlockWriter::check() const {
+  if (is_intact_) return {};
+  return failure("there is not enough memory to compress a file");
+}
+
+struct BlockReader::Codec {
+  ~Codec() { inflateEnd(&zlib); }
+  z_stream zlib{};
+  std::string path;
+  std::string file;
+  size_t consumed = 0;  // of `file`
+  bool has_ended = false;
+  std::string block;
+};
+
+BlockReader::BlockReader() : codec_(std::make_unique<Codec>()) {}
+BlockReader::BlockReader(BlockReader&&) noexcept = default;
+BlockReader::~BlockReader() = default;
+
+Result<BlockReader> BlockReader::open(FileSystem& files, const std::string& path,
+                                      std::string_view format) {
+  BlockReader reader;
+  Codec& codec = *reader.codec_;
+  codec.path = path;
+  codec.file = TRY(read_whole_file(files, path));
+  if (inflateInit2(&codec.zlib, kGzipWindowBits) != Z_OK) {
+    return failure("there is not enough memory to read " + path);
+  }
+  const std::string_view kind = format.substr(0, format.rfind(' ') + 1);
+  const auto first = reader.next();
+  if (!first || !*first || !(*first)->starts_with(kind)) {
+    return failure(Error::kForeign,
+                   path + " is not a " + std::string(kind) + "file, or its beginning is corrupt");
+  }
+  const size_t hashed = codec.file.size() - codec.file.size() % kTrailerAlignBytes;
+  std::array<unsigned char, kSha256Bytes> hash{};
+  EVP_Digest(codec.file.data(), hashed, hash.data(), nullptr, EVP_sha256(), nullptr);
+  if (std::string_view(codec.file).substr(hashed) != raw_bytes(hash)) {
+    return reader.corrupt("it is truncated, or its SHA-256 is wrong");
+  }
+  if (**first != format) {
+    return failure(Error::kNewerVersion,
+                   path + " was written by a newer topod: use the topoctl of that version");
+  }
+  return reader;
+}
+
+// Fills `block` with that many bytes, or with fewer at the end of the stream.
+Result<> BlockReader::decompress(size_t bytes) {
+  Codec& codec = *codec_;
+  z_stream& zlib = codec.zlib;
+  codec.block.clear();
+  while (codec.block.size() < bytes && !codec.has_ended) {
+    const size_t filled = codec.block.size();
+    const size_t offered = std::min(kCodecStepBytes, codec.file.size() - codec.consumed);
+    codec.block.resize(std::min(bytes, filled + kCodecStepBytes));
+    zlib.next_in = reinterpret_cast<Bytef*>(codec.file.data() + codec.consumed);
+    zlib.avail_in = static_cast<uInt>(offered);
+    zlib.next_out = reinterpret_cast<Bytef*>(codec.block.data() + filled);
+    zlib.avail_out = static_cast<uInt>(codec.block.size() - filled);
+    const int code = inflate(&zlib, Z_NO_FLUSH);
+    if (code != Z_OK && code != Z_STREAM_END) return corrupt("it cannot be decompressed");
+    codec.has_ended = code == Z_STREAM_END;
+    codec.consumed += offered - zlib.avail_in;
+    codec.block.resize(codec.block.size() - zlib.avail_out);
+  }
+  return {};
+}
+
+Result<std::optional<std::string_view>> BlockReader::next() {
+  const std::string& block = codec_->block;
+  uint32_t length = 0;
+  TRY(decompress(sizeof length));
+  if (block.empty()) return std::nullopt;
+  if (block.size() < sizeof length) return corrupt("its last block is incomplete");
+  std::memcpy(&length, block.data(), sizeof length);
+  if (length > kBlockBytesMax) return corrupt("a block is too long");
+  TRY(decompress(length));
+  if (block.size() < length) return corrupt("its last block is incomplete");
+  return std::string_view(block);
+}
+
+tl::unexpected<Error> BlockReader::corrupt(const std::string& why) const {
+  return damaged(codec_->path + " is corrupt: " + why);
+}
+
+Result<> write_whole_file(FileSystem& files, const std::string& path, const Producer& produce) {
+  const std::string draft = path + std::string(kDraftSuffix);
+  const bool is_left_over = TRY(files.exists(draft));
+  if (is_left_over) TRY(files.remove(draft));
+  auto done =
+      write_draft(files, draft, produce).and_then([&] { return files.rename(draft, path); });
+  if (done) return files.sync_dir(parent_of(path));
+  static_cast<void>(files.remove(draft));
+  return done;
+}
+
+// ---- bases ---------------------------------------------------------------------------------
+
+Result<Producer> base_producer(Snapshot snapshot, int64_t time_ms) {
+  const Totals totals = TRY(snapshot.totals());
+  std::string totals_row;
+  encode(totals, totals_row);
+  seal_row(Table::kMeta, kTotalsKey, totals_row.data(), totals_row.size());
+  auto opened = TRY(SnapshotSource::open(std::move(snapshot), kArchivePieceBytes));
+  const auto source = std::make_shared<SnapshotSource>(std::move(opened));
+  const auto blocks = std::make_shared<BlockWriter>(kBaseFormat);
+  TRY(blocks->check());
+  blocks->add(raw_bytes(time_ms));
+  blocks->add(source->encoded_meta());
+  blocks->add(totals_row);
+  return Producer([source, blocks](std::string& bytes) -> Result<bool> {
+    SnapshotPiece piece;
+    const bool has_more = TRY(source->next(piece));
+    if (has_more) {
+      blocks->add(piece.rows);
+    } else {
+      blocks->finish();
+    }
+    bytes = blocks->take();
+    return has_more;
+  });
+}
+
+Result<LoadedBase> load_base(FileSystem& files, const std::string& path, LoadVisitor& visitor) {
+  LoadedBase base;
+  StreamedTree tree;
+  {
+    auto blocks = TRY(BlockReader::open(files, path, kBaseFormat));
+    const std::string time = TRY(required_block(blocks));
+    if (time.size() != sizeof base.time_ms) return blocks.corrupt("its time is malformed");
+    std::memcpy(&base.time_ms, time.data(), time.size());
+    tree.checkpoint = TRY(required_block(blocks));
+    tree.totals = TRY(required_block(blocks));
+    while (true) {
+      const auto piece = TRY(blocks.next());
+      if (!piece) break;
+      tree.rows += *piece;
+    }
+  }
+  base.tree = TRY(load_streamed_tree(tree, path, visitor));
+  return base;
+}
+
+// ---- logs ----------------------------------------------------------------------------------
+
+RecordBatch closing_record(const CheckpointMeta& meta) {
+  const std::array<uint64_t, 2> digest{meta.digest_low, meta.digest_high};
+  RecordBatch batch;
+  batch.add(LogRecordKind::kSnapshot, meta.zxid, 0, raw_bytes(digest));
+  return batch;
+}
+
+Result<ArchivedLogReader> ArchivedLogReader::open(FileSystem& files, const std::string& path,
+                                                  Zxid after, Zxid through) {
+  auto blocks = TRY(BlockReader::open(files, path, kArchivedLogFormat));
+  return ArchivedLogReader(std::move(blocks), after, through);
+}
+
+Result<const LogRecordView*> ArchivedLogReader::next() {
+  while (!has_ended_) {
+    const auto record = cursor_.next();
+    if (!record) {
+      if (cursor_.malformed()) return blocks_.corrupt("a record is malformed");
+      const auto block = TRY(blocks_.next());
+      if (!block) return blocks_.corrupt("it ends without a digest");
+      cursor_ = RecordCursor(*block);
+    } else if (record->kind == LogRecordKind::kSnapshot && record->zxid == through_ &&
+               last_ == through_ && record->payload.size() == sizeof digest_) {
+      std::memcpy(digest_.data(), record->payload.data(), sizeof digest_);
+      has_ended_ = true;
+    } else if (record->kind == LogRecordKind::kTransaction && record->zxid > last_ &&
+               record->zxid <= through_ && Zxid(static_cast<int64_t>(record->number)) == last_) {
+      last_ = record->zxid;
+      record_ = *record;
+      return &record_;
+    } else {
+      return blocks_.corrupt("the record after zxid " + to_hex(last_) + " does not belong there");
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace topod::storage

@@ -1,0 +1,207 @@
+"""topoctl: backups that are one file, and the history that a server keeps on its disk."""
+
+import pathlib
+import resource
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from etcd.serving import EtcdServer, etcdctl
+from harness.awaiting import await_log, await_that
+from harness.ensemble import Ensemble
+from harness.server import Topod, free_port, topod_binary
+from harness.wire import WireClient
+from local_certificates import Authority
+
+from .tool import run_tool
+
+MIB = 1 << 20
+
+
+def history_files(server, kind):
+    return sorted(path for path in (server.data_dir / 'history').glob(f'{kind}-*')
+                  if path.suffix != '.new')
+
+
+def await_base_at_or_after(server, zxid):
+    await_that(lambda: any(int(path.name.split('-')[1], 16) >= zxid
+                           for path in history_files(server, 'base')), f'a base at {zxid:#x}')
+
+
+def put(server, path, value):
+    """Creates a znode, and returns its zxid."""
+    with WireClient(server) as client:
+        client.create(path, value)
+        return client.last_zxid
+
+
+class WithFolder(unittest.TestCase):
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+
+class BackupFiles(WithFolder):
+
+    def setUp(self):
+        super().setUp()
+        authority = Authority(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())))
+        self.ca, self.operator = authority.certificate, authority.issue('operator')
+        port = free_port()
+        self.secure = f'127.0.0.1:{port}'
+        self.server = self.enterContext(Topod(config={
+            'secureClientPort': port, 'secureClientPortAddress': '127.0.0.1',
+            'ssl.trustStore.location': self.ca,
+            'ssl.keyStore.location': authority.issue('server').both,
+            'X509AuthenticationProvider.superUser': 'CN=operator'}))
+        put(self.server, '/kept', b'value')
+        self.file = self.folder / 'backup.topod'
+
+    def check_restores(self):
+        self.assertEqual([self.file], list(self.folder.iterdir()))
+        self.assertTrue(self.file.is_file())
+        self.assertTrue((self.server.data_dir / 'backup-times').exists())
+        run_tool('restore', self.file, '--data-dir', self.folder / 'restored')
+        with Topod(data_dir=self.folder / 'restored') as restored, WireClient(restored) as client:
+            self.assertEqual(client.get_data('/kept')[0], b'value')
+            await_base_at_or_after(restored, 1)
+
+    def test_the_default_is_the_local_server(self):
+        self.server.restart()
+        made = run_tool('--topod-config', self.server.folder / 'zoo.cfg', 'backup', self.file,
+                        '-o', 'json').json
+        self.assertEqual(run_tool('restore', '--check', self.file, '-o', 'json').json, made)
+        self.check_restores()
+        run_tool('backup', '--data-dir', self.server.data_dir, self.file, code=6)
+
+    def test_both_forms_hold_the_same(self):
+        self.server.stop()
+        made = [run_tool('backup', '--data-dir', self.server.data_dir, self.folder / name,
+                         '-o', 'json').json for name in ('backup.topod', 'directory')]
+        self.assertEqual(made[0]['digest'], made[1]['digest'])
+        self.assertTrue((self.folder / 'directory/manifest.json').exists())
+        run_tool('diff', f'file:{self.file}', f'file:{self.folder}/directory')
+        with Topod() as other, WireClient(other) as client:
+            run_tool('--servers', other.address, 'import', self.file, '/')
+            self.assertEqual(client.get_data('/kept')[0], b'value')
+
+    def test_over_the_network(self):
+        refused = run_tool('--servers', self.server.address, 'backup', self.file, code=5)
+        self.assertIn('--backup', refused.err)
+        run_tool('--servers', self.secure, '--tls-ca', self.ca, '--tls-cert', self.operator.both,
+                 'backup', self.file)
+        self.check_restores()
+
+    @unittest.skipUnless(shutil.which('etcdctl'), 'etcdctl is not installed')
+    def test_by_etcdctl(self):
+        etcdctl(f'https://{self.secure}', f'--cacert={self.ca}', f'--key={self.operator.key}',
+                f'--cert={self.operator.certificate}', 'snapshot', 'save', self.file, check=True)
+        self.check_restores()
+
+    def test_a_truncated_or_foreign_file_is_named_as_that(self):
+        run_tool('backup', '--data-dir', self.server.data_dir, self.file)
+        self.file.write_bytes(self.file.read_bytes()[:-1])
+        self.assertIn('truncated', run_tool('restore', '--check', self.file, code=1).err)
+        self.file.write_text('{}')
+        self.assertIn('not a topod backup', run_tool('restore', '--check', self.file, code=2).err)
+
+
+class WrongSources(WithFolder):
+
+    @unittest.skipUnless(shutil.which('etcd'), 'etcd is not installed')
+    def test_the_files_of_etcd(self):
+        with EtcdServer() as etcd, Topod() as server:
+            etcdctl(etcd.address, 'snapshot', 'save', self.folder / 'db', check=True)
+            for source in (self.folder / 'db', etcd.data_dir):
+                for command in (('restore', '--check'), ('restore', '--check', '--from-zookeeper'),
+                                ('--servers', server.address, 'import')):
+                    self.assertRegex(run_tool(*command, source, code=2).err,
+                                     'of etcd.*etcdctl get --prefix')
+
+    def test_a_directory_with_a_renamed_zookeeper_snapshot(self):
+        (self.folder / 'monday.bak').write_bytes(b'ZKSN')
+        self.assertIn('--from-zookeeper', run_tool('restore', '--check', self.folder, code=4).err)
+        self.assertIn(f'the path of the file itself, such as {self.folder}/monday.bak',
+                      run_tool('restore', '--check', '--from-zookeeper', self.folder, code=4).err)
+
+    def test_a_start_with_limited_address_space(self):
+        def start(*options):
+            return subprocess.run(
+                [topod_binary(), *options], capture_output=True, text=True, timeout=120,
+                preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (8 << 30, 8 << 30)))
+        if start('--version').returncode != 0:
+            self.skipTest('a sanitizer needs more address space')
+        done = start('--data-dir', self.folder, '--client-port', '0',
+                     '--client-address', '127.0.0.1')
+        self.assertNotEqual(done.returncode, 0)
+        self.assertRegex(done.stdout + done.stderr, 'ulimit -v.*8192 MiB.*mapBytes')
+
+
+class Archiver(WithFolder):
+
+    def test_an_empty_directory_is_small_and_zero_days_remove_the_history(self):
+        with Topod() as server:
+            await_base_at_or_after(server, 0)
+            await_that(lambda: len(list(server.data_dir.glob('wal/*.seg'))) == 2, 'a spare segment')
+            server.stop()
+            self.assertLess(sum(path.stat().st_size for path in server.data_dir.rglob('*')),
+                            40 * MIB)
+            server.config = {'historyDays': 0}
+            server.start()
+            await_that(lambda: not (server.data_dir / 'history').exists(), 'no history')
+
+    def test_a_failure_is_logged_and_the_server_goes_on(self):
+        with Topod() as server:
+            server.stop()
+            shutil.rmtree(server.data_dir / 'history', ignore_errors=True)
+            (server.data_dir / 'history').write_text('in the way')
+            server.start()
+            await_log(server, 'cannot write the history')
+            put(server, '/written', b'')
+
+    def test_a_rewind_leaves_a_gap_and_the_past_before_it(self):
+        with Topod() as server:
+            await_base_at_or_after(server, 0)
+            before = put(server, '/a', b'old')
+            server.restart()
+            await_that(lambda: history_files(server, 'log'), 'the log is archived at a start')
+            server.stop()
+            shutil.rmtree(server.data_dir / 'wal')
+            server.extra_args = ['--discard-damaged']
+            server.start()
+            await_base_at_or_after(server, before + 1)
+            past = run_tool('get', '/a', '--at', hex(before), '--data-dir', server.data_dir)
+            self.assertEqual(past.out.strip(), 'old')
+
+    def test_a_member_writes_a_base_after_a_snapshot(self):
+        with Ensemble(3, config={'logRetainBytes': 0, 'checkpointIntervalMs': 50}) as ensemble:
+            leader = ensemble.leader()
+            absent = ensemble.others(leader)[0]
+            absent.stop()
+            with WireClient(leader) as client:
+                client.create('/large')
+                await_that(lambda: client.set_data('/large', bytes(1_000_000))
+                           and not (leader.data_dir / f'wal/{1:016x}.seg').exists(),
+                           'the first segment is recycled')
+                missed = client.last_zxid
+            absent.start()
+            await_log(leader, 'sending a snapshot')
+            await_base_at_or_after(absent, missed - 100)
+
+    def test_a_member_takes_a_record_that_is_longer_than_its_segments(self):
+        value = bytes(17 * MIB)
+        with Ensemble(3, config={'jute.maxbuffer': 20 * MIB}) as ensemble:
+            small = ensemble.others(ensemble.leader())[0]
+            small.stop()
+            small.config = {key: setting for key, setting in small.config.items()
+                            if key != 'jute.maxbuffer'}
+            shutil.rmtree(small.data_dir)
+            small.data_dir.mkdir()
+            small.set_number(small.number)
+            small.start()
+            ensemble.await_all_serve()
+            put(ensemble.leader(), '/long', value)
+            put(small, '/after', b'')
+            sizes = {path.stat().st_size for path in small.data_dir.glob('wal/*.seg')}
+            self.assertEqual(sizes, {16 * MIB, 64 * MIB})

@@ -1,0 +1,17 @@
+// Takes a backup over the network, by the JSON route of etcd's Maintenance.Snapshot.
+#pragma once
+
+#include <string>
+
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/result.h"
+#include "tools/ctl/transfer/backup.h"
+
+namespace topod::ctl {
+
+// Asks the servers ("host:port,...") in turn. The file is held in memory, and gets its name once it
+// is verified. `path` must not exist.
+[[nodiscard]] Result<Manifest> download_backup(Context& context, const std::string& servers,
+                                               const std::string& path);
+
+}  // namespace topod::ctl
