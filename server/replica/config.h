@@ -31,8 +31,8 @@ struct ReplicaConfig : zab::Config {
   // Tests have older and newer servers.
   ReplicaConfig() { feature_level = state::kFeatureLevel; }
 
-  // Work (state::WorkMeter) after which no further entry is applied in a turn: about 10 ms.
-  uint64_t apply_budget = 6'000;
+  // Work (state::WorkMeter) after which no further entry is applied in a turn: 3 to 10 ms.
+  uint64_t apply_budget = 3'000;
   int64_t failover_hold_ms = limits::kFailoverHoldMs;
   bool read_only_enabled = false;  // "readonlymode.enabled"
   // New sessions are known to this server alone until they write ("localSessionsEnabled"), and may
@@ -45,6 +45,7 @@ struct ReplicaConfig : zab::Config {
   // Of this server, and most likely of the others, for lists of members; 0: none is known.
   uint16_t client_port = 0;
   bool client_port_is_secure = false;  // there is one for TLS alone
+  bool peer_port_is_secure = false;
   // What reads of /zookeeper/config return; empty: the state's value, which is empty too.
   std::string config_node_data;
   state::AuthenticationConfig authentication;

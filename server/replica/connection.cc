@@ -42,7 +42,10 @@ void Connection::pop_pending(Outstanding& total) {
 bool Connection::add_ids(std::vector<state::AuthId> proved,
                          const std::vector<std::string>& required_schemes) {
   size_t bytes = id_bytes;
-  for (const state::AuthId& one : proved) bytes += one.scheme.size() + one.id.size();
+  for (const state::AuthId& one : proved) {
+    bytes += one.scheme.size() + one.id.size();
+    is_restricted |= one.scheme == state::kSchemeRestricted;  // even if the identities are refused
+  }
   if (bytes > limits::kMaxAuthIdBytes) return false;
   for (state::AuthId& one : proved) {
     is_super |= one.scheme == state::kSchemeSuper;

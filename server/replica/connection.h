@@ -105,6 +105,8 @@ struct Connection {
   std::string held_frame;  // in phase kHeld
   std::vector<state::AuthId> ids;
   bool is_super = false;
+  // The client's certificate forbids every write, whatever other identities it has.
+  bool is_restricted = false;
   bool is_authenticated_enough = true;  // as `required_schemes` asks
   bool has_failed_to_log_in = false;    // by SASL, and was kept all the same
 

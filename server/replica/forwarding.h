@@ -56,7 +56,10 @@ class Forwarding {
   // Requests can be given to a leader.
   [[nodiscard]] bool is_ready() const { return is_ready_; }
   // Up to date with a leader, and this run's SERVER_UP is applied: sessions can be opened.
-  [[nodiscard]] bool is_serving() const { return is_serving_; }
+  [[nodiscard]] bool is_serving() const { return is_serving_ && !awaits_founding_; }
+  // Clients wait while a new ensemble agrees on its feature level and first configuration.
+  [[nodiscard]] bool awaits_founding() const { return awaits_founding_; }
+  void set_awaits_founding(bool awaits) { awaits_founding_ = awaits; }
   // Writes for which there is none are answered SystemError.
   [[nodiscard]] zab::DiskSpace disk_space() const { return zab_.disk_space(); }
   [[nodiscard]] zab::MemorySpace memory_space() const { return zab_.memory_space(); }
@@ -73,6 +76,7 @@ class Forwarding {
   uint64_t last_number_ = 0;
   bool is_ready_ = false;
   bool is_serving_ = false;
+  bool awaits_founding_ = false;
   peer::Forward* message_ = nullptr;  // in this turn's output, with room for more
   size_t message_bytes_ = 0;
   entry::Entry parsed_;

@@ -13,6 +13,8 @@ namespace {
 constexpr int64_t kReadOnlyAfterMs = 2'000;
 // An election among members that reach each other is over by then.
 constexpr int64_t kMissesLeaderAfterMs = 2'000;
+// A new ensemble with an older or an absent member cannot complete its founding. It serves anyway.
+constexpr int64_t kFoundingMaxMs = 3'000;
 }  // namespace
 
 Replica::Replica(ReplicaConfig config, state::State state, Incarnation incarnation)
@@ -51,6 +53,10 @@ void Replica::restore(Zxid zxid, Zxid predecessor, std::string_view entry_bytes)
 void Replica::start(Moment now) {
   now_ = now;
   leaderless_ms_ = now.monotonic_ms();
+  const auto self = state_.members.find(config_.self);
+  const bool has_served = self != state_.members.end() && self->second.incarnation != Incarnation();
+  forwarding_.set_awaits_founding(!has_served);
+  check_founding();
   zab_.start(now);
   follow_leader();
 }
@@ -253,6 +259,8 @@ void Replica::become_ready_if_due() {
   const auto barrier = zab_.barrier();
   if (forwarding_.is_ready() || !barrier || state_.applied < *barrier) return;
   forwarding_.begin(state_, now_);
+  if (!first_ready_ms_) first_ready_ms_ = now_.monotonic_ms();
+  check_founding();
   for (const auto& [number, connection] : clients_.syncs()) {
     const Connection& asker = *clients_.find(connection);
     syncs_.ask(number, touch_of(asker.session, asker.timeout_ms));
@@ -261,6 +269,20 @@ void Replica::become_ready_if_due() {
   // With the first entry, so that the log of a new server never holds others without its level.
   if (zab_.membership().is_alone()) propose_due();
   if (serving()) begin_serving();
+}
+
+// The first leader raises the feature level and then stores the configuration. A client that came
+// earlier would see /zookeeper/config change by itself, or have its etcd writes refused.
+void Replica::check_founding() {
+  if (!forwarding_.awaits_founding()) return;
+  const bool has_level = state_.feature_level >= config_.feature_level;
+  const bool stores_members =
+      !config_.members.empty() && config_.feature_level >= zab::kConfigurationLevel;
+  // A change is confirmed by the entry that follows it, and until then no other change is accepted.
+  const bool has_members = zab_.membership().has_configuration() && !awaits_confirmation_;
+  const bool is_overdue =
+      first_ready_ms_ && now_.monotonic_ms() - *first_ready_ms_ > kFoundingMaxMs;
+  forwarding_.set_awaits_founding(!has_members && (stores_members || !has_level) && !is_overdue);
 }
 
 void Replica::begin_serving() {
@@ -428,6 +450,8 @@ void Replica::apply(const zab::Proposal& proposal) {
   const bool was_serving = serving();
   if (config_.audits) audit(zxid);
   forwarding_.evaluated(parsed_);
+  awaits_confirmation_ = is_configuration || (awaits_confirmation_ && !parsed_.has_confirm());
+  check_founding();
   set_diverged(comparison_.applied(zxid, state_.digest));
   clients_.applied(parsed_, zxid, effects_, now_);
   etcd_.applied(parsed_, effects_, now_);
@@ -479,6 +503,10 @@ void Replica::tick(Moment now) {
   const int64_t hold_ms = std::max(config_.failover_hold_ms, limits::kFailoverHoldMs);
   if (suspected_ms_ && now.monotonic_ms() - *suspected_ms_ > hold_ms) zab_.abandon_leader();
   follow_leader();
+  if (forwarding_.awaits_founding()) {
+    check_founding();
+    if (serving()) begin_serving();
+  }
   if (forwarding_.is_ready()) write_times_.note(state_.applied, now);
   propose_due();
   etcd_.tick(now, leaderless_since_ms());

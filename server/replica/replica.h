@@ -181,6 +181,7 @@ class Replica {
   void follow_leader();
   [[nodiscard]] std::optional<int64_t> leaderless_since_ms() const;
   void become_ready_if_due();
+  void check_founding();
   void begin_serving();
   void propose_due();
   void answer_syncs();
@@ -214,6 +215,8 @@ class Replica {
   uint64_t searches_ = 0;                // as of the last `follow_leader`
   std::optional<int64_t> suspected_ms_;  // since when, as of the last tick
   int64_t leaderless_ms_ = 0;            // since when not serving
+  std::optional<int64_t> first_ready_ms_;
+  bool awaits_confirmation_ = false;  // of the last configuration that was applied
   Moment now_;
   ApplyStats stats_;
   uint64_t applied_work_ = 0;  // in this turn

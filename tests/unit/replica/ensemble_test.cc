@@ -366,12 +366,9 @@ TEST(Ensemble, AnAdmittedServerVotesThoughItHasNotSeenItsAdmission) {
   });
   ensemble.start(wiped);
   ASSERT_TRUE(ensemble.await([&] {
-    return ensemble.replica(third).state().members.contains(
-               ServerId(static_cast<uint32_t>(wiped))) &&
-           ensemble.replica(third)
-                   .state()
-                   .members.at(ServerId(static_cast<uint32_t>(wiped)))
-                   .instance != InstanceId{};
+    const auto& members = ensemble.replica(third).state().members;
+    return members.at(ServerId(static_cast<uint32_t>(wiped))).instance ==
+           ensemble.config(wiped).instance;
   }));
   ensemble.crash(leader);
   ensemble.set_filter({});

@@ -26,6 +26,25 @@ void restart_with(EnsembleDriver& ensemble, int id, const std::vector<int>& vote
   ensemble.start(id);
 }
 
+TEST(NewEnsemble, ServesOnlyWithItsFeatureLevelAndConfiguration) {
+  for (const int voters : {1, 3}) {
+    EnsembleDriver ensemble({.voters = voters});
+    ensemble.start_all();
+    ASSERT_TRUE(ensemble.await([&] { return ensemble.replica(1).serving(); })) << voters;
+    EXPECT_EQ(ensemble.replica(1).state().feature_level, state::kFeatureLevel);
+    const Zxid version = membership_of(ensemble, 1).version();
+    ensemble.advance(5'000);
+    EXPECT_EQ(membership_of(ensemble, 1).version(), version);
+  }
+}
+
+TEST(NewEnsemble, ServesInTheEndThoughAnObserverNeverStarts) {
+  EnsembleDriver ensemble({.observers = 1});
+  for (const int id : {1, 2, 3}) ensemble.start(id);
+  ASSERT_TRUE(ensemble.await_agreement());
+  EXPECT_EQ(ensemble.replica(1).state().feature_level, state::kFirstFeatureLevel);
+}
+
 using Founding = Reconfiguration;
 
 TEST_F(Founding, IsNotDoneAgainByFormerMembersThatAreCalledInTime) {

@@ -126,7 +126,7 @@ TEST(Joining, ADiskThatIsReplacedBeforeTheFirstConfigurationIsAdmittedByItOrBehi
   options.feature_level = zab::kConfigurationLevel;
   EnsembleDriver ensemble(options);
   ensemble.start_all();
-  ASSERT_TRUE(ensemble.await_agreement());
+  ASSERT_TRUE(ensemble.await([&] { return ensemble.replica(1).state().members.size() == 3; }));
   ASSERT_FALSE(ensemble.replica(1).zab().membership().has_configuration());
   replace_disk(ensemble, 1);
   ASSERT_TRUE(ensemble.await([&] {
@@ -136,7 +136,7 @@ TEST(Joining, ADiskThatIsReplacedBeforeTheFirstConfigurationIsAdmittedByItOrBehi
 
 // Until then it asks for a quorum with the old directory and for one with the new.
 TEST(Joining, AnAdmissionIsSettledOnceARestartWouldFindItCommitted) {
-  EnsembleDriver ensemble;
+  EnsembleDriver ensemble({.feature_level = state::kFirstFeatureLevel});
   ensemble.start_all();
   ASSERT_TRUE(ensemble.await_agreement());
   const int leader = ensemble.leader();

@@ -86,10 +86,15 @@ TEST_F(Reconfiguration, IsOneAtATime) {
   ASSERT_TRUE(ensemble().await([&] { return membership(1).votes(); }));
 }
 
-// It serves some ticks before its members are in the state.
+// A server that is upgraded serves some ticks before its members are in the state.
 TEST(FirstConfiguration, IsAwaitedByARequestForTheNext) {
   EnsembleDriver ensemble({.voters = 1, .guests = 1});
   ensemble.config(1).skip_acl = true;
+  ensemble.config(1).feature_level = state::kFirstFeatureLevel;
+  ensemble.start(1);
+  ASSERT_TRUE(ensemble.await_leader());
+  ensemble.crash(1);
+  ensemble.config(1).feature_level = state::kFeatureLevel;
   ensemble.start(1);
   ASSERT_TRUE(ensemble.await_leader());
   const EnsembleDriver::Client& client = ensemble.reconfigure(1, {2}, {});
