@@ -1,5 +1,6 @@
 # How Prometheus finds topod: to be merged into prometheus.yml, with topod_alerts.yml beside it.
-# Each member serves its metrics if its configuration has metricsProvider.httpPort=7000.
+# This file is for members with metricsProvider.httpPort=7000. For a cluster made by topoctl init,
+# `topoctl client prometheus --read-only` prints the scrape_configs.
 global:
   scrape_interval: 10s
   evaluation_interval: 10s

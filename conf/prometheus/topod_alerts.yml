@@ -10,7 +10,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.ensemble }} is down or cannot be scraped.'
-          action: Run systemctl status topod and journalctl -u topod there. The ensemble stays available while a majority is up.
+          action: Run systemctl status topod and journalctl -u topod there. If the machine was replaced, update the scrape targets.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddown
 
       - alert: TopodLoopStuck
@@ -53,11 +53,15 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodnoleader
 
       - alert: TopodQuorumAtRisk
-        # Where nobody serves, the majority is gone already, and TopodNoLeader says so.
+        # Where nobody serves, the majority is gone already, and TopodNoLeader says so. A member that
+        # is not scraped counts if the leader reports it, or a follower where the leader is not scraped.
         expr: >
           sum by (ensemble) (topod_serving * topod_votes) > 0
           <= floor(max by (ensemble) (topod_quorum_voters) / 2) + 1
           and max by (ensemble) (topod_quorum_voters) > 1
+          unless (max by (ensemble) (topod_available_voters and ignoring (role) topod_role{role="leader"} == 1)
+            or max by (ensemble) (topod_available_voters and topod_serving == 1))
+          > floor(max by (ensemble) (topod_quorum_voters) / 2) + 1
         for: 1m
         labels: {severity: page}
         annotations:
@@ -66,9 +70,11 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodquorumatrisk
 
       - alert: TopodSlowDisk
+        # Across a restart, Prometheus may detect the reset of only one of the two counters.
         expr: >
           rate(topod_log_flush_duration_seconds_sum[2m])
-          / rate(topod_log_flush_duration_seconds_count[2m]) > 0.02
+          / (rate(topod_log_flush_duration_seconds_count[2m]) > 0) > 0.02
+          unless changes(process_start_time_seconds[2m]) > 0
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -77,7 +83,7 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodslowdisk
 
       - alert: TopodNoDiskSpace
-        expr: topod_no_disk_space == 1
+        expr: topod_no_disk_space == 1 unless topod_data_directory_lost == 1
         labels: {severity: page}
         annotations:
           summary: '{{ $labels.instance }} refuses writes because a disk is full.'
@@ -113,12 +119,15 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfollowerlags
 
       - alert: TopodPeerUnlinked
-        expr: topod_peer_linked == 0
+        # A server that is cut off misses all others, too. Only the most missed servers are reported.
+        expr: >
+          count by (ensemble, server) (topod_peer_linked == 0) == on (ensemble) group_left
+          max by (ensemble) (count by (ensemble, server) (topod_peer_linked == 0))
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} has no peer connection to server {{ $labels.server }}.'
-          action: Run topoctl four srvr to see why. Check the firewall, and that both have the same peer secret.
+          summary: Server {{ $labels.server }} of {{ $labels.ensemble }} has no peer connection to {{ $value }} of the other members.
+          action: Run topoctl doctor for the connection error. If the server is running, check the firewall on its peer port.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodpeerunlinked
 
       - alert: TopodLeaderChanges
@@ -206,11 +215,121 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodsessionslost
 
       - alert: TopodLockWait
-        # Candidates of an election wait for as long as all goes well. The path has as many
-        # components as metricsPathDepth says: 3 tell /vitess/global/elections apart.
-        expr: max by (ensemble, path) (topod_lock_longest_wait_seconds{path!~".*/elections(/.*)?"}) > 300
+        expr: max by (ensemble, path) (topod_lock_long_wait_seconds) > 300
         labels: {severity: ticket}
         annotations:
-          summary: A client has waited over five minutes for a lock below {{ $labels.path }}.
+          summary: A client has waited over five minutes for the lock {{ $labels.path }}.
           action: Run topoctl locks to see the holder and its reason.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlockwait
+
+      - alert: TopodDiskLow
+        expr: >
+          min without (directory) (topod_disk_free_bytes / topod_disk_size_bytes < 0.1
+            and topod_disk_free_bytes < 20 * 2^30)
+          unless topod_no_disk_space == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: A disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} free.
+          action: Free space or enlarge the disk before writes are refused. topoctl status shows the free space of each member.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddisklow
+
+      - alert: TopodDataDirectoryLost
+        expr: topod_data_directory_lost == 1
+        labels: {severity: page}
+        annotations:
+          summary: The data directory of {{ $labels.instance }} was deleted while the server was running.
+          action: If other members have the data, restart this server. On a single server, run topoctl export first.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddatadirectorylost
+
+      - alert: TopodBackupOld
+        # A backup of any member counts, even if that member is down now.
+        expr: >
+          time() - max by (ensemble) (max_over_time(topod_last_backup_time_seconds[2d])) > 2 * 86400
+          and (max by (ensemble) (topod_last_backup_time_seconds) > 0
+            or max by (ensemble) (topod_uptime_seconds) > 2 * 86400)
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.ensemble }} has had no backup for more than two days.'
+          action: Check the backup job's log, or enable topod-backup@.timer on one member.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodbackupold
+
+      - alert: TopodHistoryInterrupted
+        expr: topod_history_no_disk_space == 1 or increase(topod_history_failures_total[10m]) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} cannot write its history, so a restore to a point in time may fail.'
+          action: Check the free space of its disk, and journalctl -u topod for the error.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodhistoryinterrupted
+
+      - alert: TopodRestartWouldFail
+        expr: topod_restart_would_fail == 1 or max without (port) (topod_tls_files_unusable) == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: The configuration or key files of {{ $labels.instance }} are unusable, so it would not survive a restart.
+          action: Do not restart it. Run topoctl doctor to see which file is affected, and fix that file.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrestartwouldfail
+
+      - alert: TopodFileDiffers
+        expr: topod_file_differs == 1
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: The configuration file of {{ $labels.instance }} lists other members than the cluster has.
+          action: Update its server.N entries to match topoctl member list.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilediffers
+
+      - alert: TopodDuplicateServer
+        expr: sum by (ensemble) (increase(topod_duplicate_server_refusals_total[10m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: Two processes of {{ $labels.ensemble }} use the same server id.
+          action: Run topoctl doctor --since -15m for the address of the second process, and stop it. It is usually a cloned machine.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodduplicateserver
+
+      - alert: TopodClientCertificateExpires
+        # Ends a week after the expiry, because the client is then renewed or no longer in use.
+        expr: >
+          max by (ensemble, client) (topod_tls_client_certificate_expiry_seconds) < 30 * 86400 > -7 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: The certificate of the client {{ $labels.client }} of {{ $labels.ensemble }} expires in {{ $value | humanizeDuration }}.
+          action: Issue a new one with topoctl client NAME and install it, or revoke a client that is no longer used.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodclientcertificateexpires
+
+      - alert: TopodCaExpires
+        expr: min by (ensemble) (topod_tls_ca_expiry_seconds) < 90 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: The CA of {{ $labels.ensemble }} expires in {{ $value | humanizeDuration }}.
+          action: Replace the CA, and then every client certificate. topoctl rekey replaces the built-in CA.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodcaexpires
+
+      - alert: TopodHandshakesRefused
+        # Probes that connect and then send nothing or disconnect are not counted.
+        expr: >
+          sum by (ensemble, reason) (increase(topod_tls_handshake_failures_total{reason!~"silent|broken_off"}[10m])) > 10
+        labels: {severity: ticket}
+        annotations:
+          summary: TLS handshakes with clients of {{ $labels.ensemble }} are failing ({{ $labels.reason }}).
+          action: Run topoctl doctor --since -15m to see the address and certificate of each client.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodhandshakesrefused
+
+      - alert: TopodRequestsDenied
+        expr: sum by (ensemble) (increase(topod_denied_requests_total[10m])) > 10
+        labels: {severity: ticket}
+        annotations:
+          summary: Requests to {{ $labels.ensemble }} are denied for lack of permission.
+          action: Run topoctl doctor --since -15m to see the client and the path, and check the ACL with topoctl acl.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrequestsdenied
+
+      - alert: TopodRequestsTooLarge
+        expr: sum by (ensemble) (increase(topod_oversized_requests_total[10m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: Requests to {{ $labels.ensemble }} exceed jute.maxbuffer.
+          action: Run topoctl doctor --since -15m to see the client and the size. Write smaller values, or raise jute.maxbuffer on all members.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrequeststoolarge

@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "proto/base/text.h"
 #include "server/admin/listings.h"
 #include "server/admin/text.h"
 #include "server/config/version.h"
@@ -122,6 +123,10 @@ void add_observers(const AdminSource& source, Json& json) {
 
 void add_nothing(const AdminSource&, Json&) {}
 
+void reset_connection_stats(const AdminSource& source, Json&) { source.reset_connection_stats(); }
+
+void reset_server_stats(const AdminSource& source, Json&) { source.reset_server_stats(); }
+
 void add_server_stats(const AdminSource& source, Json& json) {
   const Stats stats = source.stats();
   const replica::ClientStats& clients = stats.clients;
@@ -219,6 +224,7 @@ void add_zab_state(const AdminSource& source, Json& json) {
 
 constexpr Command kCommands[] = {
     {"configuration", "conf", Word::kConf, true, add_configuration},
+    {"connection_stat_reset", "crst", std::nullopt, true, reset_connection_stats},
     {"connections", "cons", Word::kCons, true, add_nothing, connections_json},
     {"dirs", "", Word::kDirs, true, add_dirs},
     {"dump", "", Word::kDump, true, add_nothing, dump_json},
@@ -232,6 +238,7 @@ constexpr Command kCommands[] = {
     {"observers", "obsr", std::nullopt, true, add_observers},
     {"ruok", "", std::nullopt, true, add_nothing},
     {"server_stats", "srvr", Word::kSrvr, true, add_server_stats},
+    {"stat_reset", "srst", std::nullopt, true, reset_server_stats},
     {"stats", "stat", Word::kStat, true, add_server_stats, brief_connections_json},
     {"voting_view", "", std::nullopt, true, add_voting_view},
     {"watch_summary", "wchs", Word::kWchs, true, add_watch_summary},
@@ -292,6 +299,16 @@ LongText run(const Command& command, const AdminSource& source) {
   co_yield command.list(source);
   const std::string last_fields = finished(Json::object(), command.name, nullptr);
   co_yield last_fields.substr(last_fields.find('\n') + 1);
+}
+
+std::optional<std::string> unsupported_command(std::string_view name) {
+  if (name == "snapshot" || name == "snap") {
+    return finished(Json::object(), "snapshot",
+                    "topod does not serve snapshots over HTTP: run `topoctl backup FILE` or "
+                    "`etcdctl snapshot save FILE`");
+  }
+  if (name != "restore" && name != "rest") return std::nullopt;
+  return finished(Json::object(), "restore", std::string(trimmed(kRestoreHint)).c_str());
 }
 
 std::string unknown_command(std::string_view name) {

@@ -1,6 +1,6 @@
-// The reading commands of ZooKeeper's AdminServer as JSON: the command's fields, then "command" and
-// "error". Commands that change something or would show secrets of the configuration do not exist.
-// Pure; the text of `run` is produced where its source may be used.
+// The commands of ZooKeeper's AdminServer as JSON: the command's fields, then "command" and
+// "error". Commands that change more than counters, or would show data or secrets, do not exist.
+// The text of `run` is produced where its source may be used.
 #pragma once
 
 #include <optional>
@@ -21,6 +21,11 @@ struct Command;
 [[nodiscard]] bool is_allowed(const Command& command, const Whitelist& words);
 [[nodiscard]] LongText run(const Command& command, const AdminSource& source);
 
+// ZooKeeper takes a restore by POST, which is refused before any command is looked up.
+inline constexpr std::string_view kRestoreHint =
+    "topod does not restore over HTTP: stop the server and run `topoctl restore BACKUP`\n";
+// The error for `snapshot` and `restore`, which says what to use instead; nothing for other names.
+[[nodiscard]] std::optional<std::string> unsupported_command(std::string_view name);
 [[nodiscard]] std::string unknown_command(std::string_view name);
 [[nodiscard]] std::string disallowed_command(const Command& command);
 // A page with a link to each that is allowed.

@@ -49,6 +49,10 @@ void add_role(const Stats& stats, MetricFamilies& families) {
                  static_cast<double>(stats.epoch.value()));
   families.gauge("topod_quorum_voters", "Number of voting members in the ensemble.",
                  number(stats.quorum_size));
+  families.gauge("topod_available_voters",
+                 "Voters that are in sync with this leader, or connected to this other member, "
+                 "including the server itself.",
+                 number(stats.available_voters));
 }
 
 void add_broadcast(const Stats& stats, MetricFamilies& families) {

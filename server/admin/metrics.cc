@@ -43,6 +43,30 @@ void add_operations(const replica::RequestStats& requests, MetricFamilies& famil
        });
 }
 
+void add_errors(const MetricsView& view, MetricFamilies& families) {
+  families.family("topod_request_errors_by_code_total", MetricType::Counter,
+                  "ZooKeeper API requests answered with an error, by error code.");
+  const auto& errors = view.stats.requests.errors_by_code;
+  for (size_t negated = 1; negated < errors.size(); ++negated) {
+    const auto code = static_cast<ErrorCode>(-static_cast<int32_t>(negated));
+    // Prometheus cannot see the first increase of a series that did not exist before.
+    const bool is_common = code == ErrorCode::kNoNode || code == ErrorCode::kNodeExists ||
+                           code == ErrorCode::kBadVersion || code == ErrorCode::kNoAuth ||
+                           code == ErrorCode::kQuotaExceeded || code == ErrorCode::kSystemError;
+    if (errors[negated] == 0 && !is_common) continue;
+    families.add(number(errors[negated]), {{"code", std::string(name_of(code))}});
+  }
+  families.counter("topod_denied_requests_total",
+                   "Requests of either API that were answered with NoAuth or PermissionDenied.",
+                   number(view.failures.denied));
+  families.counter("topod_oversized_requests_total",
+                   "Requests of either API that were refused for exceeding jute.maxbuffer.",
+                   number(view.failures.oversized));
+  families.counter("topod_duplicate_server_refusals_total",
+                   "Peer connections refused because another process has the same server id.",
+                   number(view.failures.clones));
+}
+
 // Short names for labels; replica::name_of has whole sentences. Null: not a refusal.
 const char* refusal_of(replica::CloseReason reason) {
   using replica::CloseReason;
@@ -181,7 +205,12 @@ void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
   const Stats& stats = view.stats;
   families.gauge("topod_uptime_seconds", "Time since this server started.",
                  static_cast<double>(stats.uptime_ms) * 1e-3);
+  families.gauge("topod_restart_would_fail",
+                 "1 if the configuration, secret or key files cannot be loaded as they are now, "
+                 "otherwise 0.",
+                 stats.would_fail_to_restart ? 1 : 0);
   add_operations(stats.requests, families);
+  add_errors(view, families);
   add_refusals(view, families);
   add_clients(stats, families);
   families.gauge("topod_znodes", "Number of znodes in the tree.", number(stats.znodes));
@@ -200,13 +229,19 @@ void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
   add_loads(view.by_path, "path", "path", families);
   add_lock_counts(view.locks, families);
   add_locks_now(view.locks, families);
+  families.family("topod_lock_long_wait_seconds", MetricType::Gauge,
+                  "The ten longest current lock waits of a minute or more, by the lock's full "
+                  "path, without elections. Reported by the leader.");
+  for (const LockWait& wait : view.long_lock_waits) {
+    families.add(static_cast<double>(wait.wait_us) * 1e-6, {{"path", wait.path}});
+  }
   families.counter(
       "topod_lock_contenders_not_followed_total",
       "Lock contenders left out of the lock metrics because there were too many to track.",
       number(view.locks_not_followed));
 }
 
-std::vector<prometheus::MetricFamily> Metrics::Collect() const {
+std::vector<prometheus::MetricFamily> Metrics::collect(Names names) const {
   const auto began = std::chrono::steady_clock::now();
   const std::optional<MetricsView> view = ask_();
   const std::chrono::duration<double> waited = std::chrono::steady_clock::now() - began;
@@ -227,7 +262,8 @@ std::vector<prometheus::MetricFamily> Metrics::Collect() const {
   add_memory_metrics(view->stats, families);
   add_ensemble_metrics(view->stats, families);
   add_storage_metrics(view->stats, view->tree, families);
-  add_zookeeper_metrics(*view, process.open_files, families);
+  add_disk_metrics(*view, families);
+  if (names == Names::kAll) add_zookeeper_metrics(*view, process.open_files, families);
   return families.take();
 }
 

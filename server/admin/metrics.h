@@ -25,7 +25,11 @@ class Metrics final : public prometheus::Collectable {
 
   explicit Metrics(Ask ask) : ask_(std::move(ask)) {}
 
-  [[nodiscard]] std::vector<prometheus::MetricFamily> Collect() const override;
+  enum class Names { kAll, kWithoutZooKeepers };
+  [[nodiscard]] std::vector<prometheus::MetricFamily> collect(Names names) const;
+  [[nodiscard]] std::vector<prometheus::MetricFamily> Collect() const override {
+    return collect(Names::kAll);
+  }
 
  private:
   Ask ask_;
@@ -36,6 +40,8 @@ void add_server_metrics(const MetricsView& view, MetricFamilies& families);
 // ensemble_metrics.cc
 void add_ensemble_metrics(const Stats& stats, MetricFamilies& families);
 void add_storage_metrics(const Stats& stats, const TreeMetrics& tree, MetricFamilies& families);
+// disk_metrics.cc
+void add_disk_metrics(const MetricsView& view, MetricFamilies& families);
 // tls_metrics.cc
 void add_tls_metrics(const Stats& stats, MetricFamilies& families);
 // etcd_metrics.cc

@@ -12,7 +12,14 @@
 namespace topod::admin {
 
 namespace {
+
 constexpr std::string_view kPath = "/metrics";
+
+Metrics::Names names_for(const std::string& query) {
+  const bool is_declined = ("&" + query + "&").find("&zookeeper=false&") != std::string::npos;
+  return is_declined ? Metrics::Names::kWithoutZooKeepers : Metrics::Names::kAll;
+}
+
 }  // namespace
 
 MetricsPage::MetricsPage(Metrics::Ask ask)
@@ -42,7 +49,7 @@ http::Answer MetricsPage::answer(const http::Request& request) {
   }
   const auto began = std::chrono::steady_clock::now();
   std::vector<prometheus::MetricFamily> families = scrapes_.Collect();
-  std::vector<prometheus::MetricFamily> ours = metrics_.Collect();
+  std::vector<prometheus::MetricFamily> ours = metrics_.collect(names_for(request.query));
   std::move(ours.begin(), ours.end(), std::back_inserter(families));
   http::Answer answer{.body = prometheus::TextSerializer().Serialize(families)};
   if (request.accepts_gzip) {

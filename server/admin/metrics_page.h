@@ -1,5 +1,6 @@
-// The page that Prometheus reads: /metrics, compressed if he accepts it. Any thread; see Metrics
-// for what is asked of the loop.
+// The page that Prometheus reads: /metrics, compressed if the client accepts that. The query
+// `zookeeper=false` leaves out ZooKeeper's metric names. Any thread; see Metrics for what is asked
+// of the loop.
 #pragma once
 
 #include <prometheus/counter.h>

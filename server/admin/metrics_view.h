@@ -42,6 +42,22 @@ struct LockMetrics {
   int64_t longest_hold_us = 0;
 };
 
+// One lock for which a client is waiting.
+struct LockWait {
+  std::string path = {};
+  int64_t wait_us = 0;  // of the first waiter
+  uint64_t waiters = 0;
+  SessionId holder;
+  int64_t hold_us = 0;
+};
+
+// Since the start, of both protocols.
+struct FailureCounts {
+  uint64_t denied = 0;     // requests
+  uint64_t oversized = 0;  // requests
+  uint64_t clones = 0;     // peer connections from a second process with a member's id
+};
+
 // The tree on disk.
 struct TreeMetrics {
   int64_t checkpoint_age_ms = 0;
@@ -62,12 +78,16 @@ struct MetricsView {
   Stats stats;
   std::vector<NamespaceQuota> quotas;
   std::map<std::string, uint64_t, std::less<>> rejections;  // of connections, by the limit
+  MachineStats machine;
+  std::string backup_times;  // seconds since 1970, separated by commas, the newest first
   TreeMetrics tree;
   std::vector<LoadMetrics> by_address;
   std::vector<LoadMetrics> by_path;
   std::map<std::string, NamespaceMetrics> by_namespace;
   std::vector<LockMetrics> locks;
+  std::vector<LockWait> long_lock_waits;
   uint64_t locks_not_followed = 0;
+  FailureCounts failures;
   EarlierMetrics a_minute_ago;
 };
 

@@ -142,6 +142,7 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
   list.gauge("min_client_response_size", stats.clients.min_reply_bytes);
   list.gauge("auth_failed_count", stats.clients.auth_failures);
   for (const CertificateStats& one : stats.certificates) {
+    if (one.expiry.certificate_s == 0) continue;  // a peer port that has only a secret
     const int64_t now_s = stats.now.wall_ms / 1'000;
     list.ours("tls_certificate_expiry_seconds_" + one.port, one.expiry.certificate_s - now_s);
     if (one.rotation) {
@@ -163,6 +164,12 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
   // For want of it: all writes but deletes, and new sessions too.
   list.ours("writes_refused", stats.disk_space != zab::DiskSpace::kEnough);
   list.ours("sessions_refused", stats.disk_space == zab::DiskSpace::kNone);
+  list.ours("data_directory_lost", stats.has_lost_data_directory);
+  list.ours("history_retain_ms", stats.history.retain_ms);
+  list.ours("history_begin_ms", stats.history.begin_ms);
+  list.ours("history_bytes", stats.history.bytes);
+  list.ours("history_failures", stats.history.failures);
+  list.ours("history_lacks_space", stats.history.lacks_space);
   list.ours("memory_limit_bytes", stats.memory.limit_bytes());
   list.ours("memory_used_bytes", stats.memory.use.total());
   for (const auto& [kind, bytes] : stats.memory.use.parts()) {

@@ -277,6 +277,7 @@ std::string conf_text(const Settings& settings, const DirectorySizes& sizes) {
   if (has_others) append_quorum(text, config, *self);
   append_ids(text, "votersInData", settings.voters_in_data);
   if (!sizes.backups.empty()) text += "backups=" + sizes.backups + "\n";
+  if (!settings.restart_error.empty()) text += "restartError=" + settings.restart_error + "\n";
   if (!config.begins_empty) text += "beginsEmpty=false\n";
   if (!settings.agreed.members.empty()) {
     append_agreed(text, settings);

@@ -6,6 +6,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +16,7 @@
 #include "proto/base/histogram.h"
 #include "proto/base/moment.h"
 #include "proto/ids.h"
+#include "server/loop/history_stats.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/memory_monitor.h"
 #include "server/loop/peer_stats.h"
@@ -58,6 +61,9 @@ struct CertificateStats {
   tls::Expiry expiry = {};
   bool is_outdated = false;  // its files have changed, and what they hold cannot be used
   std::optional<tls::Rotation> rotation = {};
+  // When the certificates from `topoctl client` expire, by client, in seconds since 1970. Shared,
+  // because stats are copied often. Null on other ports than the client port.
+  std::shared_ptr<const std::map<std::string, int64_t>> client_expiry_s = {};
 };
 
 struct Stats {
@@ -65,6 +71,7 @@ struct Stats {
   int64_t uptime_ms = 0;
   uint64_t open_files_max = 0;
   bool is_stopping = false;
+  bool would_fail_to_restart = false;  // its configuration or key files cannot be loaded
   StartStats start;
 
   // ---- the ensemble --------------------------------------------------------------------------
@@ -83,6 +90,8 @@ struct Stats {
   int64_t leader = 0;           // nobody's id: none
   Epoch epoch;
   uint64_t quorum_size = 0;
+  // With this server. A leader counts those in sync with it, the others those that are connected.
+  uint64_t available_voters = 0;
   std::string last_change;  // why it last lost its leader or its followers; empty: never
   uint64_t digest_mismatches = 0;
   uint64_t dropped_commits = 0;  // times that this server had to drop committed entries
@@ -121,10 +130,12 @@ struct Stats {
 
   // ---- disks ---------------------------------------------------------------------------------
   zab::DiskSpace disk_space = zab::DiskSpace::kEnough;
+  bool has_lost_data_directory = false;  // it was deleted while the server ran
   loop::FlushStats flushes;
   uint64_t log_queued_bytes = 0;
   Histogram checkpoint_us;
   std::optional<loop::StoredCheckpoint> last_checkpoint;  // of this run
+  loop::HistoryStats history;
 };
 
 // This server leads an established quorum.

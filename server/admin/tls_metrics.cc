@@ -1,4 +1,8 @@
 // What monitoring shows of TLS, on servers that serve it.
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
 #include "server/admin/metrics.h"
 
 namespace topod::admin {
@@ -6,6 +10,35 @@ namespace topod::admin {
 using prometheus::MetricType;
 
 namespace {
+
+constexpr size_t kClientCertificatesMax = 100;
+
+void add_authorities(const Stats& stats, int64_t now_s, MetricFamilies& families) {
+  families.family("topod_tls_ca_expiry_seconds", MetricType::Gauge,
+                  "Time until the built-in CA expires, or else the last CA that a port trusts.");
+  for (const CertificateStats& one : stats.certificates) {
+    if (one.expiry.authority_s == 0) continue;
+    families.add(static_cast<double>(one.expiry.authority_s - now_s), {{"port", one.port}});
+  }
+}
+
+void add_client_certificates(const Stats& stats, int64_t now_s, MetricFamilies& families) {
+  std::vector<std::pair<int64_t, std::string_view>> clients;
+  for (const CertificateStats& one : stats.certificates) {
+    if (one.client_expiry_s == nullptr) continue;
+    for (const auto& [name, end_s] : *one.client_expiry_s)
+      clients.emplace_back(end_s - now_s, name);
+  }
+  // By distance from now, so that certificates that expired long ago hide none that expire soon.
+  std::ranges::sort(clients, {}, [](const auto& one) { return std::abs(one.first); });
+  clients.resize(std::min(clients.size(), kClientCertificatesMax));
+  families.family("topod_tls_client_certificate_expiry_seconds", MetricType::Gauge,
+                  "Time until the newest certificate that topoctl client issued for a client "
+                  "expires; negative once it has expired.");
+  for (const auto& [left_s, name] : clients) {
+    families.add(static_cast<double>(left_s), {{"client", std::string(name)}});
+  }
+}
 
 void add_revocation_lists(const Stats& stats, MetricFamilies& families) {
   const auto add = [&](const char* name, const char* help, const auto& seconds) {
@@ -34,8 +67,11 @@ void add_tls_metrics(const Stats& stats, MetricFamilies& families) {
                   "Time until the first certificate that a port presents expires; negative once it "
                   "has expired.");
   for (const CertificateStats& one : stats.certificates) {
+    if (one.expiry.certificate_s == 0) continue;  // a peer port that has only a secret
     families.add(static_cast<double>(one.expiry.certificate_s - now_s), {{"port", one.port}});
   }
+  add_authorities(stats, now_s, families);
+  add_client_certificates(stats, now_s, families);
   add_revocation_lists(stats, families);
   families.family("topod_tls_files_unusable", MetricType::Gauge,
                   "1 if a port's TLS files changed but cannot be loaded, so the old keys stay in "

@@ -84,6 +84,7 @@ struct Settings {
   std::vector<Guest> guests = {};  // only a leader knows them
   // Until then: those that it was founded with, if the file says something else.
   std::set<ServerId> voters_in_data = {};
+  std::string restart_error = {};  // why a restart would fail; empty: it would not
 
   // Those that count.
   [[nodiscard]] const std::vector<state::ConfiguredMember>& members() const {
@@ -143,6 +144,10 @@ class AdminSource {
   [[nodiscard]] virtual std::vector<DigestEntry> digest_log() const = 0;
   // Lines of the record. A negative time is so long before now.
   [[nodiscard]] virtual std::string past(int64_t since_ms) const = 0;
+
+  // As `crst` and `srst`. They change the server's counters, and nothing in the source itself.
+  virtual void reset_connection_stats() const = 0;
+  virtual void reset_server_stats() const = 0;
 };
 
 }  // namespace topod::admin

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -19,9 +21,12 @@ constexpr int64_t kNotWarned = 31;
 
 }  // namespace
 
+std::vector<admin::CertificateStats>::iterator CertificateExpiry::find(std::string_view port) {
+  return std::ranges::find_if(stats_, [&](const auto& known) { return known.port == port; });
+}
+
 size_t CertificateExpiry::place_of(std::string_view port) {
-  const auto found = std::find_if(stats_.begin(), stats_.end(),
-                                  [&](const auto& known) { return known.port == port; });
+  const auto found = find(port);
   if (found != stats_.end()) return static_cast<size_t>(found - stats_.begin());
   stats_.push_back({.port = std::string(port)});
   warned_.push_back({.days = kNotWarned});
@@ -84,11 +89,22 @@ void CertificateExpiry::warn_of_list(std::string_view port, const tls::Expiry& e
 }
 
 void CertificateExpiry::set_outdated(std::string_view port, bool is_outdated) {
+  if (!is_outdated && find(port) == stats_.end()) return;  // the port may have no keys at all
   stats_[place_of(port)].is_outdated = is_outdated;
 }
 
 void CertificateExpiry::set_rotation(std::string_view port, std::optional<tls::Rotation> rotation) {
   stats_[place_of(port)].rotation = rotation;
+}
+
+void CertificateExpiry::set_clients(const join::ClientList& list) {
+  const auto port = find("client");
+  if (port == stats_.end()) return;
+  auto expiry_s = std::make_shared<std::map<std::string, int64_t>>();
+  for (const auto& [name, client] : list.clients) {
+    if (client.until_s != 0) expiry_s->emplace(name, client.until_s);
+  }
+  port->client_expiry_s = std::move(expiry_s);
 }
 
 }  // namespace topod::server

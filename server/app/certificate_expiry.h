@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/admin/stats.h"
+#include "server/join/client_list.h"
 
 namespace topod::server {
 
@@ -19,6 +20,8 @@ class CertificateExpiry {
   // A port's files have changed and cannot be used, or no longer so.
   void set_outdated(std::string_view port, bool is_outdated);
   void set_rotation(std::string_view port, std::optional<tls::Rotation> rotation);
+  // Ignored if the client port has no TLS.
+  void set_clients(const join::ClientList& list);
 
   [[nodiscard]] const std::vector<admin::CertificateStats>& stats() const { return stats_; }
 
@@ -30,6 +33,7 @@ class CertificateExpiry {
     bool is_early = false;
   };
 
+  std::vector<admin::CertificateStats>::iterator find(std::string_view port);
   size_t place_of(std::string_view port);
   static void warn_of_certificate(std::string_view port, int64_t end_s, int64_t now_s,
                                   int64_t& warned_days);

@@ -71,9 +71,10 @@ void DiskMonitor::set_missing_file(const std::string& path) {
   if (are_data_gone_ || path.empty()) return;
   are_data_gone_ = true;
   system::log(system::Event::kDamage, system::LogLevel::kError, "disk",
-              "the data directory was removed while the server was running: the data exists only "
-              "in memory, until the server stops or needs a new log file. All writes except "
-              "deletes are refused. Save the data now with topoctl export",
+              "the data directory was removed while the server was running. If other members have "
+              "the data, restart this server, and it copies the data from the leader. A single "
+              "server has its data only in memory and refuses all writes except deletes: save the "
+              "data with topoctl export before the server stops",
               {{"missing", path}});
 }
 

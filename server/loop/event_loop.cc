@@ -21,7 +21,7 @@ constexpr int64_t kBusyMaxMs = 15'000;
 constexpr int64_t kMeasurePeersMs = 1'000;
 
 std::string peer_text(std::string_view address, uint16_t port) {
-  return to_string(HostPort{std::string(address), port});
+  return port == 0 ? "local socket" : to_string(HostPort{std::string(address), port});
 }
 }  // namespace
 

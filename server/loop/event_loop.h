@@ -71,6 +71,9 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   [[nodiscard]] bool has_session(ConnectionId id) const override;
   void connection_rejected(std::string_view address, uint16_t port,
                            std::string_view limit) override;
+  void note_failure(const Failure& failure) override {
+    if (observer_ != nullptr) observer_->note_failure(failure);
+  }
   WordAnswer four_letter_word(std::string_view word, std::string_view argument) override;
   void etcd_opened(ConnectionId id, std::string_view address, uint16_t port,
                    std::string url) override;

@@ -16,6 +16,7 @@
 #include "proto/base/histogram.h"
 #include "proto/base/moment.h"
 #include "proto/ids.h"
+#include "server/loop/failure.h"
 #include "server/replica/output.h"
 #include "server/state/state.h"
 
@@ -52,6 +53,8 @@ class ClientHandler {
   // Closed at once because of `limit`: its configuration key, where it has one.
   virtual void connection_rejected(std::string_view address, uint16_t port,
                                    std::string_view limit) = 0;
+  // For monitoring only. A connection that it names is still open.
+  virtual void note_failure(const Failure&) {}
   // `argument` is what has followed the word so far.
   virtual WordAnswer four_letter_word(std::string_view word, std::string_view argument) = 0;
 };
@@ -177,6 +180,7 @@ class Observer {
   virtual void client_opened(ConnectionId id, std::string_view address, int64_t now_ms) = 0;
   // Over a limit; it was never opened.
   virtual void client_refused(std::string_view address) = 0;
+  virtual void note_failure(const Failure& failure) = 0;
   // A request, once it was handled. `answer_bytes`: of its answer; 0: that waits for an earlier
   // request. Returns how many it does not want to see before the next one.
   virtual uint32_t client_frame(std::string_view frame, int64_t answer_bytes, int64_t now_ms) = 0;
@@ -248,6 +252,8 @@ class PeerHandler {
   virtual void peer_alive(LinkId) {}
   // Exactly once per connected link, whoever closed it.
   virtual void peer_disconnected(LinkId link) = 0;
+  // For monitoring only.
+  virtual void note_failure(const Failure&) {}
   // Whether this is the data directory that votes for that server.
   [[nodiscard]] virtual bool has_admitted(ServerId server, const InstanceId& instance) const = 0;
 };

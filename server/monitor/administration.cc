@@ -54,8 +54,8 @@ loop::WordAnswer Administration::answer(std::string_view word, std::string_view 
   admin::Answer answer = admin::answer(*known, argument, whitelist_, *this);
   switch (answer.request) {
     case admin::Request::kNothing: break;
-    case admin::Request::kResetConnectionStats: replica_.clients().reset_connection_stats(); break;
-    case admin::Request::kResetServerStats: replica_.clients().reset_stats(); break;
+    case admin::Request::kResetConnectionStats: reset_connection_stats(); break;
+    case admin::Request::kResetServerStats: reset_server_stats(); break;
     case admin::Request::kSetTraceMask: trace_mask_ = answer.trace_mask; break;
   }
   return {loop::WordAnswer::Kind::kAnswer, std::move(answer.text), std::move(answer.rest)};
@@ -143,7 +143,8 @@ admin::Settings Administration::settings() const {
           .metrics_https_port = facts_.metrics_https_port,
           .agreed = state::configuration_of(replica_.state()),
           .guests = guests(),
-          .voters_in_data = std::move(voters_in_data)};
+          .voters_in_data = std::move(voters_in_data),
+          .restart_error = restart_error_};
 }
 
 admin::SessionTables Administration::session_tables() const {

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/admin/four_letter.h"
@@ -45,6 +47,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   void set_peers(const loop::PeerView& peers) { peers_ = &peers; }
 
   void set_memory(const loop::MemoryStats& memory) { memory_ = &memory; }
+  void set_history(std::function<loop::HistoryStats()> history) { history_ = std::move(history); }
 
   // Both before the first word.
   void set_housekeeper(const loop::Housekeeper& housekeeper) { housekeeper_ = &housekeeper; }
@@ -59,6 +62,9 @@ class Administration final : public loop::Administrator, public admin::AdminSour
 
   // The configuration has other ones.
   void words_changed() { whitelist_.set(config_.four_letter_words); }
+
+  // Why the server could not start with its files as they are now; empty if it could.
+  void set_restart_error(const std::string& why) { restart_error_ = why; }
 
   // From now on the server reports that it is stopping.
   void set_stopping() { is_stopping_ = true; }
@@ -88,6 +94,8 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   [[nodiscard]] std::string past(int64_t since_ms) const override {
     return recorder_->past(since_ms, clock_.now());
   }
+  void reset_connection_stats() const override { replica_.clients().reset_connection_stats(); }
+  void reset_server_stats() const override { replica_.clients().reset_stats(); }
   // Of the fuller one of its disks.
   [[nodiscard]] int64_t free_bytes() const;
 
@@ -109,8 +117,10 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   const loop::MemoryStats* memory_ = nullptr;
   const loop::PeerView* peers_ = nullptr;
   const std::vector<admin::CertificateStats>* certificates_ = nullptr;
+  std::function<loop::HistoryStats()> history_;
   admin::Whitelist whitelist_;
   admin::Environment environment_;
+  std::string restart_error_;
   bool is_stopping_ = false;
   int64_t trace_mask_;  // shown and set as in ZooKeeper; traces nothing
 };

@@ -58,6 +58,8 @@ std::string_view name_of_op(int64_t op) {
     case EtcdMethod::kLeaseLeases: return "LeaseLeases";
     case EtcdMethod::kLock: return "Lock";
     case EtcdMethod::kMoveLeader: return "MoveLeader";
+    case EtcdMethod::kNothing: return "Compact";
+    case EtcdMethod::kSnapshot: return "Snapshot";
     default: return "Status";  // of the server, in one of its forms
   }
 }
@@ -72,6 +74,8 @@ void ClientUsage::add(const ClientUsage& later) {
   }
   path_requests += later.path_requests;
   path_bytes += later.path_bytes;
+  failures.add(later.failures);
+  lock_wait = later.lock_wait;
   if (later.slowest_us.value > slowest_us.value) slowest_us = later.slowest_us;
   if (later.largest_bytes.value > largest_bytes.value) largest_bytes = later.largest_bytes;
 }
@@ -80,6 +84,14 @@ void ClientUsage::write(size_t count, Json& line) const {
   if (slowest_us.value > 0) line["slowest"] = json_of(slowest_us, "ms", whole_ms(slowest_us.value));
   if (largest_bytes.value > 0) {
     line["largest"] = json_of(largest_bytes, "bytes", largest_bytes.value);
+  }
+  failures.write(count, line);
+  if (lock_wait) {
+    line["lockWait"] = {{"path", lock_wait->path},
+                        {"ms", whole_ms(lock_wait->wait_us)},
+                        {"waiters", lock_wait->waiters},
+                        {"holder", system::hex(lock_wait->holder.value())},
+                        {"heldMs", whole_ms(lock_wait->hold_us)}};
   }
   std::set<std::string_view> named;
   for (const Sketch& sketch : sketches) {

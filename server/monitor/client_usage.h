@@ -5,9 +5,12 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "server/admin/metrics_view.h"
+#include "server/monitor/failures.h"
 #include "server/record/recorder_store.h"
 #include "server/record/sketch.h"
 
@@ -39,11 +42,13 @@ struct ClientUsage {
   record::Sketch path_bytes;
   Peak slowest_us;
   Peak largest_bytes;
+  Failures failures;
+  std::optional<admin::LockWait> lock_wait;  // the longest at the end of the period
 
   [[nodiscard]] uint64_t total(Measure measure) const { return sketches[measure].total(); }
   // It goes on with a later time.
   void add(const ClientUsage& later);
-  // The first so many of each measure, each with all its stats; and the paths and the peaks.
+  // The first so many of each measure, each with all its stats; and the other fields.
   void write(size_t count, record::Json& line) const;
 };
 

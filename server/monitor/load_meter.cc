@@ -4,19 +4,13 @@
 
 #include "proto/base/path_prefix.h"
 #include "proto/codes.h"
-#include "proto/jute.h"
+#include "server/monitor/request_path.h"
+#include "server/replica/zk/long_requests.h"
 #include "server/state/path.h"
 
 namespace topod::monitor {
 
 namespace {
-
-constexpr size_t kHeaderBytes = 8;       // xid, operation
-constexpr size_t kMultiHeaderBytes = 9;  // of each part: operation, end mark, error
-
-OpCode operation_of(std::string_view frame) {
-  return static_cast<OpCode>(JuteReader(frame.substr(sizeof(int32_t))).read_int());
-}
 
 // Whether the path names a directory whose children are asked for.
 bool is_of_children(OpCode op) {
@@ -25,30 +19,6 @@ bool is_of_children(OpCode op) {
 }
 
 }  // namespace
-
-std::string_view path_in_request(std::string_view frame) {
-  if (frame.size() < kHeaderBytes + sizeof(int32_t)) return {};
-  size_t place = kHeaderBytes;
-  switch (operation_of(frame)) {
-    case OpCode::kPing:
-    case OpCode::kAuth:
-    case OpCode::kSasl:
-    case OpCode::kSetWatches:
-    case OpCode::kSetWatches2:
-    case OpCode::kReconfig:
-    case OpCode::kWhoAmI:
-    case OpCode::kCloseSession: return {};
-    case OpCode::kMulti:
-    case OpCode::kMultiRead: place += kMultiHeaderBytes; break;
-    default: break;
-  }
-  if (frame.size() < place + sizeof(int32_t)) return {};
-  const int32_t length = JuteReader(frame.substr(place)).read_int();
-  place += sizeof(int32_t);
-  if (length <= 0 || static_cast<size_t>(length) > frame.size() - place) return {};
-  const std::string_view path = frame.substr(place, static_cast<size_t>(length));
-  return path.front() == '/' ? path : std::string_view{};
-}
 
 void LoadMeter::opened(ConnectionId id, std::string_view address, int64_t now_ms) {
   const size_t place = addresses_.place_of(address, now_ms);
@@ -82,7 +52,7 @@ void LoadMeter::request(std::string_view frame, int64_t now_ms, int64_t answer_b
   if (path_depth_ == 0) return;
   const std::string_view path = path_in_request(frame);
   if (path.empty()) return;
-  const OpCode op = operation_of(frame);
+  const auto op = static_cast<OpCode>(op_in_request(frame));
   // Single znodes are no labels: there may be any number of them.
   const std::string_view prefix =
       first_components(is_of_children(op) ? path : state::parent_path(path), path_depth_);
@@ -93,11 +63,16 @@ void LoadMeter::request(std::string_view frame, int64_t now_ms, int64_t answer_b
   load.bytes += sample_every_ * frame.size();
   load.new_requests += sample_every_;
   load.new_bytes += sample_every_ * (frame.size() + static_cast<size_t>(answer_bytes));
-  // There are few bytes in them besides path and data.
+
+  // Unlike the prefix, the namespace of a top-level znode is that znode.
+  const std::string_view top = first_components(path, 1);
+  if (top.size() == 1 || (prefix.size() == 1 && !state::is_valid_path(top))) return;
+  admin::NamespaceMetrics& traffic = namespaces_[namespaces_.place_of(top.substr(1), now_ms)];
+  // A write has few bytes besides its path and data.
   if (is_write(op)) {
-    load.written_bytes.add(static_cast<int64_t>(frame.size() - kHeaderBytes));
+    traffic.written_bytes.add(static_cast<int64_t>(frame.size() - replica::kRequestHeaderBytes));
   } else if (answer_bytes > 0) {
-    load.read_bytes.add(answer_bytes);
+    traffic.read_bytes.add(answer_bytes);
   }
 }
 
@@ -111,14 +86,12 @@ void LoadMeter::take_paths(const std::function<void(std::string_view, uint64_t, 
 
 LoadMeter::Traffic LoadMeter::traffic() const {
   Traffic all;
-  for (const auto& slot : prefixes_.slots()) {
-    const std::string_view top = first_components(slot.name, 1);
-    admin::NamespaceMetrics& one = all[std::string(top.substr(top.starts_with('/') ? 1 : 0))];
+  for (const auto& slot : namespaces_.slots()) {
+    admin::NamespaceMetrics& one = all[slot.name];  // a znode may be named like the rest
     one.read_bytes += slot.stats.read_bytes;
     one.written_bytes += slot.stats.written_bytes;
     one.weight = sample_every_;
   }
-  all.erase("");  // the root's own
   return all;
 }
 

@@ -10,7 +10,6 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "proto/base/histogram.h"
 #include "proto/ids.h"
 #include "server/admin/metrics_view.h"
 #include "server/monitor/bounded_labels.h"
@@ -22,14 +21,10 @@ class LoadMeter {
   struct Load {
     uint64_t requests = 0;
     uint64_t bytes = 0;
-    // Of paths only, and of each request that was sampled once. What is answered later counts
-    // among no reads.
-    Histogram read_bytes;
-    Histogram written_bytes;
     uint64_t new_requests = 0;  // since `take_paths`
     uint64_t new_bytes = 0;
   };
-  // By the child of the root below which a path lies.
+  // By the first component of the path. A read that is answered later is not counted.
   using Traffic = std::map<std::string, admin::NamespaceMetrics>;
   static constexpr size_t kAddressesMax = 100;
   static constexpr size_t kPrefixesMax = 100;
@@ -59,10 +54,8 @@ class LoadMeter {
   uint32_t random_ = 0x9E3779B9;  // random, so that no client can run in step with the samples
   BoundedLabels<Load> addresses_{kAddressesMax};
   BoundedLabels<Load> prefixes_{kPrefixesMax};
+  BoundedLabels<admin::NamespaceMetrics> namespaces_{kPrefixesMax};
   std::unordered_map<ConnectionId, size_t> places_;  // among the addresses
 };
-
-// The path of a request, if it has one; of a multi that of its first part. A view into `frame`.
-[[nodiscard]] std::string_view path_in_request(std::string_view frame);
 
 }  // namespace topod::monitor

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iterator>
+#include <tuple>
+#include <utility>
 
 #include "proto/base/path_prefix.h"
 
@@ -90,6 +93,8 @@ void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int6
     const std::string path = tree.path(tree.parent(slot));
     queue.label = labels_.place_of(first_components(path, path_depth_), now_us / 1000);
     labels_.hold(queue.label);
+    if (path.ends_with("/locks")) queue.use = Use::kLock;
+    if ((path + "/").find("/elections/") != std::string::npos) queue.use = Use::kElection;
   }
   parents_.emplace(id, directory);
   Contender contender;
@@ -149,6 +154,41 @@ void LockTracker::grant(Queue& queue, std::map<NodeId, Contender>::iterator from
     }
     contender.since_us = now_us;
   }
+}
+
+std::vector<admin::LockWait> LockTracker::longest_waits(const state::Tree& tree, size_t count,
+                                                        int64_t min_us, int64_t now_us) const {
+  const auto age_us = [&](const Contender& one) {
+    return now_us - one.since_us.value_or(restarted_us_);
+  };
+  std::vector<std::pair<NodeId, admin::LockWait>> found;
+  for (const auto& [directory, queue] : queues_) {
+    if (queue.use == Use::kElection) continue;
+    const auto& contenders = queue.contenders;
+    const auto waiter = std::find_if(contenders.begin(), contenders.end(),
+                                     [](const auto& one) { return !one.second.holds; });
+    if (waiter == contenders.end() || age_us(waiter->second) < min_us) continue;
+    const Contender& holder = contenders.begin()->second;
+    found.emplace_back(
+        directory,
+        admin::LockWait{.wait_us = age_us(waiter->second),
+                        .waiters = static_cast<uint64_t>(std::distance(waiter, contenders.end())),
+                        .holder = holder.session,
+                        .hold_us = age_us(holder)});
+  }
+  std::ranges::sort(found, {}, [&](const auto& one) {
+    return std::tuple(queues_.at(one.first).use, -one.second.wait_us, one.first);
+  });
+  std::vector<admin::LockWait> longest;
+  for (auto& [directory, wait] : found) {
+    if (longest.size() == count) break;
+    // The tree may have changed since `changed` was last called.
+    const state::NodeSlot slot = tree.by_id(directory);
+    if (slot == state::kNoNode) continue;
+    wait.path = tree.path(slot);
+    longest.push_back(std::move(wait));
+  }
+  return longest;
 }
 
 uint64_t LockTracker::held_by(SessionId session) const {

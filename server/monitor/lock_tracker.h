@@ -16,6 +16,7 @@
 
 #include "proto/base/histogram.h"
 #include "proto/ids.h"
+#include "server/admin/metrics_view.h"
 #include "server/monitor/bounded_labels.h"
 #include "server/state/state.h"
 
@@ -56,6 +57,11 @@ class LockTracker {
   [[nodiscard]] const BoundedLabels<Stats>& labels() const { return labels_; }
   // Indexed like the slots of `labels`.
   [[nodiscard]] std::vector<Present> present(int64_t now_us) const;
+  // Up to `count` locks whose first waiter has waited for `min_us` or more, the longest wait first.
+  // Candidates of an election wait as long as all is well. So Vitess's elections are left out, and
+  // queues that may be elections come after those that are known to be locks.
+  [[nodiscard]] std::vector<admin::LockWait> longest_waits(const state::Tree& tree, size_t count,
+                                                           int64_t min_us, int64_t now_us) const;
   [[nodiscard]] uint64_t held_by(SessionId session) const;
   [[nodiscard]] uint64_t not_followed() const { return not_followed_; }
 
@@ -66,9 +72,12 @@ class LockTracker {
     SessionId session;
     std::optional<int64_t> since_us;  // start of the wait or hold; none: before this server watched
   };
+  // As far as the path tells: Vitess and topoctl name the directory of a lock "locks".
+  enum class Use : uint8_t { kLock, kUnknown, kElection };
   struct Queue {
     std::map<NodeId, Contender> contenders;  // ids ascend as sequence numbers do
     size_t label = 0;
+    Use use = Use::kUnknown;
   };
 
   enum class Since { kNow, kUnknown };

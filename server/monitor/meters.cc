@@ -3,6 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/base/address.h"
+#include "proto/base/path_prefix.h"
+#include "server/monitor/request_path.h"
+#include "server/system/clock.h"
+
 namespace topod::monitor {
 
 namespace {
@@ -12,6 +17,8 @@ using replica::Connection;
 // At least; so a look at few connections happens all at its end.
 constexpr size_t kVisitsPerLook = 10'000;
 constexpr size_t kWhoBytesMax = 128;
+constexpr size_t kFailurePathBytesMax = 256;
+constexpr int64_t kRecordedLockWaitMinUs = 1'000'000;
 
 Connection* after(const std::map<ConnectionId, Connection*>& connections, ConnectionId id) {
   const auto next = connections.upper_bound(id);
@@ -26,7 +33,10 @@ void keep_greater(ClientUsage::Peak& peak, const replica::Usage::Peak& other,
 }  // namespace
 
 Meters::Meters(const replica::Replica& replica, int path_depth, int64_t now_us)
-    : replica_(replica), load_(path_depth), locks_(std::max(path_depth, 1)) {
+    : replica_(replica),
+      path_depth_(path_depth),
+      load_(path_depth),
+      locks_(std::max(path_depth, 1)) {
   locks_.restart(replica.state(), now_us);
 }
 
@@ -52,17 +62,79 @@ void Meters::take_usage(Connection& connection) {
   keep_greater(client_usage_.slowest_us, usage.slowest_us, who_);
   keep_greater(client_usage_.largest_bytes, usage.largest_bytes, who_);
   load_.used(connection.id, usage.requests, usage.bytes_in);
+  if (usage.denied.count > 0) note_denied(usage.denied);
+}
+
+std::string Meters::recorded(std::string_view path) const {
+  if (path.empty() || path_depth_ == 0) return {};
+  return std::string(first_components(path, path_depth_).substr(0, kFailurePathBytesMax));
+}
+
+void Meters::note_denied(const replica::Usage::Denied& denied) {
+  const std::string_view op = name_of_op(denied.op);
+  const std::string_view path = path_in_body(denied.op, denied.body);
+  failure_counts_.denied += denied.count;
+  client_usage_.failures.add("noAuth", who_, denied.count, {.op = op, .path = recorded(path)});
+  log_.log(system::coarse_ms(), system::LogLevel::kInfo, "denied a request",
+           {{"client", who_}, {"operation", op}, {"path", path}, {"times", denied.count}});
+}
+
+void Meters::note_failure(const loop::Failure& failure) {
+  Failures& failures = client_usage_.failures;
+  switch (failure.kind) {
+    case loop::Failure::Kind::kHandshake:
+      who_ = failure.address;
+      if (!failure.subject.empty()) who_.append(" x509:").append(failure.subject);
+      failures.add("tls." + std::string(failure.reason), who_.substr(0, kWhoBytesMax), 1,
+                   {.why = std::string(failure.why)});
+      return;
+    case loop::Failure::Kind::kTooLarge: {
+      const Connection* const connection = find(failure.connection);
+      if (connection == nullptr) return;
+      name_client(*connection, who_);
+      const int32_t op = op_in_request(failure.frame);
+      ++failure_counts_.oversized;
+      failures.add("tooLarge", who_, 1,
+                   {.op = op == 0 ? std::string_view() : name_of_op(op),
+                    .path = recorded(path_in_request(failure.frame)),
+                    .bytes = failure.bytes});
+      return;
+    }
+    case loop::Failure::Kind::kClone: {
+      std::string_view address = failure.address;  // its port changes with each attempt
+      ++failure_counts_.clones;
+      failures.add("clone", take_host(address).value_or(std::string(failure.address)), 1,
+                   {.why = std::string(failure.why), .server = failure.server});
+      return;
+    }
+  }
+}
+
+Connection* Meters::find(ConnectionId id) const {
+  for (const auto* connections : {&replica_.clients().by_id(), &replica_.etcd().by_id()}) {
+    if (const auto found = connections->find(id); found != connections->end()) return found->second;
+  }
+  return nullptr;
+}
+
+std::vector<admin::LockWait> Meters::longest_lock_waits(size_t count, int64_t min_us,
+                                                        int64_t now_us) const {
+  auto waits = locks_.longest_waits(replica_.state().tree, count, min_us, now_us);
+  if (path_depth_ == 0 && !waits.empty()) {
+    // Paths are not wanted. One truncated path remains, so that the wait is still reported.
+    waits.resize(1);
+    waits[0].path = std::string(first_components(waits[0].path, 1));
+  }
+  return waits;
 }
 
 void Meters::client_closes(ConnectionId id) {
-  for (const auto* connections : {&replica_.clients().by_id(), &replica_.etcd().by_id()}) {
-    const auto found = connections->find(id);
-    if (found == connections->end()) continue;
-    Connection& connection = *found->second;
-    take_usage(connection);
-    // Whoever expires that session does not know whose it was.
-    const bool leaves = connection.phase == Connection::Phase::kLive && !connection.close_requested;
-    if (leaves) client_usage_.sketches[ClientUsage::kLeft].add(who_, 1);
+  if (Connection* const connection = find(id)) {
+    take_usage(*connection);
+    // The server that expires this session does not know whose it was.
+    if (connection->phase == Connection::Phase::kLive && !connection->close_requested) {
+      client_usage_.sketches[ClientUsage::kLeft].add(who_, 1);
+    }
   }
   load_.closed(id);
 }
@@ -94,7 +166,7 @@ void Meters::resume_sampling(int64_t left_ms) {
   }
 }
 
-ClientUsage Meters::end_look() {
+ClientUsage Meters::end_look(int64_t now_us) {
   while (visit_next()) {
   }
   visited_ = {};
@@ -103,6 +175,9 @@ ClientUsage Meters::end_look() {
     client_usage_.path_requests.add(path, requests);
     client_usage_.path_bytes.add(path, bytes);
   });
+  auto waits = longest_lock_waits(1, kRecordedLockWaitMinUs, now_us);
+  if (!waits.empty()) client_usage_.lock_wait = std::move(waits.front());
+  log_.tick(system::coarse_ms());
   return std::exchange(client_usage_, {});
 }
 

@@ -9,12 +9,14 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/loop/interfaces.h"
 #include "server/monitor/client_usage.h"
 #include "server/monitor/load_meter.h"
 #include "server/monitor/lock_tracker.h"
 #include "server/replica/replica.h"
+#include "server/system/logging.h"
 
 namespace topod::monitor {
 
@@ -34,6 +36,7 @@ class Meters final : public loop::Observer {
   void client_refused(std::string_view address) override {
     client_usage_.sketches[ClientUsage::kRefused].add(address, 1);
   }
+  void note_failure(const loop::Failure& failure) override;
   uint32_t client_frame(std::string_view frame, int64_t answer_bytes, int64_t now_ms) override {
     load_.request(frame, now_ms, answer_bytes);
     return load_.next_gap();
@@ -52,20 +55,32 @@ class Meters final : public loop::Observer {
   // and no turn is long.
   void resume_sampling(int64_t left_ms);
   // Visits the rest, and begins the next look.
-  [[nodiscard]] ClientUsage end_look();
+  [[nodiscard]] ClientUsage end_look(int64_t now_us);
 
   [[nodiscard]] const LoadMeter& load() const { return load_; }
   [[nodiscard]] const LockTracker& locks() const { return locks_; }
+  // As `LockTracker::longest_waits`.
+  [[nodiscard]] std::vector<admin::LockWait> longest_lock_waits(size_t count, int64_t min_us,
+                                                                int64_t now_us) const;
+  [[nodiscard]] const admin::FailureCounts& failure_counts() const { return failure_counts_; }
 
  private:
   // False: all have been visited.
   bool visit_next();
   void take_usage(replica::Connection& connection);
+  void note_denied(const replica::Usage::Denied& denied);
+  // Null if it has closed.
+  [[nodiscard]] replica::Connection* find(ConnectionId id) const;
+  // As much of a path as the flight recorder may show.
+  [[nodiscard]] std::string recorded(std::string_view path) const;
 
   const replica::Replica& replica_;
+  int path_depth_;
   LoadMeter load_;
   LockTracker locks_;
   ClientUsage client_usage_;
+  admin::FailureCounts failure_counts_;
+  system::RateLimitedLog log_{"client"};
   ConnectionId visited_;  // the last one; those of both protocols are numbered together
   size_t visits_ = 0;
   std::string who_;  // of the connection at hand

@@ -4,6 +4,10 @@ namespace topod::monitor {
 
 namespace {
 
+// Each of these locks is a time series, so only a few unusual waits are shown.
+constexpr size_t kLongLockWaitsMax = 10;
+constexpr int64_t kLongLockWaitMinUs = 60'000'000;
+
 std::vector<admin::LoadMetrics> load_of(const BoundedLabels<LoadMeter::Load>& labels) {
   std::vector<admin::LoadMetrics> loads;
   for (const auto& [name, load, used_ms, users] : labels.slots()) {
@@ -41,6 +45,8 @@ admin::MetricsView MetricsSource::view() const {
   admin::MetricsView view;
   view.stats = administration.stats();
   view.quotas = administration.quotas();
+  view.machine = administration.machine_stats();
+  view.backup_times = administration.directory_sizes().backups;
   view.rejections = loop.rejections();
   const Moment now = view.stats.now;
   const std::shared_ptr<const storage::Store> store = tree.store();
@@ -55,6 +61,11 @@ admin::MetricsView MetricsSource::view() const {
   view.by_namespace = meters.load().traffic();
   view.a_minute_ago = recorder.a_minute_ago();
   view.locks = locks_of(meters.locks(), is_leader, now.monotonic_us);
+  if (is_leader) {
+    view.long_lock_waits =
+        meters.longest_lock_waits(kLongLockWaitsMax, kLongLockWaitMinUs, now.monotonic_us);
+  }
+  view.failures = meters.failure_counts();
   view.locks_not_followed = meters.locks().not_followed();
   return view;
 }

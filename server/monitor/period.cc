@@ -102,6 +102,7 @@ void put_disk(Json& line, const Stats& before, const Reading& now) {
   put(line, "checkpointMs", whole_ms(checkpoints_us.quantile(1)));
   put(line, "free", now.free_bytes);
   if (now.stats.disk_space != zab::DiskSpace::kEnough) line["full"] = true;
+  if (now.stats.has_lost_data_directory) line["dataLost"] = true;
 }
 
 void put_numbers(Json& line, const Stats& before, const ClientUsage& client_usage,

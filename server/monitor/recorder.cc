@@ -69,7 +69,7 @@ void Recorder::tick(Moment now, bool has_leader, int64_t cpu_us) {
 
 void Recorder::end_look(bool ends_minute) {
   Reading now = parts_.read();
-  look_.client_usage = parts_.meters.end_look();
+  look_.client_usage = parts_.meters.end_look(now.stats.now.monotonic_us);
   record::Json look = json_of(look_began_, look_, now, kClientsOfLook);
   look["look"] = true;
   last_look_ = record::line_of(look);

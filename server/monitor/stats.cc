@@ -76,6 +76,23 @@ std::vector<loop::PeerStats> peers_of(const loop::PeerView* view,
   return peers;
 }
 
+uint64_t available_voters(const zab::Zab& zab, const loop::PeerView* view) {
+  const zab::Membership& membership = zab.membership();
+  uint64_t count = membership.votes() ? 1 : 0;
+  if (const Leader* leader = zab.leading()) {
+    for (const auto& [server, learner] : leader->learners()) {
+      const bool votes =
+          membership.is_voter(server) && membership.has_admitted(server, learner.instance);
+      if (votes && learner.phase == Learner::Phase::kUpToDate) ++count;
+    }
+  } else if (view != nullptr) {
+    for (const loop::PeerStats& peer : view->peers()) {
+      if (peer.state == loop::PeerState::kLinked && membership.is_voter(peer.server)) ++count;
+    }
+  }
+  return count;
+}
+
 bool file_differs(const config::Config& config, const replica::Replica& replica) {
   const zab::Membership& membership = replica.zab().membership();
   if (!membership.has_configuration()) return membership.differs();
@@ -96,6 +113,7 @@ admin::Stats Administration::stats() const {
       .uptime_ms = now.monotonic_ms() - facts_.started.monotonic_ms(),
       .open_files_max = facts_.open_files_max,
       .is_stopping = is_stopping_,
+      .would_fail_to_restart = !restart_error_.empty(),
       .start = facts_.start,
 
       .server = config_.server_id,
@@ -113,6 +131,7 @@ admin::Stats Administration::stats() const {
       .leader = leader_number(zab),
       .epoch = zab.promises().current_epoch,
       .quorum_size = std::max<uint64_t>(voters, 1),
+      .available_voters = available_voters(zab, peers_),
       .last_change = zab.last_change(),
       .digest_mismatches = replica_.comparison().mismatches().count,
       .dropped_commits = replica_.comparison().mismatches().dropped_commits,
@@ -150,10 +169,12 @@ admin::Stats Administration::stats() const {
       .memory = memory_ == nullptr ? loop::MemoryStats{} : *memory_,
 
       .disk_space = zab.disk_space(),
+      .has_lost_data_directory = !files().missing_file.empty(),
       .flushes = log_.flushes(),
       .log_queued_bytes = log_.queued_bytes(),
       .checkpoint_us = tree_.checkpoint_durations_us(),
       .last_checkpoint = tree_.last_checkpoint(),
+      .history = history_ ? history_() : loop::HistoryStats{},
   };
 }
 

@@ -4,8 +4,12 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "proto/codes.h"
+#include "proto/jute.h"
+#include "proto/records.h"
 
 namespace topod::replica {
 
@@ -47,6 +51,13 @@ struct Usage {
       if (its_value > value) *this = {its_value, its_op};
     }
   };
+  // Requests that were answered with NoAuth or PermissionDenied.
+  struct Denied {
+    static constexpr size_t kBodyBytesMax = 512;  // enough for a path
+    uint64_t count = 0;
+    int32_t op = 0;    // of the latest
+    std::string body;  // the beginning of the latest, if it is known
+  };
 
   uint64_t requests = 0;
   uint64_t bytes_in = 0;
@@ -54,6 +65,7 @@ struct Usage {
   int64_t znodes = 0;  // by which its writes have made the tree grow
   Peak slowest_us;
   Peak largest_bytes;
+  Denied denied;
   // The operation of more than half of the requests, if there is one (Boyer and Moore's vote).
   int32_t mostly = 0;
   uint32_t lead = 0;
@@ -71,6 +83,25 @@ struct Usage {
     bytes_out += static_cast<uint64_t>(bytes);
     slowest_us.note(op, latency_us);
     largest_bytes.note(op, bytes);
+  }
+  void deny(int32_t op, std::string_view body) {
+    ++denied.count;
+    denied.op = op;
+    denied.body = body.substr(0, Denied::kBodyBytesMax);
+  }
+  // Notes the outcome of a ZooKeeper write. A multi reports its error in the body of its reply.
+  void note_write(OpCode op, std::string_view body, ErrorCode error, std::string_view reply) {
+    if (error == ErrorCode::kNoAuth) return deny(static_cast<int32_t>(op), body);
+    if (op != OpCode::kMulti) return;
+    JuteReader in(reply);
+    MultiHeader result;
+    for (result.read(in); in.ok() && !result.done; result.read(in)) {
+      if (result.type != static_cast<int32_t>(OpCode::kError)) return;
+      if (in.read_int() == static_cast<int32_t>(ErrorCode::kNoAuth)) {
+        return deny(static_cast<int32_t>(op), body);
+      }
+      body = {};  // it begins with the path of an operation that was allowed
+    }
   }
 };
 

@@ -14,12 +14,14 @@ namespace topod::replica {
 
 struct RequestStats {
   static constexpr size_t kOperations = 32;
+  static constexpr size_t kErrorCodes = 128;
   static constexpr size_t kCloseReasons = static_cast<size_t>(CloseReason::kSnapshotInstalled) + 1;
 
   // By `place_of` of the operation: from the turn that read a request to the reply, in
   // microseconds. What is answered in the turn that read it takes 0.
   std::array<Histogram, kOperations> latency_us{};
   std::array<uint64_t, kOperations> errors{};
+  std::array<uint64_t, kErrorCodes> errors_by_code{};  // by the negated code
   std::array<uint64_t, kCloseReasons> closed{};
   // How many connections each event went to, from kNodeCreated on by its type.
   std::array<Histogram, 4> watchers{};
@@ -48,7 +50,10 @@ struct RequestStats {
   void add(OpCode op, int64_t duration_us, ErrorCode error) {
     const size_t place = place_of(op);
     latency_us[place].add(duration_us);
-    if (error != ErrorCode::kOk) ++errors[place];
+    if (error == ErrorCode::kOk) return;
+    ++errors[place];
+    const auto code = static_cast<size_t>(-static_cast<int64_t>(error));
+    if (code < kErrorCodes) ++errors_by_code[code];
   }
   void add_event(EventType type, size_t connections) {
     const auto place = static_cast<size_t>(type) - static_cast<size_t>(EventType::kNodeCreated);

@@ -50,6 +50,8 @@ class AnySource : public AdminSource {
     for (NamespaceQuota& quota : quotas) quota = {text(), number(), number(), number(), number()};
     return quotas;
   }
+  void reset_connection_stats() const override {}
+  void reset_server_stats() const override {}
   [[nodiscard]] int64_t trace_mask() const override { return number(); }
   [[nodiscard]] std::optional<ConnectionInfo> next_connection(state::Cursor&) const override {
     if (list_size() == 0) return std::nullopt;

@@ -19,23 +19,26 @@ constexpr auto kLookAtFiles = std::chrono::seconds(10);
 
 // Reads the file if it is another one than before. An error leaves the secret as it was.
 void follow(const std::string& path, bool may_be_missing,
-            std::optional<config::FileMark>& known_mark, config::Secret& secret,
+            std::optional<config::FileMark>& known_mark, config::Secret& secret, bool& is_unusable,
             std::vector<std::string>& errors) {
   if (path.empty()) return;
   const config::FileMark mark = config::mark_of(path);
   if (mark == known_mark) return;
   known_mark = mark;
+  is_unusable = false;
   if (may_be_missing && mark == config::FileMark{}) {
     secret = {};
     return;
   }
   auto read = config::read_peer_secret(path, may_be_missing, config::read_small_file);
+  is_unusable = true;
   if (!read) {
     errors.push_back(read.error());
   } else if (config::is_open_to_others(path)) {
     errors.push_back("others can read or write " + path + ": " + config::kHowToClose);
   } else {
     secret = std::move(*read);
+    is_unusable = false;
   }
 }
 }  // namespace
@@ -127,8 +130,10 @@ void PeerKeys::refresh() {
 PeerKeys::News PeerKeys::read(PeerSecrets known) {
   News news{.secrets = std::move(known)};
   news.is_rekeyed = config::mark_of(join::rekey_file(secret_file_)) != config::FileMark{};
-  follow(secret_file_, false, secret_mark_, news.secrets.own, news.errors);
-  follow(next_secret_file_, true, next_secret_mark_, news.secrets.next, news.errors);
+  follow(secret_file_, false, secret_mark_, news.secrets.own, is_secret_unusable_, news.errors);
+  follow(next_secret_file_, true, next_secret_mark_, news.secrets.next, is_next_secret_unusable_,
+         news.errors);
+  news.has_unusable_secret = is_secret_unusable_ || is_next_secret_unusable_;
   if (stores_ == nullptr) return news;
   if (const Result<bool> refreshed = stores_->refresh()) {
     news.has_new_keys = *refreshed;
@@ -155,6 +160,7 @@ void PeerKeys::take(const News& news) {
     if (was_rekeyed_) trust_changed_();
   }
   expiry_ = news.expiry;
+  has_unusable_secret_ = news.has_unusable_secret;
   if (news.has_new_keys) {
     system::log(system::Event::kKeysRenewed, system::LogLevel::kInfo, "peer",
                 "new keys of TLS are in force",

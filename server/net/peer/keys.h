@@ -57,6 +57,10 @@ class PeerKeys {
                                                 const std::vector<PeerMember>& members) const;
   // When the files of the keys end; nothing: never.
   [[nodiscard]] const std::optional<tls::Expiry>& expiry() const { return expiry_; }
+  // A file has changed and cannot be used, so a restart would fail.
+  [[nodiscard]] bool has_unusable_files() const {
+    return has_unusable_secret_ || (stores_ != nullptr && stores_->is_outdated());
+  }
 
  private:
   // What the thread has found.
@@ -64,6 +68,7 @@ class PeerKeys {
     PeerSecrets secrets;
     bool is_rekeyed = false;
     bool has_new_keys = false;
+    bool has_unusable_secret = false;
     std::optional<tls::Expiry> expiry = {};
     std::vector<std::string> errors = {};
   };
@@ -86,12 +91,15 @@ class PeerKeys {
   std::function<void()> trust_changed_;
   asio::steady_timer timer_;
   bool was_rekeyed_ = false;
+  bool has_unusable_secret_ = false;
   bool is_reading_ = false;
   bool is_asked_again_ = false;  // while it was reading
 
   // Of the thread.
   std::optional<config::FileMark> secret_mark_;
   std::optional<config::FileMark> next_secret_mark_;
+  bool is_secret_unusable_ = false;
+  bool is_next_secret_unusable_ = false;
   std::unique_ptr<asio::thread_pool> thread_;  // last: it ends before what it uses
 };
 

@@ -360,6 +360,14 @@ void PeerMesh::note_refusal(const PeerLink& link, const Member* dialed, std::str
     refusals_.note(
         handshake.refused_by_peer() ? "refused by another server" : "refused another server",
         handshake.explanation(), link.address(), now, member);
+    const Refusal refusal = handshake.refusal();
+    if (!handshake.refused_by_peer() &&
+        (refusal == Refusal::kSecondProcess || refusal == Refusal::kCopy)) {
+      handler_->note_failure({.kind = loop::Failure::Kind::kClone,
+                              .address = link.address(),
+                              .why = handshake.explanation(),
+                              .server = link.peer().server});
+    }
   }
 }
 

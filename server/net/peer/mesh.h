@@ -81,6 +81,7 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   [[nodiscard]] const PeerSecrets& secrets() const { return keys_.secrets(); }
   // When the first certificate ends that is shown to members, in seconds since 1970.
   [[nodiscard]] std::optional<tls::Expiry> keys_expiry() const { return keys_.expiry(); }
+  [[nodiscard]] bool has_unusable_keys() const { return keys_.has_unusable_files(); }
   // The bound ports of the configured addresses, in their order.
   [[nodiscard]] std::vector<uint16_t> ports() const;
 

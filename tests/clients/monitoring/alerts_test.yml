@@ -29,7 +29,7 @@ tests:
           - exp_labels: {severity: ticket, job: topod, ensemble: global, instance: c}
             exp_annotations:
               summary: c of global is down or cannot be scraped.
-              action: Run systemctl status topod and journalctl -u topod there. The ensemble stays available while a majority is up.
+              action: Run systemctl status topod and journalctl -u topod there. If the machine was replaced, update the scrape targets.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddown
       - eval_time: 7m
         alertname: TopodQuorumAtRisk
@@ -77,6 +77,12 @@ tests:
       - {series: 'topod_log_flush_duration_seconds_count{instance="slow"}', values: '0+100x60'}
       - {series: 'topod_log_flush_duration_seconds_sum{instance="idle"}', values: '9x60'}
       - {series: 'topod_log_flush_duration_seconds_count{instance="idle"}', values: '1x60'}
+      # After a restart it has made as many fsyncs as before, or one more.
+      - {series: 'topod_log_flush_duration_seconds_sum{instance="same"}', values: '0.5x20 0.4x40'}
+      - {series: 'topod_log_flush_duration_seconds_count{instance="same"}', values: '9x60'}
+      - {series: 'topod_log_flush_duration_seconds_sum{instance="more"}', values: '0.05x20 0.04x40'}
+      - {series: 'topod_log_flush_duration_seconds_count{instance="more"}', values: '9x20 10x40'}
+      - {series: 'process_start_time_seconds{instance="more"}', values: '1x20 205x40'}
     alert_rule_test:
       - eval_time: 5m
         alertname: TopodSlowDisk
@@ -108,7 +114,7 @@ tests:
       - {series: 'topod_store_used_bytes{instance="b"}', values: '79x60'}
       - {series: 'topod_store_map_bytes{instance="b"}', values: '100x60'}
       - {series: 'topod_sessions_lost_total{ensemble="e",instance="a"}', values: '0+1x60'}
-      - {series: 'topod_lock_longest_wait_seconds{ensemble="e",instance="a",path="/l"}',
+      - {series: 'topod_lock_long_wait_seconds{ensemble="e",instance="a",path="/k/commerce/locks"}',
          values: '0+10x60'}
       - {series: 'topod_tls_revocation_list_expiry_seconds{instance="a"}', values: '8000x60'}
       - {series: 'topod_tls_revocation_list_lifetime_seconds{instance="a"}', values: '86400x60'}
@@ -190,9 +196,9 @@ tests:
       - eval_time: 6m
         alertname: TopodLockWait
         exp_alerts:
-          - exp_labels: {severity: ticket, ensemble: e, path: /l}
+          - exp_labels: {severity: ticket, ensemble: e, path: /k/commerce/locks}
             exp_annotations:
-              summary: A client has waited over five minutes for a lock below /l.
+              summary: A client has waited over five minutes for the lock /k/commerce/locks.
               action: Run topoctl locks to see the holder and its reason.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlockwait
 
@@ -262,3 +268,195 @@ tests:
               action: Run topoctl doctor --since -30m to find the cause. An election normally pauses writes for less than a second.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodwriteoutage
       - {eval_time: 12m, alertname: TopodWriteOutage, exp_alerts: []}
+
+  - name: a member that is not scraped counts, unless the leader misses it
+    interval: 1m
+    input_series:
+      - {series: 'topod_serving{ensemble="stale",instance="a"}', values: '1x5'}
+      - {series: 'topod_votes{ensemble="stale",instance="a"}', values: '1x5'}
+      - {series: 'topod_quorum_voters{ensemble="stale",instance="a"}', values: '3x5'}
+      - {series: 'topod_role{ensemble="stale",instance="a",role="leader"}', values: '1x5'}
+      - {series: 'topod_available_voters{ensemble="stale",instance="a"}', values: '3x5'}
+      - {series: 'topod_serving{ensemble="leader_stale",instance="b"}', values: '1x5'}
+      - {series: 'topod_votes{ensemble="leader_stale",instance="b"}', values: '1x5'}
+      - {series: 'topod_quorum_voters{ensemble="leader_stale",instance="b"}', values: '3x5'}
+      - {series: 'topod_role{ensemble="leader_stale",instance="b",role="leader"}', values: '0x5'}
+      - {series: 'topod_available_voters{ensemble="leader_stale",instance="b"}', values: '3x5'}
+      - {series: 'topod_serving{ensemble="thin",instance="c"}', values: '1x5'}
+      - {series: 'topod_votes{ensemble="thin",instance="c"}', values: '1x5'}
+      - {series: 'topod_quorum_voters{ensemble="thin",instance="c"}', values: '3x5'}
+      - {series: 'topod_role{ensemble="thin",instance="c",role="leader"}', values: '1x5'}
+      - {series: 'topod_available_voters{ensemble="thin",instance="c"}', values: '2x5'}
+      - {series: 'topod_serving{ensemble="thin",instance="d"}', values: '1x5'}
+      - {series: 'topod_votes{ensemble="thin",instance="d"}', values: '1x5'}
+      - {series: 'topod_quorum_voters{ensemble="thin",instance="d"}', values: '3x5'}
+      - {series: 'topod_role{ensemble="thin",instance="d",role="leader"}', values: '0x5'}
+      - {series: 'topod_available_voters{ensemble="thin",instance="d"}', values: '3x5'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: TopodQuorumAtRisk
+        exp_alerts:
+          - exp_labels: {severity: page, ensemble: thin}
+            exp_annotations:
+              summary: One more voter failure in thin loses quorum.
+              action: Run topoctl status, then restart or replace the members that are down.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodquorumatrisk
+
+  - name: a firewall around server 1 gives one alert
+    interval: 1m
+    input_series:
+      - {series: 'topod_peer_linked{ensemble="e",instance="1",server="2"}', values: '0x5'}
+      - {series: 'topod_peer_linked{ensemble="e",instance="1",server="3"}', values: '0x5'}
+      - {series: 'topod_peer_linked{ensemble="e",instance="2",server="1"}', values: '0x5'}
+      - {series: 'topod_peer_linked{ensemble="e",instance="2",server="3"}', values: '1x5'}
+      - {series: 'topod_peer_linked{ensemble="e",instance="3",server="1"}', values: '0x5'}
+      - {series: 'topod_peer_linked{ensemble="e",instance="3",server="2"}', values: '1x5'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: TopodPeerUnlinked
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e, server: "1"}
+            exp_annotations:
+              summary: Server 1 of e has no peer connection to 2 of the other members.
+              action: Run topoctl doctor for the connection error. If the server is running, check the firewall on its peer port.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodpeerunlinked
+
+  - name: disks and files
+    interval: 1m
+    input_series:
+      - {series: 'topod_disk_free_bytes{instance="a",directory="data"}', values: '3x70'}
+      - {series: 'topod_disk_size_bytes{instance="a",directory="data"}', values: '100x70'}
+      - {series: 'topod_disk_free_bytes{instance="a",directory="log"}', values: '3x70'}
+      - {series: 'topod_disk_size_bytes{instance="a",directory="log"}', values: '100x70'}
+      - {series: 'topod_disk_free_bytes{instance="roomy",directory="data"}', values: '11x70'}
+      - {series: 'topod_disk_size_bytes{instance="roomy",directory="data"}', values: '100x70'}
+      - {series: 'topod_disk_free_bytes{instance="huge",directory="data"}', values: '5e10x70'}
+      - {series: 'topod_disk_size_bytes{instance="huge",directory="data"}', values: '1e12x70'}
+      - {series: 'topod_data_directory_lost{instance="a"}', values: '0x70'}
+      - {series: 'topod_data_directory_lost{instance="b"}', values: '1x70'}
+      - {series: 'topod_no_disk_space{instance="b"}', values: '1x70'}
+      - {series: 'topod_restart_would_fail{instance="a"}', values: '1x70'}
+      - {series: 'topod_tls_files_unusable{instance="a",port="client"}', values: '1x70'}
+      - {series: 'topod_restart_would_fail{instance="b"}', values: '0x70'}
+      - {series: 'topod_tls_files_unusable{instance="b",port="client"}', values: '1x70'}
+      - {series: 'topod_restart_would_fail{instance="c"}', values: '0x70'}
+      - {series: 'topod_tls_files_unusable{instance="c",port="client"}', values: '0x70'}
+      - {series: 'topod_file_differs{instance="a"}', values: '1x70'}
+      - {series: 'topod_file_differs{instance="b"}', values: '1x30 0x39'}
+      - {series: 'topod_history_failures_total{instance="a"}', values: '0+1x70'}
+      - {series: 'topod_history_failures_total{instance="b"}', values: '4x70'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: TopodDiskLow
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations:
+              summary: A disk of a has only 3% free.
+              action: Free space or enlarge the disk before writes are refused. topoctl status shows the free space of each member.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddisklow
+      - eval_time: 3m
+        alertname: TopodDataDirectoryLost
+        exp_alerts:
+          - exp_labels: {severity: page, instance: b}
+            exp_annotations:
+              summary: The data directory of b was deleted while the server was running.
+              action: If other members have the data, restart this server. On a single server, run topoctl export first.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddatadirectorylost
+      - {eval_time: 3m, alertname: TopodNoDiskSpace, exp_alerts: []}
+      - eval_time: 3m
+        alertname: TopodRestartWouldFail
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations:
+              summary: The configuration or key files of a are unusable, so it would not survive a restart.
+              action: Do not restart it. Run topoctl doctor to see which file is affected, and fix that file.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrestartwouldfail
+          - exp_labels: {severity: ticket, instance: b}
+            exp_annotations:
+              summary: The configuration or key files of b are unusable, so it would not survive a restart.
+              action: Do not restart it. Run topoctl doctor to see which file is affected, and fix that file.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrestartwouldfail
+      - eval_time: 8m
+        alertname: TopodHistoryInterrupted
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations:
+              summary: a cannot write its history, so a restore to a point in time may fail.
+              action: Check the free space of its disk, and journalctl -u topod for the error.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodhistoryinterrupted
+      - {eval_time: 20m, alertname: TopodFileDiffers, exp_alerts: []}
+      - eval_time: 65m
+        alertname: TopodFileDiffers
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations:
+              summary: The configuration file of a lists other members than the cluster has.
+              action: Update its server.N entries to match topoctl member list.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilediffers
+
+  - name: certificates, and failures of clients
+    interval: 1m
+    input_series:
+      - {series: 'topod_tls_client_certificate_expiry_seconds{ensemble="e",instance="a",client="vtgate"}', values: '864000x20'}
+      - {series: 'topod_tls_client_certificate_expiry_seconds{ensemble="e",instance="b",client="vtgate"}', values: '864000x20'}
+      - {series: 'topod_tls_client_certificate_expiry_seconds{ensemble="e",instance="a",client="vtctld"}', values: '8640000x20'}
+      - {series: 'topod_tls_client_certificate_expiry_seconds{ensemble="e",instance="a",client="gone"}', values: '-864000x20'}
+      - {series: 'topod_tls_ca_expiry_seconds{ensemble="e",instance="a",port="client"}', values: '4320000x20'}
+      - {series: 'topod_tls_ca_expiry_seconds{ensemble="f",instance="b",port="client"}', values: '8640000x20'}
+      - {series: 'topod_tls_handshake_failures_total{ensemble="e",instance="a",reason="certificate"}', values: '0 20x19'}
+      - {series: 'topod_tls_handshake_failures_total{ensemble="e",instance="a",reason="silent"}', values: '0+60x20'}
+      - {series: 'topod_tls_handshake_failures_total{ensemble="e",instance="a",reason="not_tls"}', values: '0 1x19'}
+      - {series: 'topod_denied_requests_total{ensemble="e",instance="a"}', values: '0 20x19'}
+      - {series: 'topod_denied_requests_total{ensemble="f",instance="b"}', values: '0 2x19'}
+      - {series: 'topod_oversized_requests_total{ensemble="e",instance="a"}', values: '0 1x19'}
+      - {series: 'topod_duplicate_server_refusals_total{ensemble="e",instance="a"}', values: '0 1x19'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: TopodClientCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e, client: vtgate}
+            exp_annotations:
+              summary: The certificate of the client vtgate of e expires in 10d 0h 0m 0s.
+              action: Issue a new one with topoctl client NAME and install it, or revoke a client that is no longer used.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodclientcertificateexpires
+      - eval_time: 3m
+        alertname: TopodCaExpires
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e}
+            exp_annotations:
+              summary: The CA of e expires in 50d 0h 0m 0s.
+              action: Replace the CA, and then every client certificate. topoctl rekey replaces the built-in CA.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodcaexpires
+      - eval_time: 3m
+        alertname: TopodHandshakesRefused
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e, reason: certificate}
+            exp_annotations:
+              summary: TLS handshakes with clients of e are failing (certificate).
+              action: Run topoctl doctor --since -15m to see the address and certificate of each client.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodhandshakesrefused
+      - eval_time: 3m
+        alertname: TopodRequestsDenied
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e}
+            exp_annotations:
+              summary: Requests to e are denied for lack of permission.
+              action: Run topoctl doctor --since -15m to see the client and the path, and check the ACL with topoctl acl.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrequestsdenied
+      - eval_time: 3m
+        alertname: TopodRequestsTooLarge
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e}
+            exp_annotations:
+              summary: Requests to e exceed jute.maxbuffer.
+              action: Run topoctl doctor --since -15m to see the client and the size. Write smaller values, or raise jute.maxbuffer on all members.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrequeststoolarge
+      - eval_time: 3m
+        alertname: TopodDuplicateServer
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e}
+            exp_annotations:
+              summary: Two processes of e use the same server id.
+              action: Run topoctl doctor --since -15m for the address of the second process, and stop it. It is usually a cloned machine.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodduplicateserver
+      - {eval_time: 15m, alertname: TopodRequestsTooLarge, exp_alerts: []}

@@ -132,11 +132,11 @@ class HttpStatusTest(unittest.TestCase):
             connection.request('GET', '/healthz')
             connection.getresponse()
 
-    def test_nothing_can_be_changed_and_garbage_harms_nobody(self):
+    def test_other_methods_are_refused_and_garbage_harms_nobody(self):
         port = self.leader.status_port
         for method in ('POST', 'PUT', 'DELETE'):
             self.assertEqual(get(port, '/commands/srst', method)[0], 405)
-        self.assertIn('Unknown command', command(self.leader, 'srst')['error'])
+        self.assertIn('Unknown command', command(self.leader, 'stmk')['error'])
         self.assertEqual(get(port, '/')[0], 404)
         for garbage in (b'\0' * 100, b'GET ' + b'/' * 100_000, b'srvr', b''):
             for target in (port, self.leader.metrics_port):
@@ -148,6 +148,29 @@ class HttpStatusTest(unittest.TestCase):
         self.assertEqual(get(port, '/readyz')[0], 200)
         self.assertEqual(get(self.leader.metrics_port, '/metrics')[0], 200)
         self.assertEqual(get(self.leader.metrics_port, '/healthz')[0], 404)
+
+    def test_snapshot_and_restore_fail_and_name_the_alternative(self):
+        for method, name, status, advice in (('GET', 'snapshot?streaming=true', 501, 'backup FILE'),
+                                             ('POST', 'restore', 405, 'restore BACKUP')):
+            answer = get(self.leader.status_port, f'/commands/{name}', method)
+            self.assertEqual(answer[0], status)
+            self.assertIn(f'topoctl {advice}', answer[1])
+
+    def test_counters_are_reset(self):
+        def of_server():
+            return command(self.leader, 'server_stats')['server_stats']['packets_received']
+
+        def of_connections():
+            return max(one['packets_received']
+                       for one in command(self.leader, 'connections')['connections'])
+
+        with WireClient(self.leader) as client:
+            for name, received in (('stat_reset', of_server),
+                                   ('connection_stat_reset', of_connections)):
+                client.ping()
+                self.assertGreater(received(), 0)
+                self.assertIsNone(command(self.leader, name)['error'])
+                self.assertEqual(received(), 0)
 
     def test_the_metrics_tell_what_mntr_tells(self):
         with WireClient(self.leader) as client:

@@ -25,30 +25,32 @@ from .members import MonitoredMember, get
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 CONF = REPOSITORY / 'conf'
+RULES = (CONF / 'prometheus/topod_alerts.yml').read_text()
 SLOW_MS = 600
 LOCK = '/vitess/global/keyspaces/commerce/locks'
+# test_new_ensemble.py checks these, which need TLS, etcd clients, a backup or history.
+OTHER_PANELS = re.compile('_tls_|_etcd_|_backup_|_history_')
 
 
 def at_test_speed(rules):
     """The rules with windows and patience of seconds; conditions and limits stay as they are.
 
-    But for the disk's limit: what else runs on a machine that tests makes flushes slow.
+    The disk's limits are the exception, because a test machine's disk may be slow or full.
     """
     rules = re.sub(r'for: \w+', 'for: 2s', re.sub(r'\[\d+m\]', '[5s]', rules))
     if rules.count('> 0.02\n') != 1:
         raise AssertionError('the limit of TopodSlowDisk is not where this test expects it')
-    return rules.replace('> 0.02\n', '> 0.2\n')
+    return rules.replace('> 0.02\n', '> 0.2\n').replace('< 20 * 2^30', '< 2^20')
 
 
 class Prometheus:
     """A Prometheus of its own on loopback, with the repository's configuration at test speed."""
 
-    def __init__(self, targets):
+    def __init__(self, targets, rules=None):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix='prometheus-'))
         self.port = free_port()
         (self.folder / 'prometheus.yml').write_text(self.configuration(targets))
-        rules = (CONF / 'prometheus/topod_alerts.yml').read_text()
-        (self.folder / 'topod_alerts.yml').write_text(at_test_speed(rules))
+        (self.folder / 'topod_alerts.yml').write_text(rules or at_test_speed(RULES))
         self.log = open(self.folder / 'log', 'wb')
         self.process = subprocess.Popen(
             ['prometheus', '--config.file=prometheus.yml', '--storage.tsdb.path=data',
@@ -93,9 +95,9 @@ class Prometheus:
 class Load:
     """Clients that write, read and contend for one lock until they are told to stop."""
 
-    def __init__(self, hosts):
+    def __init__(self, hosts, **options):
         self.stopping = threading.Event()
-        self.clients = [KazooClient(hosts, timeout=60) for _ in range(2)]
+        self.clients = [KazooClient(hosts, timeout=60, **options) for _ in range(2)]
         self.threads = [threading.Thread(target=self._work, args=(client, f'/load/{i}'), daemon=True)
                         for i, client in enumerate(self.clients)]
 
@@ -173,16 +175,14 @@ class PrometheusTest(unittest.TestCase):
 
     def test_0_promtool_has_nothing_to_say_about_our_metrics(self):
         for member in self.ensemble.members:
-            status, text = get(member.metrics_port, '/metrics')
+            # ZooKeeper's own names are older than the naming rules.
+            status, text = get(member.metrics_port, '/metrics?zookeeper=false')
             self.assertEqual(status, 200)
-            # ZooKeeper's own names are older than the rules.
-            ours = [line for line in text.splitlines(keepends=True)
-                    if re.match('(# (HELP|TYPE) )?(topod|process)_', line)]
-            self.assertGreater(len(ours), 100)
-            promtool('check', 'metrics', told=''.join(ours))
+            self.assertGreater(text.count('\ntopod_'), 100)
+            promtool('check', 'metrics', told=text)
 
     def test_1_every_query_of_the_dashboard_finds_something(self):
-        queries = list(dashboard_queries())
+        queries = [query for query in dashboard_queries() if not OTHER_PANELS.search(query[1])]
         self.assertGreater(len(queries), 40)
         for title, expression in queries:
             self.ensemble.await_that(
@@ -227,15 +227,15 @@ class RulesTest(unittest.TestCase):
     def test_each_alert_fires_for_its_cause_at_its_time(self):
         with tempfile.TemporaryDirectory() as folder:
             shutil.copy(CONF / 'prometheus/topod_alerts.yml', folder)
-            shutil.copy(pathlib.Path(__file__).with_name('alerts_test.yml'), folder)
-            promtool('test', 'rules', 'alerts_test.yml', cwd=folder)
+            for name in 'alerts_test.yml', 'backup_alert_test.yml':
+                shutil.copy(pathlib.Path(__file__).with_name(name), folder)
+                promtool('test', 'rules', name, cwd=folder)
 
     def test_the_rules_ask_for_metrics_that_the_dashboard_or_topod_knows(self):
-        rules = (CONF / 'prometheus/topod_alerts.yml').read_text()
         source = ''.join(path.read_text()
                          for path in (REPOSITORY / 'server/admin').glob('*metrics.cc'))
         shown = ''.join(expression for _, expression in dashboard_queries())
-        for name in set(re.findall(r'\b(?:topod|process)_[a-z_]+', rules + shown)):
+        for name in set(re.findall(r'\b(?:topod|process)_[a-z_]+', RULES + shown)):
             stem = re.sub(r'_(bucket|sum|count)$', '', name)
             known = f'"{name}"' in source or f'"{stem}"' in source
             # These are put together from parts.

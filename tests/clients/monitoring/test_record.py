@@ -6,7 +6,9 @@ import json
 import subprocess
 import unittest
 
+from harness import records
 from harness.awaiting import await_that
+from harness.codes import Flags
 from harness.ensemble import Ensemble
 from harness.server import Topod, free_port
 from harness.wire import WireClient, four_letter
@@ -77,6 +79,34 @@ class Record(unittest.TestCase):
             digest = base64.b64encode(hashlib.sha1(b'report:sesame').digest()).decode()
             for secret in 'sesame', digest[:10], 'payload', 'hidden':
                 self.assertNotIn(secret, text + four_letter(server, 'past'))
+
+    def test_failures_are_recorded_with_their_clients_and_a_lock_wait_with_its_path(self):
+        def failures():
+            return {(one['what'], one.get('op')): one
+                    for line in past(server) if 'look' not in line
+                    for one in line.get('failures', [])}
+
+        lock = '/a/b/c/commerce/locks'
+        with Topod(config={'jute.maxbuffer': 10_000}) as server, WireClient(server) as client:
+            for end in 2, 4, 6, 15, len(lock):
+                client.create(lock[:end])
+            for _ in range(2):
+                client.create(f'{lock}/lock-', flags=Flags.EPHEMERAL_SEQUENTIAL)
+            client.create('/a/b/c/closed', acl=records.READ_ONLY_ACL)
+            client.exchange(records.set_data('/a/b/c/closed', b''))
+            await_that(lambda: ('noAuth', 'setData') in failures(), 'the denial is recorded')
+            self.assertEqual(failures()['noAuth', 'setData']['path'], '/a/b/c')
+            self.assertRegex(server.log_text(), 'denied a request.*path=/a/b/c/closed')
+            with WireClient(server) as large:
+                large.auth('digest', b'report:sesame')
+                large.send(records.set_data('/a/b', b'x' * 20_000))
+                await_that(lambda: ('tooLarge', 'setData') in failures(), 'the size is recorded')
+            failure = failures()['tooLarge', 'setData']
+            self.assertEqual((failure['who'], failure['path']), ('127.0.0.1 digest:report', '/a/b'))
+            self.assertGreater(failure['bytes'], 20_000)
+            wait = await_that(lambda: past(server)[-1].get('lockWait'), 'the wait is recorded')
+            self.assertEqual((wait['path'], wait['waiters'], int(wait['holder'], 16)),
+                             (lock, 1, client.session_id))
 
     def test_a_whitelist_without_the_word_closes_both_ways(self):
         port = free_port()

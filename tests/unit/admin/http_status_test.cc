@@ -157,8 +157,8 @@ TEST_F(HttpStatusTest, TheEnsembleIsShownAsAdminServerShowsIt) {
 
 TEST_F(HttpStatusTest, WhatIsNotServedIsSaidInTheAnswer) {
   EXPECT_EQ(command("nope")["error"], "Unknown command: nope");
-  // Those that change something are not there, whatever the whitelist says.
-  for (const char* name : {"crst", "srst", "stmk", "restore", "shed", "snapshot", "icfg", "sysp"}) {
+  // Those that change more than counters are not there, whatever the whitelist says.
+  for (const char* name : {"stmk", "shed", "icfg", "sysp"}) {
     EXPECT_THAT(command(name)["error"], HasSubstr("Unknown command")) << name;
   }
   EXPECT_THAT(command("isro")["error"], HasSubstr("not in the whitelist"));
@@ -167,6 +167,23 @@ TEST_F(HttpStatusTest, WhatIsNotServedIsSaidInTheAnswer) {
   EXPECT_THAT(command("ruok")["error"], HasSubstr("not currently serving"));
   source_.now.is_serving = true;
   EXPECT_TRUE(command("ruok")["error"].is_null()) << "health checks ask it, whatever the whitelist";
+}
+
+TEST_F(HttpStatusTest, SnapshotAndRestoreFailAndNameTheAlternative) {
+  for (const char* name : {"snapshot", "snap", "restore", "rest"}) {
+    const http::Answer answer = status_.answer(std::string("/commands/") + name);
+    EXPECT_EQ(answer.status, 501) << name;
+    EXPECT_THAT(json::parse(answer.body).at("error").get<std::string>(),
+                HasSubstr(name[0] == 's' ? "topoctl backup FILE" : "topoctl restore"));
+  }
+}
+
+TEST_F(HttpStatusTest, CountersAreResetOnlyWhileTheServerServes) {
+  EXPECT_TRUE(command("stat_reset")["error"].is_null());
+  EXPECT_EQ(command("crst")["command"], "connection_stat_reset");
+  source_.now.is_serving = false;
+  EXPECT_FALSE(command("srst")["error"].is_null());
+  EXPECT_THAT(source_.resets, testing::ElementsAre("server", "connections"));
 }
 
 TEST_F(HttpStatusTest, ThePageLinksToWhatIsAllowed) {

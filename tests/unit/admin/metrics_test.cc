@@ -59,6 +59,13 @@ MetricsView sample_view() {
   lock.wait_us.add(1'000'000);
   lock.lost = 1;
   view.locks = {lock};
+  view.long_lock_waits = {{.path = "/l/commerce/locks", .wait_us = 64'000'000, .holder = {}}};
+  view.machine.data_disk = {.free_bytes = 30, .total_bytes = 100};
+  view.backup_times = "900,800";
+  stats.history.begin_ms = 500'000;
+  stats.certificates[0].expiry.authority_s = 9'000;
+  stats.certificates[0].client_expiry_s = std::make_shared<std::map<std::string, int64_t>>(
+      std::map<std::string, int64_t>{{"vtgate", 1'200}, {"old", 400}});
   return view;
 }
 
@@ -79,6 +86,33 @@ TEST_F(MetricsTest, TellWhenCertificatesEndAndWhyHandshakesFail) {
   EXPECT_THAT(text, Not(HasSubstr("list_expiry_seconds{port=\"status\"}")));
   EXPECT_THAT(text, HasSubstr("topod_tls_files_unusable{port=\"client\"} 1\n"));
   EXPECT_THAT(text, HasSubstr("topod_tls_handshake_failures_total{reason=\"silent\"} 5\n"));
+}
+
+TEST_F(MetricsTest, ShowWhatRunsOutOrExpires) {
+  const std::string text = text_of(metrics_);
+  for (const char* line :
+       {"topod_disk_free_bytes{directory=\"data\"} 30\n", "topod_last_backup_time_seconds 900\n",
+        "topod_history_start_time_seconds 500\n",
+        "topod_tls_ca_expiry_seconds{port=\"client\"} 8000\n",
+        "topod_tls_client_certificate_expiry_seconds{client=\"vtgate\"} 200\n",
+        "topod_tls_client_certificate_expiry_seconds{client=\"old\"} -600\n",
+        "topod_lock_long_wait_seconds{path=\"/l/commerce/locks\"} 64\n",
+        "topod_request_errors_by_code_total{code=\"NoNode\"} 1\n",
+        "topod_request_errors_by_code_total{code=\"NoAuth\"} 0\n"}) {
+    EXPECT_THAT(text, HasSubstr(line));
+  }
+  EXPECT_THAT(text, Not(HasSubstr("directory=\"log\""))) << "its size is unknown";
+  EXPECT_THAT(text, Not(HasSubstr("ca_expiry_seconds{port=\"status\"}")));
+}
+
+TEST(MetricsPage, LeavesOutZooKeepersNamesOnRequest) {
+  MetricsPage page([] { return std::optional(sample_view()); });
+  const auto text = [&](const char* query) {
+    return page.answer({.path = "/metrics", .query = query}).body;
+  };
+  EXPECT_THAT(text("zookeeper=true"), HasSubstr("\nznode_count 7\n"));
+  EXPECT_THAT(text("zookeeper=false"), HasSubstr("\ntopod_znodes 7\n"));
+  EXPECT_THAT(text("a=b&zookeeper=false"), Not(HasSubstr("\nznode_count")));
 }
 
 TEST_F(MetricsTest, NamesAreValidAndNoneIsTwice) {

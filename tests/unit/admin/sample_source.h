@@ -77,6 +77,7 @@ class SampleSource : public AdminSource {
   std::vector<SessionInfo> local_sessions;
   state::Watches watches;
   mutable size_t rows_read = 0;
+  mutable std::vector<std::string> resets;
 
   SampleSource() { watches.add(ConnectionId(2), "/a", state::Watches::kData); }
 
@@ -136,6 +137,8 @@ class SampleSource : public AdminSource {
   [[nodiscard]] std::string past(int64_t since_ms) const override {
     return "since " + std::to_string(since_ms) + "\n";
   }
+  void reset_connection_stats() const override { resets.emplace_back("connections"); }
+  void reset_server_stats() const override { resets.emplace_back("server"); }
 
  private:
   template <class Row>

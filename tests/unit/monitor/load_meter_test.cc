@@ -3,7 +3,11 @@
 #include <gmock/gmock.h>
 
 #include "proto/base/path_prefix.h"
+#include "proto/etcd.pb.h"
 #include "proto/jute.h"
+#include "server/monitor/request_path.h"
+#include "server/replica/client_stats.h"
+#include "server/replica/etcd/calls.h"
 #include "tests/unit/state/state_driver.h"
 
 namespace topod::monitor {
@@ -59,18 +63,51 @@ TEST(LoadMeter, ARequestCountsForTheParentOfItsPathAndIsTakenOnce) {
   EXPECT_EQ(requests_of(meter.prefixes(), "/a"), 1U);
 }
 
-TEST(LoadMeter, BytesReadAndWrittenCountForThePath) {
+TEST(LoadMeter, BytesReadAndWrittenCountForTheNamespace) {
   LoadMeter meter(2, 1);
   const std::string get = frame_of(OpCode::kGetData, "/a/b/c");
   const std::string remove = frame_of(OpCode::kDelete, "/a/x");
   meter.request(get, 0, 1'000);
   meter.request(get, 0);  // answered later
   meter.request(remove, 0);
-  const auto& slots = meter.prefixes().slots();
-  ASSERT_EQ(slots.size(), 3U);  // with that of all others
-  EXPECT_EQ(slots[1].stats.read_bytes.count(), 1U);
-  EXPECT_EQ(slots[1].stats.read_bytes.sum(), 1'000);
-  EXPECT_EQ(slots[2].stats.written_bytes.sum(), static_cast<int64_t>(remove.size()) - 8);
+  const admin::NamespaceMetrics traffic = meter.traffic().at("a");
+  EXPECT_EQ(traffic.read_bytes.count(), 1U);
+  EXPECT_EQ(traffic.read_bytes.sum(), 1'000);
+  EXPECT_EQ(traffic.written_bytes.sum(), static_cast<int64_t>(remove.size()) - 8);
+}
+
+TEST(LoadMeter, ATopLevelZnodeIsItsOwnNamespace) {
+  LoadMeter meter(2, 1);
+  for (const char* path : {"/top", "/top/child", "/", "/caf\xe9"}) {
+    meter.request(frame_of(OpCode::kGetData, path), 0, 10);
+    meter.request(frame_of(OpCode::kSetData, path), 0);
+  }
+  const LoadMeter::Traffic traffic = meter.traffic();
+  EXPECT_THAT(traffic, testing::ElementsAre(testing::Key("other"), testing::Key("top")));
+  EXPECT_EQ(traffic.at("top").read_bytes.count(), 2U);
+  EXPECT_EQ(traffic.at("top").written_bytes.count(), 2U);
+}
+
+TEST(RequestPath, TheKeyOfAnEtcdRequestIsFoundOnceAllOfItHasArrived) {
+  const auto check = [](replica::EtcdMethod method, const std::string& body) {
+    const int32_t op = replica::Usage::kEtcdOps + static_cast<int32_t>(method);
+    const size_t key_end = body.find("/key") + 4;
+    for (size_t size = 0; size <= body.size(); ++size) {
+      EXPECT_EQ(path_in_body(op, std::string_view(body).substr(0, size)),
+                size < key_end ? "" : "/key");
+    }
+  };
+  etcd::TxnRequest txn;
+  etcd::PutRequest& put = *txn.add_success()->mutable_request_put();
+  put.set_key("/key");
+  put.set_value(std::string(200, 'v'));
+  check(replica::EtcdMethod::kPut, put.SerializeAsString());
+  check(replica::EtcdMethod::kTxn, txn.SerializeAsString());
+  put.set_key("/other");
+  etcd::Compare& compare = *txn.add_compare();
+  compare.set_target(etcd::Compare::MOD);
+  compare.set_key("/key");
+  check(replica::EtcdMethod::kTxn, txn.SerializeAsString());
 }
 
 // It becomes a label of Prometheus, which must be UTF-8.

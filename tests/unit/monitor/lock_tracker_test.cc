@@ -64,6 +64,30 @@ class LockTrackerTest : public testing::Test {
   int64_t now_us_ = 100 * kSecond;
 };
 
+TEST_F(LockTrackerTest, LongestWaitsHaveFullPathsWithKnownLocksFirstAndNoElections) {
+  for (const std::string directory : {"/elections", "/l/q", "/l/locks"}) {
+    static_cast<void>(driver_.write(state::create(directory)));
+    for (int i = 0; i < 3; ++i) {
+      const std::string prefix = directory + "/lock-";
+      ASSERT_EQ(driver_.write(state::create(prefix, "", {.flags = kEphemeralSequential})),
+                ErrorCode::kOk);
+      look();
+      now_us_ += kSecond;
+    }
+  }
+  const auto longest = [&](size_t count, int64_t min_us) {
+    return watch_.longest_waits(driver_.state.tree, count, min_us, now_us_);
+  };
+  const std::vector<admin::LockWait> waits = longest(10, kSecond);
+  ASSERT_EQ(waits.size(), 2U);
+  EXPECT_EQ(waits[0].path, "/l/locks");
+  EXPECT_EQ(waits[0].wait_us, 2 * kSecond);
+  EXPECT_EQ(waits[0].hold_us, 3 * kSecond);
+  EXPECT_EQ(waits[0].waiters, 2U);
+  EXPECT_EQ(longest(1, kSecond).size(), 1U);
+  EXPECT_EQ(longest(1, 3 * kSecond).at(0).path, "/l/q");
+}
+
 TEST_F(LockTrackerTest, WaitAndHoldAreMeasuredFromCreationToGrantToDeletion) {
   const std::string first = contend("lock-");
   EXPECT_EQ(stats().wait_us.count(), 1U);  // at once

@@ -7,6 +7,7 @@
 
 #include "server/monitor/slow_turns.h"
 #include "tests/unit/replica/replica_driver.h"
+#include "tests/unit/state/state_driver.h"
 
 namespace topod::monitor {
 namespace {
@@ -138,6 +139,56 @@ TEST_F(RecorderTest, WhatIsHeldIsNotAddedUpAndAClientIsNamedWithoutItsSecret) {
   EXPECT_EQ(client["znodes"], 3);
   EXPECT_EQ(client["locks"], 1);
   EXPECT_EQ(client_in(minute, "10.0.0.9")["refused"], 1);
+}
+
+TEST_F(RecorderTest, DeniedRequestsAreRecordedWithClientAndTruncatedPath) {
+  const ConnectionId id = connect("10.0.0.1");
+  const auto ask = [&](const state::Request& request) {
+    driver_.request(id, 1, request.op, request.body);
+    driver_.flush();
+  };
+  const auto failure = [&] {
+    pass(5'000);
+    return with("look").at(0).at("failures").at(0);
+  };
+  for (const char* path : {"/a", "/a/b", "/a/b/c"}) ask(state::create(path));
+  ask(state::create("/a/b/c/d", "", {.acl = {{kPermAdmin, "world", "anyone"}}}));
+  ask(state::set_data("/a/b/c/d", ""));
+  driver_.get_data(id, 1, "/a/b/c/d");
+  EXPECT_EQ(failure().dump(),
+            R"({"what":"noAuth","who":"10.0.0.1","count":2,"op":"getData","path":"/a/b/c"})");
+  ask(state::multi({state::set_data("/a/b/c/d", "")}));
+  EXPECT_EQ(failure().at("path"), "/a/b/c");
+  ask(state::multi({state::set_data("/a", ""), state::set_data("/a/b/c/d", "")}));
+  ask(state::multi({state::set_data("/absent", "")}));
+  EXPECT_EQ(failure().dump(), R"({"what":"noAuth","who":"10.0.0.1","count":1,"op":"multi"})");
+  EXPECT_EQ(with("open").at(0).at("failures").at(0).at("count"), 4);
+  EXPECT_EQ(meters_.failure_counts().denied, 4U);
+}
+
+TEST_F(RecorderTest, AFloodOfStrangersHidesNoClientThatKeepsFailing) {
+  const auto refuse = [&](const std::string& address, std::string_view subject) {
+    meters_.note_failure(
+        {.address = address, .why = "revoked", .reason = "certificate", .subject = subject});
+  };
+  for (int i = 0; i < 1'000; ++i) {
+    refuse("stranger" + std::to_string(i), "");
+    if (i % 50 == 0) refuse("10.0.0.5", "CN=vtgate");
+    if (i % 400 == 0) pass(5'000);
+  }
+  for (const char* address : {"[::1]:40000", "[::1]:40001"}) {
+    meters_.note_failure(
+        {.kind = loop::Failure::Kind::kClone, .address = address, .server = ServerId(0)});
+  }
+  pass(105'000);
+  const auto lines = with("s");
+  const Json& failures = lines.at(0).at("failures");
+  ASSERT_EQ(failures.size(), 6U);
+  EXPECT_EQ(
+      failures[0].dump(),
+      R"({"what":"tls.certificate","who":"10.0.0.5 x509:CN=vtgate","count":20,"why":"revoked"})");
+  EXPECT_EQ(failures[1].dump(), R"({"what":"clone","who":"::1","count":2,"server":0})");
+  EXPECT_FALSE(lines.at(1).contains("failures"));
 }
 
 TEST_F(RecorderTest, ALookAtManyConnectionsIsSpreadOverItsTicks) {

@@ -1,0 +1,49 @@
+#include "server/monitor/failures.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+namespace topod::monitor {
+
+void Failures::add(const std::string& kind, const std::string& source, uint64_t count,
+                   Details details) {
+  Sources& sources = kinds_[kind];
+  sources.counts.add(source, count);
+  sources.latest[source] = std::move(details);
+  if (sources.latest.size() < 2 * record::Sketch::kCounters) return;
+  std::erase_if(sources.latest,
+                [&](const auto& one) { return sources.counts.find(one.first) == nullptr; });
+}
+
+void Failures::add(const Failures& later) {
+  for (const auto& [kind, sources] : later.kinds_) {
+    for (const auto* counter : sources.counts.first(record::Sketch::kCounters)) {
+      add(kind, counter->name, counter->told, sources.latest.at(counter->name));
+    }
+  }
+}
+
+void Failures::write(size_t count, record::Json& line) const {
+  std::vector<record::Json> all;
+  for (const auto& [kind, sources] : kinds_) {
+    for (const auto* counter : sources.counts.first(count)) {
+      const Details& details = sources.latest.at(counter->name);
+      record::Json failure = {{"what", kind}, {"who", counter->name}, {"count", counter->told}};
+      if (!details.why.empty()) failure["why"] = details.why;
+      if (!details.op.empty()) failure["op"] = details.op;
+      if (!details.path.empty()) failure["path"] = details.path;
+      if (details.bytes > 0) failure["bytes"] = details.bytes;
+      if (details.server) failure["server"] = details.server->value();
+      all.push_back(std::move(failure));
+    }
+  }
+  std::stable_sort(all.begin(), all.end(), [](const record::Json& one, const record::Json& other) {
+    return one.at("count") > other.at("count");
+  });
+  if (!all.empty()) line["failures"] = std::move(all);
+}
+
+}  // namespace topod::monitor

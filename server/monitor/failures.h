@@ -1,0 +1,43 @@
+// The failures of clients and peers during a period, by kind and source, for the flight recorder.
+// A plain value of bounded size.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "proto/ids.h"
+#include "server/record/recorder_store.h"
+#include "server/record/sketch.h"
+
+namespace topod::monitor {
+
+class Failures {
+ public:
+  // Only those of a source's latest failure are kept. Empty values are not written.
+  struct Details {
+    std::string why = {};
+    std::string_view op = {};  // a literal
+    std::string path = {};
+    int64_t bytes = 0;
+    std::optional<ServerId> server = {};
+  };
+
+  void add(const std::string& kind, const std::string& source, uint64_t count, Details details);
+  void add(const Failures& later);
+  // Adds the field `failures`, with the `count` most frequent sources of each kind.
+  void write(size_t count, record::Json& line) const;
+
+ private:
+  struct Sources {
+    record::Sketch counts;
+    std::map<std::string, Details> latest;  // of at least the sources in `counts`
+  };
+
+  std::map<std::string, Sources> kinds_;
+};
+
+}  // namespace topod::monitor
