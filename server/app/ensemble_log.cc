@@ -122,13 +122,15 @@ void EnsembleLog::log_mismatch() {
               {{"droppedCommits", drops_commits ? 1 : 0}});
 }
 
-// Until then an upgrade can be taken back.
+// An upgrade can be rolled back until the level rises.
 void EnsembleLog::log_feature_level() {
   const uint32_t level = replica_.state().feature_level;
-  if (level == logged_level_) return;
-  logged_level_ = level;
+  const bool is_new = std::exchange(is_new_, is_new_ && !replica_.serving());
+  if (std::exchange(logged_level_, level) == level) return;
   system::log_info("ensemble",
-                   "feature level raised: older versions of topod can no longer open this data",
+                   is_new ? "feature level raised for the new data directory"
+                          : "feature level raised: older versions of topod can no longer open this "
+                            "data",
                    {{"level", level}});
 }
 

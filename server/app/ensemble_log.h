@@ -19,7 +19,8 @@ class EnsembleLog {
         administration_(administration),
         service_manager_(service_manager),
         logged_members_(replica.zab().membership().version()),
-        logged_level_(replica.state().feature_level) {}
+        logged_level_(replica.state().feature_level),
+        is_new_(replica.state().applied == Zxid()) {}
 
   // The time is monotonic.
   void tick(int64_t now_ms) {
@@ -56,6 +57,7 @@ class EnsembleLog {
   uint64_t logged_mismatches_ = 0;
   uint64_t logged_drops_ = 0;
   uint32_t logged_level_;
+  bool is_new_;  // this server started without data, and has not served yet
 };
 
 }  // namespace topod::server

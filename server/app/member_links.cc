@@ -301,6 +301,8 @@ const net::PeerSecrets* MemberLinks::take_new_secrets() {
   return &*taken_secrets_;
 }
 
+bool MemberLinks::has_unusable_keys() const { return mesh_ && mesh_->has_unusable_keys(); }
+
 std::optional<tls::Expiry> MemberLinks::keys_expiry() const {
   return mesh_ ? mesh_->keys_expiry() : std::nullopt;
 }

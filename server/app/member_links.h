@@ -67,6 +67,7 @@ class MemberLinks {
   [[nodiscard]] const net::PeerSecrets* take_new_secrets();
   // When the files of the keys end that are shown to members; nothing: never.
   [[nodiscard]] std::optional<tls::Expiry> keys_expiry() const;
+  [[nodiscard]] bool has_unusable_keys() const;
 
  private:
   [[nodiscard]] Result<> open(std::vector<HostPort> addresses);

@@ -30,6 +30,9 @@ net::ClientOptions client_options(const config::Config& config, uint64_t open_fi
   options.etcd =
       address_of_port(config.client_port < 0 ? config.secure_client_address : config.client_address,
                       config.etcd_port);
+  if (config.value_hashes.contains("jute.maxbuffer")) {
+    options.max_etcd_request_bytes = static_cast<size_t>(config.max_frame_bytes);
+  }
   options.takes_tls_on_plain_port = config.client_port_takes_tls;
   options.tls.first_bytes_max_ms = config.client_tls.first_bytes_max_ms;
   options.tls.checks_client_address = config.client_tls.checks_client_address;

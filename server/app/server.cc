@@ -15,18 +15,22 @@
 #include "proto/base/local_socket.h"
 #include "server/app/options.h"
 #include "server/config/changes.h"
+#include "server/config/last_members.h"
 #include "server/config/memory_cap.h"
 #include "server/config/operator_key.h"
 #include "server/config/text_file.h"
 #include "server/config/version.h"
+#include "server/loop/network_backup.h"
 #include "server/recovery/feature_level.h"
 #include "server/recovery/founding_zxid.h"
 #include "server/recovery/listed_members.h"
 #include "server/recovery/replica_config.h"
+#include "server/state/configuration.h"
 #include "server/state/etcd/requests.h"
 #include "server/system/bus_errors.h"
 #include "server/system/clock.h"
 #include "server/system/logging.h"
+#include "storage/atomic_file.h"
 
 namespace topod::server {
 
@@ -52,11 +56,14 @@ constexpr auto kRecordMax = milliseconds(1'000);
   std::abort();
 }
 
+std::string port_text(uint16_t port) { return port == 0 ? "none" : std::to_string(port); }
+
 }  // namespace
 
 Server::Server(config::Config config, ConfigReader::Read read_config, bool discard_damaged)
     : config_(std::move(config)),
       discard_damaged_(discard_damaged),
+      restart_check_(io_, config_.file, read_config),
       config_reader_(io_, std::move(read_config),
                      [this](const config::LoadResult& result) { take_config(result); }) {}
 
@@ -118,6 +125,7 @@ Result<> Server::load(recovery::OpenedData& data) {
   replica::ReplicaConfig replica = recovery::replica_config(config_, data.identity);
   // As bound: the kernel may have picked it.
   replica.client_port_is_secure = listener_->port() == 0;
+  replica.peer_port_is_secure = config_.dials_peers_by_tls;
   replica.client_port =
       replica.client_port_is_secure ? listener_->secure_port() : listener_->port();
   replica.first_zxid = recovery::founding_zxid(clock_.now().wall_ms);
@@ -178,15 +186,15 @@ void Server::serve() {
   serve_operator();
   if (founds()) {
     system::log_info("start", "serving clients",
-                     {{"port", listener_->port()},
-                      {"securePort", listener_->secure_port()},
+                     {{"port", port_text(listener_->port())},
+                      {"securePort", port_text(listener_->secure_port())},
                       {"epoch", replica_->zab().promises().current_epoch.value()},
                       {"zxid", system::hex(replica_->state().applied.value())}});
     return;
   }
   system::log_info("start", "waiting for the other members",
-                   {{"port", listener_->port()},
-                    {"securePort", listener_->secure_port()},
+                   {{"port", port_text(listener_->port())},
+                    {"securePort", port_text(listener_->secure_port())},
                     {"members", replica_->zab().membership().members().size()}});
   warn_of_what_keeps_it_from_voting();
 }
@@ -243,6 +251,7 @@ void Server::wire_components(recovery::OpenedData data) {
                            .tree_dir = tree_->path(),
                            .log_dir = data.log_dir,
                            .identity_file = std::filesystem::exists(identity) ? identity : ""});
+  archiver_.emplace(config_, data.log_dir, data.log_identity, *tree_, *log_);
   loop_.emplace(loop_limits(config_), *replica_, *listener_, *log_, *tree_, clock_, entropy_);
   administration_.emplace(
       config_,
@@ -258,11 +267,13 @@ void Server::wire_components(recovery::OpenedData data) {
   ensemble_log_.emplace(*replica_, *administration_, service_manager_);
   administration_->set_memory(memory_monitor_.stats());
   administration_->set_housekeeper(*housekeeper_);
+  administration_->set_history([this] { return archiver_->stats(); });
   administration_->set_certificates(credentials_.stats());
   loop_->set_administrator(*administration_);
   // Before etcd's clients can write, they are served only where they are asked for.
   if (config_.etcd_port >= 0 || config::feature_level(config_) >= state::kEtcdLevel) {
     loop_->set_etcd(listener_->etcd());
+    listener_->etcd().serve_backups(loop::backups_of(*tree_, *replica_, config_.data_dir));
     listener_->etcd().start(*loop_);
   }
   if (audit_log_) loop_->set_auditor(*audit_log_);
@@ -286,6 +297,7 @@ void Server::serve_monitoring() {
                                              }});
   administration_->set_recorder(*recorder_);
   slow_turns_.emplace(*replica_, system::thread_cpu_us);
+  monitoring_.serve_metrics_on(listener_->etcd());
   monitoring_.serve({*administration_, *loop_, *tree_, *meters_, *recorder_});
 }
 
@@ -389,6 +401,9 @@ void Server::schedule_tick() {
     ensemble_log_->tick(clock_.now().monotonic_ms());
     if (readiness_ && !stopping_) readiness_->tick(clock_.now().monotonic_ms());
     note_listed();
+    note_members();
+    restart_check_.tick(clock_.now().monotonic_ms(), *housekeeper_);
+    administration_->set_restart_error(restart_check_.error());
     credentials_.tick(clock_.now().wall_ms);
     quota_warning_.tick(replica_->state(), clock_.now().monotonic_ms());
     const loop::ClientPortStats& port = listener_->port_stats();
@@ -397,6 +412,7 @@ void Server::schedule_tick() {
     }
     housekeeper_->set_tree_dir(tree_->path());
     disk_monitor_->set_missing_file(housekeeper_->sample().missing_file);
+    archiver_->tick();
     schedule_tick();
   });
 }
@@ -413,6 +429,20 @@ void Server::note_listed() {
   });
 }
 
+void Server::note_members() {
+  const Zxid version = replica_->zab().membership().version();
+  if (std::exchange(noted_members_, version) == version) return;
+  housekeeper_->post([dir = config_.data_dir,
+                      lines = state::lines_of(state::configuration_of(replica_->state()).members)] {
+    if (config::read_small_file(dir + "/" + config::kLastMembersName) == lines) return;
+    const auto written = storage::replace_small_file(storage::posix_file_system(), dir,
+                                                     config::kLastMembersName, lines);
+    if (written) return;
+    system::log_info("ensemble", "cannot save the member list for topoctl",
+                     {{"why", written.error().text()}});
+  });
+}
+
 void Server::await_signal() {
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) signals_.add(signal);
   signals_.async_wait([this](const asio::error_code& error, int signal) {
@@ -423,6 +453,7 @@ void Server::await_signal() {
     }
     system::log_info("config", "reloading the configuration, key and user files");
     config_reader_.ask();
+    restart_check_.check_soon();
     credentials_.reload();
     if (logins_) logins_->refresh();
     await_signal();
@@ -498,6 +529,7 @@ void Server::finish() {
   links_.stop();
   monitoring_.stop();
   credentials_.stop();
+  archiver_->stop();
   housekeeper_->stop();
   log_->stop();
   tree_->stop(*replica_);

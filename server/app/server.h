@@ -19,8 +19,10 @@
 #include "server/app/member_links.h"
 #include "server/app/monitoring.h"
 #include "server/app/readiness.h"
+#include "server/app/restart_check.h"
 #include "server/audit/audit_log.h"
 #include "server/config/config.h"
+#include "server/loop/archiver.h"
 #include "server/loop/disk_monitor.h"
 #include "server/loop/event_loop.h"
 #include "server/loop/heap_trimmer.h"
@@ -77,6 +79,7 @@ class Server {
   [[nodiscard]] bool stopped() const;
   [[nodiscard]] bool is_alone() const { return replica_->zab().membership().is_alone(); }
   void note_listed();
+  void note_members();
   void finish();
   void log_summary(const recovery::OpenedData& data, const recovery::Replayed& replayed) const;
 
@@ -90,6 +93,7 @@ class Server {
   system::ServiceManager service_manager_ = system::ServiceManager::of_environment();
   uint64_t open_files_max_ = 0;
 
+  RestartCheck restart_check_;
   ConfigReader config_reader_;
   Credentials credentials_{io_, config_};
   std::unique_ptr<net::ClientListener> listener_;
@@ -99,6 +103,7 @@ class Server {
   std::unique_ptr<loop::TreeAdapter> tree_;
   std::optional<loop::DiskMonitor> disk_monitor_;
   std::optional<loop::Housekeeper> housekeeper_;
+  std::optional<loop::Archiver> archiver_;
   loop::MemoryMonitor memory_monitor_;
   std::unique_ptr<loop::LoginAdapter> logins_;  // null: everybody is believed
   std::optional<loop::EventLoop> loop_;
@@ -117,6 +122,7 @@ class Server {
   bool more_to_do_ = false;  // without waiting for anything
   admin::StartStats loaded_;
   bool awaits_listed_ = false;  // servers of the edited file have not joined yet
+  Zxid noted_members_;
   monitor::QuotaWarning quota_warning_;
   loop::HeapTrimmer heap_trimmer_;
   bool stopping_ = false;

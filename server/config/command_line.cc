@@ -107,8 +107,10 @@ tl::expected<CommandLine, CommandLineExit> parse_command_line(int count,
     return mistake(error.what());
   }
   if (flags.version) {
+    // The fixed date after the comma is only there for clients that parse `srvr`.
+    const std::string_view protocol = protocol_version().substr(0, protocol_version().find(','));
     std::string text = "topod " + std::string(topod_version()) + " (ZooKeeper protocol " +
-                       std::string(protocol_version()) + ")\n";
+                       std::string(protocol) + ")\n";
     return tl::unexpected(CommandLineExit{0, std::move(text)});
   }
   return settle(std::move(line), flags);

@@ -47,6 +47,11 @@ inline constexpr int32_t kMetricsPathDepthMax = 8;
 inline constexpr int32_t kInitLimitTicks = 10;
 inline constexpr int32_t kSyncLimitTicks = 5;
 
+// How far back `topoctl history` reaches at least, and how much disk it may use for that.
+inline constexpr int32_t kHistoryDays = 3;
+inline constexpr int32_t kHistoryDaysMax = 3'650;
+inline constexpr size_t kHistoryBytes = size_t{1} << 30;
+
 enum class AuditFormat : uint8_t { kZooKeeper, kJson };
 
 // Of clients' connections; proto/limits.h explains them.
@@ -139,6 +144,8 @@ struct Config : ConnectionLimits {
   size_t tree_extend_bytes = limits::kTreeExtendBytes;  // changed only by tests
   size_t log_retain_bytes = limits::kLogRetainBytes;
   int64_t scrub_period_ms = limits::kScrubPeriodMs;  // 0: off
+  int32_t history_days = kHistoryDays;               // 0: no history is kept
+  size_t history_bytes = kHistoryBytes;
 
   // ---- administration ----------------------------------------------------------------------
   // Four-letter words that are answered; kEveryWord stands for all.

@@ -110,6 +110,8 @@ constexpr AppliedKey kAppliedKeys[] = {
     {"checkpointIntervalMs", number<&Config::checkpoint_interval_ms, 1, kDayMs>},
     {"mapBytes", number<&Config::map_bytes, int64_t{1} << 24, 16'384 * kGib>},
     {"logRetainBytes", number<&Config::log_retain_bytes, 0, 16'384 * kGib>},
+    {"historyDays", number<&Config::history_days, 0, kHistoryDaysMax>},
+    {"historyBytes", number<&Config::history_bytes, int64_t{1} << 20, 16'384 * kGib>},
     {"scrubPeriodMs", number<&Config::scrub_period_ms, 0, kYearMs>},
     // ---- administration
     {"4lw.commands.whitelist", four_letter_words},

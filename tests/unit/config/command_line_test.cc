@@ -91,8 +91,7 @@ TEST(CommandLine, VersionNamesBothVersions) {
   ASSERT_FALSE(line);
   EXPECT_EQ(line.error().code, 0);
   EXPECT_THAT(line.error().text, testing::MatchesRegex("topod [0-9.]+ \\(ZooKeeper protocol "
-                                                       "3\\.9\\.4-topod-[0-9.]+, built on "
-                                                       "[0-9/]{10} [0-9:]{5} GMT\\)\n"));
+                                                       "3\\.9\\.4-topod-[0-9.]+\\)\n"));
 }
 
 }  // namespace
