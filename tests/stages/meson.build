@@ -37,7 +37,8 @@ test('clang-analyzer', tidy, args : '--clang', kwargs : alone, env : plain_mallo
 # suite into tests that run in parallel. `is_alone` is for suites that depend on their own timing.
 sanitized = ['asan_clients', 'tsan_clients']
 real_clients = ['kazoo_suite', 'c_client', 'java_cli', 'curator', 'go_client', 'vitess']
-quick_incidents = ['incidents.test_incidents.Quick', 'incidents.test_table']
+quick_incidents = ['incidents.test_incidents.Quick', 'incidents.test_table',
+                   'incidents.test_production']
 client_suites = {
   'transcripts' : {'suites' : ['transcripts', 'quick']},
   'wire' : {'suites' : ['wire', 'quick', sanitized]},
@@ -76,7 +77,7 @@ client_suites = {
   'incidents' : {'suites' : ['incidents', 'extended'], 'run' : quick_incidents, 'is_alone' : true},
   'slow_incidents' : {'suites' : ['incidents', 'full', 'full_size'], 'is_alone' : true,
                       'run' : ['incidents', '--without', quick_incidents[0],
-                               '--without', quick_incidents[1]]},
+                               '--without', quick_incidents[1], '--without', quick_incidents[2]]},
   'upgrade' : {'suites' : ['upgrade', 'full'], 'timeout' : 3600},
 }
 foreach name : real_clients

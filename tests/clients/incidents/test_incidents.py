@@ -426,7 +426,7 @@ class Networks(Incidents):
         member.network.cut_off(member.number, [one.number for one in others])
         scene.place = member
         scene.expect('quorum.unseen')
-        self.assertNotRegex(scene.tool('doctor', code=7).out, 'recover|restore|empty')
+        self.assertNotRegex(scene.tool('doctor', code=7).out, 'recover|topoctl restore|empty')
         scene.place = others[0]
         scene.expect(f'server.silent {member.number}')
         await_lost(scene, member, 8)

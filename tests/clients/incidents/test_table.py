@@ -21,7 +21,13 @@ CAUSES = {
     'TopodDiverged': 'diverged', 'TopodCheckpointOld': None, 'TopodStoreNearlyFull': None,
     'TopodFilesRunOut': 'files.short', 'TopodCertificateEnds': 'certificate.ends',
     'TopodRevocationListEnds': 'revocations.end', 'TopodSessionsLost': 'sessions.left',
-    'TopodMemoryFull': 'memory.full', 'TopodMemoryHigh': 'memory.high', 'TopodLockWait': None}
+    'TopodMemoryFull': 'memory.full', 'TopodMemoryHigh': 'memory.high', 'TopodLockWait': 'lock.wait',
+    'TopodDiskLow': 'disk.low', 'TopodDataDirectoryLost': 'data.removed',
+    'TopodBackupOld': 'backup.old', 'TopodHistoryInterrupted': 'history.failed',
+    'TopodRestartWouldFail': 'start.at_risk', 'TopodFileDiffers': None,
+    'TopodDuplicateServer': 'server.cloned', 'TopodClientCertificateExpires': 'certificate.ends',
+    'TopodCaExpires': 'certificate.ends', 'TopodHandshakesRefused': 'connections.refused/tls',
+    'TopodRequestsDenied': 'requests.denied', 'TopodRequestsTooLarge': 'requests.too_large'}
 
 
 def table():

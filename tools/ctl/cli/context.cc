@@ -161,30 +161,43 @@ Result<Sphere> Context::sphere() {
   const auto file = TRY(config());
   const std::string servers =
       options_.servers.empty() ? environment("TOPOCTL_SERVERS") : options_.servers;
-  std::string name = options_.sphere.empty() ? environment("TOPOCTL_SPHERE") : options_.sphere;
+  std::string name = options_.sphere.empty() ? environment("TOPOCTL_CONTEXT") : options_.sphere;
+  if (name.empty()) name = environment("TOPOCTL_SPHERE");  // its name in release 0.1.0
   // Servers that are named outright belong to no toposphere of the file, unless one is named too.
   if (name.empty() && servers.empty()) name = file->default_sphere;
   Sphere sphere;
   if (!name.empty()) {
     const auto found = file->spheres.find(name);
     if (found == file->spheres.end()) {
-      return failure(ExitCode::kUsage, "the configuration file has no toposphere " + name);
+      return failure(ExitCode::kUsage, "the configuration file has no context " + name);
     }
     sphere = found->second;
   }
   if (!options_.servers.empty() || sphere.servers.empty()) sphere.servers = servers;
-  if (sphere.servers.empty()) sphere.servers = usual_servers();
+  if (sphere.servers.empty()) sphere.servers = TRY(usual_servers());
   if (!options_.root.empty()) sphere.root = options_.root;
   if (sphere.root.empty()) sphere.root = kDefaultRoot;
   return sphere;
 }
 
-std::string Context::usual_servers() {
+Result<std::string> Context::usual_servers() {
   // Who says who he is wants to be taken for that one, and not for super.
   const bool has_credentials = !options_.tls.ca.empty() || !options_.auth_file.empty() ||
                                !environment("TOPOCTL_AUTH_FILE").empty();
-  if (!local_) local_ = has_credentials ? LocalAccess{} : local_access(options_.topod_config);
-  return local_->socket.empty() ? kDefaultServers : local_->socket;
+  if (!has_sought_local_ && !has_credentials) {
+    local_ = TRY(find_local_server(options_.topod_config));
+    if (local_ && !local_->config_error.empty() && warns_of_config_error_) {
+      warn("the server of this machine cannot start with its configuration: " +
+           local_->config_error);
+    }
+  }
+  has_sought_local_ = true;
+  return local_ ? local_->address : kDefaultServers;
+}
+
+const LocalServer* Context::local_server() {
+  const auto asked = addresses();
+  return asked && local_ && *asked == local_->address ? &*local_ : nullptr;
 }
 
 Result<Sphere> Context::sphere_of_cell(const std::string& name) {
@@ -240,6 +253,7 @@ Result<std::shared_ptr<client::Tls>> Context::tls() {
 
 Result<std::unique_ptr<client::Client>> Context::open_session(client::Options options) const {
   options.allows_read_only = allows_read_only_;
+  options.fails_if_all_down = !options_.is_timeout_explicit;
   auto client = client::Client::connect(options);
   if (!client) return tl::unexpected(no_session(client.error(), options));
   if (!(*client)->is_read_only()) return std::move(*client);
@@ -367,7 +381,7 @@ Result<Context::Place> Context::named(const std::string& name) {
   const auto address = cell_address(name);
   if (!address) {
     return failure(address.error().code,
-                   "the configuration file has no toposphere " + name +
+                   "the configuration file has no context " + name +
                        ", and the cell lookup failed: " + address.error().what);
   }
   const auto znodes = TRY(cell(name, address->servers));
@@ -384,7 +398,8 @@ Result<void> Context::check_files() const {
        {options_.config_file, options_.topod_config, with_home(options_.auth_file),
         with_home(tls.ca), with_home(tls.certificate), with_home(tls.key)}) {
     std::error_code error;
-    if (file.empty() || file == "-" || std::filesystem::exists(file, error)) continue;
+    // After an error, such as a directory that is closed to this user, reading it says why.
+    if (file.empty() || file == "-" || std::filesystem::exists(file, error) || error) continue;
     return failure(ExitCode::kUsage, "there is no file " + file);
   }
   return {};

@@ -30,6 +30,7 @@ struct GlobalOptions {
   std::string auth_file;
   client::TlsFiles tls;
   double timeout_s = 10;
+  bool is_timeout_explicit = false;  // then topoctl also waits for servers to start
   std::string output = "table";
   std::string colour = "auto";
 };
@@ -88,6 +89,10 @@ class Context {
   };
   [[nodiscard]] Result<CellAddress> cell_address(const std::string& name);
 
+  // The server on this machine, if `addresses` are its; else null.
+  [[nodiscard]] const LocalServer* local_server();
+  // For a command that reports errors in that server's configuration itself. Others warn of them.
+  void hide_config_error() { warns_of_config_error_ = false; }
   // Of the server on this machine that is meant. To be said before anything is read.
   void set_topod_config(std::string file) { options_.topod_config = std::move(file); }
 
@@ -109,7 +114,7 @@ class Context {
   [[nodiscard]] Result<const ConfigFile*> config();
   [[nodiscard]] Result<Sphere> sphere();
   // Where nobody has named any.
-  [[nodiscard]] std::string usual_servers();
+  [[nodiscard]] Result<std::string> usual_servers();
   // The same, with what the configuration file says of this cell of it.
   [[nodiscard]] Result<Sphere> sphere_of_cell(const std::string& name);
   // What proves who we are, if nothing on the command line or in the environment does.
@@ -126,7 +131,9 @@ class Context {
   bool allows_read_only_ = false;
   bool leaves_out_ = false;
   std::optional<ConfigFile> config_;
-  std::optional<LocalAccess> local_;
+  bool warns_of_config_error_ = true;
+  bool has_sought_local_ = false;
+  std::optional<LocalServer> local_;
   // By file. Read once: a pipe gives them only once, and there may be several connections.
   std::map<std::string, std::vector<Credentials>> credentials_;
   std::map<std::string, std::shared_ptr<client::Tls>> tls_;     // by files

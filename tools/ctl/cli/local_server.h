@@ -1,11 +1,15 @@
-// The topod of this machine, as its operator reaches it: by the socket in its data directory, where
-// he is super whatever its ports ask for. One thread.
+// The topod of this machine, as its operator reaches it: by the socket in its data directory, which
+// grants superuser access whatever its ports require. One thread.
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
+#include "server/state/server_lines.h"
 #include "tools/client/tls.h"
+#include "tools/ctl/cli/result.h"
 
 namespace topod::config {
 struct Config;
@@ -23,12 +27,21 @@ inline constexpr const char* kUsualTopodConfig = "/etc/topod/topod.cfg";
 // CA signs now, or the server's own. Null: they speak plain text, or there is none.
 [[nodiscard]] std::shared_ptr<client::Tls> tls_of(const config::Config& server);
 
-struct LocalAccess {
-  std::string socket;  // empty: 127.0.0.1:2181 is to be asked
+struct LocalServer {
+  // If the file has errors, these are the valid keys that locate the server.
+  std::shared_ptr<const config::Config> settings;
+  std::string config_error;  // why the server cannot start with its file; may be empty
+  std::string address;       // its socket, or else its client port
   std::shared_ptr<client::Tls> tls;
+
+  // The membership that the server committed last, or else that of its configuration file.
+  [[nodiscard]] std::vector<state::ConfiguredMember> last_members() const;
 };
-// Of the server with this file. Without one, of the usual server: unless plain text is served at
-// 127.0.0.1:2181, where scripts that name no servers have always asked.
-[[nodiscard]] LocalAccess local_access(const std::string& topod_config);
+
+// The server of this configuration file, even if the file has errors. Empty `topod_config`: the
+// usual file. Nothing: this machine has no server, or another one serves plain text at
+// 127.0.0.1:2181, where scripts that name no servers have always asked. Fails if the server
+// requires TLS and this user may not read its files.
+[[nodiscard]] Result<std::optional<LocalServer>> find_local_server(const std::string& topod_config);
 
 }  // namespace topod::ctl

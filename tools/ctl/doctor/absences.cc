@@ -19,12 +19,40 @@ constexpr int64_t kLinkReplacedMs = 1'000;
 // Between what two servers write of the same thing.
 constexpr int64_t kSameMomentMs = 1'000;
 
+// A link that falls silent sooner than this after its handshake has never worked properly.
+constexpr int64_t kShortLinkMs = 60'000;
+// Between two such links, and after the last one.
+constexpr int64_t kRelinkedWithinMs = 30'000;
+
 bool tells_role(const Event& event) {
   return event.name == "leading" || event.name == "following" || event.name == "looking";
 }
 
 // A server notices a silent leader late. These events say how long ago the silence began.
 int64_t true_start_of(const Event& event) { return event.at_ms - event.number("sinceMs"); }
+
+// How long the link had been silent when it was closed: "nothing was heard for 15000 ms".
+int64_t silence_before_ms(const Event& loss) {
+  const std::vector<std::string> words = split(loss.word("why"), ' ');
+  if (words.size() != 6 || words[0] != "nothing") return 0;
+  return std::clamp<int64_t>(parse_number(words[4]).value_or(0), 0, kDayMs);
+}
+
+// Null if another member has a link with this server.
+const Event* last_loss_of(const std::vector<Record>& records, int64_t server) {
+  const Event* last = nullptr;
+  for (const Record& record : records) {
+    bool is_stopping = false;
+    for (const Event& event : record.events) {
+      // A server that stops loses all the others.
+      if (event.name == "stop" || event.name == "start") is_stopping = event.name == "stop";
+      if (is_stopping || !event.name.starts_with("link.")) continue;
+      if (event.number("member") != server) continue;
+      if (last == nullptr || event.at_ms >= last->at_ms) last = &event;
+    }
+  }
+  return last != nullptr && last->name == "link.lost" ? last : nullptr;
+}
 
 // The life of one process.
 struct Run {
@@ -205,6 +233,7 @@ class Absences : RecordedFindings {
       if (life.runs.empty()) continue;
       find_ends(life);
       find_lost_links(life);
+      find_unstable_links(*life.record);
       find_waiting(life);
     }
     find_no_leader();
@@ -258,7 +287,8 @@ class Absences : RecordedFindings {
   }
 
   void add_silent(const Record& record, const std::string& why) {
-    const int64_t from_ms = lost_at(records_, record.server).value_or(0);
+    const Event* loss = last_loss_of(records_, record.server);
+    const int64_t from_ms = loss == nullptr ? 0 : loss->at_ms - silence_before_ms(*loss);
     add_past("server.silent", record, from_ms, end_ms_, {{"why", why}}).is_over = false;
   }
 
@@ -323,6 +353,39 @@ class Absences : RecordedFindings {
         finding.servers = {a, b};
         finding.is_over = has_left || !reaches_end(interval);
       }
+    }
+  }
+
+  // Handshakes and pings pass, but then the link falls silent, at least twice in a row. That is how
+  // a path that drops large packets looks.
+  void find_unstable_links(const Record& record) {
+    struct Link {
+      int64_t made_ms = 0;
+      int64_t silenced_ms = 0;  // when the link before this one was lost that way
+    };
+    std::map<int64_t, Link> links;
+    for (const Event& event : record.events) {
+      if (event.name == "start") links.clear();
+      if (!event.name.starts_with("link.")) continue;
+      const int64_t member = event.number("member");
+      Link& link = links[member];
+      if (event.name == "link.made") {
+        link.made_ms = event.at_ms;
+        continue;
+      }
+      const std::string why = event.word("why");
+      const bool fell_silent = why.starts_with("nothing was heard") || why.starts_with("replaced");
+      const int64_t before_ms = std::exchange(link.silenced_ms, fell_silent ? event.at_ms : 0);
+      const int64_t lasted_ms = event.at_ms - link.made_ms;
+      if (!fell_silent || link.made_ms - before_ms > kRelinkedWithinMs ||
+          lasted_ms < kLinkReplacedMs || lasted_ms > kShortLinkMs) {
+        continue;
+      }
+      const auto [a, b] = std::minmax(record.server, member);
+      Finding& finding = add_past("link.unstable", fmt::format("servers {} and {}", a, b),
+                                  before_ms, event.at_ms, {{"lastedMs", lasted_ms}});
+      finding.servers = {a, b};
+      finding.is_over = end_ms_ - event.at_ms > lasted_ms + kRelinkedWithinMs / 3;
     }
   }
 
@@ -452,19 +515,8 @@ std::string name_of(const Record& record) {
 }
 
 std::optional<int64_t> lost_at(const std::vector<Record>& records, int64_t server) {
-  const Event* last = nullptr;
-  for (const Record& record : records) {
-    bool is_stopping = false;
-    for (const Event& event : record.events) {
-      // Who stops loses all the others.
-      if (event.name == "stop" || event.name == "start") is_stopping = event.name == "stop";
-      if (is_stopping || !event.name.starts_with("link.")) continue;
-      if (event.number("member") != server) continue;
-      if (last == nullptr || event.at_ms >= last->at_ms) last = &event;
-    }
-  }
-  if (last == nullptr || last->name != "link.lost") return std::nullopt;
-  return last->at_ms;
+  const Event* loss = last_loss_of(records, server);
+  return loss == nullptr ? std::nullopt : std::optional(loss->at_ms);
 }
 
 std::vector<Finding> find_absences(const std::vector<Record>& records) {

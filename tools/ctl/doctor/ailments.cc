@@ -20,10 +20,28 @@ constexpr int64_t kSlowFlushingMs = 1'000;
 constexpr int64_t kBusyLoopCpuMs = 250;
 constexpr int64_t kRequestsToJudge = 100;
 constexpr int64_t kManyExpired = 10;
-constexpr int64_t kManyRefused = 10;
 
 bool is_slow(const Durations& requests) {
   return requests.p99_ms > (requests.count < kRequestsToJudge ? kStuckRequestMs : kSlowRequestMs);
+}
+
+bool is_new_secret(const Event& event) {
+  return event.name == "keys.renewed" && event.json.contains("acceptsNext");
+}
+
+// When the peer secret was replaced without the steps of a rotation, unless a handshake has worked
+// since. A second replacement is taken to undo the first.
+std::optional<int64_t> secret_replaced_at(const Record& record) {
+  std::optional<int64_t> replaced_ms;
+  bool had_next = false;
+  for (const Event& event : record.events) {
+    if (event.name == "start" || event.name == "link.made") replaced_ms.reset();
+    if (!is_new_secret(event)) continue;
+    const bool has_next = event.holds("acceptsNext");
+    const bool is_rotation = std::exchange(had_next, has_next) || has_next;
+    replaced_ms = is_rotation || replaced_ms ? std::nullopt : std::optional(event.at_ms);
+  }
+  return replaced_ms;
 }
 
 class Ailments : RecordedFindings {
@@ -102,11 +120,13 @@ class Ailments : RecordedFindings {
       add_until("certificate.ended/recorded", event, is("keys.renewed"),
                 {{"text", event->text}, {"port", event->word("port")}});
     } else if (name == "start.failed") {
-      add_at("start.failed", *event, {{"times", 1}, {"why", event->word("why")}});
+      judge_failed_start(event);
     } else if (name == "diverged" && event->number("droppedCommits") > 0) {
       add_until("diverged/lost", event, is("start"), {{"dataDir", "its data directory"}});
     } else if (name == "diverged") {
       add_until("diverged", event, is("start"), Json::object());
+    } else if (name == "damage" && !event->word("missing").empty()) {
+      add_until("data.removed/recorded", event, is("start"), Json::object());
     } else if (name == "damage") {
       add_at("data.damaged", *event, {{"text", event->text}});
     } else if (name == "clock.jumped") {
@@ -115,10 +135,23 @@ class Ailments : RecordedFindings {
     } else if (name == "config.read" && event->word("changed") != "nothing") {
       add_at("config.read", *event, {{"changed", event->word("changed")}});
     } else if (name == "keys.renewed") {
-      add_at("keys.renewed", *event);
+      add_at(is_new_secret(*event) ? "keys.renewed/secret" : "keys.renewed", *event);
     } else if (name == "members.changed") {
       add_past("members.changed", kEnsemble, event->at_ms, event->at_ms,
                {{"members", event->word("members")}});
+    }
+  }
+
+  // It lasts until the next attempt. A second process on the same data directory fails too, and
+  // writes that into the file of the server that goes on running.
+  void judge_failed_start(EventAt event) {
+    const auto is_retry = [](const Event& later) { return later.name == "start.failed"; };
+    Finding& finding =
+        add_until("start.failed", event, is_retry, {{"why", event->word("why")}, {"times", 1}});
+    const bool ran_later = !record_.minutes.empty() && record_.minutes.back().to_ms > event->at_ms;
+    if (!finding.is_over && (record_.runs || ran_later)) {
+      finding.to_ms = finding.from_ms;
+      finding.is_over = true;
     }
   }
 
@@ -225,20 +258,6 @@ class Ailments : RecordedFindings {
       finding.where = kEnsemble;
       finding.servers.clear();
     }
-    const auto most =
-        std::max_element(minute.refused.begin(), minute.refused.end(),
-                         [](const auto& a, const auto& b) { return a.second < b.second; });
-    if (most == minute.refused.end() || most->second < kManyRefused) return;
-    std::string who;
-    for (const ClientUse& client : minute.clients) {
-      if (2 * client.refused > most->second) who = client.who;
-    }
-    Finding& finding = add_in("connections.refused", minute,
-                              {{"count", most->second},
-                               {"why", most->first},
-                               {"whose", who.empty() ? "" : " from " + who}});
-    finding.client = who;
-    finding.is_over = !is_last(minute) || !record_.look->refused.contains(most->first);
   }
 
   const Record& record_;
@@ -249,5 +268,24 @@ class Ailments : RecordedFindings {
 }  // namespace
 
 std::vector<Finding> find_ailments(const Record& record) { return Ailments(record).run(); }
+
+// Established connections outlast the change, so nothing else shows it before the next restart.
+std::vector<Finding> find_changed_secrets(const std::vector<Record>& records) {
+  std::vector<Finding> findings;
+  const auto unchanged = std::ranges::find_if(records, [](const Record& record) {
+    return record.runs && std::ranges::none_of(record.events, is_new_secret);
+  });
+  if (unchanged == records.end()) return findings;
+  for (const Record& record : records) {
+    const auto replaced_ms = secret_replaced_at(record);
+    if (!replaced_ms || !record.runs) continue;
+    Finding& finding = findings.emplace_back(
+        finding_of("secret.differs", name_of(record), {{"other", unchanged->server}}));
+    finding.servers = {record.server};
+    finding.from_ms = *replaced_ms;
+    finding.to_ms = record.until_ms;
+  }
+  return findings;
+}
 
 }  // namespace topod::ctl::past

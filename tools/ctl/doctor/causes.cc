@@ -18,12 +18,13 @@ constexpr auto kWarning = Finding::Severity::kWarning;
 constexpr auto kNote = Finding::Severity::kNote;
 constexpr auto kGood = Finding::Severity::kGood;
 
-// Who is cut off cannot tell that from the death of the others. So no advice here names a step
-// that would found a second ensemble beside them.
+// A member that is cut off cannot tell that from the death of the others. So the advice names no
+// command that would found a second ensemble, only the page that has the precautions.
 constexpr std::string_view kAskTheOthers =
     "the other members may be down, or may be serving behind a network partition: run `topoctl "
     "doctor` on their machines. If they have a leader, fix the network; if they are down, start "
-    "them";
+    "them. Only if their machines are lost for good, follow "
+    "/usr/share/doc/topod/conf/docs/backup-restore.md#quorum-loss";
 constexpr std::string_view kRestoreAll =
     "if the data of the other members is permanently lost, restore the ensemble: stop it, run "
     "`topoctl backup` on every member that has data, then `topoctl restore` the backup with the "
@@ -54,6 +55,21 @@ constexpr std::string_view kWhereGrown = "run `topoctl du /` to find the subtree
 constexpr std::string_view kOfAbsence =
     "server.waits link.lost leader.changed quorum.thin cell.at_risk server.lags requests.slow "
     "sessions.left connections.refused record.short";
+constexpr std::string_view kOfExit =
+    "server.silent server.waits link.lost leader.changed quorum.thin cell.at_risk server.lags "
+    "requests.slow sessions.left connections.refused record.short";
+constexpr std::string_view kOfNoAnswer =
+    "server.silent server.unasked link.lost leader.changed quorum.thin cell.at_risk server.lags "
+    "requests.slow sessions.left connections.refused record.short";
+constexpr std::string_view kOfFailedStart =
+    "start.failed server.died server.stopped server.silent server.waits link.lost leader.changed "
+    "quorum.thin cell.at_risk requests.slow sessions.left connections.refused record.short";
+constexpr std::string_view kOfRemovedData =
+    "disk.full writes.refused disk.low server.waits leader.changed quorum.thin cell.at_risk "
+    "history.failed history.short";
+constexpr std::string_view kOfBadNetwork =
+    "server.cut_off server.waits link.lost leader.changed quorum.thin cell.at_risk server.lags "
+    "requests.slow sessions.left connections.refused";
 constexpr std::string_view kOfNoLeader =
     "server.cut_off server.waits link.lost leader.changed requests.slow sessions.left "
     "connections.refused";
@@ -99,6 +115,23 @@ constexpr Cause kCauses[] = {
     {"voters.differ", kProblem,
      "the server does not vote: its configured voters differ from those of the ensemble",
      kVotersBack},
+    {"data.removed", kProblem, "the data directory was deleted while the server was running",
+     "restart this server (`systemctl restart topod`), and it copies the data from the others. If "
+     "its configuration has no serverId, recreate myid first",
+     kOfRemovedData},
+    {"data.removed/log", kProblem, "the WAL directory was deleted while the server was running",
+     "rebuild this member's data: see maintenance.md#rebuilding-a-members-data", kOfRemovedData},
+    {"data.removed/last", kProblem,
+     "the {directory} directory was deleted while the server was running, and no quorum is known "
+     "to have the data on disk",
+     "do not restart this server, because its memory may hold the only copy: first save the data "
+     "with `topoctl export / FILE`",
+     kOfRemovedData},
+    {"data.removed/recorded", kProblem,
+     "the data directory was deleted while the server was running",
+     "if a quorum of other members has the data, restart this server; if not, first save the data "
+     "with `topoctl export / FILE`",
+     kOfRemovedData},
     {"data.damaged", kProblem, "{text}", kKeepDamaged, "server.no_vote server.waits"},
     {"diverged", kProblem, "the server's data diverged from that of the other members",
      "keep its damaged-* directories. If the disk of any member was reverted to a snapshot, they "
@@ -123,31 +156,64 @@ constexpr Cause kCauses[] = {
     {"revocations.ended", kProblem,
      "a revocation list of the {port} port has expired: all certificates from its CA are refused",
      kNextList, kOfEndedKeys},
+    {"server.cloned", kProblem, "a second process with this server's id connected from {source}",
+     "stop topod on the machine that is the copy, and empty its data directory. To make that "
+     "machine a member, use `topoctl invite` and `topoctl join`",
+     "members.refuse server.cut_off"},
+    {"server.moved", kWarning, "the other members cannot reach the server at its address: {why}",
+     "give the machine its address back, or correct DNS. If the new address stays, change it with "
+     "`topoctl member move` and in the server.N entry of this machine's file, then restart",
+     "start.failed quorum.unseen server.silent server.cut_off server.waits link.lost "
+     "leader.changed quorum.thin cell.at_risk"},
     {"members.refuse", kWarning, "the server is not connected to server {member}: {why}",
      "{remedy}", kOfRefusal},
     {"quorum.unseen", kProblem,
      "no quorum is visible from here: {running} of {members} members are running, without a leader",
      kAskTheOthers,
      "server.silent server.cut_off server.waits link.lost requests.slow connections.refused"},
-    {"start.failed", kProblem, "the server failed to start: {why}"},
+    {"start.failed/config", kProblem, "the server is not running, and cannot start: {why}",
+     "correct that, then start the server (`systemctl start topod`)", kOfFailedStart},
+    {"start.failed", kProblem, "the server failed to start: {why}",
+     "correct that, then start the server; see troubleshooting.md#the-server-does-not-start",
+     kOfFailedStart},
+    {"start.at_risk", kWarning, "the server is running, but would not survive a restart: {why}",
+     "correct that on its machine before any restart; copy a missing secret or CA file from "
+     "another member. The server checks its files every ten seconds",
+     "server.unasked"},
     {"server.died", kProblem, "the server crashed or was killed, and restarted after {downMs}",
      "on that machine, find the cause with `journalctl -u topod` and `journalctl -k`", kOfAbsence},
-    {"server.died/fatal", kProblem, "the server exited with a fatal error: {why}", "", kOfAbsence},
+    {"server.died/fatal", kProblem, "the server exited with a fatal error: {why}",
+     "correct that, then start the server; see troubleshooting.md#server-log-messages", kOfExit},
     {"server.stopped", kNote, "the server was stopped, and restarted after {downMs}", "",
      kOfAbsence},
     {"server.stopped/still", kProblem, "the server was stopped and has not been restarted",
-     "on that machine, run `systemctl start topod`", kOfAbsence},
+     "on that machine, run `systemctl start topod`; if that fails, `journalctl -u topod -n 50` "
+     "shows why",
+     kOfExit},
     {"server.restarted/empty", kNote, "the server restarted with an empty data directory", "",
      "server.no_vote server.waits link.lost leader.changed"},
     {"server.restarted", kNote, "the server restarted; the cause was not recorded", "", kOfAbsence},
+    {"server.paused/now", kProblem, "the server's process is suspended by a signal or a debugger",
+     "resume it with `kill -CONT {pid}`, or detach the debugger", kOfNoAnswer},
+    {"server.paused/hangs", kProblem, "the server's process runs, but does not answer",
+     "check for swapping or a hung disk with `ps -o stat,pcpu,rss,wchan -p {pid}`; if it does not "
+     "recover, restart it",
+     kOfNoAnswer},
+    {"files.short/none", kProblem,
+     "the server accepts no connections, because all its {most} file descriptors are in use",
+     "raise its open-file limit (LimitNOFILE= in the unit), and find the client that leaks "
+     "connections with `ss -tn`",
+     kOfNoAnswer},
     {"server.silent", kProblem, "the server is down or unreachable: {why}",
      "on that machine, run `systemctl status topod` and `journalctl -u topod -n 50`; if it is up, "
      "check the network",
      kOfAbsence},
+    {"server.silent/here", kProblem, "the server of this machine is not running",
+     "run `{logs}` to see why, and `journalctl -k` for the OOM killer; then start it", kOfAbsence},
     {"server.paused", kWarning, "the server stalled for {pausedMs}",
      "check whether the process was suspended, the machine was frozen or migrated, or memory ran "
      "short (`vmstat 1`)",
-     "server.cut_off server.waits link.lost leader.changed server.lags requests.slow "
+     "link.unstable server.cut_off server.waits link.lost leader.changed server.lags requests.slow "
      "sessions.left connections.refused"},
     {"server.busy", kWarning,
      "the event loop was busy for {busyMs} with a request of type {request} from {client}",
@@ -158,6 +224,18 @@ constexpr Cause kCauses[] = {
      "give its address with --servers, or run topoctl from a machine that can reach it"},
     {"server.unasked/refused", kWarning, "status unknown, the server could not be queried: {why}",
      "fix the certificate, then run `topoctl doctor` again"},
+    {"server.unasked/odd", kWarning,
+     "the server's TLS keys do not match those of other members: {why}",
+     "compare authority.pem, or the key and trust stores, on all members, and correct the ones "
+     "that "
+     "differ; clients of that member are refused too"},
+    {"server.unasked/tls", kWarning, "status unknown, the server could not be queried: {why}",
+     "run topoctl as root on a member that has its CA file, or give --tls-ca and --tls-cert"},
+    {"server.unasked/port", kWarning,
+     "the server is connected to other members, but its client port is unreachable from here: "
+     "{why}",
+     "open that port in the firewalls between the clients and the server; if the address is wrong, "
+     "correct it with `topoctl member move`"},
     {"server.unasked/linked", kWarning, "status unknown, the server could not be queried: {why}",
      "other members are connected to it. Unless it hangs, run topoctl from a machine that can "
      "reach it, or correct its address with `topoctl member move`"},
@@ -254,6 +332,12 @@ constexpr Cause kCauses[] = {
     {"leaders.several", kProblem, "{leaders} of these servers are leaders",
      "run `topoctl status` again, in case leadership was changing. If this persists, the servers "
      "belong to different ensembles: correct --servers"},
+    {"link.unstable", kWarning,
+     "the peer connection is established again and again, but carries no data and is lost after "
+     "{lastedMs}",
+     "the network between them probably drops large packets: compare the MTUs along the path with "
+     "`ping -M do -s 1472 HOST`, and check for packet loss",
+     kOfBadNetwork},
     {"server.cut_off", kProblem,
      "the server is running but isolated: it has no connection to any member",
      "check the network and firewalls between this server and the peer ports of the others",
@@ -269,7 +353,8 @@ constexpr Cause kCauses[] = {
      "run `topoctl four srvr` to see the state of its peer connections",
      "quorum.thin cell.at_risk connections.refused"},
     {"server.waits/recorded", kWarning,
-     "the server was running but had no leader for {noLeaderMs}: {why}", "",
+     "the server was running but had no leader for {noLeaderMs}: {why}",
+     "look at its log for that time, and check its network connection to the other members",
      "requests.slow connections.refused"},
     {"server.no_vote", kWarning,
      "the server follows the leader but does not vote yet: its data directory is new",
@@ -289,11 +374,13 @@ constexpr Cause kCauses[] = {
     {"leader.changed/again", kWarning, "the server was re-elected as leader", "",
      "requests.slow connections.refused"},
     {"quorum.thin", kWarning, "one more voter failure loses quorum (any of servers {critical})",
-     "restart the voters that are down (`topoctl status` shows them), or add voters",
+     "bring server {unable} back to health, or replace it; restart no other voter meanwhile",
      "cell.at_risk"},
+    {"quorum.thin/few", kWarning, "one more voter failure loses quorum (any of servers {critical})",
+     "add voters with `topoctl invite`, or even out their weights", "cell.at_risk"},
     {"cell.at_risk", kWarning,
      "losing this cell would now lose quorum, because other members are unavailable",
-     "restart the members that are down; `topoctl status` shows them"},
+     "bring the other members back to health; `topoctl status` shows them"},
     {"server.lags", kWarning, "the server is {lag} transactions behind the leader",
      "check its disk latency (`topoctl top`) and its network connection to the leader"},
     {"members.far", kWarning, "a round trip to a quorum takes {agreementMs} from this server",
@@ -303,7 +390,23 @@ constexpr Cause kCauses[] = {
     {"requests.slow", kWarning, "{kind} took up to {longestMs}"},
     {"sessions.left", kWarning, "{count} sessions expired",
      "look for clients that crashed, hung or lost their network: `topoctl top --sort left`"},
-    {"connections.refused", kWarning, "the server refused {count} connections{whose}: {why}"},
+    {"connections.refused", kWarning, "the server refused {count} connections{whose}: {why}",
+     "{remedy}"},
+    {"connections.refused/tls", kWarning, "{count} TLS handshakes failed: {detail}", "{remedy}"},
+    {"requests.denied", kWarning, "{count} requests were denied (NoAuth), such as {request}",
+     "compare the client's identity with `topoctl acl get PATH`, and check whether `topoctl "
+     "client` "
+     "lists it as read-only. The server's log has the full path"},
+    {"requests.too_large", kWarning,
+     "{request} with {sizeBytes} exceeded jute.maxbuffer ({count} refused)",
+     "store smaller values, or raise jute.maxbuffer on all members and in the clients"},
+    {"lock.wait", kWarning,
+     "a client has waited {waitMs} for this lock, which session {holder} holds ({waiters} waiting)",
+     "stop the holder if it hangs; to see who it is: topoctl locks {$path}"},
+    {"lock.wait/unsure", kNote,
+     "a client has waited {waitMs} behind session {holder}: that is normal if this is an election, "
+     "but not if it is a lock",
+     "to see who holds it: topoctl locks {$path}"},
 
     // ---- what would hurt later
     {"clocks.apart/far", kProblem, "the members' clocks are {apartMs} apart{who}",
@@ -325,6 +428,15 @@ constexpr Cause kCauses[] = {
      "authority.pem still contains a retired CA, which would be trusted again if an older backup "
      "were restored",
      "run `topoctl rekey --finish` on that server"},
+    {"secret.differs", kWarning,
+     "the server's peer secret was replaced, but not that of server {other}",
+     "copy the peer secret back from that member, and use `topoctl rekey` to change it"},
+    {"rekey.unfinished", kWarning, "a rekey is half done: it waits for server {behind}",
+     "run `topoctl rekey` here: it prints the command to run on those members"},
+    {"rekey.unfinished/trusted", kNote,
+     "the CA was replaced, but the old one is still trusted ({clients} clients have its "
+     "certificates)",
+     "renew the clients that `topoctl client` marks as old, then run `topoctl rekey --finish`"},
     {"revocations.end", kWarning, "a revocation list of the {port} port expires in {leftMs}",
      kNextList},
     {"quota.near", kWarning, "{percent} % of a quota on this path is used",
@@ -334,7 +446,16 @@ constexpr Cause kCauses[] = {
      "check the backup job's log (`journalctl -u 'topod-backup@*'`). If you stopped it on purpose, "
      "remove `backup-times` from the data directory"},
     {"backup.none", kNote, "no member has taken a backup with topoctl",
-     "enable the nightly backup on one member (topod-backup@.timer), or run `topoctl backup`"},
+     "enable the nightly backup on one member (topod-backup@.timer), or run `topoctl backup FILE`"},
+    {"history.failed", kWarning, "the server cannot write its history",
+     "its log has the cause; other members keep their own history"},
+    {"history.short/space", kNote,
+     "the server has dropped its history, because disk space is short",
+     "free disk space, or enlarge the disk"},
+    {"history.short", kNote,
+     "the history reaches back only {windowMs} instead of {retentionMs}: it has a gap, or has "
+     "reached its size limit",
+     "for earlier times, use another member or a backup"},
     {"zxid.large", kNote,
      "zxids and etcd revisions are above 2^53, so JavaScript and jq round them",
      "read them as strings or 64-bit integers in scripts; other clients are not affected"},
@@ -360,7 +481,7 @@ constexpr Cause kCauses[] = {
      "add a voter, or make one an observer with `topoctl member demote`"},
     {"cell.vital", kProblem, "losing this cell loses quorum: it holds {inCell} of {voters} voters",
      "spread the voters over at least three cells, so that no cell holds half of them"},
-    {"cells.unnamed/all", kWarning,
+    {"cells.unnamed/all", kNote,
      "no member has a cell.N setting, so doctor cannot check whether the ensemble survives the "
      "loss of a cell",
      "{remedy}"},
@@ -374,6 +495,7 @@ constexpr Cause kCauses[] = {
     // ---- what somebody did, and what is not known
     {"config.read", kNote, "the server reloaded its configuration; changed: {changed}"},
     {"keys.renewed", kNote, "the server loaded new TLS keys"},
+    {"keys.renewed/secret", kNote, "the server loaded a new peer secret"},
     {"record.short/none", kNote, "no recorded data for that time: {why}"},
     {"record.short", kNote, "the recorded data starts only at this time",
      "older data may be in {file} on that machine: read it with --record"},
@@ -397,6 +519,7 @@ constexpr Cause kCauses[] = {
     {"good.beginning", kGood,
      "the ensemble starts empty only if a majority of its voters lose their disks",
      "to rule that out too, set beginsEmpty=false on servers {without}"},
+    {"good.history", kGood, "`topoctl history` reaches back {windowMs} on {member}"},
     {"good.versions", kGood, "all run {version}"},
     {"good.clocks", kGood, "the members' clocks agree"},
     {"good.disks", kGood, "at least {freeBytes} is free"},

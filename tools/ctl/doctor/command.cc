@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <filesystem>
 #include <future>
 
+#include "server/config/config.h"
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/servers.h"
@@ -11,6 +13,7 @@
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/doctor/machine.h"
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/setup/commands.h"
@@ -85,7 +88,7 @@ std::optional<double> quickest_ms(const Call& call) {
 void measure_agreement(MemberReport& report, const Servers& servers) {
   if (!report.answers()) return;
   client::Options options;
-  options.servers = report.address;
+  options.servers = report.endpoint();
   options.call_timeout_ms = static_cast<int32_t>(servers.asking.timeout_ms);
   options.tls = servers.tls;
   auto client = client::Client::connect(std::move(options));
@@ -97,7 +100,7 @@ void measure_agreement(MemberReport& report, const Servers& servers) {
 
 // Of those that it has made since `report` was asked for.
 void measure_flushes(MemberReport& report, const Servers& servers) {
-  const auto address = client::parse_addresses(report.address);
+  const auto address = client::parse_addresses(report.endpoint());
   if (!report.answers() || !address) return;
   const auto mntr = client::four_letter_word(address->front(), "mntr",
                                              std::chrono::milliseconds(servers.asking.timeout_ms),
@@ -145,19 +148,60 @@ int tell(Context& context, const DoctorOptions& options, std::vector<Finding> fi
   return any_trouble(findings) ? kFound : kDone;
 }
 
+// A server that refuses its configuration exits before it opens its flight recorder.
+void explain_by_config(const Context& context, const DoctorOptions& options,
+                       std::vector<Finding>& findings) {
+  const std::string& named = context.options().topod_config;
+  const auto local = find_local_server(named.empty() ? usual_topod_config() : named);
+  if (!local || !*local || (*local)->config_error.empty()) return;
+  const config::Config& settings = *(*local)->settings;
+  const auto is_its_data_dir = [&](const std::string& path) {
+    std::error_code ignored;
+    return std::filesystem::equivalent(path, settings.data_dir, ignored);
+  };
+  if (std::ranges::none_of(options.records, is_its_data_dir)) return;
+  for (Finding& finding : findings) {
+    if (finding.key != "server.stopped/still") continue;
+    if (finding.servers != std::vector<int64_t>{settings.server_id.value()}) continue;
+    Finding cause =
+        past::finding_of("start.failed/config", finding.where, {{"why", (*local)->config_error}});
+    cause.servers = finding.servers;
+    cause.with.push_back(std::move(finding));
+    finding = std::move(cause);
+  }
+}
+
+// The findings that need the superuser's session, on the machine of a member.
+std::vector<Finding> ask_as_superuser(Context& context, const LocalServer* local,
+                                      const std::vector<MemberReport>& reports) {
+  const auto own = std::ranges::find_if(
+      reports, [](const MemberReport& one) { return !one.socket.empty() && one.has_leader(); });
+  if (own == reports.end()) return {};
+  std::vector<Finding> findings = ending_clients(context);
+  if (local == nullptr) return findings;
+  for (Finding& finding : unfinished_rekey(context, *local, *own)) {
+    findings.push_back(std::move(finding));
+  }
+  return findings;
+}
+
 Result<int> judge_files(Context& context, const DoctorOptions& options) {
   if (!context.options().cell.empty()) {
     return failure(ExitCode::kUsage, "--record works offline, so --cell has no effect: remove it");
   }
   const auto records = TRY(past::load_records(options.records));
   const past::Span span = TRY(past::parse_span(options.when, past::end_of(records)));
-  return tell(context, options, past::judge(records, {}, span, false));
+  std::vector<Finding> findings = past::judge(records, {}, span, false);
+  explain_by_config(context, options, findings);
+  return tell(context, options, std::move(findings));
 }
 
 Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   if (!options.records.empty()) return judge_files(context, options);
   past::Span span = TRY(past::parse_span(options.when, wall_ms()));
+  context.hide_config_error();
   const auto servers = TRY(find_servers(context));
+  const LocalServer* local = servers.asking.local;
   const auto have_rejoined = [](const auto& latest) { return why_not_rejoined(latest).empty(); };
   auto reports = poll_members(servers, options.wait_s, have_rejoined);
   const std::string missing = why_not_rejoined(reports);
@@ -170,16 +214,18 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   if (is_of_now) {
     span.to_ms = wall_ms();
     measure(reports, servers);
+    for (MemberReport& report : reports) {
+      if (report.is_local && local != nullptr) examine_machine(*local, servers.asking, report);
+    }
   } else {
     reports.clear();
   }
   const std::vector<Finding> of_rekey = retired_authorities(reports);
+  const std::vector<Finding> of_superuser = ask_as_superuser(context, local, reports);
   std::vector<Finding> findings =
       past::judge(records, std::move(reports), span, context.options().cell.empty());
   findings.insert(findings.end(), of_rekey.begin(), of_rekey.end());
-  if (is_of_now && servers.addresses.front().is_local()) {
-    for (Finding& finding : ending_clients(context)) findings.push_back(std::move(finding));
-  }
+  findings.insert(findings.end(), of_superuser.begin(), of_superuser.end());
   if (!options.when.is_given()) findings = past::as_of_now(std::move(findings));
   const bool has_problem =
       std::ranges::count(findings, Finding::Severity::kProblem, &Finding::severity) > 0;
@@ -231,8 +277,11 @@ Command doctor_command() {
       "diagnose current or past problems of the ensemble, and suggest fixes",
       "Checks the members, the leader, fault tolerance (including the loss of any one cell, from\n"
       "cell.N in the configuration), clocks, versions, disks, and clients that use too many\n"
-      "resources. Each finding says what is wrong, the impact, and what to do next. With --cell,\n"
-      "checks that cell's own ensemble.\n\n"
+      "resources or are refused. Each finding says what is wrong, the impact, and what to do "
+      "next.\n"
+      "As root on a member, also finds out why its server does not start. With --cell, checks "
+      "that\n"
+      "cell's own ensemble.\n\n"
       "The exit code is 7 if there is a problem or a warning. An incident of the last 15 minutes\n"
       "that is over is only a note. With a TIME, the exit code is 7 if anything was wrong then.\n"
       "TIME is 03:00, 03:00:15Z for UTC, '2026-12-24 03:00' or -2h.\n\n"

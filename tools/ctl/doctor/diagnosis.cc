@@ -1,5 +1,8 @@
 #include "tools/ctl/doctor/diagnosis.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <cmath>
 #include <functional>
@@ -29,6 +32,24 @@ bool is_cut_off(const MemberReport& report) {
   return !report.peers.empty() && std::ranges::none_of(report.peers, &PeerReport::is_linked);
 }
 
+// A directory that is gone has no file system.
+bool has_lost_log_dir(const MemberReport& report) {
+  return report.number("log_disk_total_bytes") == 0 && report.number("data_disk_total_bytes") > 0;
+}
+
+bool has_lost_data_dir(const MemberReport& report) {
+  return report.number("data_directory_lost") > 0 || has_lost_log_dir(report);
+}
+
+const char* key_of_unasked(const MemberReport& report) {
+  if (report.is_refused) return "server.unasked/refused";
+  if (report.needs_tls) return "server.unasked/tls";
+  if (report.link != MemberReport::Link::kUp) return "server.unasked";
+  // The kernel accepts connections for a process that hangs.
+  const bool is_blocked = !report.is_guess && report.unreachable.starts_with("connect: ");
+  return is_blocked ? "server.unasked/port" : "server.unasked/linked";
+}
+
 class Diagnosis : past::Findings {
  public:
   Diagnosis(const std::vector<MemberReport>& reports, bool is_global)
@@ -40,6 +61,7 @@ class Diagnosis : past::Findings {
 
   std::vector<Finding> run() {
     judge_presence();
+    for (const MemberReport& report : reports_) judge_machine(report);
     const std::vector<Finding> of_data = compare_data(reports_);
     findings_.insert(findings_.end(), of_data.begin(), of_data.end());
     if (!any([](const auto& report) { return report.answers(); })) {
@@ -86,7 +108,8 @@ class Diagnosis : past::Findings {
   [[nodiscard]] std::set<uint32_t> who_is_able() const {
     std::set<uint32_t> able = who_is_up();
     for (const MemberReport& report : reports_) {
-      if (report.id && (has_full_disk(report) || report.number("votes") == 0)) {
+      if (report.id &&
+          (has_full_disk(report) || has_lost_data_dir(report) || report.number("votes") == 0)) {
         able.erase(*report.id);
       }
     }
@@ -109,15 +132,39 @@ class Diagnosis : past::Findings {
       if (report.is_waiting) {
         key = is_cut_off(report) ? "server.cut_off" : "server.waits";
       } else if (report.is_unknown()) {
-        key = report.is_refused                        ? "server.unasked/refused"
-              : report.link == MemberReport::Link::kUp ? "server.unasked/linked"
-                                                       : "server.unasked";
+        // The same CA and certificate work for another member, or are those of a healthy one.
+        const bool is_odd = report.is_refused && any([](const auto& one) { return one.runs; });
+        key = is_odd ? "server.unasked/odd" : key_of_unasked(report);
+      } else if (!report.machine.log_command.empty()) {
+        add("server.silent/here", report,
+            {{"why", report.unreachable}, {"logs", report.machine.log_command}});
+        continue;
       }
       add(key, report, {{"why", report.unreachable}});
     }
     if (reports_.size() > 1 &&
         !any([](const auto& one) { return one.runs || one.answers() || one.is_unknown(); })) {
       add("cell.silent", kEnsemble, {{"members", reports_.size()}});
+    }
+  }
+
+  void judge_machine(const MemberReport& report) {
+    const MemberReport::Machine& machine = report.machine;
+    if (!report.restart_error.empty()) {
+      add(machine.log_command.empty() ? "start.at_risk" : "start.failed/config", report,
+          {{"why", report.restart_error}});
+    } else if (!machine.start_error.empty()) {
+      add("start.failed", report, {{"why", machine.start_error}, {"times", 1}});
+    }
+    if (!machine.address_error.empty())
+      add("server.moved", report, {{"why", machine.address_error}});
+    if (machine.is_suspended) {
+      add("server.paused/now", report, {{"pid", machine.pid}});
+    } else if (machine.open_files_max > 0 && machine.open_files >= machine.open_files_max) {
+      add("files.short/none", report,
+          {{"open", machine.open_files}, {"most", machine.open_files_max}});
+    } else if (machine.pid != 0) {
+      add("server.paused/hangs", report, {{"pid", machine.pid}});
     }
   }
 
@@ -202,7 +249,10 @@ class Diagnosis : past::Findings {
       }
     }
     if (!critical.empty()) {
-      add("quorum.thin", kEnsemble, {{"critical", critical}}).blames = voters_but(able);
+      const std::vector<int64_t> unable = voters_but(able);
+      add(unable.empty() ? "quorum.thin/few" : "quorum.thin", kEnsemble,
+          {{"critical", critical}, {"unable", fmt::format("{}", fmt::join(unable, ", "))}})
+          .blames = unable;
     } else if (knows_all() && voters_but(able).size() < voters) {
       FailingParts parts;
       for (const zab::Voter& voter : quorum.voters()) parts.push_back({voter.id.value()});
@@ -305,10 +355,14 @@ class Diagnosis : past::Findings {
       return;
     }
     judge_vote(report);
-    judge_refusals(report);
+    if (has_lost_data_dir(report)) {
+      judge_lost_data_dir(report);
+    } else {
+      judge_refusals(report);
+      judge_disk(report, "data");
+      judge_disk(report, "log");
+    }
     judge_memory(report);
-    judge_disk(report, "data");
-    judge_disk(report, "log");
     judge_load(report);
     judge_certificates(report);
     judge_revocation_lists(report);
@@ -320,6 +374,22 @@ class Diagnosis : past::Findings {
       return one.id == report.id && !one.is_observer;
     });
     if (is_voter && report.number("votes") == 0) add("server.no_vote", report);
+  }
+
+  // A restart drops the copy in memory, so it is advised only if a quorum has the data on disk.
+  void judge_lost_data_dir(const MemberReport& report) {
+    is_short_of_disk_ = true;
+    const auto has_data = [this](ServerId id) {
+      return any([id](const MemberReport& one) {
+        return one.id == id.value() && one.answers() && !has_lost_data_dir(one);
+      });
+    };
+    const bool is_safe = !is_alone() && quorum_of(configured_).reached(has_data);
+    const bool is_all = report.number("data_directory_lost") > 0;
+    add(!is_safe ? "data.removed/last"
+        : is_all ? "data.removed"
+                 : "data.removed/log",
+        report, {{"directory", is_all ? "data" : "WAL"}});
   }
 
   // What is so now; how much is free says only what may come.

@@ -17,6 +17,10 @@ namespace topod::ctl::past {
 [[nodiscard]] std::vector<Finding> find_absences(const std::vector<Record>& records);
 // How one server was: its disk, its clock, its answers, and what was done to it.
 [[nodiscard]] std::vector<Finding> find_ailments(const Record& record);
+// Members whose peer secret was replaced while others kept theirs.
+[[nodiscard]] std::vector<Finding> find_changed_secrets(const std::vector<Record>& records);
+// Handshakes and requests that one server has refused, and long waits for locks.
+[[nodiscard]] std::vector<Finding> find_failures(const Record& record);
 // Clients that take more than their share.
 [[nodiscard]] std::vector<Finding> find_clients(const std::vector<Record>& records);
 

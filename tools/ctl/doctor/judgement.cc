@@ -34,7 +34,11 @@ std::vector<Finding> find_all(const std::vector<Record>& records) {
     std::move(more.begin(), more.end(), std::back_inserter(found));
   };
   append(find_clients(records));
-  for (const Record& record : records) append(find_ailments(record));
+  append(find_changed_secrets(records));
+  for (const Record& record : records) {
+    append(find_ailments(record));
+    append(find_failures(record));
+  }
   return found;
 }
 
@@ -78,7 +82,10 @@ std::vector<Finding> joined(std::vector<Finding> parts) {
   std::map<std::tuple<std::string_view, std::string, std::vector<int64_t>>, size_t> last;
   for (Finding& part : parts) {
     const auto servers = part.client.empty() ? part.servers : std::vector<int64_t>();
-    const auto [known, is_new] = last.try_emplace({part.id(), part.where, servers});
+    // Each reason for refusals has its own remedy.
+    const std::string reason =
+        part.id() == "connections.refused" ? part.numbers.value("why", "") : "";
+    const auto [known, is_new] = last.try_emplace({part.id(), part.where + reason, servers});
     if (!is_new && part.from_ms - wholes[known->second].to_ms <= kMinuteMs) {
       join(wholes[known->second], std::move(part));
       continue;
@@ -148,6 +155,10 @@ bool follows_from(const Finding& cause, const Finding& effect, int64_t now_ms) {
   // Keys harm only those who come to their port.
   const char* port = effect.id() == "connections.refused" ? "client" : "quorum";
   if (cause.numbers.contains("port") && cause.numbers["port"] != port) return false;
+  // A handshake depends on the keys, not on the quorum.
+  if (effect.key == "connections.refused/tls" && !cause.numbers.contains("port")) return false;
+  // A server that cannot be asked may have any fault, but missing keys explain why it cannot.
+  if (cause.id() == "start.at_risk") return effect.key == "server.unasked/tls";
   const std::vector<int64_t>& blamed = effect.blames.empty() ? effect.servers : effect.blames;
   return (cause.servers.empty() || blamed.empty() || share(cause.servers, blamed)) &&
          is_in_its_time(cause, effect, now_ms);

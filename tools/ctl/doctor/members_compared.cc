@@ -23,8 +23,8 @@ constexpr int64_t kSessionTimeoutOfVitessMs = 30'000;
 constexpr int64_t kQuotaWarningPercent = 90;
 // Backups that follow each other sooner are no schedule.
 constexpr int64_t kBackupsApartMinS = 600;
-// A nightly backup has had two chances by then.
-constexpr int64_t kFirstBackupDueMs = int64_t{2} * 86'400'000;
+// A history that begins this soon after the start of its server has had no gap since.
+constexpr int64_t kHistoryBeginsWithinMs = 60'000;
 // The largest integer up to which a double holds every value.
 constexpr int64_t kExactDoubleMax = int64_t{1} << 53;
 
@@ -105,6 +105,7 @@ class Comparison : past::Findings {
     judge_quotas();
     judge_backups();
     judge_missing_backups();
+    judge_history();
     judge_zxids();
     return std::move(findings_);
   }
@@ -221,12 +222,38 @@ class Comparison : past::Findings {
 
   // A member that does not answer may be the one that takes the backups.
   void judge_missing_backups() {
-    int64_t uptime_ms = 0;
     for (const MemberReport& report : reports_) {
       if (!is_topod(report) || report.conf.empty() || report.conf.contains("backups")) return;
-      uptime_ms = std::max(uptime_ms, report.number("uptime").value_or(0));
     }
-    if (uptime_ms > kFirstBackupDueMs) add("backup.none", kEnsemble);
+    add("backup.none", kEnsemble);
+  }
+
+  // Each member keeps its own history, so one member with a long one is enough.
+  void judge_history() {
+    const MemberReport* longest = nullptr;
+    int64_t longest_ms = 0;
+    for (const MemberReport& report : reports_) {
+      const int64_t retention_ms = report.number("history_retain_ms").value_or(0);
+      if (retention_ms <= 0) continue;
+      const int64_t begin_ms = report.number("history_begin_ms").value_or(0);
+      if (report.number("history_lacks_space") > 0) {
+        add("history.short/space", report);
+      } else if (begin_ms <= 0 && report.number("history_failures") > 0) {
+        add("history.failed", report);
+      }
+      if (begin_ms <= 0) continue;
+      const int64_t window_ms =
+          std::max<int64_t>(report.number("wall_clock").value_or(0) - begin_ms, 1'000);
+      const int64_t due_ms = std::min(retention_ms, report.number("uptime").value_or(0));
+      if (window_ms < due_ms - kHistoryBeginsWithinMs) {
+        add("history.short", report, {{"windowMs", window_ms}, {"retentionMs", retention_ms}});
+      }
+      if (window_ms <= longest_ms) continue;
+      longest = &report;
+      longest_ms = window_ms;
+    }
+    if (longest == nullptr) return;
+    add("good.history", "history", {{"windowMs", longest_ms}, {"member", name_of(*longest)}});
   }
 
   void judge_zxids() {

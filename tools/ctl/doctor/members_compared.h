@@ -1,5 +1,5 @@
 // What must be alike on all members of an ensemble: their data, configurations, versions and
-// clocks; and what any one of them tells for all: quotas, backups. Pure.
+// clocks; and what any one of them tells for all: quotas, backups, history. Pure.
 #pragma once
 
 #include <vector>

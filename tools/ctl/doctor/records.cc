@@ -80,6 +80,17 @@ ClientUse client_of(const Json& json) {
           .locks = count_in(json, "locks")};
 }
 
+ClientFailure client_failure_of(const Json& json) {
+  return {.what = word_in(json, "what"),
+          .who = word_in(json, "who"),
+          .count = count_in(json, "count"),
+          .why = word_in(json, "why"),
+          .operation = word_in(json, "op"),
+          .path = word_in(json, "path"),
+          .bytes = count_in(json, "bytes"),
+          .server = count_in(json, "server")};
+}
+
 int64_t length_ms(const Json& line) { return std::max<int64_t>(whole(field(line, "s"), 1'000), 0); }
 
 Minute minute_of(Json line) {
@@ -111,6 +122,12 @@ Minute minute_of(Json line) {
   if (const Json& refused = field(line, "refused"); refused.is_object()) {
     for (const auto& one : refused.items()) minute.refused[one.key()] = count_of(one.value());
   }
+  for (const Json& one : list_in(line, "failures")) {
+    if (field(one, "who").is_string()) minute.failures.push_back(client_failure_of(one));
+  }
+  const Json& wait = field(line, "lockWait");
+  minute.lock_wait = {word_in(wait, "path"), count_in(wait, "ms"), count_in(wait, "waiters"),
+                      word_in(wait, "holder")};
   minute.busy_percent = count_in(line, "busy");
   for (const Json& client : list_in(line, "clients")) {
     if (field(client, "who").is_string()) minute.clients.push_back(client_of(client));

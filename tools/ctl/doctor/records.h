@@ -46,6 +46,27 @@ struct PathUse {
   int64_t bytes = 0;
 };
 
+// Refused handshakes or requests of one kind, from one source.
+struct ClientFailure {
+  std::string what;  // "tls.certificate", "noAuth", "tooLarge", "clone"
+  std::string who;
+  int64_t count = 0;
+  // Of the latest one, as far as they apply.
+  std::string why;
+  std::string operation;
+  std::string path;
+  int64_t bytes = 0;
+  int64_t server = 0;  // the id that a clone uses
+};
+
+// The longest current wait for a lock.
+struct LockWait {
+  std::string path;
+  int64_t ms = 0;
+  int64_t waiters = 0;
+  std::string holder;  // a session id
+};
+
 // The first and the last one of a run are shorter, and so is a look.
 struct Minute {
   int64_t from_ms = 0;
@@ -63,6 +84,7 @@ struct Minute {
   int64_t watches = 0;
   int64_t znodes = 0;
   int64_t data_bytes = 0;
+  LockWait lock_wait;
   // Over it.
   int64_t no_leader_ms = 0;
   int64_t requests = 0;
@@ -75,6 +97,7 @@ struct Minute {
   int64_t added = 0;
   int64_t expired = 0;
   std::map<std::string, int64_t> refused;  // by reason
+  std::vector<ClientFailure> failures;     // the most frequent first
   int64_t busy_percent = 0;
   std::vector<ClientUse> clients;
   std::vector<PathUse> paths;

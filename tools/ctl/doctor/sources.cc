@@ -6,6 +6,7 @@
 #include <future>
 #include <utility>
 
+#include "server/config/config.h"
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/text.h"
@@ -14,13 +15,28 @@ namespace topod::ctl::past {
 
 namespace {
 
+Result<std::string> text_at(const std::string& path) {
+  std::error_code ignored;
+  if (!std::filesystem::is_directory(path, ignored)) return read_option_file(path);
+  std::string text;
+  for (const char* name : {"record.old", "record"}) {
+    const std::string file = std::filesystem::path(path) / name;
+    if (!std::filesystem::exists(file, ignored) && !ignored) continue;
+    text += TRY(read_option_file(file)) + "\n";
+  }
+  return text;
+}
+
 std::string ask_one(const MemberReport& member, int64_t since_ms, const Asking& asking) {
   Asked asked{member.address, member.id.value_or(0), wall_ms(), wall_ms()};
-  const auto address = client::parse_addresses(member.address);
+  const auto address = client::parse_addresses(member.endpoint());
   if (!member.runs || !address) {
     // One that may well run is not to be called dead later.
     (member.is_unknown() ? asked.untold : asked.silent) = member.unreachable;
-    return line_of(asked);
+    // Its data directory shows how it ended, and why it did not start again.
+    const bool has_files = member.is_local && asking.local != nullptr && !asked.silent.empty();
+    return line_of(asked) +
+           (has_files ? text_at(asking.local->settings->data_dir).value_or("") : "");
   }
   // ZooKeeper would write a warning into its log each time.
   if (!member.version.empty() && member.version.find("topod") == std::string::npos) {
@@ -42,18 +58,6 @@ std::string ask_one(const MemberReport& member, int64_t since_ms, const Asking& 
     asked.untold = "timed out";
   }
   return line_of(asked);
-}
-
-Result<std::string> text_at(const std::string& path) {
-  std::error_code ignored;
-  if (!std::filesystem::is_directory(path, ignored)) return read_option_file(path);
-  std::string text;
-  for (const char* name : {"record.old", "record"}) {
-    const std::string file = std::filesystem::path(path) / name;
-    if (!std::filesystem::exists(file, ignored) && !ignored) continue;
-    text += TRY(read_option_file(file)) + "\n";
-  }
-  return text;
 }
 
 }  // namespace

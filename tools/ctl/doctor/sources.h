@@ -13,7 +13,7 @@ namespace topod::ctl::past {
 
 // What they have recorded since that moment of our clock, as `topoctl record` prints it and
 // `read_records` reads it: a record for each, in their order. They are asked all at once; those
-// that were silent in `members` not again.
+// that were silent in `members` not again, but the server of this machine has its files read.
 [[nodiscard]] std::string ask_past(const std::vector<MemberReport>& members, int64_t since_ms,
                                    const Asking& asking);
 

@@ -6,9 +6,11 @@
 
 #include "server/state/configuration.h"
 #include "server/state/path.h"
+#include "tools/client/four_letter.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/operator_login.h"
+#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/change.h"
 #include "tools/ctl/members/founder_file.h"
@@ -61,14 +63,12 @@ Json json_of_member(const state::ConfiguredMember& member) {
   return json;
 }
 
-Result<int> run_list(Context& context, const ListOptions& options) {
-  const auto znodes = TRY(context.znodes());
-  const auto members = TRY(read_members(*znodes));
-  const auto& listed = members.members;
+void print_members(Context& context, const ListOptions& options,
+                   const std::vector<state::ConfiguredMember>& listed) {
   if (options.as_lines) {
     context.out().print_data(state::lines_of(listed));
     if (listed.empty()) context.out().note(kServesAlone);
-    return kDone;
+    return;
   }
   Table table({"ID", "ROLE", "PEERS", "CLIENTS", "TLS CLIENTS", "WEIGHT", "GROUP", "CELL"});
   table.right(5).right(6);
@@ -83,7 +83,46 @@ Result<int> run_list(Context& context, const ListOptions& options) {
   }
   context.out().print(table, json);
   if (listed.empty()) context.out().note(kServesAlone);
-  return kDone;
+}
+
+// The local server has been cut off from all others for longer than topoctl would wait for it.
+bool is_isolated_for_long(Context& context) {
+  const auto servers = find_servers(context);
+  if (!servers || servers->asking.local == nullptr) return false;
+  const auto srvr =
+      client::four_letter_word(servers->addresses.front(), "srvr",
+                               std::chrono::milliseconds(context.timeout_ms()), servers->tls.get());
+  MemberReport report;
+  read_srvr(srvr.value_or(""), report);
+  return report.is_waiting && !report.peers.empty() &&
+         std::ranges::all_of(report.peers, [&](const PeerReport& peer) {
+           return peer.lost_ms_ago > context.timeout_ms();
+         });
+}
+
+Result<state::Configuration> current_members(Context& context) {
+  if (is_isolated_for_long(context)) {
+    return failure(ExitCode::kUnreachable,
+                   "the server of this machine has no quorum: run `topoctl doctor`");
+  }
+  const auto znodes = TRY(context.znodes());
+  return read_members(*znodes);
+}
+
+Result<int> run_list(Context& context, const ListOptions& options) {
+  const auto members = current_members(context);
+  if (members) {
+    print_members(context, options, members->members);
+    return kDone;
+  }
+  const LocalServer* local = context.local_server();
+  if (local != nullptr && members.error().code == ExitCode::kUnreachable) {
+    if (const auto last = local->last_members(); !last.empty()) {
+      print_members(context, options, last);
+      context.warn("these are the last members that this machine knows of");
+    }
+  }
+  return tl::unexpected(members.error());
 }
 
 // ---- changes -----------------------------------------------------------------------------------
@@ -287,7 +326,8 @@ std::vector<Command> member_commands() {
       "any user who can read its peerSecretFile is the superuser.";
   return {
       {"member list", group::kServers, "list or change the members of the ensemble",
-       "`topoctl status` shows the health of each member.",
+       "`topoctl status` shows the health of each member. On a member that is down or has no\n"
+       "quorum, prints the last known members and exits with 3.",
        "topoctl member list\n"
        "topoctl member list --lines >> zoo.cfg",
        reading(declare_list, run_list)},

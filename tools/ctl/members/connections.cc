@@ -34,6 +34,7 @@ std::vector<Connection> connections_in(std::string_view cons) {
                    .sent = count("sent"),
                    .queued = count("queued"),
                    .established_ms = std::max<int64_t>(parse_number(fields["est"]).value_or(0), 0)};
+    one.timeout_ms = count("to");
     one.address = one.peer.substr(0, one.peer.rfind(':'));
     std::erase_if(one.address, [](char c) { return c == '[' || c == ']'; });
     all.push_back(std::move(one));

@@ -17,6 +17,7 @@ struct Connection {
   int64_t sent = 0;
   int64_t queued = 0;
   int64_t established_ms = 0;
+  int64_t timeout_ms = 0;  // of the session
 };
 [[nodiscard]] std::vector<Connection> connections_in(std::string_view cons);
 

@@ -37,7 +37,7 @@ std::set<uint32_t> servers_to_stop(const CanStopOptions& options, const Servers&
                                    const std::vector<MemberReport>& reports) {
   if (!options.servers.empty()) return {options.servers.begin(), options.servers.end()};
   const auto local =
-      std::ranges::find(reports, servers.addresses.front().text(), &MemberReport::address);
+      std::ranges::find(reports, servers.addresses.front().text(), &MemberReport::endpoint);
   if (local == reports.end() || !local->id) return {};
   return {*local->id};
 }
@@ -46,7 +46,8 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
   const auto servers = TRY(find_servers(context));
   const client::Address& first = servers.addresses.front();
   const bool is_one_local =
-      servers.addresses.size() == 1 && (first.is_local() || is_loopback(first.host));
+      servers.asking.local != nullptr ||
+      (servers.addresses.size() == 1 && (first.is_local() || is_loopback(first.host)));
   if (options.servers.empty() && !is_one_local) {
     return failure(ExitCode::kUsage,
                    "topoctl is not connected to a single server on this machine, so give the id "
@@ -70,6 +71,10 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
     if (is_member || members.empty() || options.servers.empty()) continue;
     return failure(ExitCode::kNotFound,
                    fmt::format("server {} is not a member: see `topoctl member list`", id));
+  }
+  for (const MemberReport& report : reports) {
+    if (!report.id || !ids.contains(*report.id) || report.restart_error.empty()) continue;
+    context.warn(name_of(report) + " would not start again: " + report.restart_error);
   }
   const std::string why = why_not(reports);
   const std::string name =

@@ -6,8 +6,10 @@
 #include <future>
 #include <utility>
 
+#include "server/config/config.h"
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/cli/local_server.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
@@ -129,6 +131,7 @@ MemberReport ask(const client::Address& server, const Asking& asking) {
   const auto timeout = std::chrono::milliseconds(asking.timeout_ms);
   MemberReport report;
   report.address = server.text();
+  if (server.is_local()) report.socket = report.address;
   const auto began = steady_clock::now();
   const auto srvr =
       client::four_letter_word(server, "srvr", timeout, asking.tls, &report.is_refused);
@@ -137,9 +140,15 @@ MemberReport ask(const client::Address& server, const Asking& asking) {
     const std::string prefix = report.address + ": ";
     report.unreachable =
         srvr.error().starts_with(prefix) ? srvr.error().substr(prefix.size()) : srvr.error();
+    report.needs_tls = asking.tls == nullptr && report.unreachable.find("TLS") != std::string::npos;
     return report;
   }
-  report.runs = !srvr->empty();
+  if (srvr->empty()) {
+    report.unreachable = client::why_unanswered({});
+    report.needs_tls = asking.tls == nullptr && !server.is_local();
+    return report;
+  }
+  report.runs = true;
   if (!read_srvr(*srvr, report)) {
     const std::string line(trimmed(srvr->substr(0, srvr->find('\n'))));
     report.unreachable = line.empty() ? client::why_unanswered({}) : line;
@@ -166,6 +175,11 @@ std::vector<MemberReport> ask_all(const std::vector<client::Address>& servers,
   return reports;
 }
 
+bool has_only_tls_port(const MemberReport& report) {
+  const auto port = report.conf.find("clientPort");
+  return port != report.conf.end() && port->second == "-1";
+}
+
 // A member that did not answer is known by the address that others name for it.
 void name_silent_members(std::vector<MemberReport>& reports, bool is_for_tls) {
   for (const MemberReport& report : std::vector<MemberReport>(reports)) {
@@ -182,6 +196,7 @@ struct Named {
   ConfiguredMember member;
   MemberPlace place;
   bool is_guest = false;
+  bool needs_tls = false;  // and topoctl has no certificate
 };
 
 // Members and guests that have not been asked, by id.
@@ -191,7 +206,11 @@ std::map<uint32_t, Named> unasked_members(const std::vector<MemberReport>& repor
   for (const MemberReport& report : reports) {
     for (const auto* list : {&report.configured, &report.guests}) {
       for (const ConfiguredMember& member : *list) {
-        const Named named{member, place_of(member, report, is_for_tls), list == &report.guests};
+        Named named{member, place_of(member, report, is_for_tls), list == &report.guests};
+        if (named.place.address.empty() && !is_for_tls && has_only_tls_port(report)) {
+          named.place = place_of(member, report, true);
+          named.needs_tls = true;
+        }
         const auto known = unasked.emplace(member.id, named).first;
         if (known->second.place.is_guess && !named.place.is_guess) known->second = named;
       }
@@ -237,6 +256,14 @@ MemberReport nowhere(const ConfiguredMember& member) {
   return report;
 }
 
+MemberReport behind_tls(const MemberPlace& place) {
+  MemberReport report;
+  report.address = place.address;
+  report.unreachable = "it accepts only TLS, and topoctl has no certificate";
+  report.needs_tls = true;
+  return report;
+}
+
 std::vector<MemberReport> ask_unasked(const std::map<uint32_t, Named>& unasked,
                                       const Asking& asking) {
   std::vector<std::future<MemberReport>> answers;
@@ -245,6 +272,7 @@ std::vector<MemberReport> ask_unasked(const std::map<uint32_t, Named>& unasked,
     answers.push_back(std::async(std::launch::async, [&named = named, asking] {
       const auto parsed = client::parse_addresses(named.place.address);
       if (!parsed || parsed->size() != 1) return nowhere(named.member);
+      if (named.needs_tls) return behind_tls(named.place);
       MemberReport report = ask(parsed->front(), asking);
       if (named.place.is_guess && is_stranger(report, named)) return nowhere(named.member);
       report.is_guess = named.place.is_guess;
@@ -258,6 +286,48 @@ std::vector<MemberReport> ask_unasked(const std::map<uint32_t, Named>& unasked,
     if (!reports.back().id) reports.back().id = id;
   }
   return reports;
+}
+
+// What the server of this machine would answer to `conf`, according to its files.
+MemberReport report_from_files(const LocalServer& local) {
+  const config::Config& settings = *local.settings;
+  MemberReport report;
+  read_conf("serverId=" + std::to_string(settings.server_id.value()) +
+                "\nclientPort=" + std::to_string(settings.client_port) +
+                "\nsecureClientPort=" + std::to_string(settings.secure_client_port) + "\n" +
+                state::lines_of(local.last_members()),
+            report);
+  return report;
+}
+
+// An operator knows a member by its address, not by the path of its socket.
+void use_own_address(MemberReport& report, const MemberReport& teller) {
+  if (report.socket.empty() || !report.id) return;
+  const auto own = std::ranges::find(teller.configured, *report.id, &ConfiguredMember::id);
+  if (own == teller.configured.end()) return;
+  const MemberPlace place = place_of(*own, teller, has_only_tls_port(teller));
+  if (!place.address.empty()) report.address = place.address;
+}
+
+// `reports` has only that of the local server. If it is down or has no quorum, it names nobody.
+void ask_by_files(std::vector<MemberReport>& reports, const Asking& asking) {
+  MemberReport& own = reports.front();
+  own.is_local = true;
+  if (!own.configured.empty()) return;
+  const MemberReport files = report_from_files(*asking.local);
+  if (!own.id) own.id = files.id;
+  use_own_address(own, files);
+  if (own.answers()) return;
+  std::vector<MemberReport> others =
+      ask_unasked(unasked_members({files}, asking.tls != nullptr), asking);
+  // The files may name members that were removed since.
+  const auto current =
+      std::ranges::find_if(others, [](const MemberReport& one) { return !one.configured.empty(); });
+  const auto members = current == others.end() ? files.configured : current->configured;
+  for (MemberReport& other : others) {
+    if (std::ranges::count(members, other.id.value_or(0), &ConfiguredMember::id) == 0) continue;
+    reports.push_back(std::move(other));
+  }
 }
 
 }  // namespace
@@ -274,7 +344,9 @@ bool MemberReport::has_leader() const {
 
 bool MemberReport::is_unknown() const {
   if (answers() || is_waiting || link == Link::kDown) return false;
-  return runs || is_guess || is_refused || link == Link::kUp;
+  // A member with its id that the others are connected to runs on another machine.
+  if (is_local && unreachable.starts_with("connect: ")) return false;
+  return runs || is_guess || is_refused || needs_tls || link == Link::kUp;
 }
 
 bool MemberReport::has_agreed() const {
@@ -350,6 +422,9 @@ bool read_conf(std::string_view text, MemberReport& report) {
   std::erase_if(members, [](const auto& entry) { return entry.second.peer_address.empty(); });
   report.configured.clear();
   for (auto& [id, member] : members) report.configured.push_back(std::move(member));
+  if (const auto why = report.conf.find("restartError"); why != report.conf.end()) {
+    report.restart_error = why->second;
+  }
   const auto id = report.conf.find("serverId");
   if (id != report.conf.end()) report.id = number_in(id->second);
   return id != report.conf.end();
@@ -397,6 +472,8 @@ std::vector<MemberReport> ask_members(const std::vector<client::Address>& server
                                       const Asking& asking) {
   const bool is_for_tls = asking.tls != nullptr;
   std::vector<MemberReport> reports = ask_all(servers, asking);
+  for (MemberReport& report : reports) use_own_address(report, report);
+  if (asking.local != nullptr && reports.size() == 1) ask_by_files(reports, asking);
   name_silent_members(reports, is_for_tls);
   // Twice: only a leader knows the guests, and it may be among the first that others name.
   for (int round = 0; round < 2; ++round) {

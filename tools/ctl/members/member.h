@@ -16,6 +16,8 @@
 
 namespace topod::ctl {
 
+struct LocalServer;
+
 // A disk with less free space cannot be relied on.
 inline constexpr int64_t kFreeProblemBytes = int64_t{256} * 1024 * 1024;
 // A member that is so many transactions behind the leader is lagging.
@@ -56,11 +58,14 @@ struct MemberReport {
   enum class Link : uint8_t { kUntold, kUp, kDown };
 
   std::string address;
+  std::string socket;         // where it was asked, if not at `address`
   std::string unreachable;    // why it does not serve; empty: it does
   bool runs = false;          // it answered, whatever it said
   bool is_waiting = false;    // it answered that it does not serve: there is no leader for it
   bool is_guess = false;      // nobody publishes its address: silence there says nothing of it
   bool is_refused = false;    // it or we do not accept the other's certificate
+  bool needs_tls = false;     // topoctl has no certificate, and the port seems to require one
+  bool is_local = false;      // it is the server of this machine
   Link link = Link::kUntold;  // only of one that is silent
   double answer_ms = 0;       // until the whole answer to srvr was there
   std::optional<uint32_t> id;
@@ -86,7 +91,21 @@ struct MemberReport {
   std::optional<double> agreement_ms;
   // Where that is long: the mean of its flushes meanwhile, which it may have waited for.
   std::optional<double> flush_ms;
+  // Why it could not start with its present files, as it says or as doctor finds on its machine.
+  std::string restart_error;
+  // What doctor finds on the server's own machine.
+  struct Machine {
+    std::string log_command;    // shows its log; set only if it is not running
+    std::string start_error;    // from that log, if it ends with a failed start
+    std::string address_error;  // why its configured address is not one of the machine
+    // Of a process that does not answer.
+    int64_t pid = 0;
+    bool is_suspended = false;
+    int64_t open_files = 0;
+    int64_t open_files_max = 0;
+  } machine;
 
+  [[nodiscard]] const std::string& endpoint() const { return socket.empty() ? address : socket; }
   [[nodiscard]] bool answers() const { return unreachable.empty(); }
   // For longer than an election takes, it has been unable to get anything committed.
   [[nodiscard]] bool is_stalled() const { return number("current_write_outage_ms") >= kElectionMs; }
@@ -134,6 +153,8 @@ void compare_links(std::vector<MemberReport>& reports);
 struct Asking {
   int64_t timeout_ms = 0;
   const client::Tls* tls = nullptr;  // null: in plain text
+  // If set, the only server to ask is this one, and its files name the others if it cannot.
+  const LocalServer* local = nullptr;
 };
 // Asks these servers and those that they name. In the order of ids, those without one last.
 [[nodiscard]] std::vector<MemberReport> ask_members(const std::vector<client::Address>& servers,

@@ -11,6 +11,7 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
+#include "server/config/config.h"
 #include "server/recovery/forced_recovery.h"
 #include "server/system/entropy.h"
 #include "server/zab/quorum.h"
@@ -30,9 +31,9 @@ struct RecoverOptions {
 };
 
 void declare_recover(CLI::App& app, RecoverOptions& options) {
-  app.add_option("--data-dir", options.data_dir, "dataDir of a stopped server on this machine")
-      ->type_name(kDirectoryType)
-      ->required();
+  app.add_option("--data-dir", options.data_dir,
+                 "dataDir of a stopped server (default: this machine's)")
+      ->type_name(kDirectoryType);
   auto* show =
       app.add_flag("--show", options.show, "only print this server's epoch, zxid and members");
   app.add_option("--lost", options.lost, "ids of the permanently lost servers, such as 1,3")
@@ -145,8 +146,18 @@ void give_to_owner(const std::string& folder) {
   }
 }
 
+Result<std::string> data_dir_to_recover(const Context& context, const RecoverOptions& options) {
+  if (!options.data_dir.empty()) return options.data_dir;
+  const std::string& named = context.options().topod_config;
+  const auto loaded = config::load_config(named.empty() ? usual_topod_config() : named, {},
+                                          {.requires_client_port = false});
+  if (loaded) return loaded->config.data_dir;
+  return failure(ExitCode::kUsage, "--data-dir is required: " + to_string(loaded.error().front()));
+}
+
 Result<int> run_recover(Context& context, const RecoverOptions& options) {
-  const auto survivor = TRY(recovery::plan_forced_recovery(options.data_dir));
+  const std::string data_dir = TRY(data_dir_to_recover(context, options));
+  const auto survivor = TRY(recovery::plan_forced_recovery(data_dir));
   if (options.show) return show(context, survivor);
   if (options.lost.empty()) {
     return failure(
@@ -161,8 +172,8 @@ Result<int> run_recover(Context& context, const RecoverOptions& options) {
                       "epoch and zxid (--show)",
                   options.yes));
   system::SystemEntropy entropy;
-  const auto kept = TRY(recovery::force_recovery(options.data_dir, wall_ms(), entropy));
-  give_to_owner(options.data_dir);
+  const auto kept = TRY(recovery::force_recovery(data_dir, wall_ms(), entropy));
+  give_to_owner(data_dir);
   give_to_owner(survivor.log_dir);
   Json json;
   json["id"] = survivor.server.value();
@@ -188,7 +199,7 @@ Command recover_command() {
       "the lost servers had are lost. If those servers come back, they learn of the recovery and\n"
       "stop serving. All sessions and leases expire, as after a restore, so stop lock holders\n"
       "first.",
-      "topoctl member recover --data-dir /var/lib/topod --show\n"
+      "topoctl member recover --show\n"
       "topoctl member recover --data-dir /var/lib/topod --lost 1,3 --yes",
       with_options(declare_recover, run_recover)};
 }

@@ -27,12 +27,11 @@ TEST(Doctor, MissesBackupsOnlyWhereTheyWereMadeRegularlyAndNowhereAreAnyMore) {
   EXPECT_THAT(made(1, {3, 27, 51}), IsEmpty());
 }
 
-TEST(Doctor, NotesThatNoBackupWasTakenAfterTwoDays) {
+TEST(Doctor, NotesThatNoBackupWasTaken) {
   auto reports = healthy();
-  reports[0].mntr["uptime"] = std::to_string(47 * 3'600'000);
-  EXPECT_THAT(told_once(reports), IsEmpty());
-  reports[0].mntr["uptime"] = std::to_string(49 * 3'600'000);
+  for (MemberReport& report : reports) report.conf.erase("backups");
   EXPECT_THAT(told_once(reports), testing::ElementsAre("backup.none 0"));
+  EXPECT_FALSE(any_trouble(past::judge({}, reports, {1, 2}, true)));
   reports[2].conf["backups"] = "1800000000";
   EXPECT_THAT(told_once(reports), IsEmpty());
 }

@@ -241,5 +241,81 @@ TEST(Causes, APauseDoesNotExplainThatAClientIsOverItsOwnLimit) {
   EXPECT_THAT(troubles(with("maxCnxns")), ElementsAre("server.paused"));
 }
 
+TEST(Causes, EachReasonForRefusedHandshakesIsReportedWithItsSource) {
+  const auto found = judged(3, [](int64_t) {
+    return Json::parse(R"({"refused": {"tls.not_tls": 20, "tls.certificate": 30, "login": 2},
+        "failures": [{"what": "tls.certificate", "who": "a", "count": 30, "why": "revoked"},
+                     {"what": "tls.not_tls", "who": "b", "count": 20}]})");
+  });
+  ASSERT_THAT(troubles(as_of_now(found)),
+              ElementsAre("connections.refused", "connections.refused"));
+  const Finding& revoked = found[0].client == "a" ? found[0] : found[1];
+  EXPECT_EQ(revoked.what, "90 TLS handshakes failed: revoked");
+}
+
+TEST(Causes, ALongWaitIsAWarningOnlyWhereItCannotBeAnElection) {
+  const auto with = [](const char* path, int64_t ms) {
+    return as_of_now(judged(3, [&](int64_t) {
+      return Json{{"lockWait", {{"path", path}, {"ms", ms}, {"waiters", 1}, {"holder", "0x1"}}}};
+    }));
+  };
+  EXPECT_THAT(troubles(with("/commerce/locks", 90'000)), ElementsAre("lock.wait"));
+  EXPECT_THAT(troubles(with("/commerce/locks", 9'000)), IsEmpty());
+  EXPECT_THAT(troubles(with("/leader", 90'000)), IsEmpty());
+  EXPECT_EQ(with("/leader", 90'000).front().id(), "lock.wait");
+}
+
+TEST(Causes, ASecretDiffersOnlyIfItWasReplacedOutsideARotationAndNotEverywhere) {
+  const auto with = [](const std::vector<std::vector<bool>>& accepts_next) {
+    std::string text;
+    int server = 0;
+    for (const std::vector<bool>& steps : accepts_next) {
+      text += Json({{"now", 980'000}, {"since", 1}, {"server", ++server}}).dump() + "\n";
+      Json event = {{"t", 970'000}, {"event", "keys.renewed"}, {"text", "a"}};
+      for (const bool step : steps) {
+        event["acceptsNext"] = step;
+        text += event.dump() + "\n";
+      }
+    }
+    return troubles(judge(read_records(text), {}, {900'000, 980'000}, false));
+  };
+  EXPECT_THAT(with({{false}, {}, {}}), ElementsAre("secret.differs"));
+  EXPECT_THAT(with({{false}, {false}, {false}}), IsEmpty());
+  EXPECT_THAT(with({{false, false}, {}, {}}), IsEmpty());
+  EXPECT_THAT(with({{true, true, false}, {}, {}}), IsEmpty());
+}
+
+TEST(Causes, AFailedStartLastsUntilTheServerRunsAgain) {
+  const std::string failed = R"({"t":900000,"s":60,"server":1,"role":"standalone"}
+{"t":960000,"event":"stop","text":"a"}
+{"t":970000,"event":"start.failed","why":"first","text":"b"}
+{"t":971000,"event":"start.failed","why":"latest","text":"b"}
+)";
+  const auto now = [](const std::string& text) {
+    return as_of_now(judge(read_records(text), {}, {900'000, 980'000}, false));
+  };
+  const auto found = now(failed);
+  ASSERT_THAT(troubles(found), ElementsAre("start.failed"));
+  EXPECT_EQ(found[0].what, "the server failed to start: latest (2 times)");
+  EXPECT_THAT(troubles(now(failed + R"({"t":975000,"event":"start","text":"c"})")), IsEmpty());
+}
+
+TEST(Causes, ALinkIsUnstableIfItFallsSilentAgainSoonAfterItsHandshake) {
+  const auto with = [](int losses) {
+    std::string events;
+    for (int64_t ago = losses; ago > 0; --ago) {
+      Json event = {{"t", kJudgedMs - ago * 16'000}, {"member", 2}, {"text", "a"}};
+      event.update({{"event", "link.lost"}, {"why", "nothing was heard for 15000 ms"}});
+      events += event.dump() + "\n";
+      event.update({{"event", "link.made"}, {"t", kJudgedMs - ago * 16'000 + 100}});
+      events += event.dump() + "\n";
+    }
+    return troubles(as_of_now(judged(
+        3, [](int64_t) { return Json::object(); }, events)));
+  };
+  EXPECT_THAT(with(1), IsEmpty());
+  EXPECT_THAT(with(2), ElementsAre("link.unstable"));
+}
+
 }  // namespace
 }  // namespace topod::ctl::past

@@ -178,6 +178,7 @@ TEST(Doctor, SaysThatCellsAreNotConfigured) {
   auto reports = healthy();
   set_conf(reports, "");
   EXPECT_THAT(troubles(reports), Contains(HasSubstr("doctor cannot check")));
+  EXPECT_FALSE(any_trouble(diagnose(reports, true)));
 }
 
 TEST(Doctor, TakesWeightsAndGroupsIntoAccount) {
@@ -296,7 +297,9 @@ TEST(Doctor, FromAMemberThatIsCutOffAdvisesNothingThatCouldFoundASecondEnsemble)
   for (const auto& reports : {read_only, std::vector{waiting("h1:2181", "Zxid: 0x100000007\n")}}) {
     EXPECT_THAT(told_once(reports), testing::ElementsAre(HasSubstr("quorum.unseen")));
     EXPECT_THAT(advice(reports), Contains(HasSubstr("run `topoctl doctor` on their machines")));
-    EXPECT_THAT(advice(reports), Not(Contains(testing::ContainsRegex("recover|restore|empty"))));
+    EXPECT_THAT(advice(reports), Contains(HasSubstr("Only if their machines are lost for good")));
+    EXPECT_THAT(advice(reports),
+                Not(Contains(testing::ContainsRegex("recover|topoctl restore|empty"))));
   }
 }
 
@@ -310,6 +313,50 @@ TEST(Doctor, DoesNotCountOnAMemberWithAFullDiskOrWithoutAVote) {
     EXPECT_THAT(goods(reports), Not(Contains(testing::ContainsRegex("may fail|survives"))));
     EXPECT_THAT(told_once(reports), testing::ElementsAre(cause));
   }
+}
+
+TEST(Doctor, AdvisesARestartAfterALostDataDirectoryOnlyIfAQuorumHasTheData) {
+  auto reports = healthy();
+  read_mntr("zk_data_directory_lost\t1\nzk_writes_refused\t1\n", reports[2]);
+  EXPECT_THAT(told_once(reports), testing::ElementsAre("data.removed 3"));
+  EXPECT_THAT(advice(reports), Contains(testing::StartsWith("restart this server")));
+  read_mntr("zk_data_directory_lost\t1\n", reports[1]);
+  EXPECT_THAT(advice(reports), Not(Contains(testing::StartsWith("restart this server"))));
+  EXPECT_THAT(advice(reports), Contains(HasSubstr("`topoctl export / FILE`")));
+}
+
+TEST(Doctor, TellsAnUnusableConfigurationFromAServerThatIsDown) {
+  auto reports = healthy();
+  reports[2].restart_error = "topod.cfg:9: maxClientCnxns: expected a number";
+  EXPECT_THAT(told_once(reports), testing::ElementsAre("start.at_risk 0"));
+  reports[2].unreachable = "connect: No such file or directory";
+  reports[2].machine.log_command = "journalctl -u topod";
+  EXPECT_THAT(told_once(reports), testing::ElementsAre("start.failed 4"));
+}
+
+TEST(Doctor, TellsAClosedPortFromAServerThatHangs) {
+  auto reports = healthy();
+  reports[2].link = MemberReport::Link::kUp;
+  reports[2].unreachable = "connect: timed out";
+  EXPECT_THAT(advice(reports), Contains(HasSubstr("firewalls")));
+  reports[2].unreachable = "timed out";
+  EXPECT_THAT(advice(reports), Not(Contains(HasSubstr("firewalls"))));
+}
+
+TEST(Doctor, ShowsTheHistoryWindowAndNotesAGap) {
+  auto reports = healthy();
+  const auto with = [&](const std::string& more) {
+    read_mntr(
+        "zk_wall_clock\t90000000\nzk_uptime\t7200000\nzk_history_retain_ms\t259200000\n" + more,
+        reports[1]);
+    return told_once(reports);
+  };
+  EXPECT_THAT(with("zk_history_begin_ms\t3600000\n"), IsEmpty());
+  EXPECT_THAT(goods(reports), Contains(HasSubstr("reaches back 24h on server 2")));
+  EXPECT_THAT(with("zk_history_begin_ms\t89000000\n"), testing::ElementsAre("history.short 0"));
+  EXPECT_FALSE(any_trouble(diagnose(reports, true)));
+  EXPECT_THAT(with("zk_history_begin_ms\t0\nzk_history_failures\t2\n"),
+              testing::ElementsAre("history.failed 0"));
 }
 
 TEST(Doctor, JudgesDisksBeforeDistances) {

@@ -21,7 +21,7 @@ inline std::vector<MemberReport> healthy() {
               report);
     read_mntr("zk_data_disk_free_bytes\t90000000000\nzk_data_disk_total_bytes\t100000000000\n",
               report);
-    read_conf("maxSessionTimeout=60000\nserverId=" + text +
+    read_conf("backups=1\nmaxSessionTimeout=60000\nserverId=" + text +
                   "\ncell.1=a\ncell.2=b\ncell.3=c\nmembership: \n"
                   "server.1=h1:2888:3888:participant;h1:2181\n"
                   "server.2=h2:2888:3888:participant;h2:2181\n"

@@ -1,0 +1,158 @@
+// What one server has refused, and who suffered from it.
+#include <algorithm>
+#include <utility>
+
+#include "tools/ctl/doctor/finders.h"
+#include "tools/ctl/doctor/moments.h"
+
+namespace topod::ctl::past {
+
+namespace {
+
+// In one minute, on one server.
+constexpr int64_t kManyRefusals = 10;
+// Vitess stops waiting for a lock after 45 s.
+constexpr int64_t kLongLockWaitMs = 30'000;
+
+constexpr std::pair<std::string_view, std::string_view> kRefusalRemedies[] = {
+    {"tls.not_tls",
+     "a client or a health check at that address speaks plain text to the TLS port: give it a "
+     "certificate (`topoctl client NAME`), or make it a TCP check that sends nothing"},
+    {"tls.no_certificate", "give that client a certificate: `topoctl client NAME`"},
+    {"tls.certificate",
+     "if that client should have access, issue a new certificate with `topoctl client NAME`, which "
+     "also readmits a revoked name; if not, stop the client"},
+    {"tls.refused_by_client",
+     "the client does not trust the server's certificate: give it the current ca.pem, and connect "
+     "by a name that the certificate contains"},
+    {"login", "correct that client's password or principal"},
+    {"maxClientCnxns", "check that client for a connection leak, or raise maxClientCnxns"},
+};
+
+std::string_view remedy_for_refusal(std::string_view reason) {
+  for (const auto& [known, remedy] : kRefusalRemedies) {
+    if (known == reason) return remedy;
+  }
+  return "the server's log has the details; see troubleshooting.md#clients-are-refused";
+}
+
+const ClientFailure* most_frequent(const Minute& minute, std::string_view what) {
+  const auto found = std::ranges::find(minute.failures, what, &ClientFailure::what);
+  return found == minute.failures.end() ? nullptr : &*found;
+}
+
+// "setData on /vitess/global/keyspaces".
+std::string request_text(const ClientFailure& failure) {
+  const std::string operation = failure.operation.empty() ? "a request" : failure.operation;
+  return failure.path.empty() ? operation : operation + " on " + failure.path;
+}
+
+class Failures : RecordedFindings {
+ public:
+  explicit Failures(const Record& record) : record_(record) {}
+
+  std::vector<Finding> run() {
+    for (const Minute& minute : record_.minutes) {
+      for (const auto& [reason, count] : minute.refused) judge_refusals(minute, reason, count);
+      for (const ClientFailure& failure : minute.failures) judge_failure(minute, failure);
+      judge_lock(minute);
+    }
+    return std::move(findings_);
+  }
+
+ private:
+  // The last five seconds, unless this minute is long past. The current minute may be too short to
+  // be judged, so the one before it counts too.
+  [[nodiscard]] const Minute* look_after(const Minute& minute) const {
+    const bool is_recent = record_.look && record_.until_ms - minute.to_ms <= kMinuteMs;
+    return is_recent ? &*record_.look : nullptr;
+  }
+
+  Finding& add_in(std::string_view key, const Minute& minute, Json numbers) {
+    Finding& finding = add_past(key, record_, minute.from_ms, minute.to_ms, std::move(numbers));
+    finding.is_by_minutes = true;
+    return finding;
+  }
+
+  // Its place is the client, so that the findings of all servers are merged.
+  Finding& add_of_client(std::string_view key, const Minute& minute, const ClientFailure& failure,
+                         Json numbers) {
+    Finding& finding = add_in(key, minute, std::move(numbers));
+    finding.where = "client " + failure.who;
+    finding.client = failure.who;
+    const Minute* look = look_after(minute);
+    finding.is_over = look == nullptr || std::ranges::none_of(look->failures, [&](const auto& one) {
+                        return one.what == failure.what && one.who == failure.who;
+                      });
+    return finding;
+  }
+
+  void judge_refusals(const Minute& minute, const std::string& reason, int64_t count) {
+    if (count < kManyRefusals) return;
+    const std::string_view remedy = remedy_for_refusal(reason);
+    const ClientFailure* source = most_frequent(minute, reason);
+    if (source != nullptr && (source->count >= kManyRefusals || 2 * source->count > count)) {
+      add_of_client("connections.refused/tls", minute, *source,
+                    {{"count", source->count},
+                     {"why", reason},
+                     {"whose", " from " + source->who},
+                     {"detail", source->why.empty() ? reason : source->why},
+                     {"remedy", remedy}});
+      return;
+    }
+    std::string who;
+    for (const ClientUse& client : minute.clients) {
+      if (2 * client.refused > count) who = client.who;
+    }
+    const std::string whose = !who.empty()        ? " from " + who
+                              : source != nullptr ? " from " + source->who + " and others"
+                                                  : "";
+    Finding& finding =
+        add_in("connections.refused", minute,
+               {{"count", count}, {"why", reason}, {"whose", whose}, {"remedy", remedy}});
+    finding.client = who;
+    const Minute* look = look_after(minute);
+    finding.is_over = look == nullptr || !look->refused.contains(reason);
+  }
+
+  void judge_failure(const Minute& minute, const ClientFailure& failure) {
+    if (failure.what == "noAuth" && failure.count >= kManyRefusals) {
+      add_of_client("requests.denied", minute, failure,
+                    {{"count", failure.count}, {"request", request_text(failure)}});
+    } else if (failure.what == "tooLarge") {
+      add_of_client("requests.too_large", minute, failure,
+                    {{"count", failure.count},
+                     {"request", request_text(failure)},
+                     {"sizeBytes", failure.bytes}});
+    } else if (failure.what == "clone") {
+      Finding& finding = add_of_client("server.cloned", minute, failure, {{"source", failure.who}});
+      finding.where = "server " + std::to_string(failure.server);
+      finding.client.clear();
+      finding.servers = {failure.server};
+    }
+  }
+
+  void judge_lock(const Minute& minute) {
+    const LockWait& wait = minute.lock_wait;
+    if (wait.ms < kLongLockWaitMs) return;
+    // Other recipes use the same znodes for elections, whose candidates wait by design.
+    const bool is_lock = wait.path.ends_with("/locks");
+    Finding& finding = add_past(is_lock ? "lock.wait" : "lock.wait/unsure", wait.path,
+                                minute.to_ms - wait.ms, minute.to_ms,
+                                {{"waitMs", wait.ms},
+                                 {"waiters", wait.waiters},
+                                 {"holder", wait.holder},
+                                 {"path", wait.path}});
+    const Minute* look = look_after(minute);
+    finding.is_over =
+        look == nullptr || look->lock_wait.path != wait.path || look->lock_wait.ms < wait.ms;
+  }
+
+  const Record& record_;
+};
+
+}  // namespace
+
+std::vector<Finding> find_failures(const Record& record) { return Failures(record).run(); }
+
+}  // namespace topod::ctl::past

@@ -1,0 +1,190 @@
+#include "tools/ctl/doctor/machine.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <netdb.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <iomanip>
+#include <sstream>
+
+#include "proto/base/local_socket.h"
+#include "server/config/config.h"
+#include "server/join/client_list.h"
+#include "tools/client/four_letter.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/doctor/causes.h"
+#include "tools/ctl/setup/rekeying.h"
+
+namespace topod::ctl {
+
+namespace {
+
+// Only a server that has just reported a leader is asked.
+constexpr int32_t kSuperReadTimeoutMs = 2'000;
+constexpr std::streamoff kLogTailBytes = 4'096;
+
+std::string end_of_file(const std::filesystem::path& path) {
+  std::ifstream file(path, std::ios::binary | std::ios::ate);
+  file.seekg(std::max<std::streamoff>(std::streamoff(file.tellg()) - kLogTailBytes, 0));
+  std::string text(kLogTailBytes, '\0');
+  file.read(text.data(), kLogTailBytes);
+  text.resize(static_cast<size_t>(file.gcount()));
+  return text;
+}
+
+// Without the lines that systemd itself writes about the unit.
+std::string end_of_journal(const std::string& unit) {
+  if (access("/run/systemd/system", F_OK) != 0) return "";
+  const std::string command =
+      "journalctl -q -o cat -n 1 " + shell_word("_SYSTEMD_UNIT=" + unit + ".service") + " 2>&1";
+  FILE* journal = popen(command.c_str(), "re");
+  if (journal == nullptr) return "";
+  std::string text(kLogTailBytes, '\0');
+  text.resize(std::fread(text.data(), 1, text.size(), journal));
+  pclose(journal);
+  return text;
+}
+
+// Empty: the last line of the log is about something else.
+std::string start_error_in(std::string_view log) {
+  constexpr std::string_view kFailed = "topod failed to start why=";
+  log = trimmed(log);
+  const std::string_view line = log.substr(log.rfind('\n') + 1);
+  const size_t found = line.find(kFailed);
+  if (found == std::string_view::npos) return "";
+  std::string why;
+  std::istringstream(std::string(line.substr(found + kFailed.size()))) >> std::quoted(why);
+  return why;
+}
+
+// A server that cannot write to its data directory leaves its reason only in the log.
+void examine_log(const config::Config& settings, MemberReport::Machine& machine) {
+  std::error_code ignored;
+  const std::filesystem::path file = std::filesystem::absolute(settings.file, ignored);
+  const std::filesystem::path log = file.parent_path() / "topod.log";
+  if (std::filesystem::is_regular_file(log, ignored)) {
+    machine.log_command = "tail -n 50 " + shell_word(log.string());
+    machine.start_error = start_error_in(end_of_file(log));
+    return;
+  }
+  const bool is_of_package =
+      file.parent_path() == std::filesystem::path(kUsualTopodConfig).parent_path();
+  const std::string unit =
+      is_of_package && file != kUsualTopodConfig ? "topod@" + file.stem().string() : "topod";
+  machine.log_command =
+      fmt::format("systemctl status {0}; journalctl -u {0} -n 50", shell_word(unit));
+  if (is_of_package) machine.start_error = start_error_in(end_of_journal(unit));
+}
+
+// The kernel accepts a connection and names the listener, whatever state that is in.
+void examine_process(const std::string& socket_path, MemberReport::Machine& machine) {
+  const auto connection = connect_locally(socket_path);
+  if (!connection) return;
+  ucred listener{};
+  socklen_t size = sizeof listener;
+  getsockopt(*connection, SOL_SOCKET, SO_PEERCRED, &listener, &size);
+  close(*connection);
+  if (listener.pid <= 0) return;  // in another container
+  machine.pid = listener.pid;
+  const std::string process = "/proc/" + std::to_string(listener.pid);
+  const std::string status = read_file(process + "/status").value_or("");
+  machine.is_suspended = status.find("\nState:\tT") != std::string::npos ||
+                         status.find("\nState:\tt") != std::string::npos;
+  rlimit limit{};
+  if (prlimit(listener.pid, RLIMIT_NOFILE, nullptr, &limit) != 0) return;
+  machine.open_files_max = static_cast<int64_t>(limit.rlim_cur);
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(process + "/fd", error), end;
+       !error && entry != end; entry.increment(error)) {
+    ++machine.open_files;
+  }
+}
+
+// Empty: a socket can be bound to it, or that cannot be tested.
+std::string why_not_own_address(const std::string& host) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_DGRAM;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(host.c_str(), "0", &hints, &found) != 0) return host + " does not resolve";
+  bool is_foreign = true;
+  for (const addrinfo* one = found; one != nullptr && is_foreign; one = one->ai_next) {
+    const int probe = socket(one->ai_family, one->ai_socktype | SOCK_CLOEXEC, 0);
+    if (probe < 0) continue;
+    is_foreign = bind(probe, one->ai_addr, one->ai_addrlen) != 0 && errno == EADDRNOTAVAIL;
+    close(probe);
+  }
+  freeaddrinfo(found);
+  return is_foreign ? host + " is not an address of this machine" : "";
+}
+
+// topoctl may run outside the server's container, and then has other addresses.
+bool answers_at_own_address(const MemberReport& report, const Asking& asking) {
+  const auto address = client::parse_addresses(report.address);
+  return !report.socket.empty() && address && !address->front().is_local() &&
+         client::four_letter_word(address->front(), "srvr",
+                                  std::chrono::milliseconds(asking.timeout_ms), asking.tls);
+}
+
+}  // namespace
+
+void examine_machine(const LocalServer& local, const Asking& asking, MemberReport& report) {
+  const config::Config& settings = *local.settings;
+  if (!local.config_error.empty()) report.restart_error = local.config_error;
+  if (!report.runs && report.unreachable.starts_with("connect: ")) {
+    examine_log(settings, report.machine);
+  } else if (report.unreachable == "timed out") {
+    examine_process(socket_of(settings), report.machine);
+  }
+  const state::ConfiguredMember* self = config::find_self(settings);
+  if (self == nullptr || settings.listen_for_peers_on_all) return;
+  const std::string& host = self->addresses.front().host;
+  std::string why = host.empty() ? "" : why_not_own_address(host);
+  if (!why.empty() && !answers_at_own_address(report, asking)) {
+    report.machine.address_error = std::move(why);
+  }
+}
+
+std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local,
+                                      const MemberReport& report) {
+  auto options = context.session_options();
+  if (!options) return {};
+  options->call_timeout_ms = std::min(options->call_timeout_ms, kSuperReadTimeoutMs);
+  const auto session = client::Client::connect(*options);
+  if (!session) return {};
+  const auto steps = (*session)->get(kRekeyStepsPath);
+  if (!steps) return {};
+  std::vector<uint32_t> members;
+  members.reserve(report.configured.size());
+  for (const ConfiguredMember& member : report.configured) members.push_back(member.id);
+  if (const auto behind = members_holding_up_rekey(steps->bytes(), members); !behind.empty()) {
+    Finding finding = past::finding_of("rekey.unfinished", kEnsemble,
+                                       {{"behind", fmt::format("{}", fmt::join(behind, ", "))}});
+    finding.servers.assign(behind.begin(), behind.end());
+    finding.from_ms = steps->stat.mtime_ms;
+    return {finding};
+  }
+  const auto authority = authority_of(*local.settings);
+  if (!authority || !authority->has_predecessors()) return {};
+  const auto clients = (*session)->get(join::kClientsPath);
+  if (!clients && !clients.error().is(ErrorCode::kNoNode)) return {};
+  const auto list = join::ClientList::parse(clients ? clients->bytes() : "");
+  const std::string ca = authority->name();
+  if (list.sole_authority == ca) return {};
+  const auto old = std::ranges::count_if(list.clients, [&](const auto& client) {
+    return client.second.until_s != 0 && client.second.authority != ca;
+  });
+  Finding finding = past::finding_of("rekey.unfinished/trusted", kEnsemble, {{"clients", old}});
+  finding.from_ms = steps->stat.mtime_ms;
+  return {finding};
+}
+
+}  // namespace topod::ctl

@@ -1,0 +1,21 @@
+// What doctor can find out only on a member's own machine: from its files, log, processes and
+// addresses, and the znodes that only the superuser may read. Blocking; one thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/doctor/finding.h"
+#include "tools/ctl/members/member.h"
+
+namespace topod::ctl {
+
+// Adds what the machine shows to the report of its server.
+void examine_machine(const LocalServer& local, const Asking& asking, MemberReport& report);
+
+// A rekey that waits for members, or whose old CA is still trusted.
+[[nodiscard]] std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local,
+                                                    const MemberReport& report);
+
+}  // namespace topod::ctl

@@ -1,0 +1,17 @@
+doctor_sources = files(
+  'absences.cc',
+  'ailments.cc',
+  'causes.cc',
+  'clients.cc',
+  'command.cc',
+  'diagnosis.cc',
+  'failures.cc',
+  'finding.cc',
+  'impacts.cc',
+  'judgement.cc',
+  'machine.cc',
+  'members_compared.cc',
+  'moments.cc',
+  'records.cc',
+  'sources.cc',
+)
