@@ -145,6 +145,16 @@ void History::has_state(ServerId member, size_t count, const state::State& state
                                       text_of(last.zxid));
 }
 
+void History::replayed(Zxid zxid, const state::Digest& digest) {
+  ++replays_checked_;
+  const Committed* committed = find(zxid);
+  if (committed == nullptr) {
+    world_.violated("replay", "a replay has shown the uncommitted entry " + text_of(zxid));
+  } else if (committed->digest != digest) {
+    world_.violated("replay", "a replay has another state than the members at " + text_of(zxid));
+  }
+}
+
 void History::leads(ServerId member, Epoch epoch) {
   const auto [leader, is_new] = leaders_.try_emplace(epoch, member);
   if (is_new) world_.note("leads", member, epoch.value());

@@ -53,6 +53,11 @@ class History {
   [[nodiscard]] std::optional<size_t> count_at(Zxid zxid) const;
   [[nodiscard]] size_t size() const { return committed_.size(); }
   [[nodiscard]] Zxid last_zxid() const;
+  [[nodiscard]] Zxid zxid_at(size_t index) const { return committed_[index].zxid; }
+  // Compares the result of a replay with the digest that the members had at that zxid.
+  void replayed(Zxid zxid, const state::Digest& digest);
+  [[nodiscard]] uint64_t replays_checked() const { return replays_checked_; }
+  [[nodiscard]] bool is_calm() const { return calm_; }
   [[nodiscard]] const state::State& reference() const { return reference_; }
   // An open server has taken a frame of this session from the wire just now.
   void heard(SessionId session, ServerId member);
@@ -132,6 +137,7 @@ class History {
   bool calm_ = false;
   uint64_t answered_writes_ = 0;
   uint64_t reads_checked_ = 0;
+  uint64_t replays_checked_ = 0;
 
   entry::Entry parsed_;  // reused
   state::Effects effects_;

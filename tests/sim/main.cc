@@ -25,6 +25,7 @@ int run_one(uint64_t seed, const SimulationOptions& options) {
   }
   const Outcome outcome = simulate(seed, options);
   std::cout.flush();
+  if (options.replays) std::cout << outcome.replays << " replays checked" << std::endl;
   std::printf(
       "seed %llu: %s\n%.1f simulated seconds, %llu events, %llu entries, %llu writes and "
       "%llu reads checked, locks used %llu times, trace %016llx\n",
@@ -70,6 +71,8 @@ int run(int argc, char** argv) {
   app.add_flag("--locks", runs.options.locks, "worlds of ten minutes in which locks are taken");
   app.add_flag("--local-sessions", runs.options.local_sessions,
                "worlds in which only one server knows a session until it writes");
+  app.add_flag("--replays", runs.options.replays,
+               "members archive and replay their logs in every world");
   app.add_flag("--etcd", runs.options.etcd, "clients of etcd's API take part");
   app.add_option("--always", runs.options.always, "a family of faults that every world has")
       ->check(CLI::IsMember(FaultMenu::names()));

@@ -347,6 +347,7 @@ void Member::turn() {
   for (const SessionId session : process_->heard) history_.heard(session, id_);
   process_->heard.clear();
   write_checkpoint_if_due();
+  if (ensemble_.replay_seed) check_replays();
   if (onlooker_) onlooker_();
 }
 
@@ -478,6 +479,18 @@ void Member::observe_installation() {
 }
 
 // It takes no time: a crash in it would leave the one checkpoint or the other.
+void Member::check_replays() {
+  const storage::Log& log = *process_->data.log;
+  if (replays_ == nullptr || !replays_->is_of(log.identity())) {
+    replays_ =
+        std::make_unique<Replays>(history_, log.identity(), *ensemble_.replay_seed + id_.value());
+  }
+  const std::string what =
+      replays_->step({log, *process_->tree.store(), process_->replica.state().applied, life_},
+                     world_.now_us() / kMillisecond);
+  if (!what.empty()) broken("replay", what);
+}
+
 void Member::write_checkpoint_if_due() {
   Process& process = *process_;
   process.tree.set_position(process.log.index().restart_position(process.replica.state().applied));

@@ -33,6 +33,7 @@
 #include "tests/sim/history.h"
 #include "tests/sim/log_store.h"
 #include "tests/sim/network.h"
+#include "tests/sim/replays.h"
 #include "tests/unit/storage/simulated_file.h"
 #include "tests/unit/storage/temporary_folder.h"
 
@@ -63,7 +64,8 @@ struct Ensemble {
   bool read_only_service = false;
   bool local_sessions = false;
   bool checks_every_turn = false;
-  bool has_copies = false;  // of machines, at this moment
+  bool has_copies = false;              // of machines, at this moment
+  std::optional<uint64_t> replay_seed;  // while members archive their logs: see replays.h
 };
 
 class Member final : public StreamHandler, private system::Clock, private system::Entropy {
@@ -190,6 +192,7 @@ class Member final : public StreamHandler, private system::Clock, private system
   [[nodiscard]] LogStore::Events log_events();
   void logged(const zab::Append& record);
   void write_checkpoint_if_due();
+  void check_replays();
   void broken(const char* oracle, std::string what);
 
   [[nodiscard]] Moment now() const override;
@@ -241,6 +244,7 @@ class Member final : public StreamHandler, private system::Clock, private system
   std::function<void()> onlooker_;
   std::function<void()> disk_failed_;
   uint64_t turns_ = 0;
+  std::unique_ptr<Replays> replays_;
   std::unique_ptr<Process> process_;
 };
 

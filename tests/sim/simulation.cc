@@ -45,6 +45,7 @@ constexpr uint64_t kInvariantsAlwaysEvery = 10;  // worlds
 constexpr uint64_t kCountFromZeroEvery = 4;      // where the first server is 0, else 1
 constexpr uint64_t kTwoOperatorsEvery = 5;       // of worlds with changes
 constexpr uint64_t kEtcdEvery = 3;               // where clients of etcd are served, too
+constexpr uint64_t kReplaysEvery = 7;            // where members archive and replay their logs
 // Of those with changes: logs are short, so that voters need whole trees.
 constexpr uint64_t kShortLogsEvery = 3;
 constexpr size_t kShortLogBytes = size_t{128} * 1024;
@@ -167,6 +168,7 @@ class Simulation {
     if (ensemble_.changes && seed % kShortLogsEvery == 0) {
       ensemble_.retain_bytes = ensemble_.segment_bytes = kShortLogBytes;
     }
+    if (options.replays || seed % kReplaysEvery == 0) ensemble_.replay_seed = seed;
     ensemble_.serves_etcd = options.etcd || seed % kEtcdEvery == 0;
     const size_t machines = ensemble_.changes ? kMachines : ensemble_.founders;
     for (uint32_t i = 0; i < machines; ++i) {
@@ -242,6 +244,7 @@ class Simulation {
     for (const auto& client : etcd_lock_clients_) client->stop_asking();
     const bool is_answered = run_until(kAnsweredWithinUs, [&] { return is_quiet(); });
     if (!is_answered) return complain(describe_waiting());
+    ensemble_.replay_seed.reset();
     expire_the_dead();
     compare_stored_trees();
     survive_blackout(faults);
@@ -446,6 +449,7 @@ class Simulation {
     outcome.entries = history_.size();
     outcome.writes = history_.answered_writes();
     outcome.reads = history_.reads_checked() + history_.etcd().checked();
+    outcome.replays = history_.replays_checked();
     outcome.locks = history_.witness().locks_used();
     return outcome;
   }

@@ -22,7 +22,8 @@ struct Outcome {
   uint64_t entries = 0;  // committed
   uint64_t writes = 0;   // answered
   uint64_t reads = 0;
-  uint64_t locks = 0;  // how often one was seen in use
+  uint64_t replays = 0;  // that gave a state
+  uint64_t locks = 0;    // how often one was seen in use
 };
 
 struct SimulationOptions {
@@ -33,6 +34,7 @@ struct SimulationOptions {
   bool local_sessions = false;  // until they write
   // Clients of etcd's API take part, whether or not a released topod serves them.
   bool etcd = false;
+  bool replays = false;             // in this world, whatever its seed: see replays.h
   std::vector<std::string> always;  // families of faults that every world has
   std::string epilogue;             // of a world with changes; empty: drawn
   std::ostream* trace = nullptr;    // a readable line for each event goes there

@@ -5,9 +5,11 @@
 
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/cli/walk.h"
 #include "tools/ctl/data/inheritance.h"
 #include "tools/ctl/data/sequence.h"
 #include "tools/ctl/data/value.h"
+#include "tools/ctl/history/past.h"
 #include "tools/ctl/transfer/compare.h"
 #include "tools/ctl/transfer/importer.h"
 #include "tools/ctl/transfer/source.h"
@@ -31,6 +33,7 @@ struct ExportOptions {
   bool decode = false;
   bool fuzzy = false;
   bool masked = false;
+  PastOptions past;
 };
 
 void declare_export(CLI::App& app, ExportOptions& options) {
@@ -44,23 +47,42 @@ void declare_export(CLI::App& app, ExportOptions& options) {
   app.add_flag("--fuzzy", options.fuzzy, "continue even if the subtree keeps changing");
   app.add_flag("--masked", options.masked,
                "continue even if ACL hashes are masked; import rejects such a file");
+  add_past_options(app, options.past);
+}
+
+// A past tree does not change, so one walk is consistent.
+Result<Subtree> stream_past(Past past, const std::string& root, const SubtreeSink& sink) {
+  Subtree subtree{root, past.tree.state.applied, true, {}};
+  const auto znodes = znodes_of(std::make_shared<Past>(std::move(past)));
+  const auto add = [&](Znode& znode, const WalkPosition&) { return sink.add(std::move(znode)); };
+  sink.begin();
+  TRY(walk_subtree(*znodes, root, {.with_data = true, .with_acls = true}, {.enter = add}));
+  return subtree;
 }
 
 Result<int> run_export(Context& context, const ExportOptions& options) {
   if (options.directory && is_standard_output(options.file)) {
     return failure(ExitCode::kUsage, "--dir needs the name of a directory");
   }
-  const auto znodes = TRY(context.znodes());
   const ExportWriter::Target target{options.file, options.directory, options.decode};
   std::optional<ExportWriter> writer;
   const SubtreeSink sink{[&] { writer.emplace(options.path, target); },
                          [&](Znode znode) { return writer->add(std::move(znode)); }};
-  const Subtree result = TRY(stream_subtree(*znodes, options.path, options.fuzzy, sink));
+  Subtree result;
+  int64_t time_ms = wall_ms();
+  if (options.past.is_set()) {
+    Past past = TRY(load_past(context, options.past));
+    time_ms = past.time_ms;
+    result = TRY(stream_past(std::move(past), options.path, sink));
+  } else {
+    const auto znodes = TRY(context.znodes());
+    result = TRY(stream_subtree(*znodes, options.path, options.fuzzy, sink));
+  }
   // Better no file than one that turns out to be of no use when it is needed.
   if (const std::string trouble = writer->acl_trouble(); !trouble.empty() && !options.masked) {
     return failure(ExitCode::kForbidden, trouble + "; nothing was written. See --masked");
   }
-  TRY(writer->finish(result, time_text(wall_ms() / 1'000), context.out()));
+  TRY(writer->finish(result, time_text(time_ms / 1'000), context.out()));
   if (!is_standard_output(options.file)) {
     context.out().print_done(std::to_string(writer->size()) + " znodes of " + options.path +
                                  " written to " + options.file + ", " + consistency_text(result),
@@ -97,7 +119,7 @@ void declare_import(CLI::App& app, ImportCommandOptions& options) {
 }
 
 void declare_copy(CLI::App& app, ImportCommandOptions& options) {
-  app.add_option("from", options.from, "/path, SERVERS/path, SPHERE:/path or CELL:/path")
+  app.add_option("from", options.from, "/path, SERVERS/path, CONTEXT:/path or CELL:/path")
       ->type_name("SOURCE")
       ->required();
   app.add_option("to", options.to, "destination, in the same forms as the source")
@@ -105,24 +127,6 @@ void declare_copy(CLI::App& app, ImportCommandOptions& options) {
       ->required();
   declare_import_flags(app, options);
   app.add_flag("--fuzzy", options.fuzzy, "continue even if the source keeps changing");
-}
-
-Json plan_json(const ImportPlan& plan, bool done) {
-  Json json;
-  json["done"] = done;
-  json["steps"] = Json::array();
-  for (const ImportStep& step : plan.steps) {
-    json["steps"].push_back({{"step", name_of(step.kind)}, {"path", step.path}});
-  }
-  json["counts"] = Json::array();
-  for (const ImportCount& count : plan.counts) {
-    json["counts"].push_back({{"path", count.path}, {"next", count.next}});
-  }
-  json["conflicts"] = plan.conflicts;
-  json["unchanged"] = plan.unchanged;
-  json["ephemeralsLeftOut"] = plan.ephemerals;
-  json["kept"] = plan.kept;
-  return json;
 }
 
 std::string plan_summary(const ImportPlan& plan, size_t counted_up) {
@@ -143,15 +147,6 @@ std::string plan_summary(const ImportPlan& plan, size_t counted_up) {
          " ephemerals skipped" + counted + kept;
 }
 
-// Numbers that begin anew where others are in use already.
-void warn_of_count(const Context& context, const ImportCount& count, const std::string& why) {
-  context.warn(count.path + ": the next sequential child gets number " +
-               std::to_string(count.before) + ", but in the source it is " +
-               std::to_string(count.next) + ": " + why +
-               ". New children will sort before existing ones, and a name that already exists "
-               "fails with NodeExists");
-}
-
 // What protects whatever does not bring its own access control list along.
 Result<Acls> place_acls(Context& context, const Exported& wanted, Znodes& znodes,
                         const std::string& target) {
@@ -163,27 +158,16 @@ Result<Acls> place_acls(Context& context, const Exported& wanted, Znodes& znodes
 
 Result<int> bring(Context& context, Exported wanted, Znodes& znodes, const std::string& target,
                   const ImportCommandOptions& options) {
-  // A key with a lease may have others below it: a directory takes its place.
-  for (auto& [relative, node] : wanted.nodes) {
-    if (!node.is_ephemeral || !has_children(wanted, relative)) continue;
-    node.is_ephemeral = false;
-    node.data.reset();
-  }
+  make_leased_parents_directories(wanted);
   const auto there = TRY(read_target(znodes, target));
   const auto above = TRY(place_acls(context, wanted, znodes, target));
   take_acls_of_place(wanted, there, above);
   const ImportPlan plan = plan_import(wanted, there, target, options.import);
   if (options.dry_run) {
-    Table table({"STEP", "PATH"});
-    for (const ImportStep& step : plan.steps) table.add({name_of(step.kind), step.path});
-    for (const std::string& path : plan.conflicts) {
-      table.add({Cell("conflict", Colour::kBad), path});
-    }
-    for (const std::string& path : plan.kept) table.add({"keep", path});
-    for (const ImportCount& count : plan.counts) table.add({"count", count.path});
-    context.out().print(table, plan_json(plan, false));
+    context.out().print(plan_table(plan), plan_json(plan, false));
     for (const ImportCount& count : plan.counts) {
-      if (count.next - count.before > kCountedUpMax) warn_of_count(context, count, kTooFarToCount);
+      if (count.next - count.before <= kCountedUpMax) continue;
+      context.warn(low_count_text(count, kTooFarToCount));
     }
     return plan.conflicts.empty() ? kDone : static_cast<int>(ExitCode::kConflict);
   }
@@ -202,7 +186,7 @@ Result<int> bring(Context& context, Exported wanted, Znodes& znodes, const std::
   }
   const size_t counted_up = plan.counts.size() - left.size();
   context.out().print_done(target + ": " + plan_summary(plan, counted_up), json);
-  for (const ImportLeft& one : left) warn_of_count(context, one.count, one.why);
+  for (const ImportLeft& one : left) context.warn(low_count_text(one.count, one.why));
   return kDone;
 }
 
@@ -255,17 +239,21 @@ struct DiffOptions {
   bool names_only = false;
   bool no_acls = false;
   CompareOptions compare;
+  PastOptions past;
 };
 
 void declare_diff(CLI::App& app, DiffOptions& options) {
   const char* what =
-      "/path, SERVERS/path, SPHERE:/path, CELL:/path, or file:NAME of an export or backup";
+      "/path, SERVERS/path, CONTEXT:/path, CELL:/path or file:NAME (export or backup)";
   app.add_option("left", options.left, what)->type_name("SOURCE")->required();
-  app.add_option("right", options.right, what)->type_name("SOURCE")->required();
+  app.add_option("right", options.right,
+                 "the same (default with --at or --from: the path as it is now)")
+      ->type_name("SOURCE");
   app.add_flag("-q,--names-only", options.names_only, "list only the paths that differ");
   app.add_flag("--ignore-acls", options.no_acls, "compare data only");
   app.add_flag("--ephemerals", options.compare.ephemerals, "also compare ephemeral znodes");
   app.add_flag("--counts", options.compare.counts, "also compare sequence counters");
+  add_past_options(app, options.past);
 }
 
 std::string content_of(const Exported& exported, const Difference& difference) {
@@ -285,8 +273,7 @@ std::string content_of(const Exported& exported, const Difference& difference) {
 
 std::vector<std::string> shown_lines(const Exported& left, const Exported& right,
                                      const Difference& difference) {
-  constexpr size_t kContext = 2;
-  return line_diff(content_of(left, difference), content_of(right, difference), kContext);
+  return line_diff(content_of(left, difference), content_of(right, difference), kDiffContext);
 }
 
 void print_difference(Output& out, const Difference& difference,
@@ -295,21 +282,40 @@ void print_difference(Output& out, const Difference& difference,
   out.print_coloured_line(
       {Cell(std::string(name_of(difference.kind)) + "  " + path, Colour::kTitle)});
   for (const std::string& line : lines) {
-    const Colour colour = line.front() == '-'   ? Colour::kBad
-                          : line.front() == '+' ? Colour::kGood
-                                                : Colour::kNone;
-    out.print_coloured_line({"  ", Cell(line, colour)});
+    out.print_coloured_line({"  ", Cell(line, colour_of_diff(line))});
   }
 }
 
+Result<Exported> read_side(Context& context, const std::string& word) {
+  const Source source = TRY(find_source(context, word));
+  return read_source(context, source, true);
+}
+
+// Returns the left and the right side. With --at or --from, the left one is in the past tree.
+Result<std::pair<Exported, Exported>> read_sides(Context& context, const DiffOptions& options) {
+  const Source source = parse_source(options.left);
+  if (options.past.is_set() ? source.kind != Source::Kind::kHere : options.right.empty()) {
+    return failure(ExitCode::kUsage, "give two sources, or a znode path with --at or --from");
+  }
+  if (!options.past.is_set()) {
+    TRY(check_cell(context, source, parse_source(options.right)));
+    Exported left = TRY(read_side(context, options.left));
+    Exported right = TRY(read_side(context, options.right));
+    return std::pair(std::move(left), std::move(right));
+  }
+  const Past past = TRY(load_past(context, options.past));
+  Exported left = exported(past.tree.state, source.path);
+  const auto read_present = [&](Znodes* znodes) { return read_target(*znodes, source.path); };
+  Exported right = TRY(options.right.empty() ? context.znodes().and_then(read_present)
+                                             : read_side(context, options.right));
+  if (left.nodes.empty() && right.nodes.empty()) {
+    return failure(ExitCode::kNotFound, source.path + ": neither side has such a znode");
+  }
+  return std::pair(std::move(left), std::move(right));
+}
+
 Result<int> run_diff(Context& context, const DiffOptions& options) {
-  TRY(check_cell(context, parse_source(options.left), parse_source(options.right)));
-  const auto left = TRY(find_source(context, options.left).and_then([&](const Source& source) {
-    return read_source(context, source, true);
-  }));
-  const auto right = TRY(find_source(context, options.right).and_then([&](const Source& source) {
-    return read_source(context, source, true);
-  }));
+  const auto [left, right] = TRY(read_sides(context, options));
   for (const Exported* side : {&left, &right}) {
     if (!side->at_one_zxid) {
       context.warn(side->root +
@@ -390,6 +396,7 @@ std::vector<Command> transfer_commands() {
        "return\n"
        "stale data: topoctl then warns on standard error, and the exit code is still 0 or 7.",
        "topoctl diff vitess.json /vitess\n"
+       "topoctl diff /vitess --at 1h    # what has changed since\n"
        "topoctl diff file:/backup/2026-11-23 /\n"
        "topoctl diff -q zone1: zone2:    # two cells, wherever they are\n"
        "topoctl diff old1:2181/vitess production:/vitess -o json",

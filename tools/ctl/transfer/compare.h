@@ -27,6 +27,12 @@ struct CompareOptions {
 [[nodiscard]] std::vector<Difference> compare(const Exported& left, const Exported& right,
                                               const CompareOptions& options);
 
+inline constexpr size_t kDiffContext = 2;
+[[nodiscard]] inline Colour colour_of_diff(std::string_view line) {
+  if (line.starts_with('-')) return Colour::kBad;
+  return line.starts_with('+') ? Colour::kGood : Colour::kNone;
+}
+
 // One line each, beginning with "-" (left), "+" (right) or " " (both), at most `context` lines of
 // both around each change.
 [[nodiscard]] std::vector<std::string> line_diff(std::string_view left, std::string_view right,

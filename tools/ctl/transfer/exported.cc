@@ -45,10 +45,6 @@ bool is_left_out_of_export(const std::string& path) {
   return path == "/zookeeper" || is_below(path, "/zookeeper");
 }
 
-std::string relative_to_root(const std::string& root, const std::string& path) {
-  return path == root ? "" : root == "/" ? path : path.substr(root.size());
-}
-
 ExportedNode exported_node(Znode& znode) {
   return {.data = std::move(znode.data),
           .acls = std::move(znode.acls),
@@ -166,6 +162,10 @@ std::string path_below(const std::string& root, const std::string& relative) {
   return (root == "/" ? "" : root) + relative;
 }
 
+std::string relative_to_root(const std::string& root, const std::string& path) {
+  return path == root ? "" : root == "/" ? path : path.substr(root.size());
+}
+
 std::string relative_parent(const std::string& relative) {
   return relative.substr(0, relative.rfind('/'));
 }
@@ -179,6 +179,29 @@ Exported exported(Subtree subtree) {
     if (is_left_out_of_export(znode.path)) continue;
     result.nodes.emplace(relative_to_root(subtree.root, znode.path), exported_node(znode));
   }
+  return result;
+}
+
+Exported exported(const state::State& state, const std::string& root) {
+  Exported result{.root = root, .zxid = state.applied, .is_backup = true, .nodes = {}};
+  const state::Tree& tree = state.tree;
+  if (tree.find(root) == state::kNoNode) return result;
+  tree.for_each_in_subtree(tree.find(root), [&](state::NodeSlot slot) {
+    const std::string path = tree.path(slot);
+    if (is_left_out_of_export(path)) return false;
+    const state::NodeFields fields = tree.fields(slot);
+    ExportedNode& node = result.nodes[relative_to_root(root, path)];
+    if (const auto data = tree.data(slot)) node.data = std::string(*data);
+    for (const state::StoredAclEntry& one : state.acls.get(fields.acl)) {
+      node.acls.push_back({one.perms, one.scheme, one.id});
+    }
+    node.is_ephemeral = fields.kind == state::NodeKind::kEphemeral;
+    node.is_container = fields.kind == state::NodeKind::kContainer;
+    if (fields.kind == state::NodeKind::kTtl) node.ttl_ms = fields.owner_or_ttl_ms;
+    node.children_created = fields.children_created;
+    node.stat = tree.stat(slot);
+    return true;
+  });
   return result;
 }
 
@@ -274,7 +297,11 @@ Result<Exported> from_json(const Json& json, const std::string& name) {
 }
 
 Result<Exported> read_export(const std::string& path) {
-  if (is_backup(path)) return read_backup(path);
+  TRY(refuse_etcd_data(path));
+  if (is_backup(path)) {
+    const auto tree = TRY(load_backup(path));
+    return exported(tree.state, "/");
+  }
   std::error_code error;  // reading says why
   const bool is_directory = path != "-" && fs::is_directory(path, error);
   const std::string file = is_directory ? (fs::path(path) / kExportManifest).string() : path;

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/state/state.h"
 #include "tools/ctl/cli/json.h"
 #include "tools/ctl/cli/json_stream.h"
 #include "tools/ctl/cli/result.h"
@@ -45,9 +46,13 @@ struct Exported {
 };
 
 [[nodiscard]] Exported exported(Subtree subtree);
+// The result has no znodes if the state has no such root.
+[[nodiscard]] Exported exported(const state::State& state, const std::string& root);
 
 // Where a znode of an export stands when the export's root is this one.
 [[nodiscard]] std::string path_below(const std::string& root, const std::string& relative);
+// The inverse of `path_below`.
+[[nodiscard]] std::string relative_to_root(const std::string& root, const std::string& path);
 // "/a/b" -> "/a", "/a" -> "", which is the root.
 [[nodiscard]] std::string relative_parent(const std::string& relative);
 

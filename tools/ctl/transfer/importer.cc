@@ -19,8 +19,10 @@ constexpr size_t kStepsPerBatch = 1'000;
 // ACLs come last: until then what has children is open to whoever imports, and differs from what is
 // wanted.
 constexpr const char* kPartly =
-    "; the import is incomplete. Run the same command again to continue, with --overwrite if it "
-    "was setting ACLs";
+    "; the result is incomplete. Run the same command again to continue (import and copy need "
+    "--overwrite if they were setting ACLs)";
+// A larger plan is not one transaction. This is half of the default jute.maxbuffer.
+constexpr size_t kAtomicPlanBytes = size_t{512} * 1024;
 
 client::Request request_of(const ImportStep& step, const Exported& wanted, const Acls& meanwhile) {
   if (step.kind == Kind::kRemove) return client::remove_request(step.path, step.version);
@@ -28,7 +30,7 @@ client::Request request_of(const ImportStep& step, const Exported& wanted, const
   const NullableBytes data = bytes_of(node.data);
   switch (step.kind) {
     case Kind::kUpdate: return client::set_request(step.path, data, step.version);
-    case Kind::kSetAcl: return client::set_acls_request(step.path, node.acls, kAnyVersion);
+    case Kind::kSetAcl: return client::set_acls_request(step.path, node.acls, step.version);
     case Kind::kCreate:
     case Kind::kRemove: break;
   }
@@ -125,13 +127,15 @@ ImportPlan plan_import(const Exported& wanted, const Exported& there, const std:
     const std::string path = path_below(target, relative);
     const auto found = there.nodes.find(relative);
     if (found == there.nodes.end()) {
-      const bool come_later = node.acls != client::open_acls() &&
+      const bool come_later = !options.is_super && node.acls != client::open_acls() &&
                               (has_children(wanted, relative) || counts.contains(relative));
       plan.steps.push_back({Kind::kCreate, path, relative, kAnyVersion, come_later});
       if (come_later) acls.push_back({Kind::kSetAcl, path, relative, kAnyVersion});
       continue;
     }
-    const bool same_data = found->second.data.value_or("") == node.data.value_or("");
+    const client::Data& data = found->second.data;
+    const bool same_data =
+        options.keeps_null ? data == node.data : data.value_or("") == node.data.value_or("");
     const bool same_acls = found->second.acls == node.acls;
     if (same_data && same_acls) {
       ++plan.unchanged;
@@ -141,12 +145,54 @@ ImportPlan plan_import(const Exported& wanted, const Exported& there, const std:
       if (!same_data) {
         plan.steps.push_back({Kind::kUpdate, path, relative, found->second.stat.version});
       }
-      if (!same_acls) acls.push_back({Kind::kSetAcl, path, relative, kAnyVersion});
+      if (!same_acls) acls.push_back({Kind::kSetAcl, path, relative, found->second.stat.aversion});
     }
   }
   if (options.remove) plan_removals(wanted, there, target, plan);
   plan.steps.insert(plan.steps.end(), acls.rbegin(), acls.rend());
   return plan;
+}
+
+void make_leased_parents_directories(Exported& wanted) {
+  for (auto& [relative, node] : wanted.nodes) {
+    if (!node.is_ephemeral || !has_children(wanted, relative)) continue;
+    node.is_ephemeral = false;
+    node.data.reset();
+  }
+}
+
+Table plan_table(const ImportPlan& plan) {
+  Table table({"STEP", "PATH"});
+  for (const ImportStep& step : plan.steps) table.add({name_of(step.kind), step.path});
+  for (const std::string& path : plan.conflicts) table.add({Cell("conflict", Colour::kBad), path});
+  for (const std::string& path : plan.kept) table.add({"keep", path});
+  for (const ImportCount& count : plan.counts) table.add({"count", count.path});
+  return table;
+}
+
+Json plan_json(const ImportPlan& plan, bool done) {
+  Json json;
+  json["done"] = done;
+  json["steps"] = Json::array();
+  for (const ImportStep& step : plan.steps) {
+    json["steps"].push_back({{"step", name_of(step.kind)}, {"path", step.path}});
+  }
+  json["counts"] = Json::array();
+  for (const ImportCount& count : plan.counts) {
+    json["counts"].push_back({{"path", count.path}, {"next", count.next}});
+  }
+  json["conflicts"] = plan.conflicts;
+  json["unchanged"] = plan.unchanged;
+  json["ephemeralsLeftOut"] = plan.ephemerals;
+  json["kept"] = plan.kept;
+  return json;
+}
+
+std::string low_count_text(const ImportCount& count, const std::string& why) {
+  return count.path + ": the next sequential child gets number " + std::to_string(count.before) +
+         ", but in the source it is " + std::to_string(count.next) + ": " + why +
+         ". New children will sort before existing ones, and a name that already exists fails "
+         "with NodeExists";
 }
 
 Result<Exported> read_target(Znodes& znodes, const std::string& target) {
@@ -244,6 +290,24 @@ Result<std::vector<ImportLeft>> execute(Znodes& znodes, const ImportPlan& plan,
   if (!left) return left;
   TRY(take_steps(znodes, plan, wanted, middle, plan.steps.size()));
   return left;
+}
+
+Result<bool> execute_atomically(Znodes& znodes, const ImportPlan& plan, const Exported& wanted) {
+  if (!plan.counts.empty() || plan.steps.size() > kStepsPerBatch) return false;
+  std::vector<client::Request> requests;
+  requests.reserve(plan.steps.size());
+  size_t bytes = 0;
+  for (const ImportStep& step : plan.steps) {
+    bytes += requests.emplace_back(request_of(step, wanted, {})).body.size();
+    // A multi cannot set an ACL.
+    if (step.kind == Kind::kSetAcl || bytes > kAtomicPlanBytes) return false;
+  }
+  if (!znodes.must_be_taken(client::multi_request(requests))) return false;
+  const auto done = znodes.client().multi(requests);
+  if (done) return true;
+  Failure why = done.error();
+  if (!done.error().outcome_is_unknown()) why.what += "; nothing was changed";
+  return tl::unexpected(why);
 }
 
 }  // namespace topod::ctl

@@ -25,8 +25,10 @@ struct ImportStep {
 [[nodiscard]] const char* name_of(ImportStep::Kind kind);
 
 struct ImportOptions {
-  bool overwrite = false;  // otherwise data that differ are a conflict
-  bool remove = false;     // what is below the target and not in the export
+  bool overwrite = false;   // otherwise data that differ are a conflict
+  bool remove = false;      // what is below the target and not in the export
+  bool keeps_null = false;  // null data differ from empty data, as they do for etcd clients
+  bool is_super = false;    // no ACL is in the way, so each znode is created with its own
 };
 
 // A znode whose next sequential child would get a lower number than in the export.
@@ -50,6 +52,14 @@ struct ImportPlan {
 [[nodiscard]] ImportPlan plan_import(const Exported& wanted, const Exported& there,
                                      const std::string& target, const ImportOptions& options);
 
+// A key with a lease may have other keys below it. A directory takes its place.
+void make_leased_parents_directories(Exported& wanted);
+
+[[nodiscard]] Table plan_table(const ImportPlan& plan);
+[[nodiscard]] Json plan_json(const ImportPlan& plan, bool done);
+// The warning for a sequence counter that stays lower than in the source.
+[[nodiscard]] std::string low_count_text(const ImportCount& count, const std::string& why);
+
 // What is below `target`; nothing if it does not exist.
 [[nodiscard]] Result<Exported> read_target(Znodes& znodes, const std::string& target);
 
@@ -65,5 +75,8 @@ struct ImportLeft {
 // `above` protects what is missing above the target.
 [[nodiscard]] Result<std::vector<ImportLeft>> execute(Znodes& znodes, const ImportPlan& plan,
                                                       const Exported& wanted, const Acls& above);
+// Runs the plan as one transaction. Returns false, and does nothing, if it does not fit into one.
+[[nodiscard]] Result<bool> execute_atomically(Znodes& znodes, const ImportPlan& plan,
+                                              const Exported& wanted);
 
 }  // namespace topod::ctl

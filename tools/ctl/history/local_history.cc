@@ -1,0 +1,162 @@
+#include "tools/ctl/history/local_history.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cinttypes>
+#include <cstdio>
+#include <filesystem>
+#include <thread>
+
+#include "proto/base/address.h"
+#include "proto/base/local_socket.h"
+#include "server/config/config.h"
+#include "storage/backup.h"
+#include "storage/loader.h"
+#include "tools/client/four_letter.h"
+#include "tools/ctl/cli/text.h"
+
+namespace topod::ctl {
+
+namespace {
+
+constexpr std::chrono::milliseconds kLogPollInterval{50};
+
+Result<config::Config> local_settings(const Context& context) {
+  const std::string& named = context.options().topod_config;
+  const std::string file = named.empty() ? usual_topod_config() : named;
+  auto loaded = config::load_config(file, {}, {.requires_client_port = false});
+  if (loaded) return std::move(loaded->config);
+  return failure(ExitCode::kUsage, "the local server's data directory is unknown: " +
+                                       to_string(loaded.error().front()) +
+                                       ". Run this on a member, or give --data-dir");
+}
+
+// The addresses that topoctl is set to connect to, and that belong to this machine.
+std::vector<client::Address> local_addresses(Context& context) {
+  const auto local = find_local_server(context.options().topod_config).value_or(std::nullopt);
+  auto addresses = client::parse_addresses(context.addresses().value_or(""))
+                       .value_or(std::vector<client::Address>());
+  std::erase_if(addresses, [&](const client::Address& address) {
+    const bool is_configured = local && local->address == address.text();
+    return !address.is_local() && !is_loopback(address.host) && !is_configured;
+  });
+  return addresses;
+}
+
+// The history of one ensemble must never be taken for that of another.
+Result<std::string> data_dir_of_servers(Context& context) {
+  const config::Config server = TRY(local_settings(context));
+  const std::string servers = TRY(context.addresses());
+  for (const client::Address& address : local_addresses(context)) {
+    const bool has_its_port = address.port == std::to_string(server.client_port) ||
+                              address.port == std::to_string(server.secure_client_port);
+    if (address.is_local() ? address.host == socket_of(server) : has_its_port) {
+      return server.data_dir;
+    }
+  }
+  return failure(ExitCode::kUsage,
+                 "history is read from a local data directory, but topoctl connects to " + servers +
+                     ". If that is the local server's ensemble, add --data-dir " +
+                     shell_word(server.data_dir));
+}
+
+// `conf` names the database, which is inside the data directory.
+bool names_data_dir(const std::string& conf, const std::string& data_dir) {
+  constexpr std::string_view kKey = "dataDir=";
+  return std::ranges::any_of(split(conf, '\n'), [&](const std::string& line) {
+    std::error_code ignored;
+    return line.starts_with(kKey) &&
+           std::filesystem::equivalent(storage::parent_of(line.substr(kKey.size())), data_dir,
+                                       ignored);
+  });
+}
+
+// Returns false if this is not the server of the data directory, or it is down or has no quorum.
+bool ask_server(const client::Address& address, client::Options options, HistorySource& source) {
+  const std::chrono::milliseconds timeout(options.call_timeout_ms);
+  const auto ask = [&](std::string_view word) {
+    return client::four_letter_word(address, word, timeout, options.tls.get()).value_or("");
+  };
+  const std::string status = ask("srvr");
+  const auto says = [&](std::string_view text) { return status.find(text) != std::string::npos; };
+  if (status.empty() || says("not currently serving") || says("Mode: read-only")) return false;
+  const bool is_inside =
+      storage::parent_of(address.host) == storage::absolute_path(source.data_dir);
+  if (!is_inside && !names_data_dir(ask("conf"), source.data_dir)) return false;
+  for (const std::string& line : split(ask("hash"), '\n')) {
+    uint64_t zxid = 0;
+    uint64_t digest = 0;
+    // NOLINTNEXTLINE(cert-err34-c): the server has printed these numbers
+    if (std::sscanf(line.c_str(), "%" SCNx64 ": %" SCNu64, &zxid, &digest) != 2) continue;
+    source.digests[Zxid(static_cast<int64_t>(zxid))] = digest;
+  }
+  options.servers = address.text();
+  const auto session = client::Client::connect(std::move(options));
+  if (!session || !(*session)->sync() || !(*session)->exists("/")) return false;
+  source.log.applied = (*session)->last_zxid();
+  source.wait = [polls = timeout / kLogPollInterval]() mutable {
+    std::this_thread::sleep_for(kLogPollInterval);
+    return polls-- > 0;
+  };
+  return true;
+}
+
+// Only a server with secrets has a socket in its data directory.
+bool ask_any_server(Context& context, HistorySource& source) {
+  const client::Address socket{storage::absolute_path(source.data_dir) + "/" + kOperatorSocketName};
+  client::Options plain;
+  plain.call_timeout_ms = static_cast<int32_t>(context.timeout_ms());
+  if (ask_server(socket, plain, source)) return true;
+  const client::Options options = context.session_options().value_or(plain);
+  return std::ranges::any_of(local_addresses(context), [&](const client::Address& address) {
+    return !address.is_local() && ask_server(address, options, source);
+  });
+}
+
+// The last checkpoint of a stopped server is committed, and may be later than its watermark.
+void read_stopped_checkpoint(HistorySource& source) {
+  const auto stopped = storage::DataDir::open_existing(*source.files, source.data_dir);
+  if (!stopped) return;
+  const auto meta = storage::current_tree(source.data_dir).and_then(storage::read_checkpoint);
+  if (!meta) return;
+  source.log.applied = meta->zxid;
+  source.digests[meta->zxid] = meta->digest_low;
+}
+
+}  // namespace
+
+Result<std::string> local_data_dir(Context& context) {
+  return local_settings(context).map([](const config::Config& server) { return server.data_dir; });
+}
+
+Result<HistorySource> open_history(Context& context, std::string data_dir) {
+  HistorySource source;
+  source.data_dir = data_dir.empty() ? TRY(data_dir_of_servers(context)) : std::move(data_dir);
+  const auto owner = storage::read_identity(*source.files, source.data_dir);
+  if (!owner) {
+    return failure(ExitCode::kFailed,
+                   owner.error().what + ". The history needs read access to the data directory");
+  }
+  if (!*owner) return failure(ExitCode::kNotFound, source.data_dir + " is not a data directory");
+  source.log.identity = {(*owner)->instance, (*owner)->server};
+  source.log.dir = TRY(storage::log_path(*source.files, source.data_dir));
+  source.is_current = ask_any_server(context, source);
+  if (source.is_current) return source;
+  read_stopped_checkpoint(source);
+  context.warn("the server of " + source.data_dir +
+               " was not reached or has no quorum, so its history may lack the latest writes");
+  return source;
+}
+
+Result<HistoryPoint> point_of_option(const char* option, const std::string& text) {
+  const int64_t now_ms = wall_ms();
+  const auto point = parse_history_point(text, now_ms);
+  if (point && (!point->is_time() || point->time_ms <= now_ms)) return *point;
+  return failure(ExitCode::kUsage,
+                 option + (" " + text) +
+                     (point ? " is in the future: it is now " + time_text_ms(now_ms)
+                            : " is not a time (2026-12-29T10:03:11Z), an age (90s, 5m, 1h30m, 2d) "
+                              "or a zxid (0x16a1163b42899)"));
+}
+
+}  // namespace topod::ctl

@@ -1,0 +1,291 @@
+#include "tools/ctl/history/replay.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+#include <vector>
+
+#include "proto/base/check.h"
+#include "server/recovery/rewind.h"
+#include "server/state/evaluate.h"
+#include "storage/archive.h"
+#include "tools/ctl/cli/text.h"
+
+namespace topod::ctl {
+
+namespace {
+
+using Bases = std::vector<storage::HistoryFile>;
+
+std::optional<int64_t> parse_age_ms(std::string_view text) {
+  constexpr std::string_view kUnits = "smhd";
+  constexpr int64_t kUnitMs[] = {1'000, 60'000, 3'600'000, 86'400'000};
+  constexpr size_t kAgeLengthMax = 32;  // so that the sum cannot overflow
+  if (text.empty() || text.size() > kAgeLengthMax) return std::nullopt;
+  int64_t age_ms = 0;
+  while (!text.empty()) {
+    uint32_t count = 0;
+    const auto [end, error] = std::from_chars(text.begin(), text.end(), count);
+    const size_t unit = end == text.end() ? kUnits.npos : kUnits.find(*end);
+    if (error != std::errc() || unit == kUnits.npos) return std::nullopt;
+    age_ms += count * kUnitMs[unit];
+    text.remove_prefix(static_cast<size_t>(end - text.begin()) + 1);
+  }
+  return age_ms;
+}
+
+state::State copy_of(const state::State& state) {
+  state::State copy;
+  const state::Tree& tree = state.tree;
+  std::string why;
+  state.acls.for_each([&](AclId id, const state::Acl& acl) { copy.load_acl(id, acl); });
+  copy.tree.reserve(tree.size());
+  tree.for_each_in_subtree(tree.root(), [&](state::NodeSlot slot) {
+    const NodeId parent = slot == tree.root() ? NodeId() : tree.id(tree.parent(slot));
+    return copy.load_node(parent, tree.name(slot), tree.data(slot), tree.fields(slot), why,
+                          state::Rows::kSummed);
+  });
+  for (const auto& [id, session] : state.sessions) {
+    copy.load_session({id, session.timeout_ms, session.secret, session.attachment, {}});
+  }
+  for (const auto& [id, member] : state.members) copy.load_member(member);
+  const bool is_loaded = copy.finish_loading(state.applied, tree.next_node_id(),
+                                             state.acls.counter(), state.feature_level, why);
+  CHECK(is_loaded && copy.digest == state.digest);
+  return copy;
+}
+
+// Replays from one base until the target, the end of the history, or an interruption.
+class Replay {
+ public:
+  Replay(const HistorySource& source, Past base, HistoryPoint target, ReplayObserver* observer)
+      : source_(source), target_(target), observer_(observer), now_(std::move(base)) {}
+
+  // Succeeds at the target, or at the end of the history.
+  topod::Result<> run() {
+    for (bool has_failed = false; !is_done();) {
+      const Zxid before = state_.applied;
+      auto read = read_next();
+      if (is_wrong_) return read;
+      if (state_.applied != before || is_done()) {
+        has_failed = false;
+      } else if (!read) {
+        // The entries may have moved from the WAL to the archive meanwhile.
+        if (std::exchange(has_failed, true)) return read;
+      } else if (state_.applied >= source_.log.applied) {
+        break;
+      } else if (!source_.wait()) {
+        return damaged("the WAL ends before zxid " + hex_number(source_.log.applied.value()) +
+                       ", which the server has applied");
+      }
+    }
+    return {};
+  }
+
+  // The entries that were evaluated since the last digest must not be shown.
+  [[nodiscard]] bool is_wrong() const { return is_wrong_; }
+  // Only a base above this zxid can continue the history.
+  [[nodiscard]] Zxid reached() const { return Zxid(state_.applied.value() - (is_wrong_ ? 1 : 0)); }
+  [[nodiscard]] std::string position() const {
+    return is_wrong_ ? confirmed_ : point_text(now_.time_ms, state_.applied);
+  }
+
+  // Returns the state at the target, if the replay has shown what it was.
+  std::optional<Past> take_target() {
+    if (is_wrong_) return std::nullopt;
+    const bool is_unchanged_since = target_.is_time() && is_at_present();
+    if (!found_ && state_.applied != target_.zxid && !is_unchanged_since) return std::nullopt;
+    const storage::CheckpointMeta base = now_.tree.meta;
+    zab::Promises promises;
+    promises.founding.set_ensemble(base.ensemble.value());
+    // A restore of this tree must skip the epochs that were used after it.
+    promises.accepted_epoch = promises.current_epoch =
+        std::max(base.accepted_epoch, epoch_of(std::max(state_.applied, source_.log.applied)));
+    Past past = found_ ? std::move(*found_) : std::move(now_);
+    past.tree.meta =
+        recovery::checkpoint_meta(past.tree.state, promises, {base.ensemble, base.server}, {});
+    return past;
+  }
+
+ private:
+  [[nodiscard]] bool is_at_present() const {
+    return source_.is_current && state_.applied >= source_.log.applied;
+  }
+  [[nodiscard]] bool is_done() const { return is_target_confirmed_ || is_at_present(); }
+
+  topod::Result<> read_next() {
+    const auto continues = [&](const storage::HistoryFile& file) {
+      return file.after <= state_.applied && state_.applied < file.through;
+    };
+    if (std::ranges::none_of(files_, continues)) {
+      files_ = TRY(storage::list_history(*source_.files, source_.data_dir));
+    }
+    const auto next = std::ranges::find_if(files_, continues);
+    const Zxid before = state_.applied;
+    topod::Result<> archived;
+    if (next != files_.end()) archived = read_archive(*next);
+    if (is_wrong_ || state_.applied != before || is_done()) return archived;
+    // The WAL may still have the entries of a corrupt file.
+    auto logged = read_live_log(source_.log, state_, [this](const storage::LogRecordView& record) {
+      return evaluate(record).map([this] { return !is_done(); });
+    });
+    return archived || is_wrong_ ? logged : archived;
+  }
+
+  topod::Result<> read_archive(const storage::HistoryFile& file) {
+    auto reader =
+        TRY(storage::ArchivedLogReader::open(*source_.files, file.path, file.after, file.through));
+    while (const storage::LogRecordView* record = TRY(reader.next())) {
+      if (record->zxid > state_.applied) TRY(evaluate(*record));
+    }
+    return compare(state_.digest == state::Digest(reader.digest_low(), reader.digest_high()));
+  }
+
+  topod::Result<> evaluate(const storage::LogRecordView& record) {
+    const bool is_valid =
+        Zxid(static_cast<int64_t>(record.number)) == state_.applied &&
+        entry_.ParseFromArray(record.payload.data(), static_cast<int>(record.payload.size()));
+    if (!is_valid) {
+      return damaged("the entry at zxid " + hex_number(record.zxid.value()) + " is invalid");
+    }
+    if (entry_.raise_feature_level().level() > state::kFeatureLevel) {
+      return damaged("later entries were written by a newer topod, and need its topoctl");
+    }
+    // The replay continues up to the next digest, which vouches for this state too.
+    if (!found_ && target_.is_before(record.zxid, entry_.time_ms())) {
+      found_ = Past{{{}, copy_of(state_)}, now_.time_ms};
+    }
+    state::evaluate(state_, record.zxid, entry_, effects_);
+    now_.time_ms = entry_.time_ms();
+    if (observer_ != nullptr) observer_->evaluated(state_, entry_);
+    state_.changes.clear();
+    const auto known = source_.digests.find(record.zxid);
+    if (known == source_.digests.end()) return {};
+    return compare(state_.digest.low() == known->second);
+  }
+
+  topod::Result<> compare(bool is_equal) {
+    if (!is_equal) {
+      is_wrong_ = true;
+      return damaged("the replayed tree differs from the server's digest at zxid " +
+                     hex_number(state_.applied.value()));
+    }
+    confirmed_ = position();
+    is_target_confirmed_ = found_ || state_.applied == target_.zxid;
+    if (observer_ != nullptr) observer_->confirmed();
+    return {};
+  }
+
+  const HistorySource& source_;
+  const HistoryPoint target_;
+  ReplayObserver* observer_;
+  Past now_;
+  state::State& state_ = now_.tree.state;
+  std::string confirmed_ = point_text(now_.time_ms, state_.applied);
+  std::vector<storage::HistoryFile> files_;
+  std::optional<Past> found_;
+  bool is_target_confirmed_ = false;
+  bool is_wrong_ = false;
+  entry::Entry entry_;
+  state::Effects effects_;
+};
+
+topod::Result<Bases> list_bases(const HistorySource& source) {
+  Bases bases = TRY(storage::list_history(*source.files, source.data_dir));
+  std::erase_if(bases, [](const storage::HistoryFile& file) { return !file.is_base; });
+  if (!bases.empty()) return bases;
+  return topod::failure(source.data_dir +
+                        " has no history: historyDays is 0, the disk is short of space, or the "
+                        "server has only just started. To read a backup, use --from");
+}
+
+topod::Result<Past> load_history_base(const HistorySource& source,
+                                      const storage::HistoryFile& base) {
+  auto tree = TRY(recovery::load_base_tree(base.path, *source.files));
+  // The leader's clock may be ahead of this server's.
+  const int64_t time_ms = std::max(base.time_ms, recovery::last_change_ms(tree.state));
+  return Past{std::move(tree), time_ms};
+}
+
+Bases::const_iterator first_base_after(const Bases& bases, Zxid zxid) {
+  return std::ranges::upper_bound(bases, zxid, {}, &storage::HistoryFile::through);
+}
+
+std::string begin_text(const Bases& bases) {
+  return "the history begins at " + point_text(bases.front().time_ms, bases.front().through);
+}
+
+Error interruption(Error why, const Bases& bases, const Replay& replay) {
+  const auto next = first_base_after(bases, replay.reached());
+  why.what = "the history has a gap from " + replay.position() + ", to " +
+             (next == bases.end() ? "its end" : point_text(next->time_ms, next->through)) + ": " +
+             why.what;
+  return why;
+}
+
+}  // namespace
+
+std::optional<HistoryPoint> parse_history_point(std::string_view text, int64_t now_ms) {
+  HistoryPoint point;
+  if (text.starts_with("0x")) {
+    point.zxid = Zxid(parse_number(text).value_or(-1));
+    if (point.zxid < Zxid() || point.is_time()) return std::nullopt;
+  } else if (const auto time = parse_time(text)) {
+    point.time_ms = time->seconds * 1'000 + time->nanoseconds / 1'000'000;
+  } else if (const auto age_ms = parse_age_ms(text)) {
+    point.time_ms = now_ms - *age_ms;
+  } else {
+    return std::nullopt;
+  }
+  return point;
+}
+
+std::string point_text(int64_t time_ms, Zxid zxid) {
+  return time_text_ms(time_ms) + ", zxid " + hex_number(zxid.value());
+}
+
+topod::Result<Past> replay_to(const HistorySource& source, HistoryPoint point) {
+  const Bases bases = TRY(list_bases(source));
+  const std::string advice = "; " + begin_text(bases) + ". Try another member, or --from BACKUP";
+  std::string unreadable;
+  for (auto file = bases.rbegin(); file != bases.rend(); ++file) {
+    if (point.is_before(file->through, file->time_ms)) continue;
+    // An older base leads to the same state if this one cannot be used.
+    auto base = load_history_base(source, *file);
+    if (!base) unreadable = base.error().what + "; ";
+    if (!base || point.time_ms < base->time_ms) continue;
+    Replay replay(source, std::move(*base), point, nullptr);
+    const auto ended = replay.run();
+    if (auto past = replay.take_target()) return std::move(*past);
+    const std::string why = ended ? "the history ends at " + replay.position()
+                                  : interruption(ended.error(), bases, replay).what;
+    return topod::failure(unreadable.append(why).append(advice));
+  }
+  if (unreadable.empty()) return topod::failure("that point is too early" + advice);
+  return topod::failure(unreadable + "no older base can replace it" + advice);
+}
+
+topod::Result<> replay_since(const HistorySource& source, HistoryPoint since,
+                             ReplayObserver& observer) {
+  const Bases bases = TRY(list_bases(source));
+  auto file = bases.end() - 1;
+  while (file != bases.begin() && since.is_before(file->through, file->time_ms)) --file;
+  while (file != bases.end()) {
+    auto base = load_history_base(source, *file++);
+    if (!base) {
+      observer.interrupted({Error::kDamaged, base.error().what});
+      continue;
+    }
+    observer.began(*base);
+    Replay replay(source, std::move(*base), {}, &observer);
+    auto ended = replay.run();
+    if (!replay.is_wrong()) observer.confirmed();
+    file = first_base_after(bases, replay.reached());
+    if (ended && file == bases.end()) break;
+    if (ended) ended = topod::failure("the entries in between are not known to be committed");
+    observer.interrupted(interruption(ended.error(), bases, replay));
+  }
+  return {};
+}
+
+}  // namespace topod::ctl

@@ -1,0 +1,74 @@
+// Reproduces past states of a server: it loads a base, and evaluates the archived entries and then
+// those of the WAL. Every digest that the server has recorded on the way is compared.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "proto/entry.pb.h"
+#include "server/recovery/stored_tree.h"
+#include "tools/ctl/history/live_log.h"
+
+namespace topod::ctl {
+
+// A point in the history. It lies before the first entry with a higher zxid or a later time.
+struct HistoryPoint {
+  Zxid zxid{std::numeric_limits<int64_t>::max()};
+  int64_t time_ms = std::numeric_limits<int64_t>::max();
+
+  [[nodiscard]] bool is_before(Zxid other, int64_t other_ms) const {
+    return zxid < other || time_ms < other_ms;
+  }
+  [[nodiscard]] bool is_time() const { return zxid == HistoryPoint().zxid; }
+};
+
+// Accepts 2026-12-29T10:03:11Z, an age such as 90s, 5m, 1h30m or 2d, or a zxid with 0x.
+[[nodiscard]] std::optional<HistoryPoint> parse_history_point(std::string_view text,
+                                                              int64_t now_ms);
+
+struct HistorySource {
+  storage::FileSystem* files = &storage::posix_file_system();
+  std::string data_dir;
+  LiveLog log;
+  // The server has synced with its leader, so no acknowledged write is later than `log.applied`.
+  bool is_current = false;
+  // The lower halves of recent digests of the server.
+  std::map<Zxid, uint64_t> digests;
+  // Gives the server time to log what it has applied. Returns false when the time is up.
+  std::function<bool()> wait = [] { return false; };
+};
+
+struct Past {
+  recovery::StoredTree tree;  // without a position in any log
+  int64_t time_ms = 0;        // of its last entry, or of the base
+};
+
+// "2026-12-29T10:03:11.042Z, zxid 0x16a1163b42899".
+[[nodiscard]] std::string point_text(int64_t time_ms, Zxid zxid);
+
+// The error says which part of the history is available.
+[[nodiscard]] topod::Result<Past> replay_to(const HistorySource& source, HistoryPoint point);
+
+class ReplayObserver {
+ public:
+  virtual ~ReplayObserver() = default;
+  // A base was loaded: the first one, or one that ends a gap.
+  virtual void began(const Past& base) = 0;
+  // `state.changes` are those of this entry.
+  virtual void evaluated(const state::State& state, const entry::Entry& entry) = 0;
+  // The entries so far have led to the server's digest, or no later digest is known.
+  virtual void confirmed() = 0;
+  // The entries after the last confirmed one are unknown up to the next base, if there is one.
+  virtual void interrupted(const Error& why) = 0;
+};
+
+// Replays to the end, from the last base before `since`, or else from the first base.
+[[nodiscard]] topod::Result<> replay_since(const HistorySource& source, HistoryPoint since,
+                                           ReplayObserver& observer);
+
+}  // namespace topod::ctl

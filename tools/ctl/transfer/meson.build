@@ -1,0 +1,15 @@
+transfer_sources = files(
+  'backup.cc',
+  'backup_commands.cc',
+  'backup_download.cc',
+  'commands.cc',
+  'compare.cc',
+  'etcd_export.cc',
+  'exported.cc',
+  'from_zookeeper.cc',
+  'importer.cc',
+  'new_data_dir.cc',
+  'restore.cc',
+  'source.cc',
+  'spool.cc',
+)
