@@ -109,9 +109,13 @@ class RollingUpgrade(unittest.TestCase):
             self.assertIn(done.returncode, (0, 7) if words[0] == 'doctor' else (0,), done)
 
 
+class RollingUpgradeFromTheSecondRelease(RollingUpgrade):
+    commit = earlier.RELEASED_SECOND
+    config = {'featureLevelMax': 3}
+
+
 class RollingUpgradeFromTheLastRelease(RollingUpgrade):
     commit = earlier.RELEASED_LAST
-    config = {'featureLevelMax': 3}
 
 
 class GrowthAfterUpgrade(unittest.TestCase):
