@@ -356,13 +356,15 @@ TEST(Ensemble, AnAdmittedServerVotesThoughItHasNotSeenItsAdmission) {
   const int third = 6 - leader - wiped;
   ensemble.crash(wiped);
   ensemble.wipe(wiped);
-  // It is told of nothing after it serves, so not of the entry that admits it.
-  bool up_to_date = false;
+  // The wiped server receives neither the entry that admits it nor any later one.
+  bool is_withheld = false;
   ensemble.set_filter([&](int, int to, const peer::Message& message) {
     if (to != wiped) return true;
-    if (up_to_date && (message.has_propose() || message.has_commit())) return false;
-    up_to_date |= message.has_up_to_date();
-    return true;
+    for (const peer::Proposed& proposed : message.propose().entries()) {
+      entry::Entry entry;
+      is_withheld |= entry.ParseFromString(proposed.entry()) && entry.has_admit();
+    }
+    return !is_withheld || !(message.has_propose() || message.has_commit());
   });
   ensemble.start(wiped);
   ASSERT_TRUE(ensemble.await([&] {
@@ -370,6 +372,7 @@ TEST(Ensemble, AnAdmittedServerVotesThoughItHasNotSeenItsAdmission) {
     return members.at(ServerId(static_cast<uint32_t>(wiped))).instance ==
            ensemble.config(wiped).instance;
   }));
+  ASSERT_TRUE(is_withheld);
   ensemble.crash(leader);
   ensemble.set_filter({});
   EXPECT_TRUE(ensemble.await_agreement());
