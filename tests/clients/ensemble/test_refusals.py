@@ -57,11 +57,13 @@ def stored_data(member):
     """Hashes of what is written in each file of its data directory.
 
     Log that is only prepared is blank. Locks do not count: they name the process that has them.
-    Nor does the record, which tells of the refusal.
+    The flight recorder notes the refusal, and the history copies old entries at any time, so
+    neither counts.
     """
     written = {}
     for path in member.data_dir.rglob('*'):
-        if path.is_file() and 'lock' not in path.name and path.name != 'record':
+        if path.is_file() and 'lock' not in path.name and not {'record', 'history'} & {
+                path.name, path.parent.name}:
             with open(path, 'rb') as file:
                 blocks = iter(lambda: file.read(len(BLANK)), b'')
                 written[path] = [hash(block) for block in blocks if block != BLANK]

@@ -5,6 +5,7 @@ import http.client
 import itertools
 import json
 import re
+import shutil
 import signal
 import subprocess
 import unittest
@@ -266,18 +267,25 @@ class OneServer(MemoryCase):
         self.await_writes(self.server)
 
     def test_a_replay_writes_checkpoints(self):
-        self.start(cap_mib=2_000, config={'checkpointIntervalMs': 3_600_000})
+        self.start(cap_mib=2_000, config={'logRetainBytes': 256 * MIB})
+        self.connect().create('/large')
+        self.server.stop()
+        tree, early_tree = self.server.data_dir / 'tree.1', self.server.folder / 'early-tree'
+        shutil.copytree(tree, early_tree)
+        self.server.start()
         client = self.connect()
-        client.create('/large')
         for i in range(280):
             client.create(f'/large/{i}', LARGE)
         self.server.kill()
+        # The next start finds no checkpoint of these writes.
+        shutil.rmtree(tree)
+        early_tree.rename(tree)
         self.server.cap_mib = 80
         for _ in range(2):
             self.server.start()
             self.assertEqual(len(self.connect().get_children('/large')), 280)
             self.server.kill()
-        self.assertGreater(int(re.findall(r'replayed=(\d+)', self.server.log_text())[1]), 200)
+        self.assertGreater(int(re.findall(r'replayed=(\d+)', self.server.log_text())[2]), 280)
 
 
 class Members(MemoryCase):

@@ -347,7 +347,7 @@ class Copies(ToolCase):
             found = self.tool('diff', 'here:/cells/here', 'there:', '-o', 'json', code=7).json
             self.assertEqual([one['path'] for one in found], ['/b', '/b/deep'])
         said = self.tool('diff', 'here:', 'their:', code=4).err
-        self.assertIn('the configuration file has no toposphere their, and the cell lookup failed: ',
+        self.assertIn('the configuration file has no context their, and the cell lookup failed: ',
                       said)
         self.assertIn('(`topoctl cells` lists them)', said)
 
