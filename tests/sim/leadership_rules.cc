@@ -30,13 +30,15 @@ bool counts_a_change_that_is_cut(const zab::Zab& zab) {
 
 }  // namespace
 
-std::string LeadershipRules::look_at(const zab::Zab& zab) {
+std::string LeadershipRules::look_at(const zab::Zab& zab, bool reads_log) {
   if (has_left_too_early(zab)) {
     return "a leader leaves, but those who stay may not know that its change is committed";
   }
   if (has_taken_unready_voter(zab)) return "a server is made a voter before it has the data";
   if (has_begun_second_change(zab)) return "a change begins while another one is under way";
-  if (counts_a_change_that_is_cut(zab)) return "a change counts that is not in the log";
+  if (reads_log && counts_a_change_that_is_cut(zab)) {
+    return "a change counts that is not in the log";
+  }
   if (zab.leading() == nullptr) {
     guests_.clear();
   } else if (has_touched_a_guest(*zab.leading())) {

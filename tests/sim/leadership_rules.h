@@ -23,8 +23,9 @@ class LeadershipRules {
   LeadershipRules(const Configurations& configurations, const DurableLogs& logs)
       : configurations_(configurations), logs_(logs) {}
 
-  // After each turn. What was wrong in it, or nothing.
-  [[nodiscard]] std::string look_at(const zab::Zab& zab);
+  // Is called after each turn, and returns the rule that the turn broke, or an empty string.
+  // `reads_log` includes the rule that must read all unapplied entries.
+  [[nodiscard]] std::string look_at(const zab::Zab& zab, bool reads_log);
 
  private:
   [[nodiscard]] bool has_touched_a_guest(const zab::Leader& leader);

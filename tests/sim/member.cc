@@ -29,6 +29,9 @@ constexpr int kRotTries = 256;
 // Of the invariants; and of those that take time in proportion to the history.
 constexpr uint64_t kTurnsPerCheck = 32;
 constexpr uint64_t kTurnsPerWholeCheck = 512;
+// Some checks read all unapplied entries. A member that applies one entry in each turn would make
+// that quadratic, so a longer backlog is read only in whole checks.
+constexpr size_t kLongBacklog = 512;
 }  // namespace
 
 Member::Member(World& world, Network& network, History& history, Configurations& configurations,
@@ -431,11 +434,12 @@ void Member::observe() {
   if (replica.serving()) history_.serves(id_, ensemble);
   stays_voter_ |= votes && replica.zab().membership().is_settled();
   if (replica.zab().leading() != nullptr) observe_leader();
-  if (const std::string what = process_->rules.look_at(replica.zab()); !what.empty()) {
+  const bool is_whole = ++turns_ % kTurnsPerWholeCheck == 0 || is_installed;
+  const bool reads_log = is_whole || replica.zab().history().unapplied() <= kLongBacklog;
+  if (const std::string what = process_->rules.look_at(replica.zab(), reads_log); !what.empty()) {
     broken("reigns", what);
   }
-  const bool is_whole = ++turns_ % kTurnsPerWholeCheck == 0 || is_installed;
-  if (is_whole || turns_ % kTurnsPerCheck == 0 || ensemble_.checks_every_turn) {
+  if (reads_log && (is_whole || turns_ % kTurnsPerCheck == 0 || ensemble_.checks_every_turn)) {
     const std::string what = replica::violated_invariant(replica, is_whole);
     if (!what.empty()) broken("invariants", what);
   }
