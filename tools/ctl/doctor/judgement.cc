@@ -82,9 +82,10 @@ std::vector<Finding> joined(std::vector<Finding> parts) {
   std::map<std::tuple<std::string_view, std::string, std::vector<int64_t>>, size_t> last;
   for (Finding& part : parts) {
     const auto servers = part.client.empty() ? part.servers : std::vector<int64_t>();
-    // Each reason for refusals has its own remedy.
-    const std::string reason =
-        part.id() == "connections.refused" ? part.numbers.value("why", "") : "";
+    // Each reason for refusals has its own remedy, and each leader that was lost its own cause.
+    std::string reason;
+    if (part.id() == "connections.refused") reason = part.numbers.value("why", "");
+    if (part.id() == "leader.changed") reason = part.numbers.value("previous", Json()).dump();
     const auto [known, is_new] = last.try_emplace({part.id(), part.where + reason, servers});
     if (!is_new && part.from_ms - wholes[known->second].to_ms <= kMinuteMs) {
       join(wholes[known->second], std::move(part));

@@ -45,7 +45,7 @@ std::string end_of_file(const std::filesystem::path& path) {
 std::string end_of_journal(const std::string& unit) {
   if (access("/run/systemd/system", F_OK) != 0) return "";
   const std::string command =
-      "journalctl -q -o cat -n 1 " + shell_word("_SYSTEMD_UNIT=" + unit + ".service") + " 2>&1";
+      "journalctl -q -o cat -n 2 " + shell_word("_SYSTEMD_UNIT=" + unit + ".service") + " 2>&1";
   FILE* journal = popen(command.c_str(), "re");
   if (journal == nullptr) return "";
   std::string text(kLogTailBytes, '\0');
@@ -54,11 +54,16 @@ std::string end_of_journal(const std::string& unit) {
   return text;
 }
 
-// Empty: the last line of the log is about something else.
+// Returns an empty string if the log ends with something else. The flight recorder may add a line
+// of its own when it cannot save the failure.
 std::string start_error_in(std::string_view log) {
   constexpr std::string_view kFailed = "topod failed to start why=";
   log = trimmed(log);
-  const std::string_view line = log.substr(log.rfind('\n') + 1);
+  std::string_view line = log.substr(log.rfind('\n') + 1);
+  if (line.find("record: cannot write") != std::string_view::npos) {
+    log = trimmed(log.substr(0, log.size() - line.size()));
+    line = log.substr(log.rfind('\n') + 1);
+  }
   const size_t found = line.find(kFailed);
   if (found == std::string_view::npos) return "";
   std::string why;
