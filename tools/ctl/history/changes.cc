@@ -36,7 +36,8 @@ std::vector<std::string> identities_of(const entry::Entry& entry) {
     const std::string name = id.id().substr(0, has_hash ? id.id().find(':') : std::string::npos);
     identities.push_back(name.empty() ? id.scheme() : id.scheme() + ":" + name);
   }
-  std::ranges::stable_partition(identities, [](const auto& id) { return !id.starts_with("ip:"); });
+  std::stable_partition(identities.begin(), identities.end(),
+                        [](const auto& id) { return !id.starts_with("ip:"); });
   return identities;
 }
 
