@@ -62,6 +62,10 @@ class CellNetwork(network.Network):
         network._ip('-n', name, 'link', 'set', 'lo', 'up')
         network._ip('-n', name, 'addr', 'add', f'{self.address(number)}/24', 'dev', 'net')
         network._ip('-n', name, 'link', 'set', 'net', 'txqueuelen', QUEUED_PACKETS_MAX, 'up')
+        # Where BBR is the default, it would size its window for the shorter round trip too, and
+        # almost stop a busy link for ten seconds.
+        network._ip('-n', name, 'route', 'change', f'{self.address(0)}/24', 'dev', 'net',
+                    'congctl', 'cubic')
 
     @contextlib.contextmanager
     def inside(self, number):
