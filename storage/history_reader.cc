@@ -84,24 +84,19 @@ std::optional<LogPosition> HistoryReader::start_for(const HistoryRequest& reques
     why = segments.error().what;
     return std::nullopt;
   }
-  std::map<uint64_t, Zxid> heads;
-  std::optional<LogPosition> start;
-  for (const uint64_t segment : *segments) {
-    if (segment > request.end.segment) break;
-    const auto known = heads_.find(segment);
-    if (known != heads_.end()) {
-      heads.insert(*known);
-    } else if (const auto contents = contents_at_head(file_system_, dir_, identity_, segment)) {
-      heads.emplace(segment, contents->last_zxid());
-    } else {
-      continue;
+  if (!segments->empty()) heads_.erase(heads_.begin(), heads_.lower_bound(segments->front()));
+  for (auto segment = segments->rbegin(); segment != segments->rend(); ++segment) {
+    if (*segment > request.end.segment) continue;
+    if (!heads_.contains(*segment)) {
+      const auto contents = contents_at_head(file_system_, dir_, identity_, *segment);
+      if (!contents) continue;
+      heads_.emplace(*segment, contents->last_zxid());
     }
     // All surviving transactions after this zxid are in this segment or later ones.
-    if (heads.at(segment) <= request.after) start = LogPosition{segment, 0};
+    if (heads_.at(*segment) <= request.after) return LogPosition{*segment, 0};
   }
-  heads_ = std::move(heads);
-  if (!start) why = "the log no longer reaches back to " + to_hex(request.after);
-  return start;
+  why = "the log no longer reaches back to " + to_hex(request.after);
+  return std::nullopt;
 }
 
 bool HistoryReader::fill(Cursor& cursor, const HistoryRequest& request, HistoryAnswer& answer) {

@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::string_view kSuffix = ".seg";
 constexpr size_t kDigits = 16;
-constexpr size_t kWindowBytes = size_t{1} << 20;
+// The archiver reads while the server writes, and a write may wait behind one read of this size.
+constexpr size_t kWindowBytes = size_t{128} << 10;
 
 }  // namespace
 
