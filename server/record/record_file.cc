@@ -8,6 +8,8 @@ namespace topod::record {
 
 namespace {
 
+// The record reserves space for about a day in advance, so that a full disk does not end it.
+constexpr uint64_t kAheadBytes = uint64_t{2} * 1024 * 1024;
 // Of a small disk the record takes no more than this part in advance.
 constexpr uint64_t kShareOfDisk = 16;
 // What stands behind the last end of a line is shorter than this.
@@ -45,12 +47,19 @@ Result<> RecordFile::open(uint64_t freed_bytes) {
   // The unfinished line of a process that was killed stays. One that was cut does not.
   const std::string end = TRY(end_of(*file, size_, kLineBytesMax));
   whole_bytes_ = size_ - end.size() + (end.rfind('\n') + 1);
-  // So that a full disk does not end the record. Where this fails, writes may still succeed.
-  const uint64_t share = files_.free_bytes(data_dir_).value_or(0) / kShareOfDisk;
-  static_cast<void>(storage::reserve(path, std::min(bytes_max_, size_ + freed_bytes + share)));
+  reserve_ahead(freed_bytes);
   lock_ = std::move(lock);
   file_ = std::move(file);
   return {};
+}
+
+// Where this fails, writes may still succeed.
+void RecordFile::reserve_ahead(uint64_t freed_bytes) {
+  const uint64_t share = files_.free_bytes(data_dir_).value_or(0) / kShareOfDisk;
+  const uint64_t ahead = std::min(kAheadBytes, freed_bytes + share);
+  static_cast<void>(
+      storage::reserve(files_in(data_dir_).back(), std::min(bytes_max_, size_ + ahead)));
+  reserve_again_at_ = size_ + kAheadBytes / 4;
 }
 
 Result<> RecordFile::begin_another() {
@@ -77,6 +86,7 @@ Result<> RecordFile::write(std::string lines, std::string_view unfinished) {
   size_ = whole_bytes_ + lines.size();
   TRY(file_->write(whole_bytes_, std::as_bytes(std::span(lines))));
   whole_bytes_ += bytes;
+  if (size_ >= reserve_again_at_) reserve_ahead(0);
   return {};
 }
 

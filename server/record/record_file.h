@@ -37,6 +37,7 @@ class RecordFile {
  private:
   [[nodiscard]] Result<> open(uint64_t freed_bytes);
   [[nodiscard]] Result<> begin_another();
+  void reserve_ahead(uint64_t freed_bytes);
 
   storage::FileSystem& files_;
   const std::string data_dir_;
@@ -46,6 +47,7 @@ class RecordFile {
   std::unique_ptr<storage::File> file_;  // null: not open yet
   uint64_t whole_bytes_ = 0;
   uint64_t size_ = 0;
+  uint64_t reserve_again_at_ = 0;  // a size
 };
 
 }  // namespace topod::record

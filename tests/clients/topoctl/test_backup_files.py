@@ -145,7 +145,7 @@ class Archiver(WithFolder):
             await_base_at_or_after(server, 0)
             await_that(lambda: len(list(server.data_dir.glob('wal/*.seg'))) == 2, 'a spare segment')
             server.stop()
-            self.assertLess(sum(path.stat().st_size for path in server.data_dir.rglob('*')),
+            self.assertLess(512 * sum(path.stat().st_blocks for path in server.data_dir.rglob('*')),
                             40 * MIB)
             server.config = {'historyDays': 0}
             server.start()
