@@ -61,6 +61,9 @@ void add_ensemble(const Stats& stats, MntrList& list) {
   list.ours("write_outage_ms", stats.elections.outages.total_ms + current_outage_ms(stats));
   list.ours("current_write_outage_ms", current_outage_ms(stats));
   list.counter("digest_mismatches_count", stats.digest_mismatches);
+  list.ours("state_zxid", stats.applied.value());
+  // Fewer bits, so that the value is exact in JSON.
+  list.ours("state_digest", stats.state_digest >> 16);
   list.ours("dropped_commits_count", stats.dropped_commits);
   list.ours("linked_peers",
             std::count_if(stats.peers.begin(), stats.peers.end(), [](const loop::PeerStats& peer) {

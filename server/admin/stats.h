@@ -92,7 +92,8 @@ struct Stats {
   uint64_t quorum_size = 0;
   // With this server. A leader counts those in sync with it, the others those that are connected.
   uint64_t available_voters = 0;
-  std::string last_change;  // why it last lost its leader or its followers; empty: never
+  std::string last_change;    // why it last lost its leader or its followers; empty: never
+  uint64_t state_digest = 0;  // the low half
   uint64_t digest_mismatches = 0;
   uint64_t dropped_commits = 0;  // times that this server had to drop committed entries
   uint64_t pending_syncs = 0;

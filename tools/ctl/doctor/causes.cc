@@ -137,6 +137,9 @@ constexpr Cause kCauses[] = {
      "keep its damaged-* directories. If the disk of any member was reverted to a snapshot, they "
      "may hold acknowledged writes that were lost; if not, check this server's memory and disk",
      "server.no_vote server.waits"},
+    {"diverged/now", kProblem, "members serve different data at zxid {zxid}: {groups}",
+     "back up one member of each side, and restart those of the minority: they then take the "
+     "majority's data. Do not rebuild a member of the majority"},
     {"diverged/lost", kProblem,
      "acknowledged writes were lost: the server had to drop committed entries that the other "
      "members no longer have. They are kept in the newest damaged-N directory of {dataDir}",

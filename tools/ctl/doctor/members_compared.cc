@@ -96,6 +96,7 @@ class Comparison : past::Findings {
       : reports_(reports), configured_(configured) {}
 
   std::vector<Finding> run() {
+    judge_states();
     judge_configurations();
     judge_changes();
     judge_files();
@@ -111,6 +112,23 @@ class Comparison : past::Findings {
   }
 
  private:
+  void judge_states() {
+    std::map<int64_t, std::map<int64_t, std::string>> names;  // by zxid and digest
+    for (const MemberReport& report : reports_) {
+      const auto zxid = report.number("state_zxid");
+      const auto digest = report.number("state_digest");
+      if (!zxid || !digest) continue;
+      std::string& group = names[*zxid][*digest];
+      group += (group.empty() ? "" : " and ") + name_of(report);
+    }
+    for (const auto& [zxid, groups] : names) {
+      if (groups.size() < 2) continue;
+      std::string list;
+      for (const auto& [digest, group] : groups) list += (list.empty() ? "" : " against ") + group;
+      add("diverged/now", kEnsemble, {{"zxid", fmt::format("{:#x}", zxid)}, {"groups", list}});
+    }
+  }
+
   void judge_configurations() {
     for (const MemberReport& report : reports_) {
       // What was agreed on reaches all of them, if not in the same moment.

@@ -449,6 +449,17 @@ TEST(Doctor, ComparesClocksBeyondWhatTheMeasurementAllows) {
   EXPECT_THAT(troubles(reports), IsEmpty());
 }
 
+TEST(Doctor, ReportsMembersThatDifferAtOneZxid) {
+  auto reports = healthy();
+  read_mntr("zk_state_zxid\t16\nzk_state_digest\t1\n", reports[0]);
+  read_mntr("zk_state_zxid\t17\nzk_state_digest\t2\n", reports[1]);
+  EXPECT_THAT(troubles(reports), IsEmpty());
+  read_mntr("zk_state_zxid\t16\nzk_state_digest\t2\n", reports[2]);
+  EXPECT_THAT(
+      troubles(reports),
+      Contains(HasSubstr("different data at zxid 0x10: server 1 (h1:2181) against server 3")));
+}
+
 TEST(Doctor, SaysThatADiskIsNearlyFull) {
   auto reports = healthy();
   read_mntr("zk_data_disk_free_bytes\t100000000\n", reports[1]);
