@@ -108,6 +108,17 @@ namespace topod {
   X(PauseIsSilence, "the time in which a member stood still counts as silence")                 \
   X(ClockRunsWithoutQuorum, "a leader expires sessions while it hears no quorum")               \
   X(SuccessorIgnored, "voters ignore the successor that the leader has named")                  \
+  X(AloneMeansApplied, "a single voter answers sync while committed entries wait")              \
+  X(EchoWithoutQuorum, "a leader without a quorum keeps the sessions of its follower alive")    \
+  X(OldLeaderForgotten, "sessions expire while an older leader may still keep them alive")      \
+  X(SilentClientStays, "a lagging member serves a client that was silent for its timeout")      \
+  X(StateUnchecked, "a member serves without comparing its state with the leader's")            \
+  X(HeartbeatsWait, "heartbeats wait behind large entries")                                     \
+  X(EvictedLeaderWins, "a leader that was just evicted wins the election with its log")         \
+  X(NewLinkHidesSilence, "a doubled timeout outlasts each link to a silent leader")             \
+  X(ResignsWithAllDisks, "a leader with a stalled disk resigns though all disks stall")         \
+  X(PartialFrameIsLife, "the bytes of a frame that never ends count as a sign of life")         \
+  X(RoundTripKept, "the round trip of a link is never measured again")                          \
   X(EtcdKeyLostBetweenBlocks, "a range skips the first name of a block of the index")           \
   X(EtcdKeysStay, "keys outlive their lease")                                                   \
   X(EtcdComparesLate, "a transaction has written before it compares")                           \

@@ -93,7 +93,7 @@ void MemberLinks::connect(Parts parts) {
   parts_.emplace(parts);
   if (!mesh_) return;
   snapshots_ = std::make_unique<loop::SnapshotAdapter>(
-      io_, *mesh_, parts.tree, parts.log, config_,
+      io_, parts.loop.peer_channels(), parts.tree, parts.log, config_,
       loop::SnapshotAdapter::Events{
           .sent = [this](LinkId link, Zxid zxid,
                          bool ok) { parts_->loop.snapshot_sent(link, zxid, ok); },
@@ -103,7 +103,7 @@ void MemberLinks::connect(Parts parts) {
               },
           .memory = [this] { return parts_->administration.stats().memory; }});
   parts.loop.set_peers(*mesh_, *snapshots_);
-  parts.administration.set_peers(*mesh_);
+  parts.administration.set_peers(*mesh_, parts.loop.peer_channels());
 }
 
 void MemberLinks::start(const replica::Replica& replica) {

@@ -18,7 +18,6 @@ namespace {
 constexpr int kResumeRoundsMax = 4;
 // A turn that takes longer is not reported as busy any more, so the peers replace this server.
 constexpr int64_t kBusyMaxMs = 15'000;
-constexpr int64_t kMeasurePeersMs = 1'000;
 
 std::string peer_text(std::string_view address, uint16_t port) {
   return port == 0 ? "local socket" : to_string(HostPort{std::string(address), port});
@@ -210,16 +209,22 @@ void EventLoop::login_answered(replica::LoginAnswer answer) {
 }
 
 void EventLoop::peer_connected(LinkId link, const PeerIdentity& peer) {
+  peers_.connected(link);
   replica_.peer_connected(link, peer.server, peer.instance, now());
-  replica_.set_round_trip(link, peers_->round_trip_us(link));
+  replica_.set_round_trip(link, peers_.round_trip_us(link));
 }
 
-void EventLoop::peer_alive(LinkId link) { replica_.peer_alive(link, now()); }
+// No checksum covers a partial frame. If its length is damaged, it swallows all that follows.
+bool EventLoop::peer_partial_frame(LinkId link) {
+  if (!peers_.has_long_frames(link)) return false;
+  replica_.peer_alive(link, now());
+  return true;
+}
 
 // Runs inside long work on the state, and touches none of it. A server that is stuck in a call does
 // not get here, and falls silent.
 void EventLoop::tell_peers_busy() {
-  if (peers_ == nullptr || !turn_began_) return;
+  if (snapshots_ == nullptr || !turn_began_) return;
   const int64_t began_ms = turn_began_->monotonic_ms();
   const int64_t now_ms = clock_.now().monotonic_ms();
   const bool is_due =
@@ -230,9 +235,9 @@ void EventLoop::tell_peers_busy() {
   busy.mutable_busy();
   const std::string bytes = busy.SerializeAsString();
   for (const auto& [server, peer] : replica_.zab().peers()) {
-    if (peer.detects_failures()) peers_->send(peer.link, bytes);
+    if (peer.detects_failures()) peers_.send(peer.link, bytes);
   }
-  peers_->flush();
+  peers_.flush();
 }
 
 bool EventLoop::has_admitted(ServerId server, const InstanceId& instance) const {
@@ -240,7 +245,12 @@ bool EventLoop::has_admitted(ServerId server, const InstanceId& instance) const 
 }
 
 bool EventLoop::peer_frame(LinkId link, std::string_view bytes) {
-  if (!received_.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return false;
+  switch (peers_.receive(link, bytes, received_)) {
+    case PeerChannels::Received::kInvalid: return false;
+    case PeerChannels::Received::kNothing: return true;
+    case PeerChannels::Received::kProgress: replica_.peer_alive(link, now()); return true;
+    case PeerChannels::Received::kMessage: break;
+  }
   switch (received_.kind_case()) {
     case peer::Message::kSnapshotBegin:
       // The replica decides whether it expects one, the store does the work.
@@ -248,7 +258,7 @@ bool EventLoop::peer_frame(LinkId link, std::string_view bytes) {
     case peer::Message::kSnapshotChunk:
     case peer::Message::kSnapshotEnd:
     case peer::Message::kSnapshotProgress:
-      peer_alive(link);
+      replica_.peer_alive(link, now());
       return snapshots_->receive(link, received_);
     default: return replica_.peer_message(link, received_, now());
   }
@@ -256,6 +266,7 @@ bool EventLoop::peer_frame(LinkId link, std::string_view bytes) {
 
 void EventLoop::peer_disconnected(LinkId link) {
   is_settled_ = false;
+  peers_.disconnected(link);
   replica_.peer_disconnected(link, now());
   log_.forget_link(link);
   if (!replica_.is_installing(link)) snapshots_->cancel(link);
@@ -277,11 +288,9 @@ void EventLoop::snapshot_received(LinkId link, replica::ReceivedSnapshot snapsho
 void EventLoop::log_durable(uint64_t record_number) { replica_.durable(record_number, now()); }
 
 void EventLoop::tick() {
-  if (now().monotonic_ms() - measured_peers_ms_ >= kMeasurePeersMs) {
-    measured_peers_ms_ = now().monotonic_ms();
-    for (const auto& [server, peer] : replica_.zab().peers()) {
-      replica_.set_round_trip(peer.link, peers_->round_trip_us(peer.link));
-    }
+  peers_.tick();
+  for (const auto& [server, peer] : replica_.zab().peers()) {
+    replica_.set_round_trip(peer.link, peers_.round_trip_us(peer.link));
   }
   replica_.tick(now());
   client_log_.tick(now().monotonic_ms());
@@ -311,7 +320,7 @@ void EventLoop::flush_output() {
     for (const zab::Append& record : output.append) log_.add(record);
     log_.submit();
   }
-  if (peers_ != nullptr) flush_peer_output(output);
+  if (snapshots_ != nullptr) flush_peer_output(output);
   state::Changes& changes = replica_.changes();
   if (!changes.empty()) {
     tree_.collect(replica_.state(), changes);
@@ -354,7 +363,7 @@ void EventLoop::flush_peer_output(replica::Output& output) {
   for (const zab::PeerSend& send : output.peers) {
     sent_.clear();
     send.message.AppendToString(&sent_);
-    for (const LinkId link : send.links) peers_->send(link, sent_);
+    for (const LinkId link : send.links) peers_.send(link, sent_);
   }
   for (const zab::HistoryRead& read : output.reads) log_.read_history(read);
   for (const zab::SnapshotSend& snapshot : output.snapshots) snapshots_->send(snapshot.link);
@@ -365,7 +374,7 @@ void EventLoop::flush_peer_output(replica::Output& output) {
     if (observer_ != nullptr) observer_->state_replaced(replica_.state(), now().monotonic_us);
   }
   for (const zab::PeerClose& closed : output.peers_closed) {
-    peers_->close(closed.link, closed.reason);
+    peers_.close(closed.link, closed.reason);
   }
 }
 

@@ -19,6 +19,7 @@
 #include "proto/peer.pb.h"
 #include "server/loop/etcd_interfaces.h"
 #include "server/loop/interfaces.h"
+#include "server/loop/peer_channels.h"
 #include "server/loop/slowest_request.h"
 #include "server/replica/replica.h"
 #include "server/system/clock.h"
@@ -49,9 +50,11 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   void set_administrator(Administrator& administrator) { administrator_ = &administrator; }
   // Of a member of an ensemble; a single server has neither.
   void set_peers(PeerNet& peers, SnapshotStore& snapshots) {
-    peers_ = &peers;
+    peers_.set_net(peers);
     snapshots_ = &snapshots;
   }
+  // Snapshots must be sent through this too, to keep their place among the other messages.
+  [[nodiscard]] PeerNet& peer_channels() { return peers_; }
 
   // Needed where etcd's clients are served.
   void set_etcd(EtcdNet& etcd) { etcd_ = &etcd; }
@@ -88,7 +91,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   void login_answered(replica::LoginAnswer answer);
   void peer_connected(LinkId link, const PeerIdentity& peer) override;
   bool peer_frame(LinkId link, std::string_view bytes) override;
-  void peer_alive(LinkId link) override;
+  bool peer_partial_frame(LinkId link) override;
   void peer_disconnected(LinkId link) override;
   [[nodiscard]] bool has_admitted(ServerId server, const InstanceId& instance) const override;
   void history_read(LinkId link, std::vector<zab::HistoryEntry> entries, bool gone);
@@ -141,8 +144,8 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   Administrator* administrator_ = nullptr;
   Auditor* auditor_ = nullptr;
   std::set<ConnectionId> audited_supers_;
-  PeerNet* peers_ = nullptr;
-  SnapshotStore* snapshots_ = nullptr;
+  PeerChannels peers_{clock_};
+  SnapshotStore* snapshots_ = nullptr;  // null without peers
   Logins* logins_ = nullptr;
   EtcdNet* etcd_ = nullptr;
   Observer* observer_ = nullptr;
@@ -150,7 +153,6 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   peer::Message received_;         // reused to keep its memory
   std::string sent_;
   int64_t told_busy_ms_ = 0;
-  int64_t measured_peers_ms_ = 0;
   SlowestRequest slowest_;  // only for the log
 
   std::optional<Moment> turn_began_;  // the clock is read once per turn

@@ -248,8 +248,8 @@ class PeerHandler {
   // A serialised peer::Message; the bytes are gone after the call. False: it makes no sense, the
   // link is to be closed.
   virtual bool peer_frame(LinkId link, std::string_view bytes) = 0;
-  // Part of a message has arrived.
-  virtual void peer_alive(LinkId) {}
+  // Part of a frame has arrived. Returns true if that counts as a sign of life.
+  virtual bool peer_partial_frame(LinkId) { return false; }
   // Exactly once per connected link, whoever closed it.
   virtual void peer_disconnected(LinkId link) = 0;
   // For monitoring only.

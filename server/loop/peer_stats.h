@@ -34,7 +34,7 @@ struct PeerStats {
   std::string address;          // of the other end of the link
   std::string last_error;       // why there is no link, or why the last one ended
   int64_t since_ms = 0;         // monotonic: linked, or without a link, since then
-  int64_t heard_ms = 0;         // monotonic: last byte on the link
+  int64_t heard_ms = 0;         // monotonic: last frame on the link
   uint64_t links = 0;           // made since start
   uint64_t bytes_received = 0;  // since start
   uint64_t bytes_sent = 0;

@@ -44,7 +44,10 @@ class Administration final : public loop::Administrator, public admin::AdminSour
                  const system::Clock& clock);
 
   // Of a member of an ensemble; a single server has none.
-  void set_peers(const loop::PeerView& peers) { peers_ = &peers; }
+  void set_peers(const loop::PeerView& peers, const loop::PeerNet& channels) {
+    peers_ = &peers;
+    channels_ = &channels;
+  }
 
   void set_memory(const loop::MemoryStats& memory) { memory_ = &memory; }
   void set_history(std::function<loop::HistoryStats()> history) { history_ = std::move(history); }
@@ -116,6 +119,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   const Recorder* recorder_ = nullptr;
   const loop::MemoryStats* memory_ = nullptr;
   const loop::PeerView* peers_ = nullptr;
+  const loop::PeerNet* channels_ = nullptr;
   const std::vector<admin::CertificateStats>* certificates_ = nullptr;
   std::function<loop::HistoryStats()> history_;
   admin::Whitelist whitelist_;

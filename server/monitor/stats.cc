@@ -66,13 +66,19 @@ std::optional<admin::LeaderStats> leader_stats(const zab::Zab& zab, Moment now) 
 }
 
 // A file may still name members that have left: nobody is to miss the link to them.
-std::vector<loop::PeerStats> peers_of(const loop::PeerView* view,
-                                      const zab::Membership& membership) {
+std::vector<loop::PeerStats> peers_of(const loop::PeerView* view, const zab::Zab& zab,
+                                      const loop::PeerNet* channels) {
   if (view == nullptr) return {};
   std::vector<loop::PeerStats> peers = view->peers();
   std::erase_if(peers, [&](const loop::PeerStats& peer) {
-    return peer.state != loop::PeerState::kLinked && membership.is_guest(peer.server);
+    return peer.state != loop::PeerState::kLinked && zab.membership().is_guest(peer.server);
   });
+  for (loop::PeerStats& peer : peers) {
+    const auto linked = zab.peers().find(peer.server);
+    if (linked == zab.peers().end()) continue;
+    peer.round_trip_us = linked->second.round_trip_us;
+    peer.queued_bytes = channels->queued_bytes(linked->second.link);
+  }
   return peers;
 }
 
@@ -133,6 +139,7 @@ admin::Stats Administration::stats() const {
       .quorum_size = std::max<uint64_t>(voters, 1),
       .available_voters = available_voters(zab, peers_),
       .last_change = zab.last_change(),
+      .state_digest = state.digest.low(),
       .digest_mismatches = replica_.comparison().mismatches().count,
       .dropped_commits = replica_.comparison().mismatches().dropped_commits,
       .pending_syncs = replica_.pending_syncs(),
@@ -141,7 +148,7 @@ admin::Stats Administration::stats() const {
       .broadcast = zab.broadcast(),
       .applying = replica_.stats(),
       .leading = leader_stats(zab, now),
-      .peers = peers_of(peers_, zab.membership()),
+      .peers = peers_of(peers_, zab, channels_),
       .refused_peers = peers_ == nullptr ? loop::RefusalStats{} : peers_->refusals(),
 
       .connections = net_.socket_count(),

@@ -169,6 +169,7 @@ bool Replica::peer_message(LinkId link, peer::Message& message, Moment now) {
   if (!zab_.peer_message(*server, message, now)) return false;
   if (leads && message.has_heartbeat_reply()) {
     take_touches(message.heartbeat_reply());
+    set_diverged(comparison_.judge_learners());
     if (message.heartbeat_reply().has_digest()) {
       set_diverged(comparison_.heard(*server, message.heartbeat_reply().digest()));
     }
@@ -241,7 +242,7 @@ void Replica::follow_leader() {
     received_.reset();
   }
   if (zab_.leading() != nullptr && zab_.barrier() && !tracker_.is_active()) {
-    tracker_.start(state_, now_);
+    tracker_.start(state_, now_, zab_.old_leader_gone_ms());
     reaper_.start(now_);
   }
 }
@@ -300,11 +301,11 @@ void Replica::hand_over(Moment now) {
 void Replica::set_diverged(const std::string& why, bool drops_commits) {
   const zab::Follower* follower = zab_.following();
   if (why.empty() || zab_.diverged() || (follower != nullptr && follower->is_installing())) return;
-  comparison_.note_mismatch("this server's state differs from that of the others: " + why,
-                            drops_commits);
+  const std::string what = "this server's state differs from that of the others: " + why;
+  if (!comparison_.awaits_verdict()) comparison_.note_mismatch(what, drops_commits);
   clients_.close_all(CloseReason::kDiverged);
   etcd_.end_all(etcd::kLeaderChanged);
-  zab_.set_diverged(comparison_.mismatches().last, now_);
+  zab_.set_diverged(what, now_);
   follow_leader();
 }
 
@@ -337,6 +338,7 @@ Output& Replica::output() {
   follow_leader();
   become_ready_if_due();
   apply_committed();
+  comparison_.check_joining();
   become_ready_if_due();
   confirm_change();
   etcd_.ask_leader();
@@ -515,7 +517,8 @@ void Replica::tick(Moment now) {
   const int64_t leaderless_for_ms = serving() ? 0 : now.monotonic_ms() - leaderless_ms_;
   clients_.set_read_only(
       config_.read_only_enabled && !serving() && !zab_.diverged() &&
-          !zab_.membership().is_guest(config_.self) && !zab_.bootstrap().is_given_up() &&
+          !comparison_.awaits_verdict() && !zab_.membership().is_guest(config_.self) &&
+          !zab_.bootstrap().is_given_up() &&
           leaderless_for_ms > std::max<int64_t>(kReadOnlyAfterMs, config_.tick_ms),
       now);
   clients_.tick(now, zab_.contact_us(), leaderless_since_ms());

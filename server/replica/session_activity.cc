@@ -3,13 +3,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/base/mutants.h"
+
 namespace topod::replica {
 
 void SessionActivity::touch(Connection& connection, Moment now) {
   const int64_t now_ms = now.monotonic_ms();
   if (connection.touched_ms == now_ms) return;
-  connection.touched_ms = now_ms;
+  const int64_t last_ms = std::exchange(connection.touched_ms, now_ms);
   if (connection.is_local) return;
+  // The time in which this server had no contact with a leader does not count.
+  const bool is_overdue = last_ms >= 0 && contact_us_ / 1000 - last_ms > connection.timeout_ms;
+  if (is_overdue && !MUTANT(SilentClientStays)) overdue_.insert(connection.id);
   tracker_.touch(connection.session, connection.timeout_ms, now);
   if (!tracker_.is_active()) list(connection);
 }
@@ -28,6 +33,7 @@ void SessionActivity::leader_lost(Connection& connection) {
 }
 
 bool SessionActivity::may_have_expired(const Connection& connection, Moment now) const {
+  if (overdue_.contains(connection.id)) return true;
   const int64_t now_us = now.monotonic_us;
   const int64_t timeout_us = int64_t{connection.timeout_ms} * 1000;
   const int64_t report_us = tracker_.report_ms() * 1000;

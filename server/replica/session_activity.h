@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "proto/base/moment.h"
@@ -25,6 +26,7 @@ class SessionActivity {
   void began(Connection& connection) { connection.report = {contact_us_, contact_us_}; }
   void touch(Connection& connection, Moment now);
   void closed(const Connection& connection) {
+    overdue_.erase(connection.id);
     // Still report its last activity: the client may be about to reconnect to another server.
     if (connection.touch_listed) departed_[connection.session] = connection.timeout_ms;
   }
@@ -33,7 +35,8 @@ class SessionActivity {
   void leader_lost(Connection& connection);
   // None can have expired here whose timeout is not shorter than this.
   [[nodiscard]] bool is_in_touch(Moment now, int64_t timeout_ms) const {
-    return now.monotonic_us - contact_us_ <= std::min(2 * tracker_.report_ms(), timeout_ms) * 1000;
+    return overdue_.empty() &&
+           now.monotonic_us - contact_us_ <= std::min(2 * tracker_.report_ms(), timeout_ms) * 1000;
   }
   // The leader counts from the last activity that it has heard of. A client that has been silent
   // since cannot believe in its session for longer; it is left to the leader.
@@ -61,6 +64,9 @@ class SessionActivity {
   SessionTracker& tracker_;
   int64_t contact_us_ = 0;
   std::vector<ConnectionId> listed_;
+  // These clients spoke again after a whole timeout. Their sessions may have expired by an entry
+  // that this server has not applied yet.
+  std::set<ConnectionId> overdue_;
   std::map<SessionId, int32_t> departed_;  // active, but their connections have closed since
 };
 

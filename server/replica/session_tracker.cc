@@ -27,8 +27,9 @@ SessionTracker::SessionTracker(const ReplicaConfig& config)
                      ? 0
                      : 2 * config.report_ms()) {}
 
-void SessionTracker::start(const state::State& state, Moment now) {
+void SessionTracker::start(const state::State& state, Moment now, int64_t not_before_ms) {
   is_active_ = true;
+  not_before_ms_ = not_before_ms;
   for (const auto& [id, session] : state.sessions) {
     if (state::is_lease(session)) {
       // Its client may have to find another server first.
@@ -49,8 +50,12 @@ void SessionTracker::stop() {
   buckets_ = state::ExpiryBuckets(config_.tick_ms);
 }
 
+int64_t SessionTracker::counts_from_ms(Moment now) const {
+  return std::max(now.monotonic_ms(), not_before_ms_) + report_ms_;
+}
+
 void SessionTracker::touch(SessionId session, int32_t timeout_ms, Moment now) {
-  if (is_active_) buckets_.touch(session, now.monotonic_ms() + report_ms_, timeout_ms);
+  if (is_active_) buckets_.touch(session, counts_from_ms(now), timeout_ms);
 }
 
 void SessionTracker::touch(const state::Session& session, Moment now) {
@@ -78,7 +83,7 @@ void SessionTracker::tick(const state::State& state, Moment now, std::vector<ent
     // A session that was active in the gap, or since then, gets its timeout and no more.
     for (const auto& [id, session] : state.sessions) {
       if (!state::is_lease(session)) {
-        buckets_.limit(id, now_ms + report_ms_, session.timeout_ms);
+        buckets_.limit(id, counts_from_ms(now), session.timeout_ms);
       } else if (left_ms(id, now) > state::lifetime_ms(session)) {
         touch(session, now);
       }

@@ -20,8 +20,8 @@ class SessionTracker {
   explicit SessionTracker(const ReplicaConfig& config);
 
   // This server leads now: gives every session its full timeout. Until then, and after `stop`,
-  // nothing is tracked.
-  void start(const state::State& state, Moment now);
+  // nothing is tracked. The timeouts of ZooKeeper sessions do not begin before `not_before_ms`.
+  void start(const state::State& state, Moment now, int64_t not_before_ms = 0);
   void stop();
   [[nodiscard]] bool is_active() const { return is_active_; }
   void touch(SessionId session, int32_t timeout_ms, Moment now);
@@ -40,11 +40,14 @@ class SessionTracker {
   void tick(const state::State& state, Moment now, std::vector<entry::Entry>& due);
 
  private:
+  // When the timeout of a session that is active now begins.
+  [[nodiscard]] int64_t counts_from_ms(Moment now) const;
   void expire(const state::State& state, Moment now, std::vector<entry::Entry>& due);
 
   const ReplicaConfig& config_;
   state::ExpiryBuckets buckets_;
   int64_t report_ms_;
+  int64_t not_before_ms_ = 0;
   int64_t last_tick_ms_ = -1;
   int64_t shifted_in_a_row_ms_ = 0;
   bool is_active_ = false;

@@ -53,6 +53,41 @@ std::string StateComparison::compare(ServerId server, Zxid zxid, const state::Di
   return {};
 }
 
+std::string StateComparison::judge_learners() {
+  if (zab_.leading() == nullptr) return {};
+  const zab::Learners& learners = zab_.leading()->learners();
+  const auto check_of = [&](const zab::Voter& voter) {
+    if (voter.id == config_.self) return peer::STATE_EQUAL;
+    const auto learner = learners.find(voter.id);
+    return learner == learners.end() ? peer::STATE_UNCHECKED : learner->second.state_check;
+  };
+  const auto differs = [&](const zab::Voter& one) {
+    return check_of(one) == peer::STATE_DIFFERENT;
+  };
+  const auto may_differ = [&](const zab::Voter& one) { return check_of(one) != peer::STATE_EQUAL; };
+  const zab::Quorums& quorums = zab_.membership().in_force();
+  for (const auto& [server, learner] : learners) {
+    if (learner.state_check != peer::STATE_DIFFERENT) continue;
+    if (quorums.reached(differs)) {
+      return "the majority has a different digest at " + text_of(learner.checked_at);
+    }
+    if (quorums.reached(may_differ)) continue;
+    if (peer::Message* message = zab_.send_to(server)) {
+      message->mutable_diverged()->mutable_digest()->set_zxid(learner.checked_at.value());
+    }
+  }
+  return {};
+}
+
+void StateComparison::check_joining() {
+  const zab::Follower* follower = zab_.following();
+  if (follower == nullptr || follower->state_check() != peer::STATE_DIFFERENT) return;
+  if (std::exchange(awaits_verdict_, true)) return;
+  note_mismatch("this server's state differs from that of the leader, " +
+                zab::name_of(follower->leader()) +
+                ". It serves again once enough voters run to decide between the two");
+}
+
 std::string StateComparison::reason_of(const peer::Diverged& told) {
   return told.has_digest()
              ? "the majority has a different digest at " + text_of(Zxid(told.digest().zxid()))
@@ -67,6 +102,7 @@ void StateComparison::note_mismatch(std::string what, bool drops_commits) {
 
 void StateComparison::leader_lost() {
   table_.clear();
+  awaits_verdict_ = false;
   unreported_.reset();
 }
 

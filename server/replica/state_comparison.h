@@ -36,6 +36,13 @@ class StateComparison {
   [[nodiscard]] std::string applied(Zxid zxid, const state::Digest& digest);
   // Leading: another server's digest.
   [[nodiscard]] std::string heard(ServerId server, const peer::Digest& digest);
+  // Leading: decides about the learners whose state differed from this server's when they joined.
+  // They do not serve meanwhile.
+  [[nodiscard]] std::string judge_learners();
+  // Following: counts the mismatch if this server's state differed from the leader's when it
+  // joined.
+  void check_joining();
+  [[nodiscard]] bool awaits_verdict() const { return awaits_verdict_; }
   // Following: the leader's verdict.
   [[nodiscard]] static std::string reason_of(const peer::Diverged& told);
 
@@ -60,6 +67,7 @@ class StateComparison {
   std::optional<peer::Digest> unreported_;  // following
   DigestTable table_;                       // leading
   Zxid open_question_;  // leading: the last zxid at which no majority had the same digest
+  bool awaits_verdict_ = false;
   Mismatches mismatches_;
 };
 

@@ -15,10 +15,13 @@ peer::Touch touch_of(SessionId session, int32_t timeout_ms) {
 }
 
 bool Syncs::is_confirmed(Zxid applied) const {
-  // Alone, everything committed is applied, and nobody else can have committed anything; but a
-  // leader that has just left may, with this server's vote.
-  const bool is_alone = zab_.leading() != nullptr && zab_.membership().is_alone();
-  return (is_alone && last_expiry_ <= applied) || MUTANT(SyncWithoutBarrier);
+  if (MUTANT(SyncWithoutBarrier)) return true;
+  // No other server can have committed anything while the only voter leads. A guest may have
+  // applied and answered more than this server, though.
+  const zab::Leader* leader = zab_.leading();
+  if (leader == nullptr || !zab_.membership().is_alone()) return false;
+  return last_expiry_ <= applied &&
+         (leader->maybe_committed() <= applied || MUTANT(AloneMeansApplied));
 }
 
 void Syncs::ask(uint64_t number, std::span<const peer::Touch> askers,
@@ -62,6 +65,8 @@ void Syncs::answer(const SessionTracker& tracker, Moment now) {
     for (; !syncs.empty(); syncs.pop_front()) {
       const Sync& sync = syncs.front();
       if (!leader->confirmed(sync.token, server) && !MUTANT(SyncUnconfirmed)) break;
+      // The asker may have granted a lease that the tracker does not know yet.
+      if (!sync.leases.empty() && zab_.history().applied_zxid() < sync.zxid) break;
       if (server == config_.self) {
         confirmed(sync.number, sync.zxid);
       } else if (peer::Message* message = zab_.send_to(server)) {

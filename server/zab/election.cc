@@ -29,6 +29,16 @@ void Election::prefer(ServerId successor, int64_t now_ms) {
   if (looking_) choose(now_ms);
 }
 
+void Election::note_evicted(ServerId leader, int64_t now_ms) {
+  if (MUTANT(EvictedLeaderWins)) return;
+  evicted_ = leader;
+  evicted_ms_ = now_ms;
+}
+
+bool Election::is_evicted(ServerId server, int64_t now_ms) const {
+  return server == evicted_ && now_ms - evicted_ms_ <= limits::kElectionPatienceMs;
+}
+
 void Election::set_distance(uint32_t distance, int64_t now_ms) {
   if (!looking_ || std::exchange(mine_.distance, distance) == distance) return;
   status_changed_ = true;
@@ -86,6 +96,7 @@ void Election::tick(int64_t now_ms) {
 }
 
 bool Election::is_passed_over(ServerId server, int64_t now_ms) const {
+  if (is_evicted(server, now_ms)) return true;
   const auto doubt = doubts_.find(server);
   return doubt != doubts_.end() && now_ms < doubt->second.passed_over_until_ms;
 }

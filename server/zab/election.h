@@ -46,6 +46,10 @@ class Election {
   }
   // The last leader has named its successor, which gets this server's vote for a while.
   void prefer(ServerId successor, int64_t now_ms);
+  // A quorum has found this leader silent. It often has the longest log and would win again, so it
+  // gets no vote until the others have had time for an election, whatever links and rounds come.
+  void note_evicted(ServerId leader, int64_t now_ms);
+  [[nodiscard]] bool is_evicted(ServerId server, int64_t now_ms) const;
   void set_distance(uint32_t distance, int64_t now_ms);
   [[nodiscard]] uint32_t distance() const { return mine_.distance; }
   [[nodiscard]] bool is_eligible() const { return part_ == Part::kCandidate; }
@@ -102,6 +106,8 @@ class Election {
   std::optional<ServerId> vote_;
   std::optional<ServerId> successor_;
   int64_t preferred_ms_ = 0;
+  std::optional<ServerId> evicted_;
+  int64_t evicted_ms_ = 0;
   int64_t began_ms_ = 0;
   int64_t voted_ms_ = 0;
   std::map<ServerId, Doubt> doubts_;

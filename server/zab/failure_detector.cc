@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "proto/base/mutants.h"
-#include "proto/limits.h"
 
 namespace topod::zab {
 
@@ -24,13 +23,14 @@ bool is_fresh(const Peer& peer, int64_t now_ms) {
 
 }  // namespace
 
-int64_t FailureDetector::tick(int64_t now_ms) {
+FailureDetector::Elapsed FailureDetector::tick(int64_t now_ms) {
   const int64_t gap_ms = now_ms - std::exchange(ticked_ms_, now_ms).value_or(now_ms);
-  return MUTANT(PauseIsSilence) ? 0 : std::max<int64_t>(gap_ms - kAwakePerTickMs, 0);
+  const int64_t awake_ms = MUTANT(PauseIsSilence) ? gap_ms : std::min(gap_ms, kAwakePerTickMs);
+  return {awake_ms, gap_ms - awake_ms};
 }
 
 int64_t FailureDetector::timeout_ms(int64_t period_ms, int64_t now_ms) const {
-  if (period_ms == 0) period_ms = limits::kHeartbeatMaxMs;
+  if (period_ms == 0) return config_.sync_limit_ms;
   const bool is_recent = now_ms - evicted_ms_ < kEvictionMemoryMs;
   const int doublings = is_recent ? std::clamp(evictions_ - 1, 0, kDoublingsMax) : 0;
   return std::max(kSilentPeriods * period_ms, kSilenceMs) << doublings;

@@ -26,13 +26,19 @@ class FailureDetector {
   FailureDetector(const Config& config, const Quorums& quorums, const Peers& peers)
       : config_(config), quorums_(quorums), peers_(peers) {}
 
-  // Returns the time since the last tick in which this server stood still and could hear nobody.
-  [[nodiscard]] int64_t tick(int64_t now_ms);
-  // How long a server with this heartbeat period may be silent. 0 stands for an earlier version.
+  // The time since the last tick.
+  struct Elapsed {
+    int64_t awake_ms = 0;
+    int64_t paused_ms = 0;  // this server stood still, and heard neither its peers nor its disk
+  };
+  [[nodiscard]] Elapsed tick(int64_t now_ms);
+  // How long a server with this heartbeat period may be silent. 0 stands for an earlier version,
+  // which gets all of syncLimit.
   [[nodiscard]] int64_t timeout_ms(int64_t period_ms, int64_t now_ms) const;
   // A leader was given up for its silence. From the second eviction in a minute on, each doubles
   // the timeout: every new leader restarts the session clocks, so dead locks would stay.
   void note_eviction(int64_t now_ms);
+  void forget_evictions() { evictions_ = 0; }
 
   // Returns true if the suspicion begins or ends.
   [[nodiscard]] bool set_suspects(bool suspects, int64_t now_ms);

@@ -7,6 +7,11 @@
 
 namespace topod::zab {
 
+namespace {
+// A follower that gets further ahead of its leader while it joins must join again.
+constexpr size_t kJoiningDigestsMax = 262'144;
+}  // namespace
+
 Follower::Follower(const Parts& parts, ServerId leader, LinkId link, bool wants_snapshot,
                    Moment now)
     : parts_(parts),
@@ -22,6 +27,7 @@ Follower::Follower(const Parts& parts, ServerId leader, LinkId link, bool wants_
   for (const PeerConfig& member : parts_.config.members) {
     if (member.id == parts_.config.self) info.set_lines(member.lines);
   }
+  note_state();
 }
 
 bool Follower::message(peer::Message& message) {
@@ -137,6 +143,7 @@ bool Follower::log_snapshot() {
     before = Zxid(proposed.zxid());
   }
   installing_ = true;
+  digests_.clear();
   parts_.journal.install(snapshot_->zxid, snapshot_->generation, snapshot_->digest);
   parts_.history.restart(snapshot_->zxid);
   parts_.membership.truncated(Zxid(0));
@@ -172,21 +179,43 @@ bool Follower::up_to_date(const peer::UpToDate& message) {
   committed_ = std::max(committed_, Zxid(message.committed()));
   const bool waits = !MUTANT(DuplicateForwards) && !MUTANT(RepeatedRequestCounts);
   if (waits) barrier_ = Zxid(message.barrier());
+  if (message.has_state() && waits && !MUTANT(StateUnchecked)) leader_state_ = message.state();
+  check_state();
   return true;
+}
+
+void Follower::note_state() {
+  if (state_check_ != peer::STATE_UNCHECKED) return;
+  digests_.emplace_back(parts_.history.applied_zxid(), parts_.membership.applied_digest());
+  if (digests_.size() > kJoiningDigestsMax) digests_.pop_front();
+  if (up_to_date()) check_state();
+}
+
+void Follower::check_state() {
+  bool is_equal = true;  // a leader of an earlier version sends no digest
+  if (leader_state_) {
+    const std::pair expected(Zxid(leader_state_->zxid()), leader_state_->low());
+    if (digests_.empty() || digests_.back().first < expected.first) return;
+    if (digests_.front().first > expected.first) {
+      return fail("this server has applied too much to compare its state with the leader's");
+    }
+    is_equal = std::ranges::binary_search(digests_, expected);
+  }
+  state_check_ = is_equal ? peer::STATE_EQUAL : peer::STATE_DIFFERENT;
+  is_reply_due_ = true;
+  digests_.clear();
 }
 
 // ---- staying --------------------------------------------------------------------------------
 
 void Follower::heartbeat(const peer::Heartbeat& message) {
   echo_token_ = message.token();
+  is_reply_due_ = true;
   contact_us_ = std::max(contact_us_, message.echo_us());
 }
 
 void Follower::tick(Moment now) {
-  const int64_t now_ms = now.monotonic_ms();
-  if (now_ms - last_contact_ms_ > parts_.config.sync_limit_ms) {
-    fail(name_of(leader_) + " has been silent for syncLimit");
-  } else if (phase_ < Phase::kSyncing && now_ms - began_ms_ > parts_.config.init_limit_ms) {
+  if (phase_ < Phase::kSyncing && now.monotonic_ms() - began_ms_ > parts_.config.init_limit_ms) {
     fail("no epoch came from " + name_of(leader_) + " within initLimit");
   }
 }
@@ -227,12 +256,12 @@ void Follower::acknowledge(bool holds_back) {
 }
 
 peer::HeartbeatReply* Follower::heartbeat_reply(Moment now) {
-  if (echo_token_ == 0 || !failed_.empty()) return nullptr;
+  if (!std::exchange(is_reply_due_, false) || !failed_.empty()) return nullptr;
   peer::HeartbeatReply& reply = *send_to_leader().mutable_heartbeat_reply();
   reply.set_epoch(parts_.journal.promises().accepted_epoch.value());
   reply.set_echo_token(echo_token_);
   reply.set_sent_us(now.monotonic_us);
-  echo_token_ = 0;
+  reply.set_state_check(state_check_);
   return &reply;
 }
 

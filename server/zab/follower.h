@@ -7,8 +7,10 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "proto/base/moment.h"
@@ -46,6 +48,11 @@ class Follower {
   }
   // Requests may be forwarded once this is applied.
   [[nodiscard]] Zxid barrier() const { return barrier_; }
+  // Equal zxids do not prove equal entries: a voter with a reverted disk can help to use an epoch
+  // twice. This server therefore serves only after its state has had the leader's digest.
+  [[nodiscard]] peer::StateCheck state_check() const { return state_check_; }
+  // Call whenever the applied state has changed.
+  void note_state();
   // When this server sent the last reply that the leader has confirmed, by its own clock.
   [[nodiscard]] int64_t contact_us() const { return contact_us_; }
 
@@ -80,6 +87,7 @@ class Follower {
   bool new_leader(const peer::NewLeader& message);
   bool log_snapshot();
   bool up_to_date(const peer::UpToDate& message);
+  void check_state();
   void heartbeat(const peer::Heartbeat& message);
   void fail(std::string reason);
   peer::Message& send_to_leader() { return parts_.output.send_to(link_); }
@@ -99,6 +107,11 @@ class Follower {
   Zxid acked_;
   bool matched_ = false;  // this log is a prefix of the leader's
 
+  peer::StateCheck state_check_ = peer::STATE_UNCHECKED;
+  std::optional<peer::Digest> leader_state_;
+  // Until the check. This server may apply entries sooner than the leader.
+  std::deque<std::pair<Zxid, uint64_t>> digests_;
+
   bool is_receiving_ = false;  // a snapshot has begun to arrive and is not whole yet
   bool new_leader_waits_ = false;
   std::optional<Snapshot> snapshot_;
@@ -108,7 +121,8 @@ class Follower {
   int64_t began_ms_;
   int64_t last_contact_ms_;
   int64_t contact_us_ = 0;
-  int64_t echo_token_ = 0;  // of the heartbeat to be answered; 0: none
+  int64_t echo_token_ = 0;  // of the last heartbeat
+  bool is_reply_due_ = false;
 };
 
 }  // namespace topod::zab

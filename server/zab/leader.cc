@@ -47,6 +47,7 @@ void Leader::follower_info(ServerId server, LinkId link, const InstanceId& insta
   learner.votes = parts_.membership.counts(server, instance);
   learner.accepted_epoch = Epoch(info.accepted_epoch());
   learner.wants_snapshot = info.wants_snapshot();
+  if (!parts_.peers.at(server).is_current()) learner.state_check = peer::STATE_EQUAL;
   learner.barrier = parts_.history.last_zxid();
   learner.last_contact_ms = learner.progress_ms = now.monotonic_ms();
   // A member that has promised a later epoch to another leader needs a higher epoch to follow. A
@@ -227,10 +228,16 @@ bool Leader::ack_new_leader(ServerId server, const peer::AckNewLeader& ack) {
 
 void Leader::bring_up_to_date(Learner& learner) {
   if (learner.phase != Learner::Phase::kActive || learner.acked < learner.catch_up_to) return;
+  // The comparison of the states must cover every entry that the learner had before.
+  const bool waits = !MUTANT(DuplicateForwards) && !MUTANT(RepeatedRequestCounts);
+  if (waits && parts_.history.applied_zxid() < learner.barrier) return;
+  learner.checked_at = parts_.history.applied_zxid();
   learner.phase = Learner::Phase::kUpToDate;
   peer::UpToDate& message = *send_to(learner.link).mutable_up_to_date();
   message.set_committed(committed_.value());
   message.set_barrier(learner.barrier.value());
+  message.mutable_state()->set_zxid(learner.checked_at.value());
+  message.mutable_state()->set_low(parts_.membership.applied_digest());
   learner.sent_commit = committed_;
 }
 
@@ -309,7 +316,13 @@ void Leader::heartbeat(Moment now) {
   confirm_ = false;
   ++token_;
   tokens_sent_.emplace_back(token_, now.monotonic_ms());
-  for (const auto& [server, learner] : learners_) {
+  for (auto& [server, learner] : learners_) {
+    // The learner serves its sessions for one timeout after the echo. That is safe only if no other
+    // leader had begun to count by then.
+    for (auto& replies = learner.unechoed; !replies.empty(); replies.pop_front()) {
+      if (!confirmed(replies.front().token, server) && !MUTANT(EchoWithoutQuorum)) break;
+      learner.echo_us = replies.front().sent_us;
+    }
     peer::Heartbeat& heartbeat = *send_to(learner.link).mutable_heartbeat();
     heartbeat.set_token(token_);
     heartbeat.set_echo_us(learner.echo_us);
@@ -320,10 +333,12 @@ void Leader::heartbeat_reply(ServerId server, const peer::HeartbeatReply& reply,
   const auto found = learners_.find(server);
   if (found == learners_.end()) return;
   Learner& learner = found->second;
-  learner.echo_us = reply.sent_us();
+  learner.unechoed.push_back({reply.sent_us(), token_ + 1});
+  if (learner.phase == Learner::Phase::kUpToDate) learner.state_check = reply.state_check();
   // Heartbeats are closer together than a slow disk may need to stay in sync.
-  const bool keeps_up =
-      learner.phase == Learner::Phase::kUpToDate && learner.acked >= learner.expected;
+  const bool keeps_up = learner.phase == Learner::Phase::kUpToDate &&
+                        learner.state_check == peer::STATE_EQUAL &&
+                        learner.acked >= learner.expected;
   if (keeps_up || now.monotonic_ms() - learner.checked_ms >= parts_.config.report_ms()) {
     learner.is_in_sync = keeps_up;
     learner.expected = committed_;
@@ -340,10 +355,10 @@ void Leader::peer_alive(ServerId server, int64_t now_ms) {
   if (found != learners_.end()) found->second.last_contact_ms = now_ms;
 }
 
-void Leader::forgive(int64_t stalled_ms, int64_t now_ms) {
-  had_quorum_ms_ = std::min(had_quorum_ms_ + stalled_ms, now_ms);
+void Leader::forgive(int64_t paused_ms, int64_t now_ms) {
+  had_quorum_ms_ = std::min(had_quorum_ms_ + paused_ms, now_ms);
   for (auto& [server, learner] : learners_) {
-    learner.last_contact_ms = std::min(learner.last_contact_ms + stalled_ms, now_ms);
+    learner.last_contact_ms = std::min(learner.last_contact_ms + paused_ms, now_ms);
   }
 }
 
@@ -421,16 +436,13 @@ void Leader::tick(Moment now) {
   } else if (established() && failed_.empty()) {
     failed_ = reconfiguration_.why_end();
   }
-  std::vector<ServerId> silent;
   std::vector<ServerId> stuck;
   for (auto& [server, learner] : learners_) {
-    if (now_ms - learner.last_contact_ms > parts_.config.sync_limit_ms) silent.push_back(server);
     // An epoch that waits for a snapshot must not be given up: the next leader would have to send
     // it again (ZOOKEEPER-1465).
     if (learner.note_progress(now_ms) && learner.votes) began_ms_ = now_ms;
     if (now_ms - learner.progress_ms > parts_.config.init_limit_ms) stuck.push_back(server);
   }
-  for (const ServerId server : silent) drop(server, "it has been silent for syncLimit");
   for (const ServerId server : stuck) drop(server, "it was not synchronised within initLimit");
   reconfiguration_.tick(now_ms);
   note_contact();

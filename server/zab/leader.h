@@ -72,7 +72,7 @@ class Leader {
   void heartbeat_reply(ServerId server, const peer::HeartbeatReply& reply, Moment now);
   void peer_alive(ServerId server, int64_t now_ms);
   // This server has stood still for so long, which is no silence of the learners.
-  void forgive(int64_t stalled_ms, int64_t now_ms);
+  void forgive(int64_t paused_ms, int64_t now_ms);
   void peer_gone(ServerId server);
   void history_read(ServerId server, std::vector<HistoryEntry>& entries, bool gone);
   void snapshot_sent(ServerId server, Zxid zxid, bool ok);

@@ -42,6 +42,8 @@ struct Learner {
   bool promised = false;   // and has no better history than the leader had
   bool is_better = false;  // it has
   bool wants_snapshot = false;
+  peer::StateCheck state_check = peer::STATE_UNCHECKED;
+  Zxid checked_at;  // the zxid of that comparison
 
   Zxid cursor;           // sent up to here
   Zxid acked;            // on its disk up to here
@@ -72,8 +74,13 @@ struct Learner {
   Progress progress;
   int64_t progress_ms = 0;      // when it last changed
   int64_t last_contact_ms = 0;  // when it last sent anything but its status
-  int64_t echo_us = 0;          // `sent_us` of its last reply, by its own clock
   int64_t confirmed_token = 0;  // of the last heartbeat that it has answered
+  struct Reply {
+    int64_t sent_us = 0;  // by the learner's clock
+    int64_t token = 0;    // of the first heartbeat after its arrival
+  };
+  std::deque<Reply> unechoed;  // until a quorum has answered that heartbeat
+  int64_t echo_us = 0;
   // It keeps up: at the last check it had on its disk what was committed at the one before.
   bool is_in_sync = false;
   Zxid expected;  // at the next check

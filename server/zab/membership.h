@@ -132,6 +132,7 @@ class Membership {
     configurations_.appended(zxid, entry_bytes);
   }
   void truncated(Zxid last) { configurations_.truncated(last); }
+  [[nodiscard]] uint64_t applied_digest() const { return applied_.digest; }
   // Everything up to this one is applied, and gives a state with this digest.
   void set_applied(Zxid zxid, uint64_t digest) {
     applied_.zxid = zxid;

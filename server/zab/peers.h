@@ -11,6 +11,9 @@
 
 namespace topod::zab {
 
+// See Notification.revision in peer.proto.
+inline constexpr uint32_t kPeerRevision = 1;
+
 struct Peer {
   LinkId link;
   InstanceId instance{};
@@ -24,6 +27,7 @@ struct Peer {
 
   // False for earlier versions, which rely on syncLimit alone.
   [[nodiscard]] bool detects_failures() const { return notification.heartbeat_ms() != 0; }
+  [[nodiscard]] bool is_current() const { return notification.revision() >= kPeerRevision; }
 };
 
 using Peers = std::map<ServerId, Peer>;

@@ -9,11 +9,6 @@
 
 namespace topod::zab {
 
-namespace {
-// A leader whose disk has not flushed for this long is worse than an election.
-constexpr int64_t kLeaderFlushLimitMs = 2'000;
-}  // namespace
-
 Zab::Zab(const Config& config, Output& output)
     : config_(config),
       output_(output),
@@ -71,7 +66,7 @@ void Zab::durable(uint64_t record_number, Moment now) {
   history_.durable(record_number);
   bootstrap_.durable(record_number);
   const bool was_slow = flushes_.is_slow();
-  flushes_.durable(journal_.all_durable(), now.monotonic_ms());
+  flushes_.durable(journal_.all_durable());
   status_changed_ |= was_slow != flushes_.is_slow();
 }
 
@@ -98,6 +93,7 @@ const Proposal* Zab::next_committed() const {
 void Zab::applied(uint64_t digest) {
   history_.applied_next();
   membership_.set_applied(history_.applied_zxid(), digest);
+  if (follower_) follower_->note_state();
 }
 
 void Zab::set_applied_membership(AppliedMembership applied_membership) {
@@ -124,6 +120,7 @@ void Zab::state_replaced(AppliedMembership applied_membership) {
   set_applied_membership(std::move(applied_membership));
   log_watermark_ = false;  // the record that installs the snapshot says it
   membership_.confirmed(0);
+  follower_->note_state();
   if (MUTANT(TailForgottenByInstallation)) membership_.truncated(Zxid(0));
 }
 
@@ -145,7 +142,7 @@ void Zab::send() {
     logged_committed_ = committed_;
   }
   log_watermark_ = false;
-  if (!journal_.all_durable()) flushes_.appended(now_.monotonic_ms());
+  if (!journal_.all_durable()) flushes_.appended();
 }
 
 peer::HeartbeatReply* Zab::heartbeat_reply() {
@@ -157,11 +154,6 @@ peer::HeartbeatReply* Zab::heartbeat_reply() {
 void Zab::set_disk_space(DiskSpace space) {
   status_changed_ |= space != disk_space_;
   disk_space_ = space;
-}
-
-bool Zab::is_stalled() const {
-  return flushes_.is_stalled(follower_ ? config_.sync_limit_ms : kLeaderFlushLimitMs,
-                             now_.monotonic_ms());
 }
 
 // The leader finds out whether those who follow it and have space are a quorum, and tells them. If

@@ -134,6 +134,9 @@ class Zab {
   [[nodiscard]] bool follows(LinkId link) const { return follower_ && follower_->link() == link; }
   // When a leader with a quorum (perhaps this server) last heard from this server.
   [[nodiscard]] int64_t contact_us() const { return contact_us_; }
+  // A leader of an earlier version keeps the sessions of its followers alive even without a quorum.
+  // By this time it has stepped down.
+  [[nodiscard]] int64_t old_leader_gone_ms() const { return old_leader_gone_ms_; }
 
   [[nodiscard]] std::optional<int64_t> suspects_since_ms() const {
     return detector_.suspects_since_ms();
@@ -190,7 +193,6 @@ class Zab {
   void look_at_disks();
   void look_at_memory();
   void note_committed();
-  [[nodiscard]] bool is_stalled() const;
   [[nodiscard]] bool has_space() const { return disk_space_ == DiskSpace::kEnough; }
 
   // zab_roles.cc
@@ -202,11 +204,11 @@ class Zab {
   [[nodiscard]] bool has_ended(const peer::Notification& leader) const;
   [[nodiscard]] bool is_eligible() const;
   void tick_leader();
-  [[nodiscard]] std::string why_resign() const;
+  [[nodiscard]] bool another_has_space() const;
   [[nodiscard]] Parts parts();
 
   // zab_failover.cc
-  void detect_failures();
+  void detect_failures(int64_t paused_ms);
   void update_suspicion();
   [[nodiscard]] std::string why_evict() const;
   void leave_leader(std::string why);
@@ -216,7 +218,8 @@ class Zab {
   [[nodiscard]] std::optional<ServerId> nearest_successor() const;
   void begin_transfer(std::optional<ServerId> successor, std::string why);
   void finish_transfer();
-  void leave_slow_disk();
+  void watch_disk(int64_t awake_ms);
+  [[nodiscard]] bool others_have_fast_disks() const;
   void begin_outage();
   void end_outage();
 
@@ -247,6 +250,7 @@ class Zab {
     std::string why;
     int64_t deadline_ms = 0;
     int64_t token = 0;  // of a heartbeat that the successor must have answered
+    Zxid zxid;          // the successor must have acknowledged this
   };
   std::optional<Transfer> transfer_;   // while leading
   std::optional<ServerId> successor_;  // named in the notification after a transfer
@@ -266,6 +270,7 @@ class Zab {
   Zxid logged_committed_;       // watermark in the log
   bool log_watermark_ = false;  // log it in this turn even if nothing else is logged
   FlushStallDetector flushes_;
+  int64_t outpaced_ms_ = 0;  // leading: for so long only its own slow disk has delayed its clients
   DiskSpace disk_space_ = DiskSpace::kEnough;
   bool quorum_lacks_space_ = false;  // as the leader, perhaps this server, has found
   MemorySpace memory_space_ = MemorySpace::kEnough;
@@ -275,6 +280,7 @@ class Zab {
   uint64_t searches_ = 0;
   int64_t looking_since_us_ = 0;
   int64_t contact_us_ = 0;
+  int64_t old_leader_gone_ms_ = 0;
   std::string last_change_;
   ElectionStats elections_;
   BroadcastStats stats_;

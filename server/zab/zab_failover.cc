@@ -1,8 +1,8 @@
 // Replacing a leader that is silent (failure_detector.h), and transferring the leadership.
 //
-// For a transfer, the leader steps down once the successor has answered a heartbeat and has been
-// sent the whole log, and names it. The link is ordered, so the successor has an equal history when
-// it learns of that.
+// For a transfer, the leader steps down once the successor has answered a heartbeat, has caught up
+// and has been sent the whole log, and names it. That notification does not overtake entries, so
+// the successor has an equal history when it arrives.
 #include <algorithm>
 #include <limits>
 #include <tuple>
@@ -30,19 +30,20 @@ void Zab::peer_alive(ServerId server, Moment now) {
   if (leader_) leader_->peer_alive(server, now.monotonic_ms());
   if (!follower_ || follower_->leader() != server) return;
   follower_->set_last_contact(now.monotonic_ms());
+  if (!peers_.at(server).is_current() && !MUTANT(OldLeaderForgotten)) {
+    old_leader_gone_ms_ = now.monotonic_ms() + config_.sync_limit_ms;
+  }
   if (suspects_since_ms()) update_suspicion();
 }
 
-void Zab::detect_failures() {
+void Zab::detect_failures(int64_t paused_ms) {
   const int64_t now_ms = now_.monotonic_ms();
-  const int64_t stalled_ms = detector_.tick(now_ms);
-  flushes_.forgive(stalled_ms);
   if (follower_) {
-    follower_->set_last_contact(std::min(follower_->last_contact_ms() + stalled_ms, now_ms));
+    follower_->set_last_contact(std::min(follower_->last_contact_ms() + paused_ms, now_ms));
     update_suspicion();
   }
   if (leader_) {
-    leader_->forgive(stalled_ms, now_ms);
+    leader_->forgive(paused_ms, now_ms);
     if (leader_->check_quorum(detector_.timeout_ms(config_.heartbeat_ms(), now_ms), now_ms)) {
       detector_.note_eviction(now_ms);
       ++elections_.evictions;
@@ -180,6 +181,7 @@ void Zab::hand_over(Moment now) {
 bool Zab::can_succeed(const Learner& learner) const {
   const peer::Notification& status = peers_.at(learner.server).notification;
   return learner.votes && learner.phase == Learner::Phase::kUpToDate &&
+         learner.state_check == peer::STATE_EQUAL &&
          status.role() == peer::Notification::FOLLOWING && status.eligible() &&
          now_.monotonic_ms() - learner.last_contact_ms <= FailureDetector::kSilenceMs;
 }
@@ -202,7 +204,7 @@ std::optional<ServerId> Zab::nearest_successor() const {
 void Zab::begin_transfer(std::optional<ServerId> successor, std::string why) {
   if (!was_established_ || transfer_) return;
   transfer_ = {successor, std::move(why), now_.monotonic_ms() + kTransferMs,
-               leader_->ask_confirmation()};
+               leader_->ask_confirmation(), history_.last_zxid()};
 }
 
 // Call after the proposals of the turn have been sent.
@@ -211,6 +213,7 @@ void Zab::finish_transfer() {
   const auto learner = successor ? leader_->learners().find(*successor) : leader_->learners().end();
   const bool is_ready = learner != leader_->learners().end() && can_succeed(learner->second) &&
                         learner->second.confirmed_token >= transfer_->token &&
+                        learner->second.acked >= transfer_->zxid &&
                         learner->second.cursor == history_.last_zxid();
   if (!is_ready && now_.monotonic_ms() < transfer_->deadline_ms) return;
   std::string why = std::move(transfer_->why);
@@ -224,21 +227,6 @@ void Zab::finish_transfer() {
   look(std::move(why));
   if (is_ready) successor_ = successor;
   notify_all();
-}
-
-// Each commit at the leader waits for its own fsync, so a slow disk there delays its clients.
-void Zab::leave_slow_disk() {
-  if (!flushes_.is_slow()) return;
-  const bool others_are_fast = membership_.in_force().reached([&](const Voter& voter) {
-    const auto learner = leader_->learners().find(voter.id);
-    return learner != leader_->learners().end() && can_succeed(learner->second) &&
-           learner->second.is_in_sync && peers_.at(voter.id).detects_failures() &&
-           !peers_.at(voter.id).notification.has_slow_disk();
-  });
-  // The followers must also have been faster with the last entries.
-  if (others_are_fast && leader_->committed() > history_.durable_zxid()) {
-    begin_transfer(std::nullopt, "this server's fsyncs are slow");
-  }
 }
 
 bool Zab::may_stop() const {
@@ -260,6 +248,51 @@ bool Zab::may_stop() const {
                   (Epoch(peer.notification.current_epoch()) == follower_->epoch() ||
                    !peer.detects_failures());
          });
+}
+
+// ---- a slow disk -----------------------------------------------------------------------------
+
+// A server gives up its role for its disk only if the others do better. When all disks stall, no
+// election could succeed, and clients would lose their connections for nothing.
+void Zab::watch_disk(int64_t awake_ms) {
+  constexpr const char* kNotDurable = "the log does not become durable";
+  const bool was_slow = flushes_.is_slow();
+  flushes_.tick(awake_ms);
+  status_changed_ |= was_slow != flushes_.is_slow();
+  const bool is_behind = committed_ > history_.durable_zxid();
+
+  // The wait gives the followers time to try their own disks, and to report them.
+  if (!leader_ || !flushes_.is_slow() || !others_have_fast_disks()) {
+    outpaced_ms_ = 0;
+  } else if (is_behind) {
+    outpaced_ms_ += awake_ms;
+  }
+  if (outpaced_ms_ > FlushStallDetector::kStalledMs) {
+    begin_transfer(std::nullopt,
+                   flushes_.is_stalled() ? kNotDurable : "this server's fsyncs are slow");
+  }
+
+  if (role_ == Role::kLooking || !flushes_.is_stalled()) return;
+  if (MUTANT(ResignsWithAllDisks) && leader_) return look(kNotDurable);
+  if (flushes_.waited_ms() <= config_.sync_limit_ms || (leader() && !is_behind)) return;
+  if (follower_) {
+    if (follower_->is_installing()) return;
+    output_.peers_closed.push_back({follower_->link(), kNotDurable});
+  }
+  look(kNotDurable);
+}
+
+bool Zab::others_have_fast_disks() const {
+  return membership_.in_force().reached([&](const Voter& voter) {
+    const auto learner = leader_->learners().find(voter.id);
+    if (learner == leader_->learners().end() || learner->second.phase < Learner::Phase::kActive ||
+        now_.monotonic_ms() - learner->second.last_contact_ms > FailureDetector::kSilenceMs) {
+      return false;
+    }
+    // Earlier versions know no successor, and would elect this server while it is a candidate.
+    const Peer& peer = peers_.at(voter.id);
+    return peer.detects_failures() ? !peer.notification.has_slow_disk() : flushes_.is_stalled();
+  });
 }
 
 // ---- outages ---------------------------------------------------------------------------------

@@ -123,6 +123,11 @@ void Zab::on_notification(ServerId server, const peer::Notification& notificatio
   peer.notification = notification;
   peer.notified_ms = now_.monotonic_ms();
   election_.on_notification(server, peer.instance, notification, now_.monotonic_ms());
+  // The leader needs to know whether this disk is any better, and an idle disk would not show it.
+  if (notification.has_slow_disk() && leader() == server && journal_.all_durable()) {
+    journal_.committed(committed_);
+    logged_committed_ = committed_;
+  }
 }
 
 void Zab::history_read(LinkId link, std::vector<HistoryEntry> entries, bool gone, Moment now) {
@@ -147,6 +152,7 @@ bool Zab::snapshot_received(LinkId link, Snapshot snapshot, Moment now) {
 
 void Zab::notify(LinkId link) {
   peer::Notification& notification = *output_.send_to(link).mutable_notification();
+  notification.set_revision(kPeerRevision);
   notification.set_role(told_as(role_));
   notification.set_round(election_.round());
   if (const auto vote = election_.vote()) notification.set_vote(vote->value());

@@ -22,7 +22,7 @@ std::optional<ServerId> Zab::leader() const {
 
 std::optional<Zxid> Zab::barrier() const {
   if (was_established_) return ready_at_;
-  if (!follower_ || !follower_->up_to_date()) return std::nullopt;
+  if (!follower_ || follower_->state_check() != peer::STATE_EQUAL) return std::nullopt;
   return follower_->barrier();
 }
 
@@ -77,6 +77,11 @@ bool Zab::change_role() {
       if (follower_->is_installing()) return false;
       const auto peer = peers_.find(follower_->leader());
       if (peer == peers_.end() || peer->second.link != follower_->link()) {
+        // Each new link restarts the clock, so a doubled timeout might never be reached.
+        const int64_t silent_ms = now_.monotonic_ms() - follower_->last_contact_ms();
+        if (silent_ms > FailureDetector::kSilenceMs && !MUTANT(NewLinkHidesSilence)) {
+          detector_.forget_evictions();
+        }
         look("the link to " + name_of(follower_->leader()) + " is gone");
         return true;
       }
@@ -88,11 +93,13 @@ bool Zab::change_role() {
       if (has_ended(peer->second.notification)) {
         const peer::Notification& last = peer->second.notification;
         if (last.has_successor()) election_.prefer(ServerId(last.successor()), now_.monotonic_ms());
+        if (!peer->second.is_current()) old_leader_gone_ms_ = 0;
         look(name_of(follower_->leader()) + " leads no more");
         return true;
       }
       if (std::string why = why_evict(); !why.empty()) {
         detector_.note_eviction(now_.monotonic_ms());
+        election_.note_evicted(follower_->leader(), now_.monotonic_ms());
         ++elections_.evictions;
         leave_leader(std::move(why));
         return true;
@@ -127,7 +134,7 @@ bool Zab::has_ended(const peer::Notification& leader) const {
 bool Zab::is_eligible() const {
   // Without log space, records that wait do not become durable, nor would a promise behind them.
   const bool can_promise =
-      !is_stalled() && (disk_space_ != DiskSpace::kNone || journal_.all_durable());
+      !flushes_.is_stalled() && (disk_space_ != DiskSpace::kNone || journal_.all_durable());
   return membership_.may_lead() && !stopping_ && !diverged_ && can_promise && !lacks_pre_votes_;
 }
 
@@ -137,9 +144,10 @@ bool Zab::is_closing(LinkId link) const {
 }
 
 std::optional<ServerId> Zab::whom_to_follow() const {
-  if (is_stalled()) return std::nullopt;
+  if (flushes_.is_stalled()) return std::nullopt;
   for (const auto& [server, peer] : peers_) {
     if (is_closing(peer.link) || peer.notification.role() != peer::Notification::LEADING) continue;
+    if (election_.is_evicted(server, now_.monotonic_ms())) continue;
     // One that has just been voted out tells nobody its ensemble: who followed it would have that
     // ensemble's data, and belong nowhere.
     if (!bootstrap_.shares_ensemble(server) && !MUTANT(StrangersFollowed)) continue;
@@ -205,21 +213,17 @@ void Zab::set_diverged(std::string why, Moment now) {
 
 void Zab::tick(Moment now) {
   now_ = now;
-  flushes_.tick(now.monotonic_ms());
+  const FailureDetector::Elapsed elapsed = detector_.tick(now.monotonic_ms());
   bootstrap_.tick(now.monotonic_ms());
   election_.tick(now.monotonic_ms());
-  detect_failures();
+  detect_failures(elapsed.paused_ms);
   if (follower_) follower_->tick(now);
   if (leader_) tick_leader();
+  watch_disk(elapsed.awake_ms);
   look_at_disks();
   const bool stands_otherwise =
       is_eligible() != election_.is_eligible() || has_space() != election_.has_space();
   if (role_ == Role::kLooking && stands_otherwise) look(last_change_);
-  // Nothing can be answered without the log: stop following, so that clients find another server.
-  if (follower_ && !follower_->is_installing() && is_stalled()) {
-    output_.peers_closed.push_back({follower_->link(), "the log does not become durable"});
-    look("the log does not become durable");
-  }
   if (follower_) contact_us_ = std::max(contact_us_, follower_->contact_us());
   if (leader_ && leader_->established()) {
     contact_us_ = std::max(contact_us_, leader_->contact_ms() * 1000);
@@ -228,26 +232,16 @@ void Zab::tick(Moment now) {
 
 void Zab::tick_leader() {
   leader_->tick(now_);
-  if (!leader_->failed().empty()) return;
-  if (std::string why = why_resign(); !why.empty()) return look(std::move(why));
-  leave_slow_disk();
+  if (leader_->failed().empty() && !has_space() && another_has_space()) look("the disk is full");
 }
 
-// Why another server should lead: this one's disk hangs or is full, and another can do better.
-// Empty: no reason.
-std::string Zab::why_resign() const {
-  bool another_can = false;
-  bool another_has_space = false;
-  for (const auto& [server, learner] : leader_->learners()) {
-    if (!learner.votes || learner.phase != Learner::Phase::kUpToDate) continue;
-    another_can = true;
-    // One that has not been sent everything would lose the election to this server.
-    another_has_space |=
-        learner.cursor == history_.last_zxid() && !peers_.at(server).notification.no_space();
-  }
-  if (is_stalled() && another_can) return "the log does not become durable";
-  if (!has_space() && another_has_space) return "the disk is full";
-  return {};
+bool Zab::another_has_space() const {
+  return std::ranges::any_of(leader_->learners(), [&](const auto& one) {
+    const Learner& learner = one.second;
+    // A follower that has not been sent everything would lose the election to this server.
+    return learner.votes && learner.phase == Learner::Phase::kUpToDate &&
+           learner.cursor == history_.last_zxid() && !peers_.at(one.first).notification.no_space();
+  });
 }
 
 }  // namespace topod::zab

@@ -129,6 +129,11 @@ void Client::die(int64_t back_after_us) {
   apart(back_after_us);
 }
 
+void Client::freeze(int64_t for_us) {
+  schedule_step(for_us);
+  world_.after(for_us - 1, [this] { heard_us_ = world_.now_us(); });
+}
+
 void Client::keep_alive() {
   const int64_t silence_us = world_.now_us() - heard_us_;
   if (silence_us > timeout_us_ * 2 / 3) {

@@ -46,6 +46,8 @@ class Client final : public StreamHandler {
   // It takes its session along when its connection breaks.
   [[nodiscard]] bool keeps_session() const { return !is_tourist_; }
   [[nodiscard]] Place place() const { return place_; }
+  [[nodiscard]] Place server() const { return server_; }
+  [[nodiscard]] StreamId stream() const { return stream_; }
   // Of its session, as granted.
   [[nodiscard]] int64_t timeout_us() const { return timeout_us_; }
   [[nodiscard]] std::string describe() const;
@@ -55,6 +57,9 @@ class Client final : public StreamHandler {
   void lose_connection(std::optional<int64_t> back_after_us = std::nullopt);
   // It dies without a word, and comes back after this time as somebody new.
   void die(int64_t back_after_us);
+  // It stands still for so long, and then uses its connection as if no time had passed.
+  void freeze(int64_t for_us);
+  void write_burst(size_t count, size_t bytes);
 
   void stream_received(StreamId stream, std::string bytes) override;
   void stream_closed(StreamId stream) override;

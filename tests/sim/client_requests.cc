@@ -138,6 +138,15 @@ void Client::set_data(const std::string& path, int32_t version) {
   send(OpCode::kSetData, path, jute(SetDataRequest{path, data, version}), Purpose::kNone);
 }
 
+void Client::write_burst(size_t count, size_t bytes) {
+  for (size_t i = 0; i < count; ++i) {
+    const std::string path = some_register();
+    std::string data = fresh_data();
+    data.resize(bytes, '.');
+    send(OpCode::kSetData, path, jute(SetDataRequest{path, data, kAnyVersion}), Purpose::kNone);
+  }
+}
+
 // All or nothing: a check that may fail, two registers, a znode that comes and goes.
 void Client::multi() {
   const std::string first = some_register();

@@ -14,23 +14,54 @@ constexpr int64_t kSilentLeaderUs = 1'500 * kMillisecond;
 constexpr int64_t kPartialLinksUs = 2'500 * kMillisecond;
 // Longer than a suspicion takes, and shorter than a follower holds its clients.
 constexpr int64_t kSuspiciousUs = 1'200 * kMillisecond;
-constexpr int64_t kSettledUs = 15 * kSecond;
 constexpr int64_t kFailoverGlanceUs = 10 * kMillisecond;
 
-const zab::Zab& zab_of(const Member* member) { return member->replica()->zab(); }
-
 uint64_t searches_of(const std::vector<Member*>& members) {
-  return std::transform_reduce(members.begin(), members.end(), uint64_t{0}, std::plus<>(),
-                               [](const Member* member) { return zab_of(member).searches(); });
+  return std::transform_reduce(
+      members.begin(), members.end(), uint64_t{0}, std::plus<>(),
+      [](const Member* member) { return member->replica()->zab().searches(); });
 }
 
 }  // namespace
 
-void Failovers::play() {
+std::vector<Failovers::Scenario> Failovers::scenarios() {
+  return {
+      {"silent-leader", &Failovers::silence_leader},
+      {"star", &Failovers::cut_star},
+      {"cut-follower", &Failovers::cut_follower},
+      {"suspicions", &Failovers::suspect_in_turns},
+      {"all-pause", &Failovers::pause_all},
+      {"move", &Failovers::move_leader},
+      {"old-members", &Failovers::part_old_members},
+      {"narrow-links", &Failovers::narrow_links},
+      {"large-stalls", &Failovers::stall_large_messages},
+      {"disk-stall", &Failovers::stall_disks, 15},
+      {"damaged-frame", &Failovers::damage_frame},
+      {"longer-route", &Failovers::lengthen_route},
+      {"deposed-leader", &Failovers::depose_leader, 15},
+      {"deposed-old-leader", &Failovers::depose_old_leader, 15},
+      {"frozen-client", &Failovers::freeze_client, 15},
+      {"other-state", &Failovers::rejoin_with_other_state},
+  };
+}
+
+std::vector<std::string> Failovers::names() {
+  std::vector<std::string> names;
+  for (const Scenario& scenario : scenarios()) names.emplace_back(scenario.name);
+  return names;
+}
+
+void Failovers::play(const std::string& name) {
+  const std::vector<Scenario> all = scenarios();
+  Scenario scenario = all[mischief_.random().index(all.size())];
+  for (const Scenario& one : all) {
+    if (one.name == name) scenario = one;
+  }
   // All restart, so that none remembers an eviction or passes for an earlier version.
   for (const auto& member : mischief_.members()) {
     member->set_onlooker({});
-    member->pass_for_old(false);
+    member->imitate(Release::kCurrent);
+    member->set_sync_limit(scenario.sync_limit_ticks);
     member->crash(Stop::kProcess);
   }
   for (const auto& member : mischief_.members()) {
@@ -56,28 +87,20 @@ void Failovers::play() {
   epoch_ = zab_of(leader_).promises().current_epoch;
   searches_ = searches_of(voters_);
 
-  std::vector<SessionId> healthy;
   for (const auto& client : mischief_.clients()) {
     const state::Session* session = history_.reference().sessions.find(client->session());
     if (client->is_live() && client->keeps_session() && session != nullptr &&
         session->attachment.server != leader_->id()) {
-      healthy.push_back(session->id);
+      healthy_.push_back(session->id);
     }
   }
-  const uint64_t die = mischief_.random().below(8);
-  world().note("failovers", die);
-  if (die < 2) silence_leader();
-  if (die == 2) cut_star();
-  if (die == 3) cut_follower();
-  if (die == 4) suspect_in_turns();
-  if (die == 5) pause_all();
-  if (die == 6) move_leader();
-  if (die == 7) part_old_members();
+  world().note("failovers", std::string_view(scenario.name));
+  (this->*scenario.play)();
   leader_->resume();
   mischief_.network().heal_all();
   expect(await(kSettledUs, [&] { return all_serve(); }), "not all voters serve after the repair");
   pass(kSecond);
-  expect(history_.expiries_of(healthy) == 0, "a session in a healthy cell expires");
+  expect(history_.expiries_of(healthy_) == 0, "a session in a healthy cell expires");
   for (const auto& client : mischief_.clients()) client->stop_asking();
 }
 
@@ -155,7 +178,7 @@ void Failovers::move_leader() {
 // Members of an earlier version stay with each other for almost syncLimit. The sessions of the
 // shortest timeout would run out meanwhile.
 void Failovers::part_old_members() {
-  for (Member* const follower : followers_) follower->pass_for_old(true);
+  for (Member* const follower : followers_) follower->imitate(Release::kWithoutDetection);
   for (Member* const follower : followers_) {
     mischief_.network().reset_all(leader_->place(), follower->place());
     pass(2 * kSecond);

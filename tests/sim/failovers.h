@@ -1,7 +1,7 @@
 // One fault in a world that has healed, so that its cost can be bounded. Oracles:
-// - Writes resume soon after a quorum hears each other again: the leader is dark, frozen or deaf,
-// or
-//   only one member's links work.
+// - Writes resume soon after a quorum hears each other again: the leader is dark, frozen, deaf or
+//   cannot send large messages, or only one member's links work.
+// - Narrow links and a stall of all disks cost no election and no connection.
 // - A leader that a quorum hears keeps its epoch, and its followers stay.
 // - A leader that is moved is succeeded by the named voter, in one election.
 // - No session expires that was attached to a member in a healthy cell.
@@ -23,10 +23,22 @@ class Failovers {
  public:
   Failovers(Mischief& mischief, const History& history) : mischief_(mischief), history_(history) {}
 
-  // No change of members is under way.
-  void play();
+  [[nodiscard]] static std::vector<std::string> names();
+  // No change of members is under way. An empty name draws the fault.
+  void play(const std::string& name);
 
  private:
+  struct Scenario {
+    const char* name;
+    void (Failovers::*play)();
+    int32_t sync_limit_ticks = 5;
+  };
+  [[nodiscard]] static std::vector<Scenario> scenarios();
+  static constexpr int64_t kSettledUs = 15 * kSecond;
+  [[nodiscard]] static const zab::Zab& zab_of(const Member* member) {
+    return member->replica()->zab();
+  }
+
   void silence_leader();
   void cut_star();
   void cut_follower();
@@ -34,6 +46,22 @@ class Failovers {
   void pause_all();
   void move_leader();
   void part_old_members();
+
+  // failovers_degraded.cc
+  void narrow_links();
+  void stall_large_messages();
+  void stall_disks();
+  void damage_frame();
+  void lengthen_route();
+  void depose_leader();
+  void depose_old_leader();
+  void freeze_client();
+  void rejoin_with_other_state();
+  // Lets all clients finish their requests, and returns one of this member, whose session may then
+  // expire. Null if there is none.
+  [[nodiscard]] Client* take_client_of(const Member& member);
+  // The other clients of the voters keep their connections for so long.
+  void expect_connections_stay(const Client& except, int64_t for_us, const std::string& during);
 
   void cut(const Cuts& cuts);
   [[nodiscard]] static Cuts between(const Member& one, const Member& other);
@@ -52,6 +80,7 @@ class Failovers {
   std::vector<Member*> voters_;
   std::vector<Member*> followers_;
   Member* leader_ = nullptr;
+  std::vector<SessionId> healthy_;  // these must not expire
   Epoch epoch_;
   uint64_t searches_ = 0;  // of all voters, before the fault
 };

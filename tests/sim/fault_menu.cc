@@ -13,7 +13,7 @@ struct Family {
   const char* name;
   bool FaultMenu::*flag;
 };
-constexpr std::array<Family, 38> kFamilies = {{
+constexpr std::array<Family, 43> kFamilies = {{
     {"crashes", &FaultMenu::crashes},
     {"power-cuts", &FaultMenu::power_cuts},
     {"blackouts", &FaultMenu::blackouts},
@@ -51,6 +51,11 @@ constexpr std::array<Family, 38> kFamilies = {{
     {"all-pauses", &FaultMenu::all_pauses},
     {"leader-moves", &FaultMenu::leader_moves},
     {"old-members", &FaultMenu::old_members},
+    {"narrow-links", &FaultMenu::narrow_links},
+    {"large-stalls", &FaultMenu::large_stalls},
+    {"damaged-frames", &FaultMenu::damaged_frames},
+    {"disk-stalls", &FaultMenu::disk_stalls},
+    {"slow-applies", &FaultMenu::slow_applies},
     {"failovers", &FaultMenu::failovers},
 }};
 

@@ -47,7 +47,12 @@ struct FaultMenu {
   bool stars = false;                   // only the links of one member work
   bool all_pauses = false;              // of all members at once
   bool leader_moves = false;            // by an operator
-  bool old_members = false;             // some do not detect failures, as earlier versions
+  bool old_members = false;             // some imitate earlier releases
+  bool narrow_links = false;            // between all members
+  bool large_stalls = false;            // a member's links stall on large messages
+  bool damaged_frames = false;          // by a wrong length
+  bool disk_stalls = false;             // of all members at once
+  bool slow_applies = false;            // some members take long to apply what is committed
   bool failovers = false;               // one fault with known bounds, once the world has healed
   int64_t pause_mean_us = 5 * kSecond;  // between two strikes of one family
 

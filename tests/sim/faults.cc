@@ -7,7 +7,7 @@
 namespace topod::sim {
 
 void Faults::begin() {
-  const std::array<std::pair<bool, Strike>, 20> strikes = {{
+  const std::array<std::pair<bool, Strike>, 24> strikes = {{
       {menu_.crashes, &Faults::crash},
       {menu_.power_cuts, &Faults::cut_power},
       {menu_.blackouts, &Faults::black_out},
@@ -18,6 +18,10 @@ void Faults::begin() {
       {menu_.partitions, &Faults::partition},
       {menu_.one_way_cuts, &Faults::cut_one_way},
       {menu_.client_cuts, &Faults::cut_clients},
+      {menu_.narrow_links, &Faults::narrow_links},
+      {menu_.large_stalls, &Faults::drop_large},
+      {menu_.damaged_frames, &Faults::damage_frame},
+      {menu_.disk_stalls, &Faults::stall_disks},
       {menu_.resets, &Faults::reset},
       {menu_.slow_disks, &Faults::slow_disk},
       {menu_.full_disks, &Faults::fill_disk},
@@ -35,7 +39,11 @@ void Faults::begin() {
   // Up to 5 % fast or slow.
   for (const auto& member : members()) {
     if (menu_.drifts) member->set_drift(random().between(-50'000, 50'000));
-    if (menu_.old_members) member->pass_for_old(random().chance(400));
+    if (menu_.old_members && random().chance(400)) {
+      member->imitate(random().chance(300) ? Release::kWithoutRevision
+                                           : Release::kWithoutDetection);
+    }
+    if (menu_.slow_applies && random().chance(500)) member->set_apply_time(3 * kMillisecond);
   }
   if (menu_.distances) place_in_cells();
   ambushes_.begin();
@@ -56,6 +64,7 @@ void Faults::heal(const std::vector<size_t>& core) {
     Member& member = *members()[i];
     member.resume();
     member.free_clock();
+    member.set_apply_time(0);
     member.disk_speed() = {};
     member.free_disk();
     member.mend_disk();
@@ -122,6 +131,14 @@ void Faults::slow_disk() {
   const int64_t slowest_us = random().chance(200) ? 5 * kSecond : 200 * kMillisecond;
   mischief_.slow_disk_for_a_while(member, {slowest_us / 100, slowest_us}, 500 * kMillisecond,
                                   10 * kSecond);
+}
+
+void Faults::stall_disks() {
+  const int64_t for_us = random().skewed(100 * kMillisecond, 5 * kSecond);
+  mischief_.world().note("all disks stall", for_us);
+  for (const auto& member : members()) {
+    member->disk_speed().frozen_until_us = mischief_.world().now_us() + for_us;
+  }
 }
 
 void Faults::fill_disk() {
@@ -245,6 +262,29 @@ void Faults::cut_clients() {
     if (both) pairs.emplace_back(member.place(), client->place());
   }
   mischief_.cut_for_a_while(pairs);
+}
+
+// From 1 to 10 Mbit/s.
+void Faults::narrow_links() {
+  mischief_.network().narrow(random().between(125, 1'250));
+  mischief_.some_client().write_burst(random().index(8), 30'000);
+  mischief_.later(500 * kMillisecond, 10 * kSecond, [this] { mischief_.network().narrow(0); });
+}
+
+void Faults::drop_large() {
+  mischief_.network().drop_large(mischief_.some_member().place());
+  mischief_.some_client().write_burst(1, 3'000);
+  mischief_.later(100 * kMillisecond, 5 * kSecond,
+                  [this] { mischief_.network().drop_large(std::nullopt); });
+}
+
+// A link with an earlier release does not recover from this.
+void Faults::damage_frame() {
+  const Member& from = mischief_.some_member();
+  const Member& to = mischief_.some_member();
+  if (from.release() != Release::kCurrent || to.release() != Release::kCurrent) return;
+  mischief_.world().note("damaged frame", from.id(), to.id());
+  mischief_.network().damage_length(from.place(), to.place());
 }
 
 void Faults::reset() {

@@ -38,6 +38,10 @@ class Faults {
   void partition();
   void cut_one_way();
   void cut_clients();
+  void narrow_links();
+  void drop_large();
+  void damage_frame();
+  void stall_disks();
   void reset();
   void slow_disk();
   void fill_disk();

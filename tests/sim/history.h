@@ -65,6 +65,10 @@ class History {
   void has_local(SessionId id, const state::Secret& secret) { local_ids_[secret] = id; }
   // What its client calls a session of the ensemble.
   [[nodiscard]] SessionId known_as(SessionId id) const;
+  [[nodiscard]] bool has_expired(SessionId session) const { return expired_.contains(session); }
+  // The state of a member has been changed on purpose.
+  void allow_mismatches() { allows_mismatches_ = true; }
+  [[nodiscard]] bool allows_mismatches() const { return allows_mismatches_; }
   // How many of these sessions have expired.
   [[nodiscard]] uint64_t expiries_of(const std::vector<SessionId>& sessions) const;
   // Whether every member can be expected to hear from all of its clients.
@@ -135,6 +139,7 @@ class History {
   EnsembleId ensemble_;
   Zxid acknowledged_;
   bool calm_ = false;
+  bool allows_mismatches_ = false;
   uint64_t answered_writes_ = 0;
   uint64_t reads_checked_ = 0;
   uint64_t replays_checked_ = 0;

@@ -41,12 +41,20 @@ std::string Links::introduction(bool is_probe) const {
   return bytes;
 }
 
-std::string Links::as_this_version_has_it(std::string_view message) const {
+std::string Links::as_this_version_has_it(std::string_view message, Link& link,
+                                          bool is_sent) const {
   std::string bytes(message);
   peer::Message parsed;
-  if (is_old_ == nullptr || !*is_old_ || !parsed.ParseFromString(bytes) ||
-      !parsed.has_notification()) {
-    return bytes;
+  if (*release_ == Release::kCurrent || !parsed.ParseFromString(bytes)) return bytes;
+  if (parsed.has_up_to_date()) parsed.mutable_up_to_date()->clear_state();
+  if (parsed.has_heartbeat() && is_sent) parsed.mutable_heartbeat()->set_echo_us(link.reply_us);
+  if (parsed.has_heartbeat_reply()) {
+    if (!is_sent) link.reply_us = parsed.heartbeat_reply().sent_us();
+    parsed.mutable_heartbeat_reply()->clear_state_check();
+  }
+  if (parsed.has_notification()) parsed.mutable_notification()->clear_revision();
+  if (!parsed.has_notification() || *release_ == Release::kWithoutRevision) {
+    return parsed.SerializeAsString();
   }
   peer::Notification& notification = *parsed.mutable_notification();
   notification.clear_heartbeat_ms();
@@ -60,7 +68,7 @@ std::string Links::as_this_version_has_it(std::string_view message) const {
 
 int64_t Links::round_trip_us(LinkId link) const {
   const StreamId stream = stream_of(link);
-  return stream == 0 ? 0 : network_.round_trip_us(self_, links_.at(stream).peer);
+  return stream == 0 ? 0 : links_.at(stream).round_trip_us;
 }
 
 void Links::tick() {
@@ -77,6 +85,9 @@ void Links::ping() {
     if (link.phase != Phase::kUp) continue;
     if (now_us - link.heard_us > silence_max_us_) {
       silent.push_back(stream);
+    } else if (now_us - link.heard_us > net::kPeerAnswersMs * kMillisecond &&
+               network_.is_replaceable(stream, self_)) {
+      network_.reset(stream);  // the real mesh dials beside a silent link
     } else if (now_us - link.sent_us >= kPingUs) {
       link.sent_us = now_us;
       network_.send(stream, self_, std::string(kPing));
@@ -127,7 +138,7 @@ bool Links::received(StreamId stream, const std::string& bytes) {
       message.ParseFromString(bytes);
       world_.note("message", link.peer, self_, message.ShortDebugString().substr(0, 160));
     }
-    if (!handler_->peer_frame(link.id, as_this_version_has_it(bytes))) {
+    if (!handler_->peer_frame(link.id, as_this_version_has_it(bytes, link, /*is_sent=*/false))) {
       world_.note("nonsense from a peer", self_, link.peer);
       end(stream);
     }
@@ -135,6 +146,14 @@ bool Links::received(StreamId stream, const std::string& bytes) {
   }
   introduced(stream, link, bytes);
   return true;
+}
+
+void Links::trickles(StreamId stream) {
+  const auto found = links_.find(stream);
+  if (found == links_.end()) return;
+  Link& link = found->second;
+  if (link.phase != Phase::kUp) return end(stream);  // frames of the handshake are short
+  if (handler_->peer_partial_frame(link.id)) link.heard_us = clock_();
 }
 
 void Links::introduced(StreamId stream, Link& link, std::string_view bytes) {
@@ -191,6 +210,7 @@ void Links::come_up(StreamId stream, Link& link) {
   for (const StreamId id : older) end(id);
   link.phase = Phase::kUp;
   link.id = LinkId(++last_link_);
+  link.round_trip_us = network_.round_trip_us(self_, peer);
   loop::PeerIdentity identity;
   identity.server = ServerId(static_cast<uint32_t>(peer));
   identity.instance = link.other.instance;
@@ -214,6 +234,11 @@ void Links::end(StreamId stream) {
   if (link.phase != Phase::kUp) return;
   world_.note("link ends", self_, link.peer, link.id.value());
   handler_->peer_disconnected(link.id);
+  // The real mesh dials at once when a link breaks, which races with the election.
+  if (link.peer < self_ && world_.random().chance(700)) {
+    next_dial_us_[link.peer] = 0;
+    if (clock_() - link.began_us > net::kPeerWorkedMs * kMillisecond) deliver_([this] { dial(); });
+  }
 }
 
 bool Links::closed(StreamId stream) {
@@ -233,7 +258,8 @@ void Links::send(LinkId link, std::string_view message) {
   const StreamId stream = stream_of(link);
   if (stream == 0) return;
   links_.at(stream).sent_us = clock_();
-  network_.send(stream, self_, as_this_version_has_it(message));
+  network_.send(stream, self_,
+                as_this_version_has_it(message, links_.at(stream), /*is_sent=*/true));
   if (network_.held_bytes(stream, self_) > limits::kPeerQueueBytes) close(link, "queue is full");
 }
 

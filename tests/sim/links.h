@@ -19,6 +19,13 @@
 
 namespace topod::sim {
 
+// The release whose peer messages a member imitates.
+enum class Release : uint8_t {
+  kCurrent,
+  kWithoutRevision,   // see Notification.revision
+  kWithoutDetection,  // nor does it detect failures
+};
+
 class Links final : public loop::PeerNet {
  public:
   // `deliver`: runs something in the next turn of this process.
@@ -47,8 +54,8 @@ class Links final : public loop::PeerNet {
     judges_copies_ = &is_on;
     called_a_copy_ = std::move(called_a_copy);
   }
-  // While `is_old` holds, notifications travel as from and to an earlier version.
-  void pass_for_old(const bool& is_old) { is_old_ = &is_old; }
+  // Messages travel as from and to this release, which may change.
+  void imitate(const Release& release) { release_ = &release; }
   // Looks after the links that are missing; to be called now and then.
   void tick();
 
@@ -56,6 +63,7 @@ class Links final : public loop::PeerNet {
   void opened(StreamId stream, Place from);
   // False: the stream is none of these.
   bool received(StreamId stream, const std::string& bytes);
+  void trickles(StreamId stream);
   bool closed(StreamId stream);
 
   // ---- from the loop -------------------------------------------------------------------------
@@ -74,9 +82,12 @@ class Links final : public loop::PeerNet {
     int64_t heard_us = 0;
     int64_t sent_us = 0;
     Introduction other = {};
+    int64_t round_trip_us = 0;  // when it came up
+    int64_t reply_us = 0;       // of the last heartbeat reply that arrived
   };
 
-  [[nodiscard]] std::string as_this_version_has_it(std::string_view message) const;
+  [[nodiscard]] std::string as_this_version_has_it(std::string_view message, Link& link,
+                                                   bool is_sent) const;
   void ping();
   void dial();
   void come_up(StreamId stream, Link& link);
@@ -100,7 +111,7 @@ class Links final : public loop::PeerNet {
   std::map<StreamId, Link> links_;
   std::map<Place, int64_t> next_dial_us_;
   uint64_t last_link_ = 0;
-  const bool* is_old_ = nullptr;
+  const Release* release_ = nullptr;
   const bool* judges_copies_ = nullptr;
   std::function<void()> called_a_copy_;
   std::map<Place, net::PeerCopies> copies_;

@@ -23,6 +23,7 @@ namespace topod::sim {
 struct DiskSpeed {
   int64_t flush_min_us = 100;
   int64_t flush_max_us = 2'000;
+  int64_t frozen_until_us = 0;  // no flush that begins earlier ends before this moment
 };
 
 class LogStore final : public loop::LogStore {

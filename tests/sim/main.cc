@@ -11,6 +11,7 @@
 
 #include "server/system/logging.h"
 #include "tests/sim/epilogues.h"
+#include "tests/sim/failovers.h"
 #include "tests/sim/fault_menu.h"
 #include "tests/sim/runner.h"
 
@@ -78,6 +79,8 @@ int run(int argc, char** argv) {
       ->check(CLI::IsMember(FaultMenu::names()));
   app.add_option("--epilogue", runs.options.epilogue, "what every world with changes ends with")
       ->check(CLI::IsMember(Epilogues::names()));
+  app.add_option("--failover", runs.options.failover, "what every world with failovers ends with")
+      ->check(CLI::IsMember(Failovers::names()));
   const auto* mutants =
       app.add_option("--mutants", mutant, "all known bugs, or the one of this name, must be found")
           ->expected(0, 1);

@@ -32,6 +32,10 @@ constexpr uint64_t kTurnsPerWholeCheck = 512;
 // Some checks read all unapplied entries. A member that applies one entry in each turn would make
 // that quadratic, so a longer backlog is read only in whole checks.
 constexpr size_t kLongBacklog = 512;
+// Two clocks can drift apart by a second within the longest session timeout.
+constexpr int kExpiredTicksMax = 12;
+// A member whose clock has stopped misjudges the timeouts that were running then.
+constexpr int64_t kMisjudgesUs = 12 * kSecond;
 }  // namespace
 
 Member::Member(World& world, Network& network, History& history, Configurations& configurations,
@@ -169,6 +173,13 @@ void Member::move_leader(std::optional<ServerId> successor) {
       [this, successor] { static_cast<void>(process_->replica.move_leader(successor, now())); });
 }
 
+void Member::change_state() {
+  world_.note("its state changes", id_);
+  const_cast<state::State&>(process_->replica.state()).digest.add({1, 1});
+  changed_in_search_ = process_->replica.zab().searches();
+  history_.allow_mismatches();
+}
+
 void Member::fill_disk() {
   if (std::exchange(is_full_, true)) return;
   world_.note("disk is full", id_);
@@ -250,6 +261,10 @@ void Member::stream_received(StreamId stream, std::string bytes) {
   });
 }
 
+void Member::stream_trickles(StreamId stream) {
+  if (process_ != nullptr) deliver([this, stream] { process_->links.trickles(stream); });
+}
+
 void Member::stream_closed(StreamId stream) {
   if (process_ == nullptr) return;
   deliver([this, stream] {
@@ -283,6 +298,21 @@ void Member::Sockets::read(ConnectionId id, Socket& socket, const std::string& f
   // Who has asked to close is not kept alive by what he asks then.
   if (connection != nullptr && connection->session != SessionId{} && !connection->close_requested) {
     member_.process_->heard.push_back(connection->session);
+    if (!socket.expired_ticks && connection->phase == replica::Connection::Phase::kLive &&
+        member_.history_.has_expired(connection->session)) {
+      socket.expired_ticks = 0;
+    }
+  }
+}
+
+void Member::Sockets::tick() {
+  const int64_t resumed_us = member_.clock_resumes_us_;
+  if (resumed_us > 0 && member_.world_.now_us() < resumed_us + kMisjudgesUs) return;
+  for (auto& [id, socket] : sockets_) {
+    if (!socket.expired_ticks || ++*socket.expired_ticks <= kExpiredTicksMax) continue;
+    const SessionId session = member_.process_->replica.clients().find(id)->session;
+    member_.broken("sessions",
+                   "keeps serving the expired session " + text_of(Zxid(session.value())));
   }
 }
 
@@ -333,7 +363,8 @@ void Member::deliver(std::function<void()> input) {
 void Member::schedule_turn() {
   if (process_->turn_is_due || is_paused_) return;
   process_->turn_is_due = true;
-  world_.after(world_.random().between(kTurnMinUs, kTurnMaxUs), [this, life = life_] {
+  const int64_t busy_us = process_->replica.zab().has_backlog() ? apply_us_ : 0;
+  world_.after(busy_us + world_.random().between(kTurnMinUs, kTurnMaxUs), [this, life = life_] {
     if (life == life_ && process_ != nullptr && !is_paused_) turn();
   });
 }
@@ -361,6 +392,7 @@ void Member::schedule_tick() {
     if (!is_paused_) {
       deliver([this] {
         process_->event_loop.tick();
+        process_->sockets.tick();
         note_listed();
         if (process_->departed != departed_servers()) process_->followed = 0;
         process_->links.tick();
@@ -413,19 +445,25 @@ void Member::observe() {
   if (is_installed) observe_installation();
   auto& logged = process_->logged;
   bool is_new = false;
-  while (!logged.empty() && logged.front().first <= applied) {
+  // These entries follow a snapshot, which may be older than the state that it is about to replace.
+  const zab::Follower* follower = replica.zab().following();
+  const bool is_installing = follower != nullptr && follower->is_installing();
+  while (!is_installing && !logged.empty() && logged.front().first <= applied) {
     const bool is_first = applied_count_ == history_.size();
     history_.applied(id_, applied_count_, logged.front().first, logged.front().second);
     if (is_first) durable_logs_.committed(id_, followed_epoch(), logged.front().first);
     logged.pop_front();
     is_new = true;
   }
-  if (is_new) history_.has_state(id_, applied_count_, replica.state());
+  if (is_new && !has_changed_state()) history_.has_state(id_, applied_count_, replica.state());
+  if (has_changed_state() && replica.serving() && replica.zab().searches() != changed_in_search_) {
+    broken("equal states", "has joined a leader, and serves a different state");
+  }
   if (history_.count_at(applied) != applied_count_) {
     broken("integrity", "has applied up to " + text_of(applied) + " what is not in its log");
   }
   // Faults of disks and networks never make states differ.
-  if (replica.comparison().mismatches().count > 0)
+  if (replica.comparison().mismatches().count > 0 && !history_.allows_mismatches())
     broken("digests", replica.comparison().mismatches().last);
   const bool votes = replica.zab().membership().votes();
   if (votes) configurations_.founded(replica.zab().promises().founding);
@@ -474,6 +512,7 @@ Epoch Member::followed_epoch() const {
 
 // The state has been replaced by a tree of another member.
 void Member::observe_installation() {
+  changed_in_search_.reset();
   process_->generation = process_->tree.generation();
   const Zxid zxid = process_->tree.store()->snapshot()->meta()->zxid;
   world_.note("installs a tree", zxid, process_->generation);

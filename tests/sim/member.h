@@ -31,6 +31,7 @@
 #include "tests/sim/durable_logs.h"
 #include "tests/sim/files.h"
 #include "tests/sim/history.h"
+#include "tests/sim/links.h"
 #include "tests/sim/log_store.h"
 #include "tests/sim/network.h"
 #include "tests/sim/replays.h"
@@ -99,8 +100,16 @@ class Member final : public StreamHandler, private system::Clock, private system
   void resume();
   // As an operator asks for it at this member.
   void move_leader(std::optional<ServerId> successor);
-  // Its notifications lack the fields for failure detection, and it sees none of the others'.
-  void pass_for_old(bool is_old) { is_old_ = is_old; }
+  void imitate(Release release) { release_ = release; }
+  [[nodiscard]] Release release() const { return release_; }
+  // From its next start on.
+  void set_sync_limit(int32_t ticks) { config_.sync_limit_ticks = ticks; }
+  // A turn that leaves committed entries to the next one takes this long.
+  void set_apply_time(int64_t us) { apply_us_ = us; }
+  // Its state differs from that of the others at the same zxid, as after an epoch was used twice.
+  // Oracle: it does not serve that state after it has joined a leader again.
+  void change_state();
+  [[nodiscard]] bool has_changed_state() const { return changed_in_search_.has_value(); }
   // The disk is replaced by an empty one; it must not be running.
   void wipe();
   // A bit of its log flips, or a sector cannot be read any more. A start that meets the damage
@@ -153,6 +162,7 @@ class Member final : public StreamHandler, private system::Clock, private system
 
   bool stream_opened(StreamId stream, Place from) override;
   void stream_received(StreamId stream, std::string bytes) override;
+  void stream_trickles(StreamId stream) override;
   void stream_closed(StreamId stream) override;
 
  private:
@@ -223,7 +233,9 @@ class Member final : public StreamHandler, private system::Clock, private system
   bool knows_members_ = false;   // they have a configuration
   bool is_foreign_ = false;      // they are those of another ensemble
   bool is_full_ = false;
-  bool is_old_ = false;
+  Release release_ = Release::kCurrent;
+  int64_t apply_us_ = 0;
+  std::optional<uint64_t> changed_in_search_;
   bool has_ended_as_copy_ = false;
   int64_t wall_offset_ms_ = 0;
   int64_t drift_per_million_ = 0;

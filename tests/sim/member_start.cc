@@ -54,8 +54,8 @@ Member::Process::Process(Member& member, replica::ReplicaConfig config, recovery
           {.instance = data.identity.instance,
            .run = uint64_t{member.machine().value()} << 32 | member.life_,
            .server = static_cast<Place>(member.id_.value())},
-          5 * member.ensemble_.tick_ms * kMillisecond, [&member] { return member.monotonic_us(); },
-          deliver),
+          kMillisecond * member.config_.sync_limit_ticks * member.ensemble_.tick_ms,
+          [&member] { return member.monotonic_us(); }, deliver),
       replica(std::move(config), with_index(std::move(*data.state), member.ensemble_.index),
               Incarnation(member.world_.random().next())),
       tree(io, std::move(*data.store), data.generation, member.config_, data.identity,
@@ -65,8 +65,7 @@ Member::Process::Process(Member& member, replica::ReplicaConfig config, recovery
       log(member.world_, *member.disk_, *data.log, member.disk_speed_,
           member.ensemble_.batch_records, data.replay_from.value_or(storage::LogPosition{}),
           member.log_events()),
-      snapshots(member.world_, links, tree, log.index(), member.config_, member.feature_level_,
-                deliver,
+      snapshots(member.world_, tree, log.index(), member.config_, member.feature_level_, deliver,
                 {.sent = [this](LinkId link, Zxid zxid,
                                 bool ok) { event_loop.snapshot_sent(link, zxid, ok); },
                  .received =
@@ -78,7 +77,8 @@ Member::Process::Process(Member& member, replica::ReplicaConfig config, recovery
       generation(data.generation) {
   event_loop.set_etcd(etcd_sockets);
   links.judge_copies(member.ensemble_.has_copies, [&member] { member.end_as_copy(); });
-  links.pass_for_old(member.is_old_);
+  links.imitate(member.release_);
+  snapshots.set_net(event_loop.peer_channels());
 }
 
 LogStore::Events Member::log_events() {

@@ -6,6 +6,11 @@
 
 namespace topod::sim {
 
+namespace {
+constexpr size_t kPacketBytes = 1'400;
+constexpr int64_t kTrickleUs = 20 * kMillisecond;
+}  // namespace
+
 StreamId Network::open(Place from, Place to) {
   const StreamId id = ++last_stream_;
   Stream& stream = streams_[id];
@@ -43,10 +48,23 @@ void Network::transmit(StreamId id, Stream& stream, int side, bool is_end, std::
     direction.held.emplace_back(is_end, std::move(bytes));
     return;
   }
+  const bool is_peer = std::max(stream.ends[0], stream.ends[1]) < kFirstClient;
+  direction.is_stuck |= is_peer && bytes.size() > kPacketBytes &&
+                        (stream.ends[0] == drops_large_ || stream.ends[1] == drops_large_);
+  if (direction.is_stuck) return;
   const int64_t travel_us = world_.random().skewed(speed_.delay_min_us, speed_.delay_max_us) +
                             round_trip_us(stream.ends[0], stream.ends[1]) / 2 +
                             static_cast<int64_t>(bytes.size()) * 1'000 / speed_.bytes_per_ms;
-  direction.last_arrival_us = std::max(direction.last_arrival_us, world_.now_us() + travel_us);
+  int64_t sent_us = world_.now_us();
+  if (is_peer && narrow_bytes_per_ms_ > 0) {
+    const int64_t began_us = std::max(sent_us, direction.busy_until_us);
+    sent_us = began_us + static_cast<int64_t>(bytes.size()) * 1'000 / narrow_bytes_per_ms_;
+    direction.busy_until_us = sent_us;
+    for (int64_t us = began_us + kTrickleUs; us < sent_us; us += kTrickleUs) {
+      world_.at(us + travel_us, [this, id, side] { trickle(id, 1 - side); });
+    }
+  }
+  direction.last_arrival_us = std::max(direction.last_arrival_us, sent_us + travel_us);
   world_.at(direction.last_arrival_us,
             [this, id, side, is_end, moved = std::move(bytes)]() mutable {
               arrive(id, side, is_end, std::move(moved));
@@ -68,11 +86,36 @@ void Network::arrive(StreamId id, int from_side, bool is_end, std::string bytes)
   StreamHandler* const handler = handlers_.at(stream.ends[side]);
   if (is_end) {
     tell_closed(id, side);
+  } else if (stream.directions[from_side].is_damaged && !bytes.empty()) {
+    trickle(id, side);
   } else if (!bytes.empty()) {
     handler->stream_received(id, std::move(bytes));
   } else if (!handler->stream_opened(id, stream.ends[from_side])) {
     close(id, stream.ends[side]);
   }
+}
+
+void Network::trickle(StreamId id, int side) {
+  const auto found = streams_.find(id);
+  if (found == streams_.end() || !found->second.open[side]) return;
+  handlers_.at(found->second.ends[side])->stream_trickles(id);
+}
+
+void Network::damage_length(Place from, Place to) {
+  for (const StreamId id : streams()) {
+    Stream& stream = streams_.at(id);
+    const int side = side_of(stream, from);
+    stream.directions[side].is_damaged |= stream.ends[side] == from && stream.ends[1 - side] == to;
+  }
+}
+
+bool Network::is_replaceable(StreamId id, Place at) const {
+  const auto found = streams_.find(id);
+  if (found == streams_.end()) return false;
+  const int side = 1 - side_of(found->second, at);
+  const Place other = found->second.ends[side];
+  const Direction& inward = found->second.directions[side];
+  return (inward.is_stuck || inward.is_damaged) && !is_cut(at, other) && !is_cut(other, at);
 }
 
 void Network::tell_closed(StreamId id, int side) {
@@ -148,6 +191,8 @@ void Network::heal(Place from, Place to) {
 }
 
 void Network::heal_all() {
+  narrow(0);
+  drop_large(std::nullopt);
   const std::set<std::pair<Place, Place>> cuts = cuts_;
   for (const auto& [from, to] : cuts) heal(from, to);
 }

@@ -10,6 +10,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -35,6 +36,8 @@ class StreamHandler {
   // Somebody wants to talk; false: nobody listens.
   virtual bool stream_opened(StreamId, Place) { return false; }
   virtual void stream_received(StreamId stream, std::string bytes) = 0;
+  // Bytes have arrived that complete no message.
+  virtual void stream_trickles(StreamId) {}
   // The other end has closed or is no more. Not called for an end that closed itself.
   virtual void stream_closed(StreamId stream) = 0;
 };
@@ -69,6 +72,15 @@ class Network {
   void heal(Place from, Place to);
   void heal_all();
   [[nodiscard]] bool is_cut(Place from, Place to) const { return cuts_.contains({from, to}); }
+  // These three concern only connections between members, and `heal_all` ends the first two.
+  // Messages take turns at this rate, and arrive piece by piece. 0 ends the fault.
+  void narrow(int64_t bytes_per_ms) { narrow_bytes_per_ms_ = bytes_per_ms; }
+  // A message from or to this place that fills a packet stops its connection, as with a wrong MTU.
+  void drop_large(std::optional<Place> place) { drops_large_ = place; }
+  // The next frame announces more bytes than will ever come.
+  void damage_length(Place from, Place to);
+  // The connection delivers no more messages to this place, but a new one would.
+  [[nodiscard]] bool is_replaceable(StreamId stream, Place at) const;
   void set_speed(const NetworkSpeed& speed) { speed_ = speed; }
   // Half of it is added to the delay in each direction.
   void set_round_trip(Place one, Place other, int64_t us) {
@@ -82,6 +94,9 @@ class Network {
  private:
   struct Direction {
     int64_t last_arrival_us = 0;
+    int64_t busy_until_us = 0;  // of a narrow link
+    bool is_stuck = false;
+    bool is_damaged = false;
     std::deque<std::pair<bool, std::string>> held;  // while cut: (is the end, bytes)
     size_t held_bytes = 0;
   };
@@ -93,6 +108,7 @@ class Network {
 
   void transmit(StreamId id, Stream& stream, int side, bool is_end, std::string bytes);
   void arrive(StreamId id, int from_side, bool is_end, std::string bytes);
+  void trickle(StreamId id, int side);
   void tell_closed(StreamId id, int side);
   [[nodiscard]] static int side_of(const Stream& stream, Place place) {
     return stream.ends[0] == place ? 0 : 1;
@@ -100,6 +116,8 @@ class Network {
 
   World& world_;
   NetworkSpeed speed_;
+  int64_t narrow_bytes_per_ms_ = 0;
+  std::optional<Place> drops_large_;
   std::unordered_map<Place, StreamHandler*> handlers_;
   std::unordered_map<StreamId, Stream> streams_;  // looked up, never iterated but sorted
   StreamId last_stream_ = 0;

@@ -31,6 +31,8 @@ class Member::Sockets final : public loop::ClientNet {
   void opened(StreamId stream, Place from);
   void received(StreamId stream, const std::string& frame);
   void closed(StreamId stream);
+  // Oracle: no client keeps being served under a session that the cluster has expired.
+  void tick();
 
   // ---- from the loop -------------------------------------------------------------------------
   size_t send(ConnectionId id, replica::ClientBytes& bytes) override;
@@ -44,6 +46,7 @@ class Member::Sockets final : public loop::ClientNet {
   struct Socket {
     StreamId stream = 0;
     bool is_read = true;
+    std::optional<int> expired_ticks;  // since its first request after the expiry
     std::deque<std::string> unread;
   };
   void read(ConnectionId id, Socket& socket, const std::string& frame);

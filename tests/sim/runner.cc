@@ -247,6 +247,7 @@ struct Aim {
   std::vector<std::string> always = {};
   size_t members = 0;
   std::string epilogue = {};
+  std::string failover = {};
 };
 const std::vector<Aim> kAims = {
     {Mutant::kSyncUnconfirmed, {"lone-leaders"}, 3},
@@ -256,13 +257,24 @@ const std::vector<Aim> kAims = {
     {Mutant::kSyncIgnoresOffers, {"distances"}, 3},
     {Mutant::kOfferBeforeFlush, {"distances", "slow-disks"}, 3},
     {Mutant::kSyncAskerSuffices, {"partitions", "old-members"}, 5},
-    {Mutant::kLeavesAlone, {"failovers"}, 3},
-    {Mutant::kStaleSuspicionCounts, {"failovers"}, 3},
-    {Mutant::kDeafLeaderStays, {"failovers"}, 3},
-    {Mutant::kCandidateWithoutQuorum, {"failovers"}, 5},
-    {Mutant::kPauseIsSilence, {"failovers"}, 3},
-    {Mutant::kClockRunsWithoutQuorum, {"failovers"}, 3},
-    {Mutant::kSuccessorIgnored, {"failovers"}, 3},
+    {Mutant::kAloneMeansApplied, {"changes", "slow-applies"}, 1},
+    {Mutant::kLeavesAlone, {"failovers"}, 3, "", "cut-follower"},
+    {Mutant::kStaleSuspicionCounts, {"failovers"}, 3, "", "suspicions"},
+    {Mutant::kDeafLeaderStays, {"failovers"}, 3, "", "silent-leader"},
+    {Mutant::kCandidateWithoutQuorum, {"failovers"}, 5, "", "star"},
+    {Mutant::kPauseIsSilence, {"failovers"}, 3, "", "all-pause"},
+    {Mutant::kClockRunsWithoutQuorum, {"failovers"}, 3, "", "old-members"},
+    {Mutant::kSuccessorIgnored, {"failovers"}, 3, "", "move"},
+    {Mutant::kEchoWithoutQuorum, {"failovers"}, 5, "", "deposed-leader"},
+    {Mutant::kOldLeaderForgotten, {"failovers"}, 5, "", "deposed-old-leader"},
+    {Mutant::kSilentClientStays, {"failovers"}, 3, "", "frozen-client"},
+    {Mutant::kStateUnchecked, {"failovers"}, 3, "", "other-state"},
+    {Mutant::kHeartbeatsWait, {"failovers"}, 3, "", "narrow-links"},
+    {Mutant::kEvictedLeaderWins, {"failovers"}, 3, "", "large-stalls"},
+    {Mutant::kNewLinkHidesSilence, {"failovers"}, 3, "", "large-stalls"},
+    {Mutant::kResignsWithAllDisks, {"failovers"}, 3, "", "disk-stall"},
+    {Mutant::kPartialFrameIsLife, {"failovers"}, 3, "", "damaged-frame"},
+    {Mutant::kRoundTripKept, {"failovers"}, 3, "", "longer-route"},
     {Mutant::kCopyKeepsVote, {"copies"}, 3},
     {Mutant::kCopyForgotten, {"copies"}, 3},
     {Mutant::kLinkedIsOriginal, {"copies"}, 3},
@@ -285,6 +297,7 @@ void aim_at(const MutantText& text, SimulationOptions& options) {
   options.always.insert(options.always.end(), aim->always.begin(), aim->always.end());
   if (options.members == 0) options.members = aim->members;
   if (options.epilogue.empty()) options.epilogue = aim->epilogue;
+  if (options.failover.empty()) options.failover = aim->failover;
 }
 
 // Else it is not the mutant that was found.

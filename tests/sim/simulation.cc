@@ -89,6 +89,7 @@ struct Shape {
     draw_voters(random);
     faults = FaultMenu::draw(random);
     for (const std::string& family : options.always) faults.turn_on(family);
+    if (faults.slow_applies && !apply_budget) apply_budget = 1;
     faults.changes &= !options.locks;
     // A world has one ending, and the one that was asked for comes first.
     if (faults.copies && std::ranges::count(options.always, "failovers") == 0)
@@ -151,7 +152,8 @@ class Simulation {
         history_(world_, configurations_),
         durable_logs_(world_, configurations_),
         mischief_(world_, network_, members_, clients_, configurations_),
-        epilogue_(options.epilogue) {
+        epilogue_(options.epilogue),
+        failover_(options.failover) {
     network_.set_speed(shape_.network);
     ensemble_.founders = shape_.members + shape_.observers;
     ensemble_.voters = shape_.voters;
@@ -249,7 +251,9 @@ class Simulation {
     compare_stored_trees();
     survive_blackout(faults);
     if (world_.violation() || members_may_be_changing()) return;
-    if (shape_.faults.failovers && epilogue_.empty()) return Failovers(mischief_, history_).play();
+    if (shape_.faults.failovers && epilogue_.empty()) {
+      return Failovers(mischief_, history_).play(failover_);
+    }
     if (shape_.faults.copies && epilogue_.empty()) return Copies(mischief_, ensemble_).play();
     if (operators_.empty() || !has_configuration()) return;
     Operator rival(mischief_, history_, durable_logs_, kFirstEtcdClient - 1, servers_,
@@ -475,6 +479,7 @@ class Simulation {
   std::vector<std::unique_ptr<EtcdLockClient>> etcd_lock_clients_;
   Mischief mischief_;
   std::string epilogue_;
+  std::string failover_;
   std::vector<std::unique_ptr<Operator>> operators_;
   std::vector<size_t> core_;
   std::vector<size_t> guests_;

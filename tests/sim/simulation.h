@@ -37,6 +37,7 @@ struct SimulationOptions {
   bool replays = false;             // in this world, whatever its seed: see replays.h
   std::vector<std::string> always;  // families of faults that every world has
   std::string epilogue;             // of a world with changes; empty: drawn
+  std::string failover;             // of a world with failovers; empty: drawn
   std::ostream* trace = nullptr;    // a readable line for each event goes there
 };
 [[nodiscard]] Outcome simulate(uint64_t seed, const SimulationOptions& options);

@@ -31,7 +31,7 @@ void Snapshots::send(LinkId link) {
   sending->zxid = meta.zxid;
   log_.hold(link, {meta.log_segment, meta.log_offset_bytes});
   peer::Message message = loop::first_message(*source);
-  links_.send(link, message.SerializeAsString());
+  net_->send(link, message.SerializeAsString());
   while (!message.has_snapshot_end()) {
     message = loop::next_message(*source).value();
     sending->messages.push_back(message.SerializeAsString());
@@ -46,7 +46,7 @@ void Snapshots::send_piece(const std::shared_ptr<Sending>& sending) {
   world_.after(pause_us, alive([this, sending] {
                  const auto under_way = sending_.find(sending->link);
                  if (under_way == sending_.end() || under_way->second != sending) return;
-                 links_.send(sending->link, sending->messages[sending->next++]);
+                 net_->send(sending->link, sending->messages[sending->next++]);
                  if (sending->next < sending->messages.size()) return send_piece(sending);
                  end_sending(sending->link);
                  deliver_([this, sending] { events_.sent(sending->link, sending->zxid, true); });

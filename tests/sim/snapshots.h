@@ -29,11 +29,10 @@ class Snapshots final : public loop::SnapshotStore {
   };
 
   // `feature_level`: what this member knows.
-  Snapshots(World& world, Links& links, const loop::TreeAdapter& tree, loop::LogIndex& log,
+  Snapshots(World& world, const loop::TreeAdapter& tree, loop::LogIndex& log,
             const config::Config& config, uint32_t feature_level, Links::Deliver deliver,
             Events events)
       : world_(world),
-        links_(links),
         tree_(tree),
         log_(log),
         config_(config),
@@ -42,6 +41,7 @@ class Snapshots final : public loop::SnapshotStore {
         deliver_(std::move(deliver)),
         events_(std::move(events)) {}
 
+  void set_net(loop::PeerNet& net) { net_ = &net; }
   void send(LinkId link) override;
   bool receive(LinkId link, const peer::Message& part) override;
   void cancel(LinkId link) override;
@@ -63,7 +63,7 @@ class Snapshots final : public loop::SnapshotStore {
   [[nodiscard]] World::Action alive(std::function<void()> action);
 
   World& world_;
-  Links& links_;
+  loop::PeerNet* net_ = nullptr;
   const loop::TreeAdapter& tree_;
   loop::LogIndex& log_;
   const config::Config& config_;

@@ -4,7 +4,6 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include <array>
 #include <utility>
 
 #include <asio/buffer.hpp>
@@ -55,6 +54,11 @@ void PeerLink::start(SSL_CTX* tls) {
   asio::error_code ignored;
   socket_.non_blocking(true, ignored);
   socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0) {
+    round_trip_us_ = info.tcpi_rtt;
+  }
   if (tls != nullptr) wire_.encrypt(std::make_unique<tls::Session>(*tls, std::string()));
   write_output();
   read();
@@ -72,7 +76,6 @@ void PeerLink::read() {
                               return;
                             }
                             self->bytes_received_ += bytes;
-                            self->heard_ms_ = self->owner_.link_clock_ms();
                             self->received(self->wire_.received(bytes));
                           });
 }
@@ -106,9 +109,12 @@ void PeerLink::received(PeerWire::Status status) {
     }
     flush();  // what the session itself has to say
   }
-  process_frames();
+  const bool has_frames = process_frames();
   if (closed_) return;
-  if (open_) owner_.link_read(*this, wire_.has_partial_frame());
+  if (open_ && (has_frames || owner_.link_partial_frame(*this))) {
+    heard_ms_ = owner_.link_clock_ms();
+    owner_.link_heard(*this);
+  }
   switch (status) {
     case PeerWire::Status::kOpen: read(); break;
     case PeerWire::Status::kClosed: fail("closed by the other end"); break;
@@ -119,9 +125,9 @@ void PeerLink::received(PeerWire::Status status) {
   }
 }
 
-// Until there is no whole one.
-void PeerLink::process_frames() {
-  while (!closed_) {
+// Returns true if there was a whole frame, and the link is still usable.
+bool PeerLink::process_frames() {
+  for (bool has_frames = false; !closed_; has_frames = true) {
     const PeerFrameReader::Next next = wire_.next();
     switch (next.verdict) {
       case PeerFrameReader::Verdict::kFrame:
@@ -137,11 +143,12 @@ void PeerLink::process_frames() {
           fail("a message made no sense");
         }
         break;
-      case PeerFrameReader::Verdict::kNeedMore: return;
-      case PeerFrameReader::Verdict::kTooLong: bad_frame("a frame was too long"); return;
-      case PeerFrameReader::Verdict::kCorrupted: bad_frame("a frame was corrupted"); return;
+      case PeerFrameReader::Verdict::kNeedMore: return has_frames;
+      case PeerFrameReader::Verdict::kTooLong: bad_frame("a frame was too long"); return false;
+      case PeerFrameReader::Verdict::kCorrupted: bad_frame("a frame was corrupted"); return false;
     }
   }
+  return false;
 }
 
 void PeerLink::bad_frame(std::string_view reason) {
@@ -223,17 +230,6 @@ void PeerLink::flush() {
     bytes_sent_ += bytes;
     spoke_ms_ = owner_.link_clock_ms();
   }
-}
-
-int64_t PeerLink::round_trip_us() {
-  // The kernel's struct tcp_info up to tcpi_min_rtt, which glibc's declaration lacks.
-  constexpr size_t kMinRttOffset = 148;
-  std::array<uint32_t, kMinRttOffset / sizeof(uint32_t) + 1> info{};
-  socklen_t size = sizeof info;
-  if (::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, info.data(), &size) != 0) {
-    return 0;
-  }
-  return info.back() == UINT32_MAX ? 0 : info.back();
 }
 
 void PeerLink::wait_writable() {

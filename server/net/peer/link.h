@@ -43,8 +43,10 @@ class PeerLinkOwner {
   virtual void link_open(PeerLink& link) = 0;
   // False: the link is to be closed.
   virtual bool link_frame(PeerLink& link, std::string_view payload) = 0;
-  // Bytes have arrived on an open link, and their whole frames have been handed over.
-  virtual void link_read(PeerLink&, bool /*has_partial_frame*/) {}
+  // Part of a frame has arrived on an open link. Returns true if that counts as a sign of life.
+  virtual bool link_partial_frame(PeerLink&) { return false; }
+  // The open link has shown a sign of life.
+  virtual void link_heard(PeerLink&) {}
   // Broken, refused or invalid; already closed. Not called after `close`.
   virtual void link_failed(PeerLink& link, std::string_view reason) = 0;
   [[nodiscard]] virtual int64_t link_clock_ms() const = 0;
@@ -95,8 +97,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     heard_ms_ = std::min(heard_ms_ + milliseconds, now_ms);
   }
   [[nodiscard]] size_t queued_bytes() const { return wire_.queued_bytes(); }
-  // The shortest of the last minutes, as the kernel has measured it. 0: unknown.
-  [[nodiscard]] int64_t round_trip_us();
+  // Of the TCP handshake, which a proxy may have answered. 0: unknown.
+  [[nodiscard]] int64_t round_trip_us() const { return round_trip_us_; }
   [[nodiscard]] uint64_t bytes_received() const { return bytes_received_; }
   [[nodiscard]] uint64_t bytes_sent() const { return bytes_sent_; }
 
@@ -104,7 +106,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void read();
   void ended(const asio::error_code& error);
   void received(PeerWire::Status status);
-  void process_frames();
+  [[nodiscard]] bool process_frames();
   void bad_frame(std::string_view reason);
   void follow(PeerHandshake::Progress progress);
   void write_output();
@@ -123,6 +125,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   int64_t began_ms_;
   int64_t heard_ms_;
   int64_t spoke_ms_;
+  int64_t round_trip_us_ = 0;
   uint64_t bytes_received_ = 0;
   uint64_t bytes_sent_ = 0;
   bool bound_ = false;  // the handshake to the session of TLS

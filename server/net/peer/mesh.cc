@@ -286,11 +286,13 @@ bool PeerMesh::link_frame(PeerLink& link, std::string_view payload) {
   return handler_->peer_frame(link.id(), payload);
 }
 
-void PeerMesh::link_read(PeerLink& link, bool has_partial_frame) {
+bool PeerMesh::link_partial_frame(PeerLink& link) {
+  return handler_->peer_partial_frame(link.id());
+}
+
+void PeerMesh::link_heard(PeerLink& link) {
   Member* const member = find(link.id());
-  if (member == nullptr) return;
-  if (member->is_redialing) stop_dialing(*member);
-  if (has_partial_frame) handler_->peer_alive(link.id());
+  if (member != nullptr && member->is_redialing) stop_dialing(*member);
 }
 
 void PeerMesh::link_failed(PeerLink& link, std::string_view reason) {
@@ -424,7 +426,6 @@ std::vector<loop::PeerStats> PeerMesh::peers() const {
       stats.bytes_received += link.bytes_received();
       stats.bytes_sent += link.bytes_sent();
       stats.queued_bytes = link.queued_bytes();
-      stats.round_trip_us = member->link->round_trip_us();
     } else if (member->greeting) {
       stats.state = loop::PeerState::kGreeting;
     } else if (member->dialer.is_busy()) {

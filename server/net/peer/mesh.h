@@ -139,7 +139,8 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   void link_verified(PeerLink& link) override;
   void link_open(PeerLink& link) override;
   bool link_frame(PeerLink& link, std::string_view payload) override;
-  void link_read(PeerLink& link, bool has_partial_frame) override;
+  bool link_partial_frame(PeerLink& link) override;
+  void link_heard(PeerLink& link) override;
   void link_failed(PeerLink& link, std::string_view reason) override;
   [[nodiscard]] int64_t link_clock_ms() const override;
   [[nodiscard]] Refusal judge(const PeerLink& link, Member& member);

@@ -63,7 +63,7 @@ struct PeerOptions {
   uint32_t feature_level = 0;
   uint64_t voters_hash = 0;  // of voters, weights and groups; 0: do not compare
 
-  // A link without a byte for this long is closed.
+  // A link without a frame for this long is closed.
   int64_t silence_max_ms = int64_t{limits::kSyncLimitTicks} * limits::kTickTimeMs;
   int64_t handshake_max_ms = limits::kPeerHandshakeMs;
   int64_t retry_min_ms = limits::kPeerRetryMinMs;

@@ -27,7 +27,6 @@ class PeerWire {
   Status received(size_t bytes);
   // The next frame of what was received.
   [[nodiscard]] PeerFrameReader::Next next();
-  [[nodiscard]] bool has_partial_frame() const { return !reader_.rest().empty(); }
   void set_payload_bytes_max(size_t bytes) { reader_.set_payload_bytes_max(bytes); }
 
   // Whether the other end has begun with TLS, which frames never look like. To be asked before the

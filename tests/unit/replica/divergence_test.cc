@@ -98,6 +98,65 @@ TEST(Divergence, WithoutAMajorityForAnyStateEverybodyGoesOnAndTheAlarmIsRaised) 
   }
 }
 
+// Server 2 is reverted to before an election that server 3 has missed, so both use its epoch again.
+// Server 1 is down, and has other entries under the same zxids.
+void use_an_epoch_twice(EnsembleDriver& ensemble) {
+  ensemble.start_all();
+  ASSERT_TRUE(ensemble.await_agreement());
+  for (const int member : {3, 1, 2}) ensemble.crash(member);
+  const size_t before = ensemble.log(2).size();
+  for (const int member : {1, 2}) ensemble.start(member);
+  ASSERT_TRUE(ensemble.await_agreement());
+  ensemble.write(1, "/lost");
+  const Zxid lost = ensemble.replica(1).state().applied;
+  for (const int member : {1, 2}) ensemble.crash(member);
+  ensemble.revert(2, before);
+  for (const int member : {2, 3}) ensemble.start(member);
+  ASSERT_TRUE(ensemble.await_agreement());
+  ensemble.write(3, "/since");
+  ASSERT_EQ(ensemble.replica(3).state().applied, lost);
+}
+
+TEST(Divergence, AMemberWithOtherEntriesAtTheSameZxidsNeverServesThem) {
+  EnsembleDriver ensemble;
+  ASSERT_NO_FATAL_FAILURE(use_an_epoch_twice(ensemble));
+  ensemble.start(1);
+  ASSERT_TRUE(ensemble.await([&] { return ensemble.replica(1).serving(); }));
+  EXPECT_FALSE(ensemble.has(1, "/lost"));
+  EXPECT_TRUE(ensemble.has(1, "/since"));
+  EXPECT_EQ(ensemble.put_aside(1), 1);
+  EXPECT_EQ(ensemble.replica(1).comparison().mismatches().count, 1U);
+}
+
+TEST(Divergence, OneAgainstOneOnlyTheLeaderServesUntilTheThirdVoterDecides) {
+  EnsembleDriver ensemble;
+  ASSERT_NO_FATAL_FAILURE(use_an_epoch_twice(ensemble));
+  ensemble.crash(2);
+  ensemble.start(1);
+  ensemble.advance(3'000);
+  EXPECT_TRUE(ensemble.replica(3).serving());
+  EXPECT_FALSE(ensemble.replica(1).serving());
+  EXPECT_EQ(ensemble.put_aside(1), 0);
+  ensemble.start(2);
+  ASSERT_TRUE(ensemble.await_agreement());
+  EXPECT_TRUE(ensemble.has(1, "/since"));
+}
+
+TEST(Divergence, ANewLeaderDoesNotImposeItsStateOnAQuorum) {
+  EnsembleDriver ensemble({.tick_ms = 2'000});
+  ensemble.start_all();
+  ASSERT_TRUE(ensemble.await_agreement());
+  const int sick = ensemble.leader() % 3 + 1;
+  sicken(ensemble, sick, 1);
+  ensemble.write(sick, "/any");
+  ASSERT_EQ(ensemble.replica(sick).move_leader(ensemble.config(sick).self, ensemble.now(sick)),
+            zab::MoveVerdict::kAccepted);
+  ASSERT_TRUE(ensemble.await_agreement());
+  for (int member = 1; member <= 3; ++member) {
+    EXPECT_EQ(ensemble.put_aside(member), member == sick ? 1 : 0);
+  }
+}
+
 // Two of three have lost their disks, and an operator has made them vote again.
 TEST(Divergence, WhoHasAppliedWhatTheQuorumDoesNotHaveKeepsItAside) {
   EnsembleDriver ensemble;

@@ -210,6 +210,7 @@ void EnsembleDriver::link(int a, int b) {
   Link& link = links_[key];
   link.at_a = LinkId(++last_link_);
   link.at_b = LinkId(++last_link_);
+  link.heard_us = {{a, now_us_}, {b, now_us_}};
   const auto tell = [&](int to, int from, LinkId id) {
     replica(to).peer_connected(id, at(from).config.self, at(from).config.instance, now(to));
   };
@@ -236,6 +237,19 @@ void EnsembleDriver::unlink(int a, int b) {
     replica(key.second).peer_disconnected(link.at_b, now(key.second));
     end_turn(key.second);
   }
+}
+
+// As the mesh does after syncLimit. An idle link counts as pinged.
+void EnsembleDriver::close_silent_links() {
+  std::vector<std::pair<int, int>> silent;
+  for (auto& [key, link] : links_) {
+    for (auto& [from, heard_us] : link.heard_us) {
+      const int to = key.first + key.second - from;
+      if (wires_[{from, to}].empty()) heard_us = now_us_;
+      if (now_us_ - heard_us > at(to).config.sync_limit_ms * 1000) silent.push_back(key);
+    }
+  }
+  for (const auto& [a, b] : silent) unlink(a, b);
 }
 
 void EnsembleDriver::cut(int a, int b) {
@@ -378,6 +392,7 @@ bool EnsembleDriver::deliver(int from, int to) {
   const auto key = ordered(from, to);
   const auto link = links_.find(key);
   CHECK(link != links_.end());
+  link->second.heard_us[from] = now_us_;
   const LinkId id = to == key.first ? link->second.at_a : link->second.at_b;
   bool fine = true;
   if (message.kind_case() == peer::Message::kSnapshotEnd) {
@@ -447,6 +462,7 @@ void EnsembleDriver::advance(int64_t ms) {
   run();
   while (now_us_ < end_us) {
     now_us_ += kTickUs;
+    close_silent_links();
     for (const auto& [key, is_cut] : cut_) {
       if (!is_cut) link(key.first, key.second);
     }

@@ -95,6 +95,8 @@ class EnsembleDriver {
   }
   // The log loses its last transaction and what follows it, as no disk of its own accord does.
   void forget_last(int member);
+  // The disk of a member that is down returns to when its log had so many records.
+  void revert(int member, size_t records) { at(member).log.resize(records); }
   // The log of a member that is down goes on with what an earlier run could have written.
   void append_to_log(int member, LogRecord record);
   // Trees of states that had diverged, and were kept.
@@ -185,6 +187,7 @@ class EnsembleDriver {
   struct Link {
     LinkId at_a;
     LinkId at_b;
+    std::map<int, int64_t> heard_us;  // by sender
   };
   struct Snapshot {
     LinkId link;
@@ -217,6 +220,7 @@ class EnsembleDriver {
   void flush_peer_output(int member, Output& output);
   // Returns the connections that the member has closed.
   std::vector<ConnectionId> deliver_to_clients(int member, Output& output);
+  void close_silent_links();
   bool deliver(int from, int to);
   void read_history(int member, const zab::HistoryRead& read);
   void send_snapshot(int member, LinkId link);

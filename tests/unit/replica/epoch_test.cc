@@ -141,12 +141,13 @@ TEST(Epoch, WhoHasAcceptedItFromAnotherDoesNotHoldUpTheLeader) {
   bool has_acked = false;
   ensemble.set_filter([&](int from, int, const peer::Message& message) {
     // The epoch begins without the first member, and has not got the second one's promise yet.
-    if (message.kind_case() == peer::Message::kFollowerInfo) return from != 1 || is_chosen;
     if (message.kind_case() != peer::Message::kAckEpoch) return true;
     (from == 1 ? has_acked : is_chosen) = true;
     return from == 1;
   });
-  for (int id = 1; id <= 3; ++id) ensemble.start(id);
+  for (const int id : {2, 3}) ensemble.start(id);
+  ASSERT_TRUE(ensemble.await([&] { return is_chosen; }));
+  ensemble.start(1);
   ASSERT_TRUE(ensemble.await([&] { return has_acked; }));
   const int elected = ensemble.replica(2).zab().leading() != nullptr ? 2 : 3;
   ASSERT_NE(ensemble.replica(elected).zab().leading(), nullptr);

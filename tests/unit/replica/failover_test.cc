@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "proto/etcd.pb.h"
 #include "tests/unit/replica/ensemble_driver.h"
 
 namespace topod::replica {
@@ -86,7 +87,7 @@ TEST_F(Failover, TheSecondEvictionInAMinuteDoublesTheTimeout) {
   const zab::Quorums quorums;
   const zab::Peers peers;
   zab::FailureDetector detector(config, quorums, peers);
-  EXPECT_EQ(detector.timeout_ms(0, 1'000), 2'000) << "an earlier version";
+  EXPECT_EQ(detector.timeout_ms(0, 1'000), config.sync_limit_ms) << "an earlier version";
   detector.note_eviction(1'000);
   EXPECT_EQ(detector.timeout_ms(100, 1'000), 400);
   detector.note_eviction(50'000);
@@ -147,6 +148,45 @@ TEST_F(Failover, ADistantFollowerCommitsByItsOwnFsyncAndASyncElsewhereCoversThat
   ensemble_.run();
   EXPECT_EQ(reader.answers.size(), 1U);
   EXPECT_TRUE(ensemble_.has(second_, "/early"));
+}
+
+TEST_F(Failover, AStallOfAllDisksCostsNoElectionAndNoConnection) {
+  start();
+  EnsembleDriver::Client& writer = ensemble_.connect(first_, 60'000);
+  ensemble_.advance(100);
+  const uint32_t before = epoch(leader_);
+  for (int member = 1; member <= 3; ++member) ensemble_.hold_flushes(member, true);
+  ensemble_.create(writer, 1, "/waits");
+  ensemble_.advance(2 * ensemble_.config(leader_).sync_limit_ms);
+  for (int member = 1; member <= 3; ++member) ensemble_.hold_flushes(member, false);
+  ensemble_.advance(3'000);
+  EXPECT_EQ(writer.answers.size(), 1U);
+  EXPECT_FALSE(writer.closed);
+  EXPECT_EQ(epoch(leader_), before);
+}
+
+TEST_F(Failover, TheLeaderReportsTheTimeLeftOfALeaseOnlyAfterApplyingItsGrant) {
+  start();
+  EnsembleDriver::EtcdClient& client = ensemble_.open_etcd(first_);
+  ensemble_.advance(100);
+  ensemble_.hold_flushes(leader_, true);
+  etcd::LeaseGrantRequest grant;
+  grant.set_ttl(60);
+  ensemble_.call(client, EtcdMethod::kLeaseGrant, grant.SerializeAsString());
+  ensemble_.run();
+  ASSERT_EQ(ensemble_.etcd_answers.size(), 1U);
+  etcd::LeaseGrantResponse granted;
+  ASSERT_TRUE(granted.ParseFromString(ensemble_.etcd_answers[0].message->text()));
+  etcd::LeaseTimeToLiveRequest question;
+  question.set_id(granted.id());
+  ensemble_.call(client, EtcdMethod::kLeaseTimeToLive, question.SerializeAsString());
+  ensemble_.run();
+  ensemble_.hold_flushes(leader_, false);
+  ensemble_.run();
+  ASSERT_EQ(ensemble_.etcd_answers.size(), 2U);
+  etcd::LeaseTimeToLiveResponse left;
+  ASSERT_TRUE(left.ParseFromString(ensemble_.etcd_answers[1].message->text()));
+  EXPECT_GE(left.ttl(), 59);
 }
 
 TEST_F(Failover, CommittedEntriesBeyondTheBudgetWaitForTheNextTurn) {

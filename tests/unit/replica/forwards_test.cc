@@ -185,10 +185,7 @@ TEST_P(Barrier, IsAwaitedOnANewLinkBeforeAnythingIsGivenAgain) {
   ensemble.run();
   const zab::Follower* following = ensemble.replica(member).zab().following();
   ASSERT_NE(following, nullptr);
-  // An observer is sent what is committed, and so has to wait for its synchronisation, even.
-  const bool is_observer = GetParam().options.observers > 0;
-  EXPECT_EQ(following->up_to_date(), !is_observer);
-  EXPECT_EQ(following->barrier(), is_observer ? Zxid(0) : proposed);
+  EXPECT_FALSE(following->up_to_date()) << "the leader has not applied the barrier";
   EXPECT_FALSE(ensemble.replica(member).serving());
   ensemble.create(client, 2, "/s-", CreateMode::kPersistentSequential);
   ensemble.run();
@@ -196,6 +193,7 @@ TEST_P(Barrier, IsAwaitedOnANewLinkBeforeAnythingIsGivenAgain) {
   is_held = false;
   ASSERT_TRUE(ensemble.await_agreement());
   EXPECT_THAT(created(client), ElementsAre("/s-0000000000", "/s-0000000001"));
+  EXPECT_EQ(ensemble.replica(member).zab().barrier(), proposed);
   EXPECT_EQ(given, 2) << "each of them once";
 }
 
