@@ -39,6 +39,7 @@ class CellNetwork(network.Network):
         self.hosts = range(1, count + 1)
         self._devices, self._cells, self._losses = [], {}, {}
         self._line = None
+        self._bits_per_s = 0
         try:
             super().__init__(count)
             program = pathlib.Path(__file__).with_name('delay_line.py')
@@ -56,13 +57,10 @@ class CellNetwork(network.Network):
             device = os.open(TUN_DEVICE, os.O_RDWR | os.O_NONBLOCK)
             self._devices.append(device)
             fcntl.ioctl(device, TUNSETIFF, struct.pack('16sH22x', b'net', IFF_TUN | IFF_NO_PI))
-            # The delay begins after the members have connected. By default the kernel would report
-            # the shorter round trip for another five minutes.
-            pathlib.Path('/proc/sys/net/ipv4/tcp_min_rtt_wlen').write_text('1')
         network._ip('-n', name, 'link', 'set', 'lo', 'up')
         network._ip('-n', name, 'addr', 'add', f'{self.address(number)}/24', 'dev', 'net')
         network._ip('-n', name, 'link', 'set', 'net', 'txqueuelen', QUEUED_PACKETS_MAX, 'up')
-        # Where BBR is the default, it would size its window for the shorter round trip too, and
+        # Where BBR is the default, it would size its window for the round trip before `place`, and
         # almost stop a busy link for ten seconds.
         network._ip('-n', name, 'route', 'change', f'{self.address(0)}/24', 'dev', 'net',
                     'congctl', 'cubic')
@@ -93,6 +91,11 @@ class CellNetwork(network.Network):
         self._losses |= dict.fromkeys(links, probability)
         self._send_rules()
 
+    def narrow(self, bits_per_s):
+        """Limits the rate at which each host sends, to all others together."""
+        self._bits_per_s = bits_per_s
+        self._send_rules()
+
     def cut(self, sender, receiver):
         self.drop([(sender, receiver)])
 
@@ -101,7 +104,7 @@ class CellNetwork(network.Network):
         self.drop(link for link in self.links() if (link[0] in hosts) != (link[1] in hosts))
 
     def heal(self):
-        self._losses = {}
+        self._losses, self._bits_per_s = {}, 0
         self._send_rules()
 
     def links(self):
@@ -114,7 +117,8 @@ class CellNetwork(network.Network):
         return ROUND_TRIPS_S.get(frozenset(map(self._cells.get, link)), 0) / 2
 
     def _send_rules(self):
-        rules = [[*link, self._delay(link), self._losses.get(link, 0)] for link in self.links()]
+        rules = [[*link, self._delay(link), self._losses.get(link, 0), self._bits_per_s]
+                 for link in self.links()]
         print(json.dumps(rules), file=self._line.stdin, flush=True)
         if not self._line.stdout.readline():
             raise OSError('the delay line has ended')

@@ -2,8 +2,8 @@
 
 The arguments are the open descriptors of the devices of hosts 1, 2 and so on; a host's number is
 the last byte of its address. Each line of input replaces all rules, and is confirmed by an empty
-line. It is a JSON list of [sender, receiver, delay in seconds, probability of loss]. The program
-ends with its input.
+line. It is a JSON list of [sender, receiver, delay in seconds, probability of loss, the sender's
+bits per second or 0]. The program ends with its input.
 """
 
 import contextlib
@@ -29,6 +29,7 @@ class DelayLine:
         self._senders = {device: number for number, device in self._devices.items()}
         self._rules = {}
         self._in_transit = []
+        self._busy_until = dict.fromkeys(self._senders, 0)
         self._order = itertools.count()
         self._random = random.Random(1)
 
@@ -54,9 +55,13 @@ class DelayLine:
                 if packet[0] >> 4 != 4 or packet[RECEIVER_BYTE] not in self._devices:
                     continue
                 receiver = packet[RECEIVER_BYTE]
-                delay, loss = self._rules.get((self._senders[device], receiver), (0, 0))
+                delay, loss, rate = self._rules.get((self._senders[device], receiver), (0, 0, 0))
+                sent = time.monotonic()
+                if rate:
+                    sent = max(sent, self._busy_until[device]) + 8 * len(packet) / rate
+                    self._busy_until[device] = sent
                 if self._random.random() >= loss:
-                    heapq.heappush(self._in_transit, (time.monotonic() + delay, next(self._order),
+                    heapq.heappush(self._in_transit, (sent + delay, next(self._order),
                                                       self._devices[receiver], packet))
 
 

@@ -15,7 +15,8 @@ from .server import REPOSITORY
 # What is released: its data, its programs' names and its members must get on with all that follow.
 RELEASED = 'e28a8b9'
 RELEASED_SECOND = '0ce911c'
-RELEASED_LAST = '6e325094'
+RELEASED_THIRD = '6e325094'
+RELEASED_LAST = 'ad9cbd7a'
 TOPOD, TOPOCTL = 'server/topod', 'tools/ctl/topoctl'
 # What each version of a format is called in the sources.
 FORMATS = {'storage/data_dir.h': 'kDirectoryFormatVersion',

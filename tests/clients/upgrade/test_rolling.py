@@ -114,6 +114,10 @@ class RollingUpgradeFromTheSecondRelease(RollingUpgrade):
     config = {'featureLevelMax': 3}
 
 
+class RollingUpgradeFromTheThirdRelease(RollingUpgrade):
+    commit = earlier.RELEASED_THIRD
+
+
 class RollingUpgradeFromTheLastRelease(RollingUpgrade):
     commit = earlier.RELEASED_LAST
 

@@ -32,10 +32,11 @@ SESSION_S = 4
 LONG_SESSION_S = 30
 OUTAGE_MAX_S = 20  # a longer outage is not waited for
 RECOVERY_MAX_S = 90
-WARMUP_S, SETTLE_S = 1, 0.5
-MEASURES_DISTANCE_S = 2  # topod has noticed the new round trips by then
+SETTLE_S = 0.5
+WARMUP_S = 4  # topod has noticed the new round trips by then
 LATENCY_SAMPLES = 15
 LOSS = 0.05
+NARROW_BITS_PER_S, NARROW_LOSS, LARGE_BYTES = 10_000_000, 0.01, 1_000_000
 THROTTLED_S, UNTHROTTLED_S = 0.08, 0.02  # as a CPU limit of 0.2 does it, with its period of 100 ms
 THROUGHPUT_RATIO = 0.97
 
@@ -63,6 +64,8 @@ GOALS = (
     Goal('stop elections', 'elections when the leader is stopped', 1, 0),
     Goal('disconnects', 'a cut-off member disconnects its clients after, s', 3),
     Goal('serves again', 'that member serves again after the repair, s', 1),
+    Goal('narrow elections', 'elections with 1 MB writes at 10 Mbit/s and 1 % loss', 0, 0),
+    Goal('narrow failures', 'of four such writes, failed', 0, 0),
     Goal('loss elections', 'elections under 5 % packet loss', 0, 0),
     Goal('load elections', 'elections under full load', 0, 0),
     Goal('throttled elections', 'elections under full load with a throttled CPU', 0, 0),
@@ -178,7 +181,6 @@ class Trial:
                 times.append(1e3 * (time.monotonic() - began))
             return statistics.median(times)
 
-        time.sleep(MEASURES_DISTANCE_S)
         values = {}
         for cell in 'BC':
             keys = [f'{self.directory}/{cell}{i}' for i in range(LATENCY_SAMPLES)]
@@ -234,6 +236,19 @@ class Trial:
         first = next(one for one in writer.acknowledgements if one.received > repaired)
         return values | {'serves again': first.received - repaired}
 
+    def narrow(self) -> Values:
+        """Two large writes at the leader, and one in each other cell."""
+        self.network.narrow(NARROW_BITS_PER_S)
+        self.network.drop(self.network.links_between_cells(), NARROW_LOSS)
+        failures = 0
+        for number, cell in enumerate('AABC'):
+            with contextlib.closing(self.connect(self.cells[cell][0])) as client:
+                try:
+                    client.write(f'{self.directory}-large{number}', os.urandom(LARGE_BYTES))
+                except CLIENT_ERRORS:
+                    failures += 1
+        return {'narrow failures': failures}
+
     def loss(self) -> Values:
         self.network.drop(self.network.links_between_cells(), LOSS)
         time.sleep(self.duration)
@@ -269,7 +284,8 @@ class Trial:
         return {}
 
 
-QUICK_SCENARIOS = ('latency', 'dark', 'frozen', 'deaf', 'star', 'move', 'stop', 'cut-off')
+QUICK_SCENARIOS = ('latency', 'dark', 'frozen', 'deaf', 'star', 'move', 'stop', 'cut-off',
+                   'narrow')
 LONG_SCENARIOS = ('loss', 'load', 'throttled')
 
 

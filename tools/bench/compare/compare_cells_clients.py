@@ -36,7 +36,7 @@ class Client(Protocol):
     def close(self) -> None:
         """Closes the connection, but not the session."""
 
-    def write(self, key: str) -> None:
+    def write(self, key: str, value: bytes = b'') -> None:
         """Creates a key and waits for the acknowledgement."""
 
     def lock(self, key: str) -> None:
@@ -77,8 +77,8 @@ class ZooKeeperClient:
         if self.wire:
             self.wire.close()
 
-    def write(self, key: str) -> None:
-        self.wire.create(key)
+    def write(self, key: str, value: bytes = b'') -> None:
+        self.wire.create(key, value)
 
     def lock(self, key: str) -> None:
         self.wire.create(key, flags=Flags.EPHEMERAL)
@@ -120,8 +120,8 @@ class EtcdClient:
         if hasattr(self, 'connection'):
             self.connection.close()
 
-    def write(self, key: str) -> None:
-        self.connection.call('KV/Put', field(1, key.encode()))
+    def write(self, key: str, value: bytes = b'') -> None:
+        self.connection.call('KV/Put', field(1, key.encode()) + field(2, value))
 
     def lock(self, key: str) -> None:
         granted = self.connection.call('Lease/LeaseGrant', field(1, self.session_s))

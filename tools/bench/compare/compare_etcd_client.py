@@ -10,6 +10,7 @@ import struct
 PREFACE = b'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'
 DATA, HEADERS, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 4, 6, 7, 8
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
+INITIAL_WINDOW_SIZE = 4
 WINDOW = 2**31 - 1
 FIRST_WINDOW = 65_535
 FRAME_BYTES_MAX = 16_384
@@ -74,16 +75,18 @@ class Connection:
         self.socket = socket.create_connection((host, int(port)), timeout=60)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket.sendall(
-            PREFACE + frame(SETTINGS, 0, 0, struct.pack('>HI', 4, WINDOW))
+            PREFACE + frame(SETTINGS, 0, 0, struct.pack('>HI', INITIAL_WINDOW_SIZE, WINDOW))
             + frame(WINDOW_UPDATE, 0, 0, struct.pack('>I', WINDOW - FIRST_WINDOW)))
         self.next_stream = 1
         self.credit = FIRST_WINDOW
+        self.stream_window = FIRST_WINDOW
+        self.stream_used = 0  # of that window, by the last stream
         self.unread = b''
         self.bodies: dict[int, bytearray] = {}
         self.ended: set[int] = set()
 
     def begin(self, method: str, message: bytes, ends: bool = True) -> int:
-        """Begins a call, with a message shorter than the first window. Returns its stream."""
+        """Begins a call, and returns its stream."""
         stream = self.next_stream
         self.next_stream += 2
         self.bodies[stream] = bytearray()
@@ -92,14 +95,18 @@ class Connection:
             header(b':path', f'/etcdserverpb.{method}'.encode()), header(b':authority', b'etcd'),
             header(b'content-type', b'application/grpc'), header(b'te', b'trailers')])
         body = b'\0' + struct.pack('>I', len(message)) + message
-        while self.credit < len(body):
-            self.receive()
-        self.credit -= len(body)
+        self.stream_used = 0
         frames = [frame(HEADERS, END_HEADERS, stream, headers)]
         for place in range(0, len(body), FRAME_BYTES_MAX):
             is_last = ends and place + FRAME_BYTES_MAX >= len(body)
-            frames.append(frame(DATA, END_STREAM if is_last else 0, stream,
-                                body[place:place + FRAME_BYTES_MAX]))
+            part = body[place:place + FRAME_BYTES_MAX]
+            while min(self.credit, self.stream_window - self.stream_used) < len(part):
+                self.socket.sendall(b''.join(frames))
+                frames.clear()
+                self.receive()
+            self.credit -= len(part)
+            self.stream_used += len(part)
+            frames.append(frame(DATA, END_STREAM if is_last else 0, stream, part))
         self.socket.sendall(b''.join(frames))
         return stream
 
@@ -124,7 +131,11 @@ class Connection:
             self.bodies[stream] += payload
         elif kind == WINDOW_UPDATE and stream == 0:
             self.credit += struct.unpack('>I', payload)[0]
+        elif kind == WINDOW_UPDATE and stream == self.next_stream - 2:
+            self.stream_used -= struct.unpack('>I', payload)[0]
         elif kind in (SETTINGS, PING) and not flags & ACK:
+            settings = dict(struct.iter_unpack('>HI', payload)) if kind == SETTINGS else {}
+            self.stream_window = settings.get(INITIAL_WINDOW_SIZE, self.stream_window)
             self.socket.sendall(frame(kind, ACK, 0, payload if kind == PING else b''))
         elif kind == GOAWAY:
             raise CallError(f'the server goes away: {payload[8:]!r}')
