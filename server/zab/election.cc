@@ -33,10 +33,12 @@ void Election::note_evicted(ServerId leader, int64_t now_ms) {
   if (MUTANT(EvictedLeaderWins)) return;
   evicted_ = leader;
   evicted_ms_ = now_ms;
+  choose(now_ms);
 }
 
 bool Election::is_evicted(ServerId server, int64_t now_ms) const {
-  return server == evicted_ && now_ms - evicted_ms_ <= limits::kElectionPatienceMs;
+  return server == evicted_ && server != successor_ &&
+         now_ms - evicted_ms_ <= limits::kElectionPatienceMs;
 }
 
 void Election::set_distance(uint32_t distance, int64_t now_ms) {

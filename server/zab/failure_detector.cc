@@ -16,6 +16,8 @@ constexpr int64_t kAwakePerTickMs = 120;
 constexpr int64_t kEvictionMemoryMs = 60'000;
 // By then syncLimit has closed the link.
 constexpr int kDoublingsMax = 8;
+// The others may be unable to elect anybody without the leader that was silent.
+constexpr int64_t kReplaceableMs = 1'500;
 
 bool is_fresh(const Peer& peer, int64_t now_ms) {
   return now_ms - peer.notified_ms <= FailureDetector::kSilenceMs || MUTANT(StaleSuspicionCounts);
@@ -53,8 +55,9 @@ bool FailureDetector::take_repeat_due(int64_t now_ms) {
   return true;
 }
 
-bool FailureDetector::has_pre_votes(int64_t now_ms) const {
+bool FailureDetector::has_pre_votes(int64_t now_ms, std::optional<ServerId> without) const {
   return quorums_.reached([&](const Voter& voter) {
+    if (voter.id == without) return false;
     if (voter.id == config_.self) return voter.speaks_from(config_.instance);
     const auto found = peers_.find(voter.id);
     if (found == peers_.end() || !voter.speaks_from(found->second.instance)) return false;
@@ -64,6 +67,16 @@ bool FailureDetector::has_pre_votes(int64_t now_ms) const {
         peer.notification.role() == peer::Notification::LOOKING && peer.notification.round() > 0;
     return looks || peer.notification.suspects_leader();
   });
+}
+
+void FailureDetector::note_silent_leader(ServerId leader, int64_t now_ms) {
+  silent_leader_ = leader;
+  left_ms_ = now_ms;
+}
+
+std::optional<ServerId> FailureDetector::replaceable_leader(int64_t now_ms) const {
+  const bool holds = now_ms - left_ms_ <= kReplaceableMs && has_pre_votes(now_ms, silent_leader_);
+  return holds ? silent_leader_ : std::nullopt;
 }
 
 bool FailureDetector::is_pre_vote_reported(int64_t now_ms) const {

@@ -47,7 +47,11 @@ class FailureDetector {
   [[nodiscard]] bool take_repeat_due(int64_t now_ms);
 
   // This server and the peers that it hears are a quorum with no use for their leader.
-  [[nodiscard]] bool has_pre_votes(int64_t now_ms) const;
+  [[nodiscard]] bool has_pre_votes(int64_t now_ms, std::optional<ServerId> without = {}) const;
+  // This server has left a silent leader, or lost its link with one.
+  void note_silent_leader(ServerId leader, int64_t now_ms);
+  // That leader, for a short time, and while a quorum of others is ready for an election.
+  [[nodiscard]] std::optional<ServerId> replaceable_leader(int64_t now_ms) const;
   // A peer reports that it hears such a quorum.
   [[nodiscard]] bool is_pre_vote_reported(int64_t now_ms) const;
 
@@ -60,6 +64,8 @@ class FailureDetector {
   int64_t repeated_ms_ = 0;
   int evictions_ = 0;  // each within a minute of the one before
   int64_t evicted_ms_ = 0;
+  std::optional<ServerId> silent_leader_;
+  int64_t left_ms_ = 0;
 };
 
 }  // namespace topod::zab

@@ -64,6 +64,9 @@ bool Zab::change_role() {
   }
   switch (role_) {
     case Role::kLooking: {
+      if (const auto silent = detector_.replaceable_leader(now_.monotonic_ms())) {
+        election_.note_evicted(*silent, now_.monotonic_ms());
+      }
       if (const auto server = whom_to_follow()) {
         follow(*server);
         return true;
@@ -81,6 +84,7 @@ bool Zab::change_role() {
         const int64_t silent_ms = now_.monotonic_ms() - follower_->last_contact_ms();
         if (silent_ms > FailureDetector::kSilenceMs && !MUTANT(NewLinkHidesSilence)) {
           detector_.forget_evictions();
+          detector_.note_silent_leader(follower_->leader(), now_.monotonic_ms());
         }
         look("the link to " + name_of(follower_->leader()) + " is gone");
         return true;
@@ -99,7 +103,7 @@ bool Zab::change_role() {
       }
       if (std::string why = why_evict(); !why.empty()) {
         detector_.note_eviction(now_.monotonic_ms());
-        election_.note_evicted(follower_->leader(), now_.monotonic_ms());
+        detector_.note_silent_leader(follower_->leader(), now_.monotonic_ms());
         ++elections_.evictions;
         leave_leader(std::move(why));
         return true;
