@@ -364,7 +364,8 @@ void Server::turn() {
 
 void Server::look_at_memory(int64_t now_ms) {
   const size_t checkpoint_bytes =
-      memory_monitor_.look(*replica_, listener_->port_stats(), tree_->memory_bytes(), now_ms);
+      memory_monitor_.look(*replica_, listener_->port_stats(), tree_->memory_bytes(),
+                           housekeeper_ ? housekeeper_->resident_bytes() : 0, now_ms);
   tree_->set_memory_limit(checkpoint_bytes);
   if (!loop_) return;  // during the replay
   loop::LoopLimits window = loop_limits(config_);
@@ -407,7 +408,11 @@ void Server::schedule_tick() {
     credentials_.tick(clock_.now().wall_ms);
     quota_warning_.tick(replica_->state(), clock_.now().monotonic_ms());
     const loop::ClientPortStats& port = listener_->port_stats();
-    if (heap_trimmer_.tick(replica_->state().tree, port.secure_connections + port.shaking_hands)) {
+    const loop::MemoryStats& memory = memory_monitor_.stats();
+    if (heap_trimmer_.tick(replica_->state().tree, port.secure_connections + port.shaking_hands) ||
+        heap_trimmer_.is_due_for_uncounted(memory.use.other,
+                                           memory.own != zab::MemorySpace::kEnough,
+                                           clock_.now().monotonic_ms())) {
       housekeeper_->post([] { malloc_trim(0); });
     }
     housekeeper_->set_tree_dir(tree_->path());

@@ -60,7 +60,10 @@ MemoryCap least_memory_cap(uint64_t physical_bytes, uint64_t data_limit_bytes,
     if (second == std::string::npos) continue;
     const auto controllers = parse_list(line.substr(first + 1, second - first - 1));
     if (controllers.empty()) {
-      lower_to_cgroup(cap, "/sys/fs/cgroup", line.substr(second + 1), "/memory.max", read_file);
+      // Above memory.high the kernel throttles the process until it misses its heartbeats.
+      for (const char* file : {"/memory.max", "/memory.high"}) {
+        lower_to_cgroup(cap, "/sys/fs/cgroup", line.substr(second + 1), file, read_file);
+      }
     } else if (std::ranges::find(controllers, "memory") != controllers.end()) {
       lower_to_cgroup(cap, "/sys/fs/cgroup/memory", line.substr(second + 1),
                       "/memory.limit_in_bytes", read_file);

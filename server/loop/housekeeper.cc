@@ -1,12 +1,26 @@
 #include "server/loop/housekeeper.h"
 
+#include <unistd.h>
+
 #include <chrono>
+#include <fstream>
 #include <utility>
 
 namespace topod::loop {
 
 namespace {
 constexpr auto kSamplePeriod = std::chrono::seconds(1);
+constexpr auto kResidentPeriod = std::chrono::milliseconds(100);
+
+size_t read_anonymous_bytes() {
+  size_t virtual_pages = 0;
+  size_t resident_pages = 0;
+  size_t file_pages = 0;
+  std::ifstream statm("/proc/self/statm");
+  statm >> virtual_pages >> resident_pages >> file_pages;
+  if (!statm || file_pages > resident_pages) return 0;
+  return (resident_pages - file_pages) * static_cast<size_t>(sysconf(_SC_PAGESIZE));
+}
 }  // namespace
 
 Housekeeper::Housekeeper(system::SampledPaths paths)
@@ -40,13 +54,21 @@ void Housekeeper::stop() {
 }
 
 void Housekeeper::run() {
+  auto sampled = std::chrono::steady_clock::now();
   std::unique_lock lock(mutex_);
   while (!is_stopping_ || !jobs_.empty()) {
-    changed_.wait_for(lock, kSamplePeriod, [this] { return is_stopping_ || !jobs_.empty(); });
+    changed_.wait_for(lock, kResidentPeriod, [this] { return is_stopping_ || !jobs_.empty(); });
     const auto jobs = std::exchange(jobs_, {});
     const system::SampledPaths paths = paths_;
     lock.unlock();
     for (const auto& job : jobs) job();
+    resident_bytes_ = read_anonymous_bytes();
+    const auto now = std::chrono::steady_clock::now();
+    if (jobs.empty() && now - sampled < kSamplePeriod) {
+      lock.lock();
+      continue;
+    }
+    sampled = now;
     system::FileSample sample = system::sample_files(paths);
     lock.lock();
     sample_ = std::move(sample);

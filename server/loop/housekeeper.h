@@ -1,9 +1,11 @@
 // The thread that does for the event loop what may block: it samples the file systems once a second
-// and runs occasional jobs. If a file system hangs, the loop goes on with the last sample.
+// and resident memory more often, and runs occasional jobs. If a file system hangs, the loop goes
+// on with the last sample.
 //
 // The public functions are for the loop's thread. Only the constructor and `stop` wait for a disk.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <functional>
 #include <mutex>
@@ -24,6 +26,9 @@ class Housekeeper {
   Housekeeper& operator=(const Housekeeper&) = delete;
 
   [[nodiscard]] system::FileSample sample() const;
+  // The anonymous memory of the process; 0 if it is unknown. Mapped files and the page cache are
+  // left out, because the kernel can reclaim them.
+  [[nodiscard]] size_t resident_bytes() const { return resident_bytes_; }
   // The stored tree moves when a snapshot is installed.
   void set_tree_dir(std::string path);
   void post(std::function<void()> job);
@@ -38,6 +43,7 @@ class Housekeeper {
   system::SampledPaths paths_;
   system::FileSample sample_;
   std::vector<std::function<void()>> jobs_;
+  std::atomic<size_t> resident_bytes_ = 0;
   bool is_stopping_ = false;
   std::thread thread_;  // last: it uses the rest
 };

@@ -15,6 +15,14 @@ constexpr size_t kSessionsEndPercent = 85;
 // Sessions are refused only if they and their connections hold so much. Otherwise a cap below the
 // size of the data would lock everybody out.
 constexpr size_t kSessionsSharePercent = 5;
+// One connection may hold this part of the reserve, as a divisor.
+constexpr size_t kReserveShares = 128;
+
+// The stacks and the heap of a server without data fit into this.
+constexpr size_t kProgramResidentBytes = size_t{32} * 1024 * 1024;
+// With kHolesPercent, resident memory is nearly at the cap here. Updates are refused, because they
+// may be what feeds a structure that is not counted.
+constexpr size_t kUpdatesEndPercent = 88;
 
 // From this share on, a connection gets new watches only up to an equal part of it. Each new
 // connection may still take such a part, so there is a second, hard limit.
@@ -33,9 +41,14 @@ MemorySpace space_for(size_t percent, const MemoryUse& use, MemorySpace before) 
   const auto reaches = [&](MemorySpace space, size_t start, size_t end) {
     return use.total() >= percent * (before >= space ? end : start);
   };
-  if (reaches(MemorySpace::kNone, kSessionsEndPercent, kSessionsEndPercent - 1) &&
-      use.sessions + use.connections >= percent * kSessionsSharePercent) {
-    return MemorySpace::kNone;
+  const bool has_many_sessions = use.sessions + use.connections >= percent * kSessionsSharePercent;
+  if (use.resident >=
+      percent * (kUpdatesEndPercent - (before >= MemorySpace::kDeletesOnly ? 1 : 0))) {
+    return has_many_sessions ? MemorySpace::kNone : MemorySpace::kDeletesOnly;
+  }
+  if (has_many_sessions &&
+      reaches(MemorySpace::kNoSessions, kSessionsEndPercent, kSessionsEndPercent - 1)) {
+    return MemorySpace::kNoSessions;
   }
   if (reaches(MemorySpace::kSessionsOnly, kLeasesEndPercent, kLeasesEndPercent - 1)) {
     return MemorySpace::kSessionsOnly;
@@ -54,7 +67,14 @@ size_t watch_bytes_for(size_t percent, size_t watches, size_t connections, Memor
 
 }  // namespace
 
-std::array<MemoryUse::Part, 8> MemoryUse::parts() const {
+void MemoryUse::set_resident(size_t anonymous_bytes, size_t usable_bytes) {
+  if (usable_bytes == 0) return;
+  const size_t allowance = kProgramResidentBytes + usable_bytes / 100 * kHolesPercent;
+  resident = anonymous_bytes - std::min(anonymous_bytes, allowance);
+  other = resident - std::min(resident, total() - reserved - other);
+}
+
+std::array<MemoryUse::Part, 9> MemoryUse::parts() const {
   return {{{"znodes", znodes},
            {"acls", acls},
            {"sessions", sessions},
@@ -62,7 +82,8 @@ std::array<MemoryUse::Part, 8> MemoryUse::parts() const {
            {"connections", connections},
            {"history", history},
            {"buffers", buffers},
-           {"reserved", reserved}}};
+           {"reserved", reserved},
+           {"other", other}}};
 }
 
 MemoryUse::Part MemoryUse::largest() const { return std::ranges::max(parts(), {}, &Part::second); }
@@ -76,9 +97,12 @@ MemoryBudget memory_budget(size_t usable_bytes, const MemoryUse& use, size_t con
   const size_t free_bytes =
       std::max(usable_bytes - std::min(usable_bytes, use.total() - use.reserved + use.holes),
                percent * kCheckpointMinPercent);
+  const size_t reserve_bytes = percent * (kLeasesEndPercent - kMemoryFullPercent);
   return {.allowance = {.space = space,
                         .watch_bytes = watch_bytes_for(percent, use.watches, connections, space),
-                        .scratch_bytes = free_bytes},
+                        .scratch_bytes = free_bytes,
+                        .reserve_bytes = std::max(reserve_bytes / kReserveShares,
+                                                  replica::kReserveRequestBytes)},
           .checkpoint_bytes = std::max(free_bytes / 3, percent * kCheckpointMinPercent)};
 }
 

@@ -1,7 +1,7 @@
 // Decides what the memory cap still allows. Pure.
 //
-// Memory is counted, not read from the system: resident memory stays high long after data is
-// deleted, and a server that went by it would go on refusing writes.
+// The count decides first, because it is current after each turn and falls as soon as data is
+// deleted. Resident memory decides where it exceeds the count by more than the allocator explains.
 #pragma once
 
 #include <array>
@@ -20,6 +20,9 @@ namespace topod::loop {
 inline constexpr size_t kMemoryFullPercent = 80;
 // The refusals end below this.
 inline constexpr size_t kMemoryRecoveredPercent = 75;
+// Scattered deletes free no page, and yet they must end the refusals. So the holes that they leave
+// do not count, up to this share: znodes of other sizes may never fill them.
+inline constexpr size_t kHolesPercent = 10;
 
 // Counted bytes, by what holds them.
 struct MemoryUse {
@@ -31,15 +34,20 @@ struct MemoryUse {
   size_t history = 0;   // for etcd's watches, and for members that are a little behind
   size_t buffers = 0;   // requests, replies and checkpoints on their way
   size_t reserved = 0;  // kept free, so that sessions with many ephemeral znodes can end
+  size_t other = 0;     // see `set_resident`
   // Free places in the tree's pages. They are no part of the total, but only znodes can use them.
   size_t holes = 0;
+  // The anonymous memory of the process, less an allowance for the program and the allocator.
+  size_t resident = 0;
 
+  // Sets `resident`, and counts as `other` what the parts above do not explain of it.
+  void set_resident(size_t anonymous_bytes, size_t usable_bytes);
   [[nodiscard]] size_t total() const {
-    return znodes + acls + sessions + watches + connections + history + buffers + reserved;
+    return znodes + acls + sessions + watches + connections + history + buffers + reserved + other;
   }
   // The names are those of metrics and of the log.
   using Part = std::pair<std::string_view, size_t>;
-  [[nodiscard]] std::array<Part, 8> parts() const;
+  [[nodiscard]] std::array<Part, 9> parts() const;
   [[nodiscard]] Part largest() const;
 };
 

@@ -30,10 +30,6 @@ constexpr size_t kEphemeralPageBytes = 4'096;
 // The memory above the limit covers this share without a reservation.
 constexpr size_t kUnreservedPercent = 5;
 
-// Scattered deletes free no page of the tree, and yet they must end the refusals. So the holes that
-// they leave do not count, up to this share: znodes of other sizes may never fill them.
-constexpr size_t kHolesPercent = 10;
-
 constexpr int64_t kWatchWarningMs = 60'000;
 
 const char* memory_refusals(zab::MemorySpace space) {
@@ -42,8 +38,10 @@ const char* memory_refusals(zab::MemorySpace space) {
     case zab::MemorySpace::kReserve: return "writes that add data, new watches";
     case zab::MemorySpace::kSessionsOnly:
       return "writes that add data, new watches, ephemeral znodes and leases";
-    case zab::MemorySpace::kNone:
+    case zab::MemorySpace::kNoSessions:
       return "writes that add data, new watches, ephemeral znodes, leases and sessions";
+    case zab::MemorySpace::kDeletesOnly: return "all writes except deletes, new watches";
+    case zab::MemorySpace::kNone: return "all writes except deletes, new watches and sessions";
   }
   return "nothing";
 }
@@ -88,8 +86,9 @@ void MemoryMonitor::set_cap(const config::Config& config) {
 }
 
 size_t MemoryMonitor::look(replica::Replica& replica, const ClientPortStats& port,
-                           size_t checkpoint_bytes, int64_t now_ms) {
+                           size_t checkpoint_bytes, size_t resident_bytes, int64_t now_ms) {
   stats_.use = count_memory(replica, port, checkpoint_bytes, stats_.usable_bytes);
+  stats_.use.set_resident(resident_bytes, stats_.usable_bytes);
   const size_t connections = replica.clients().by_id().size() + replica.etcd().by_id().size();
   const MemoryBudget budget =
       memory_budget(stats_.usable_bytes, stats_.use, connections, stats_.own);

@@ -35,7 +35,7 @@ class MemoryMonitor {
   void set_cap(const config::Config& config);
   // Tells the replica what it may admit, and returns how much the next checkpoint may take.
   [[nodiscard]] size_t look(replica::Replica& replica, const ClientPortStats& port,
-                            size_t checkpoint_bytes, int64_t now_ms);
+                            size_t checkpoint_bytes, size_t resident_bytes, int64_t now_ms);
   [[nodiscard]] const MemoryStats& stats() const { return stats_; }
 
  private:

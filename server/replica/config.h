@@ -16,6 +16,9 @@
 
 namespace topod::replica {
 
+// One request may take this much of the memory reserve, and one connection at least as much.
+inline constexpr size_t kReserveRequestBytes = size_t{64} * 1024;
+
 // What this server's memory allows at the moment (server/loop/memory_budget.h).
 struct MemoryAllowance {
   zab::MemorySpace space = zab::MemorySpace::kEnough;
@@ -23,6 +26,8 @@ struct MemoryAllowance {
   size_t watch_bytes = SIZE_MAX;
   // The most that evaluating requests or building an answer may take.
   size_t scratch_bytes = SIZE_MAX;
+  // How much of the reserve one connection may hold.
+  size_t reserve_bytes = kReserveRequestBytes;
 
   bool operator==(const MemoryAllowance&) const = default;
 };

@@ -4,6 +4,7 @@
 
 #include "proto/jute.h"
 #include "proto/records.h"
+#include "server/replica/memory_reserve.h"
 #include "server/state/etcd/keys.h"
 
 namespace topod::replica {
@@ -12,58 +13,99 @@ namespace {
 
 using zab::MemoryNeed;
 
-// An ephemeral znode or leased key may use the reserve if it has at most so much data, and at most
-// so much again in its path and ACL.
-constexpr size_t kSmallEphemeralBytes = 1'024;
+// An operation may use the reserve if it adds at most so much data, and at most so much again in
+// its path and ACL. The superuser's operations may be as large as kReserveRequestBytes.
+constexpr size_t kSmallWriteBytes = 1'024;
+// Invitations, the list of clients, the steps of a rekey and quotas are stored here.
+constexpr std::string_view kAdministrationPrefix = "/zookeeper/";
 // The limit on outstanding requests already bounds keys with up to so many components.
 constexpr size_t kOrdinaryKeyDepth = 8;
 // A directory takes this much in the tree and in the next checkpoint.
 constexpr size_t kNewDirectoryBytes = 512;
 
-MemoryNeed need_of_ephemeral(size_t data_bytes, size_t other_bytes) {
-  return std::max(data_bytes, other_bytes) <= kSmallEphemeralBytes ? MemoryNeed::kReserve
-                                                                   : MemoryNeed::kRoom;
-}
+// Adds up the needs of the operations of one request.
+class RequestNeed {
+ public:
+  explicit RequestNeed(bool is_super) : is_super_(is_super) {}
 
-// Reads one operation, unless it needs room anyway.
-MemoryNeed need_of_operation(const state::Tree& tree, OpCode op, JuteReader& in) {
-  switch (op) {
-    case OpCode::kDelete:
-    case OpCode::kCheck: PathVersionRequest().read(in); return MemoryNeed::kNothing;
-    case OpCode::kSetData: {
-      SetDataRequest request;
-      request.read(in);
-      if (!in.ok() || !request.path) return MemoryNeed::kRoom;
-      const state::NodeSlot slot = tree.find(*request.path);
-      const bool fits = slot != state::kNoNode &&
-                        request.data.value_or(std::string_view{}).size() <= tree.data_length(slot);
-      return fits ? MemoryNeed::kNothing : MemoryNeed::kRoom;
-    }
-    case OpCode::kCreate:
-    case OpCode::kCreate2: {
-      const size_t before = in.rest().size();
-      CreateRequest request;
-      request.read(in, false);
-      const auto mode = static_cast<CreateMode>(request.flags);
-      if (!in.ok() ||
-          (mode != CreateMode::kEphemeral && mode != CreateMode::kEphemeralSequential)) {
-        return MemoryNeed::kRoom;
+  [[nodiscard]] MemoryNeed total() const {
+    return added_bytes_ > kReserveRequestBytes ? MemoryNeed::kRoom : need_;
+  }
+
+  // Reads one operation, unless it needs room anyway.
+  void add_operation(const state::Tree& tree, OpCode op, JuteReader& in) {
+    const size_t before = in.rest().size();
+    switch (op) {
+      case OpCode::kDelete:
+      case OpCode::kCheck: PathVersionRequest().read(in); return;
+      case OpCode::kSetData: {
+        SetDataRequest request;
+        request.read(in);
+        if (!in.ok() || !request.path) break;
+        const size_t bytes = growth(tree, tree.find(*request.path), request.data.value_or(""));
+        // The operator must always be able to revoke a client.
+        if (is_administration(request.path)) return add(MemoryNeed::kNothing, bytes);
+        return add_update(bytes);
       }
-      const size_t data_bytes = request.data.value_or(std::string_view{}).size();
-      return need_of_ephemeral(data_bytes, before - in.rest().size() - data_bytes);
+      case OpCode::kSetAcl:
+        SetAclRequest().read(in);
+        if (!in.ok()) break;
+        return add(is_super_ ? MemoryNeed::kUpdate : MemoryNeed::kReserve,
+                   before - in.rest().size());
+      case OpCode::kCreate:
+      case OpCode::kCreate2:
+      case OpCode::kCreateContainer:
+      case OpCode::kCreateTtl: {
+        CreateRequest request;
+        request.read(in, op == OpCode::kCreateTtl);
+        if (!in.ok()) break;
+        const auto mode = static_cast<CreateMode>(request.flags);
+        const size_t bytes = request.data.value_or("").size();
+        const size_t other_bytes = before - in.rest().size() - bytes;
+        if (is_administration(request.path)) return add(MemoryNeed::kUpdate, bytes, other_bytes);
+        // Lock recipes first create an empty directory.
+        return add_create(bytes == 0 || mode == CreateMode::kEphemeral ||
+                              mode == CreateMode::kEphemeralSequential,
+                          bytes, other_bytes);
+      }
+      default: break;
     }
-    default: return MemoryNeed::kRoom;
+    need_ = MemoryNeed::kRoom;
   }
-}
 
-MemoryNeed need_of_put(const state::State& state, const etcd::PutRequest& request) {
-  const state::NodeSlot slot = state::find_key(state, request.key());
-  if (slot != state::kNoNode && request.value().size() <= state.tree.data_length(slot)) {
-    return MemoryNeed::kNothing;
+  void add_put(const state::State& state, const etcd::PutRequest& request) {
+    const state::NodeSlot slot = state::find_key(state, request.key());
+    if (slot != state::kNoNode) return add_update(growth(state.tree, slot, request.value()));
+    add_create(request.lease() != 0, request.value().size(), request.key().size());
   }
-  if (request.lease() == 0) return MemoryNeed::kRoom;
-  return need_of_ephemeral(request.value().size(), request.key().size());
-}
+
+  void add_create(bool may_be_lock, size_t data_bytes, size_t other_bytes) {
+    added_bytes_ += kReserveItemBytes;
+    add(may_be_lock || is_super_ ? MemoryNeed::kReserve : MemoryNeed::kRoom, data_bytes,
+        other_bytes);
+  }
+
+ private:
+  static size_t growth(const state::Tree& tree, state::NodeSlot slot, std::string_view data) {
+    const size_t old_bytes = slot == state::kNoNode ? 0 : tree.data_length(slot);
+    return data.size() - std::min(data.size(), old_bytes);
+  }
+  [[nodiscard]] bool is_administration(NullableBytes path) const {
+    return is_super_ && path && path->starts_with(kAdministrationPrefix);
+  }
+  void add_update(size_t added_bytes) {
+    add(added_bytes == 0 ? MemoryNeed::kUpdate : MemoryNeed::kReserve, added_bytes);
+  }
+  void add(MemoryNeed if_small, size_t data_bytes, size_t other_bytes = 0) {
+    added_bytes_ += data_bytes + other_bytes;
+    const bool is_small = is_super_ || std::max(data_bytes, other_bytes) <= kSmallWriteBytes;
+    need_ = std::min(need_, is_small ? if_small : MemoryNeed::kRoom);
+  }
+
+  const bool is_super_;
+  MemoryNeed need_ = MemoryNeed::kNothing;
+  size_t added_bytes_ = 0;
+};
 
 // Visits the puts of both branches and of nested transactions.
 template <class Visit>
@@ -78,41 +120,46 @@ void for_each_put(const etcd::TxnRequest& request, const Visit& visit) {
 
 }  // namespace
 
-MemoryNeed memory_need(const state::Tree& tree, OpCode write, std::string_view body) {
+MemoryNeed memory_need(const state::Tree& tree, OpCode write, std::string_view body,
+                       bool is_super) {
   // An operator must be able to remove the member that has too little memory.
   if (write == OpCode::kCloseSession || write == OpCode::kReconfig) return MemoryNeed::kNothing;
   JuteReader in(body);
-  if (write != OpCode::kMulti) return need_of_operation(tree, write, in);
-  MemoryNeed need = MemoryNeed::kNothing;
-  while (need != MemoryNeed::kRoom) {
+  RequestNeed need(is_super);
+  if (write != OpCode::kMulti) {
+    need.add_operation(tree, write, in);
+    return need.total();
+  }
+  while (need.total() != MemoryNeed::kRoom) {
     MultiHeader header;
     header.read(in);
     if (!in.ok()) return MemoryNeed::kRoom;
     if (header.done) break;
-    need = std::min(need, need_of_operation(tree, static_cast<OpCode>(header.type), in));
+    need.add_operation(tree, static_cast<OpCode>(header.type), in);
   }
-  return need;
+  return need.total();
 }
 
-MemoryNeed memory_need(const state::State& state, state::EtcdWrite write,
-                       std::string_view message) {
+MemoryNeed memory_need(const state::State& state, state::EtcdWrite write, std::string_view message,
+                       bool is_super) {
+  RequestNeed need(is_super);
   const auto parses = [&](auto& request) {
     return request.ParseFromArray(message.data(), static_cast<int>(message.size()));
   };
   switch (write) {
     case state::EtcdWrite::kPut: {
       etcd::PutRequest put;
-      return parses(put) ? need_of_put(state, put) : MemoryNeed::kRoom;
+      if (!parses(put)) break;
+      need.add_put(state, put);
+      return need.total();
     }
     case state::EtcdWrite::kTxn: {
       etcd::TxnRequest txn;
-      MemoryNeed need = parses(txn) ? MemoryNeed::kNothing : MemoryNeed::kRoom;
-      for_each_put(txn, [&](const etcd::PutRequest& put) {
-        need = std::min(need, need_of_put(state, put));
-      });
-      return need;
+      if (!parses(txn)) break;
+      for_each_put(txn, [&](const etcd::PutRequest& put) { need.add_put(state, put); });
+      return need.total();
     }
-    case state::EtcdWrite::kLock: return need_of_ephemeral(0, message.size());
+    case state::EtcdWrite::kLock: need.add_create(true, 0, message.size()); return need.total();
     case state::EtcdWrite::kLeaseGrant: return MemoryNeed::kReserve;
     case state::EtcdWrite::kDeleteRange:
     case state::EtcdWrite::kLeaseRevoke: return MemoryNeed::kNothing;

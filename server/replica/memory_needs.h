@@ -7,25 +7,18 @@
 
 #include "proto/codes.h"
 #include "proto/etcd.pb.h"
-#include "proto/etcd_status.h"
 #include "server/state/etcd/requests.h"
 #include "server/state/state.h"
 #include "server/zab/memory_space.h"
 
 namespace topod::replica {
 
-// The text starts like etcd's own for a full database, which scripts and operators look for.
-inline constexpr etcd::Refusal kEtcdNoMemory{
-    etcd::kResourceExhausted,
-    "mvcc: database space exceeded: a member has reached its memory limit. Delete keys, or give "
-    "it more memory"};
-
 // A write of ZooKeeper's protocol. One that cannot be decoded needs room.
 [[nodiscard]] zab::MemoryNeed memory_need(const state::Tree& tree, OpCode write,
-                                          std::string_view body);
+                                          std::string_view body, bool is_super);
 // The same for etcd's API.
 [[nodiscard]] zab::MemoryNeed memory_need(const state::State& state, state::EtcdWrite write,
-                                          std::string_view message);
+                                          std::string_view message, bool is_super);
 
 // A key creates a znode for each of its components, so a short request may need much memory.
 // Returns the most that the components of unusually deep keys need.

@@ -152,6 +152,7 @@ void EtcdClients::closed(ConnectionId id) {
   }
   full_.erase(id);
   urls_.erase(id);
+  reserve_.closed(id);
   connections_.remove(id);
 }
 
@@ -203,13 +204,15 @@ std::optional<etcd::Refusal> EtcdClients::why_not_write(bool makes_space) const 
 
 // The directories of deep keys are checked at once, because the requests of a single turn could
 // otherwise fill the memory before it is counted again.
-bool EtcdClients::has_memory_for(state::EtcdWrite op, std::string_view bytes,
-                                 size_t deep_bytes) const {
+bool EtcdClients::has_memory_for(const Connection& connection, state::EtcdWrite op,
+                                 std::string_view bytes, size_t deep_bytes) const {
   if (deep_bytes > 0 && write_bytes_ + deep_bytes > parts_.config.memory.scratch_bytes / 2) {
     return false;
   }
   const zab::MemorySpace space = parts_.forwarding.memory_space();
-  return space == zab::MemorySpace::kEnough || admits(space, memory_need(parts_.state, op, bytes));
+  return space == zab::MemorySpace::kEnough ||
+         reserve_.admits(connection.id, space,
+                         memory_need(parts_.state, op, bytes, connection.is_super));
 }
 
 void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
@@ -218,9 +221,9 @@ void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::stri
     refuse(stream, *why);
     return;
   }
-  if (!has_memory_for(op, bytes, deep_bytes)) return refuse(stream, kEtcdNoMemory);
   Connection& connection = *connections_.find(stream.connection);
   if (connection.is_restricted) return refuse(stream, etcd::kDenied);
+  if (!has_memory_for(connection, op, bytes, deep_bytes)) return refuse(stream, etcd::kNoSpace);
   ++connection.etcd_writes;
   entry_.clear_time_ms();
   const uint64_t number = parts_.forwarding.number(entry_);
@@ -267,6 +270,7 @@ void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effec
   }
   if (!is_active_) return;
   now_ = now;
+  reserve_.applied(parts_.state, parts_.forwarding.memory_space());
   watches_.applied(effects);
   if (entry.has_etcd_write() && !effects.ignored) answer_write(entry, effects);
   if (effects.may_delete) answer_locks();
@@ -287,6 +291,7 @@ void EtcdClients::answer_write(const entry::Entry& entry, const state::Effects& 
   Call& call = calls_.at(stream);
   call.write = 0;
   writes_us_.add(took_us);
+  reserve_.charge(stream.connection);
   Usage& usage = connections_.find(stream.connection)->usage;
   usage.slowest_us.note(op_of(call.method), took_us);
   usage.znodes += growth_by(effects);

@@ -32,6 +32,7 @@
 #include "server/replica/forwarding.h"
 #include "server/replica/heaviest_entry.h"
 #include "server/replica/leader_moves.h"
+#include "server/replica/memory_reserve.h"
 #include "server/replica/session_tracker.h"
 #include "server/replica/syncs.h"
 #include "server/state/etcd/read.h"
@@ -159,8 +160,8 @@ class EtcdClients {
              bool makes_space, size_t deep_bytes = 0);
   [[nodiscard]] bool must_hold() const;
   [[nodiscard]] std::optional<etcd::Refusal> why_not_write(bool makes_space) const;
-  [[nodiscard]] bool has_memory_for(state::EtcdWrite op, std::string_view bytes,
-                                    size_t deep_bytes) const;
+  [[nodiscard]] bool has_memory_for(const Connection& connection, state::EtcdWrite op,
+                                    std::string_view bytes, size_t deep_bytes) const;
   void answer_write(const entry::Entry& entry, const state::Effects& effects);
   void forget_write(uint64_t number);
   // A request of this connection is no longer outstanding.
@@ -222,6 +223,7 @@ class EtcdClients {
   EtcdAnswers answers_;
   EtcdWatches watches_;
   EtcdLocks locks_;
+  MemoryReserve reserve_{parts_.config};
   std::map<EtcdStream, Call> calls_;
   std::map<EtcdStream, Move> moves_;
   std::map<uint64_t, Write> writes_;  // by their forward numbers

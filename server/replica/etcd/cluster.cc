@@ -79,6 +79,10 @@ etcd::StatusResponse status_of(const ReplicaConfig& config, const state::State& 
   response.set_raft_applied_index(applied);
   response.set_raft_term(epoch_of(state.applied).value());
   if (!zab.leader()) response.add_errors(etcd::kNoLeader.status().text);
+  if (alarms_of(config, zab).alarms_size() > 0) {
+    // This is etcd's text, including the space at its end.
+    response.add_errors("memberID:" + std::to_string(config.self.value()) + " alarm:NOSPACE ");
+  }
   // The ensemble's configuration counts, not this server's file. A guest is in no list yet.
   const std::vector<zab::PeerConfig>& members = zab.membership().members();
   const auto self = std::ranges::find(members, config.self, &zab::PeerConfig::id);

@@ -8,6 +8,15 @@
 
 namespace topod::replica {
 
+namespace {
+size_t memory_of_acl(const state::Acl& acl) {
+  constexpr size_t kMapNodeBytes = 96;
+  size_t bytes = kMapNodeBytes;
+  for (const auto& entry : acl) bytes += sizeof entry + entry.scheme.size() + entry.id.size();
+  return bytes;
+}
+}  // namespace
+
 EtcdEvent event_of(const state::State& state, Zxid zxid, std::string key, state::NodeSlot slot) {
   using etcd::Event;
   std::string bytes;
@@ -35,8 +44,21 @@ EtcdEvent event_of(const state::State& state, const state::Effects& effects,
                       state::shown_as(event.key, past.data, past.fields), event.past.own);
   }
   const state::Acl& acl = state.checked_acl(change.acl);
-  if (!state::permits_anyone(acl, kPermRead)) event.acl = acl;
+  if (!state::permits_anyone(acl, kPermRead)) event.acl = &acl;
   return event;
+}
+
+const state::Acl& EtcdHistory::acquire(const state::Acl& acl) {
+  auto& [shared, events] = *acls_.try_emplace(acl).first;
+  if (events++ == 0) bytes_ += memory_of_acl(shared);
+  return shared;
+}
+
+void EtcdHistory::release(const state::Acl& acl) {
+  const auto shared = acls_.find(acl);
+  if (--shared->second > 0) return;
+  bytes_ -= memory_of_acl(acl);
+  acls_.erase(shared);
 }
 
 EtcdHistory::Iterator EtcdHistory::first_after(Zxid revision) const {
@@ -58,7 +80,8 @@ void EtcdHistory::recall(state::EtcdListing& listing, const state::EtcdReader& r
       before = std::move(*past.mutable_prev_kv());
     }
     listing.was(event->key, std::move(before),
-                reader.skip_acl || state::permits(event->acl, kPermRead, reader.ids));
+                reader.skip_acl || event->acl == nullptr ||
+                    state::permits(*event->acl, kPermRead, reader.ids));
   }
 }
 

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -51,8 +52,8 @@ struct EtcdEvent {
   ToldBytes bytes;      // a serialized etcd::Event
   // What it has besides for those who ask for `prev_kv`; empty: there was no such key.
   ToldBytes past = {};
-  // Who may see it; empty: everybody may.
-  state::Acl acl = {};
+  // Who may see it; null: everybody. The ACL is borrowed until the history takes the event.
+  const state::Acl* acl = nullptr;
 };
 
 // That this key got the value that it has now; or, without a znode, that it was deleted.
@@ -64,15 +65,21 @@ struct EtcdEvent {
 
 class EtcdHistory {
  public:
+  EtcdHistory() = default;
+  EtcdHistory(const EtcdHistory&) = delete;
+  EtcdHistory& operator=(const EtcdHistory&) = delete;
+
   void set_limit(size_t bytes) { limit_bytes_ = bytes; }
   // It knows all that happens from here on.
   void begin(Zxid changed) {
     events_.clear();
+    acls_.clear();
     bytes_ = shared_bytes_ = 0;
     begin_ = changed;
   }
   void add(EtcdEvent&& event) {
     if (event.zxid <= begin_) return;  // its entry did not fit
+    if (event.acl != nullptr) event.acl = &acquire(*event.acl);
     bytes_ += size_of(event);
     shared_bytes_ += shared_size_of(event);
     events_.push_back(std::move(event));
@@ -106,17 +113,22 @@ class EtcdHistory {
     return (event.bytes.shared ? event.bytes.size() : 0) +
            (event.past.shared ? event.past.size() : 0);
   }
+  // Events with equal ACLs share one copy, which counts against the limit.
+  [[nodiscard]] const state::Acl& acquire(const state::Acl& acl);
+  void release(const state::Acl& acl);
   // With all others of its entry.
   void forget_oldest() {
     begin_ = events_.front().zxid;
     while (!events_.empty() && events_.front().zxid == begin_) {
       bytes_ -= size_of(events_.front());
       shared_bytes_ -= shared_size_of(events_.front());
+      if (events_.front().acl != nullptr) release(*events_.front().acl);
       events_.pop_front();
     }
   }
 
   std::deque<EtcdEvent> events_;
+  std::map<state::Acl, size_t> acls_;  // with the number of their events
   size_t limit_bytes_ = limits::kEtcdHistoryBytes;
   size_t bytes_ = 0;
   size_t shared_bytes_ = 0;

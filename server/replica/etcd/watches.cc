@@ -245,7 +245,7 @@ void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
     const bool is_stale = slot == state::kNoNode || state_.tree.fields(slot).mzxid != change.zxid;
     if (!change.is_deletion && is_stale) continue;
     EtcdEvent event = event_of(state_, change.zxid, change.key, slot);
-    event.acl = change.is_deletion ? change.acl : state_.checked_acl(state_.tree.acl(slot));
+    event.acl = change.is_deletion ? &change.acl : &state_.checked_acl(state_.tree.acl(slot));
     add(id, watch, event, response);
   }
   send(id, response);
@@ -281,9 +281,9 @@ void EtcdWatches::tell_awaited_progress() {
 bool EtcdWatches::wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const {
   if (event.zxid < watch.from) return false;
   if (event.is_deletion ? !watch.wants_deletions : !watch.wants_puts) return false;
-  if (event.acl.empty() || config_.skip_acl) return true;
+  if (event.acl == nullptr || config_.skip_acl) return true;
   const Connection* const connection = connections_.find(id.stream.connection);
-  return connection != nullptr && state::permits(event.acl, kPermRead, connection->ids);
+  return connection != nullptr && state::permits(*event.acl, kPermRead, connection->ids);
 }
 
 bool EtcdWatches::Response::ends_before(Zxid next) const {

@@ -78,6 +78,7 @@ void Clients::closed(ConnectionId id) {
   for (const PendingRequest& request : connection->pending)
     waiting_syncs_.erase(request.sync_number);
   sessions_.connection_closed(*connection);
+  handler_.reserve().closed(id);
   connections_.remove(id);
 }
 
@@ -105,6 +106,7 @@ void Clients::alive(ConnectionId id, Moment now) {
 void Clients::applied(const entry::Entry& entry, Zxid zxid, const state::Effects& effects,
                       Moment now) {
   now_ = now;
+  handler_.reserve().applied(state_, forwarding_.memory_space());
   const bool has_events = !effects.events.empty() && !watches_.empty();
   if (has_events && !MUTANT(EventAfterReply)) send_events(zxid, effects);
   if (entry.has_write()) {
@@ -153,6 +155,7 @@ void Clients::answer_write(const entry::Entry& entry, const state::Effects& effe
     unconfirmed_.push_back({state_.applied, connection->id, effects.error, effects.body});
     return;
   }
+  handler_.reserve().charge(connection->id);
   connection->usage.znodes += growth_by(effects);
   connection->usage.note_write(front.op, entry.write().body(), effects.error, effects.body);
   replies_.answer(*connection, front, effects.error, effects.body);

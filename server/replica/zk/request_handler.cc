@@ -132,7 +132,8 @@ ErrorCode RequestHandler::answer(Connection& connection, OpCode op, std::string_
     if (is_forbidden(connection, op)) return ErrorCode::kNoAuth;
     if (must_not_own(connection, op, body)) return refuse_ephemeral(op, body, out);
     RequestStats& stats = replies_.requests();
-    ++(has_memory_for(op, body) ? stats.writes_without_room : stats.writes_without_memory);
+    ++(has_memory_for(connection, op, body) ? stats.writes_without_room
+                                            : stats.writes_without_memory);
     return ErrorCode::kSystemError;
   }
   if (pieces_ && piece_reader_ == connection.id) {
@@ -164,7 +165,8 @@ bool RequestHandler::may_log(const Connection& connection, OpCode write,
   if (write == OpCode::kReconfig && (is_reconfig_disabled() || LeaderMoveRequest::parse(body))) {
     return false;
   }
-  if (must_not_own(connection, write, body) || !has_memory_for(write, body)) return false;
+  if (must_not_own(connection, write, body) || !has_memory_for(connection, write, body))
+    return false;
   const zab::DiskSpace space = forwarding_.disk_space();
   return admits(space, zab::Need::kRoom) ||
          (admits(space, zab::Need::kReserve) && makes_space(write, body));
@@ -178,9 +180,12 @@ bool RequestHandler::is_forbidden(const Connection& connection, OpCode write) co
   return session != nullptr && !session->ephemerals.empty();
 }
 
-bool RequestHandler::has_memory_for(OpCode write, std::string_view body) const {
+bool RequestHandler::has_memory_for(const Connection& connection, OpCode write,
+                                    std::string_view body) const {
   const zab::MemorySpace space = forwarding_.memory_space();
-  return space == zab::MemorySpace::kEnough || admits(space, memory_need(state_.tree, write, body));
+  return space == zab::MemorySpace::kEnough ||
+         reserve_.admits(connection.id, space,
+                         memory_need(state_.tree, write, body, connection.is_super));
 }
 
 uint32_t RequestHandler::watch_limit_of(const Connection& connection) const {

@@ -14,6 +14,7 @@
 #include "server/replica/connection.h"
 #include "server/replica/forwarding.h"
 #include "server/replica/leader_moves.h"
+#include "server/replica/memory_reserve.h"
 #include "server/replica/zk/long_requests.h"
 #include "server/replica/zk/reply_writer.h"
 #include "server/replica/zk/turn_work.h"
@@ -83,6 +84,7 @@ class RequestHandler {
   // The request would give an ephemeral znode to a session that may not have any.
   [[nodiscard]] bool must_not_own(const Connection& connection, OpCode op,
                                   std::string_view body) const;
+  [[nodiscard]] MemoryReserve& reserve() { return reserve_; }
   [[nodiscard]] TurnWork& work() { return work_; }
   [[nodiscard]] const state::LongAnswers& long_answers() const { return long_answers_; }
   // The state was replaced.
@@ -92,7 +94,8 @@ class RequestHandler {
   [[nodiscard]] bool may_log(const Connection& connection, OpCode write,
                              std::string_view body) const;
   [[nodiscard]] bool is_forbidden(const Connection& connection, OpCode write) const;
-  [[nodiscard]] bool has_memory_for(OpCode write, std::string_view body) const;
+  [[nodiscard]] bool has_memory_for(const Connection& connection, OpCode write,
+                                    std::string_view body) const;
   [[nodiscard]] uint32_t watch_limit_of(const Connection& connection) const;
   [[nodiscard]] ErrorCode answer(Connection& connection, OpCode op, std::string_view body,
                                  std::string& out);
@@ -108,6 +111,7 @@ class RequestHandler {
   const Moment& now_;
   state::LongAnswers long_answers_;
   TurnWork work_;
+  MemoryReserve reserve_{config_};
   std::optional<state::LongRead> pieces_;
   ConnectionId piece_reader_;
   state::LongAnswer long_answer_{long_answers_, nullptr};  // to the request being carried out

@@ -30,7 +30,7 @@ bool SessionRequests::connect(Connection& connection, std::string_view bytes) {
   connection.timeout_ms = granted_timeout_ms(request);
   const SessionId id(request.session);
   const std::string_view password = request.password.value_or(std::string_view{});
-  if (id == SessionId{} && !admits(forwarding_.memory_space(), zab::MemoryNeed::kSession)) {
+  if (id == SessionId{} && !admits_session(forwarding_.memory_space(), connection.is_super)) {
     replies_.close(connection, CloseReason::kNoMemory);
     return false;
   }

@@ -30,7 +30,8 @@ inline constexpr etcd::Refusal kTooManyTxnKeys{
 
 inline constexpr etcd::Refusal kDeletionTooLarge{
     etcd::kResourceExhausted,
-    "the server has too little free memory to delete so many keys at once: delete them in parts"};
+    "the server has too little free memory to delete so many keys at once: delete them in parts, "
+    "or with `topoctl rm -r`"};
 
 struct EtcdKeyLimits {
   uint64_t deleted = kEtcdDeletedKeysMax;

@@ -54,5 +54,16 @@ TEST_F(HeapTrimmerTest, ActsWhenManyClientsWithTlsHaveLeft) {
   EXPECT_FALSE(trimmer_.tick(tree_, 0));
 }
 
+TEST(UncountedMemory, IsTrimmedWhenItGrowsAndSlowlyWhileWritesAreRefused) {
+  HeapTrimmer trimmer;
+  EXPECT_FALSE(trimmer.is_due_for_uncounted(0, true, 20'000));
+  EXPECT_TRUE(trimmer.is_due_for_uncounted(2'000'000, false, 20'000));
+  EXPECT_FALSE(trimmer.is_due_for_uncounted(4'000'000, true, 20'999));
+  EXPECT_TRUE(trimmer.is_due_for_uncounted(4'000'000, true, 21'000));
+  EXPECT_FALSE(trimmer.is_due_for_uncounted(4'000'000, true, 30'999));
+  EXPECT_FALSE(trimmer.is_due_for_uncounted(4'000'000, false, 31'000));
+  EXPECT_TRUE(trimmer.is_due_for_uncounted(4'000'000, true, 31'000));
+}
+
 }  // namespace
 }  // namespace topod::loop

@@ -48,7 +48,7 @@ TEST(MemoryBudget, DecidesByTheCountedShare) {
        0},
       {"sessions have used the rest",
        {.znodes = 80 * kPercent, .sessions = 2 * kPercent, .connections = 3 * kPercent},
-       MemorySpace::kNone,
+       MemorySpace::kNoSessions,
        0},
       {"some sessions have ended",
        {.znodes = 70 * kPercent, .sessions = 14 * kPercent - 1},
@@ -87,6 +87,24 @@ TEST(MemoryBudget, GivesCheckpointsAndDeletesWhatIsFreeAndNeverNothing) {
   EXPECT_EQ(budget(40 * kPercent).checkpoint_bytes, 20 * kPercent);
   EXPECT_EQ(budget(300 * kPercent).allowance.scratch_bytes, 5 * kPercent);
   EXPECT_EQ(budget(300 * kPercent).checkpoint_bytes, 5 * kPercent);
+}
+
+TEST(MemoryBudget, FollowsResidentMemoryThatTheCountDoesNotExplain) {
+  MemorySpace space = MemorySpace::kEnough;
+  const auto space_at = [&](size_t resident_percent, MemoryUse use = {.znodes = kPercent}) {
+    use.set_resident((size_t{32} << 20) + resident_percent * kPercent, kUsableBytes);
+    return space = memory_budget(kUsableBytes, use, 1, space).allowance.space;
+  };
+  EXPECT_EQ(space_at(89), MemorySpace::kEnough);
+  EXPECT_EQ(space_at(90), MemorySpace::kReserve);
+  EXPECT_EQ(space_at(94), MemorySpace::kSessionsOnly);
+  EXPECT_EQ(space_at(98), MemorySpace::kDeletesOnly);
+  EXPECT_EQ(space_at(98, {.sessions = 5 * kPercent}), MemorySpace::kNone);
+  EXPECT_EQ(space_at(85), MemorySpace::kReserve);
+  EXPECT_EQ(space_at(84), MemorySpace::kEnough);
+  // Deletes end the refusals even if the allocator returns nothing to the system.
+  EXPECT_EQ(space_at(80, {.znodes = 80 * kPercent}), MemorySpace::kReserve);
+  EXPECT_EQ(space_at(80, {.znodes = 74 * kPercent}), MemorySpace::kEnough);
 }
 
 TEST(MemoryBudget, AllowsEverythingWithoutACap) {

@@ -89,7 +89,7 @@ TEST_F(FullMemory, HasAReserveForLocksAndThenForSessions) {
   EXPECT_TRUE(may_send(OpCode::kSetData, SetDataRequest{"/n1", "1234"}));
   EXPECT_TRUE(may_send(OpCode::kDelete, PathVersionRequest{"/n1"}));
   const EnsembleDriver::Client& old = ensemble_.connect(follower_);
-  fill(third(), MemorySpace::kNone);
+  fill(third(), MemorySpace::kNoSessions);
   const EnsembleDriver::Client& fresh = ensemble_.connect(follower_);
   const EnsembleDriver::Client& moved = ensemble_.reconnect(leader_, old);
   ensemble_.run();
@@ -102,16 +102,77 @@ TEST_F(FullMemory, AdmitsTheSameForEtcd) {
   put(client, "/a", "1234");
   fill(third(), MemorySpace::kReserve);
   EXPECT_EQ(put(client, "/b", "1"), 0);
-  EXPECT_EQ(ended_, kEtcdNoMemory.status());
+  EXPECT_EQ(ended_, etcd::kNoSpace.status());
   const int64_t lease = grant(client, 60);
   ASSERT_NE(lease, 0);
   EXPECT_NE(put(client, "/leased", "1", lease), 0);
-  fill(third(), MemorySpace::kNone);
+  fill(third(), MemorySpace::kNoSessions);
   EXPECT_EQ(grant(client, 60), 0);
   EXPECT_EQ(put(client, "/a", "12345"), 0);
   EXPECT_NE(put(client, "/a", "abcd"), 0);
   remove(client, "/a");
   EXPECT_EQ(get(client, "/a"), "(none)");
+}
+
+TEST_F(FullMemory, NearTheCapAdmitsOnlySessionsAndDeletes) {
+  ASSERT_TRUE(may_create(follower_));
+  fill(third(), MemorySpace::kDeletesOnly);
+  EXPECT_FALSE(may_send(OpCode::kSetData, SetDataRequest{"/n1", "1234"}));
+  EXPECT_TRUE(may_send(OpCode::kDelete, PathVersionRequest{"/n1"}));
+}
+
+TEST_F(FullMemory, GivesEachConnectionAShareOfTheReserveAndTakesBackWhatItDeletes) {
+  Client& flooder = ensemble_.open_etcd(follower_);
+  Client& other = ensemble_.open_etcd(follower_);
+  fill(third(), MemorySpace::kReserve);
+  const int64_t lease = grant(other, 3'600);
+  const std::string value(1'000, 'x');
+  int taken = 0;
+  while (put(flooder, "/" + std::to_string(taken), value, lease) != 0) ASSERT_LT(++taken, 65);
+  EXPECT_GT(taken, 50);
+  for (int round = 0; round < 100; ++round) {
+    ASSERT_NE(put(other, "/" + value, value, lease), 0) << round;
+    remove(other, "/" + value);
+  }
+  fill(third(), MemorySpace::kEnough);
+  put(other, "/between", "");
+  fill(third(), MemorySpace::kReserve);
+  EXPECT_NE(put(flooder, "/again", value, lease), 0);
+}
+
+TEST(MemoryNeedOfAnUpdate, DependsOnItsSizeAndItsAuthor) {
+  const state::State state = state::State::initial();
+  const auto need = [&](std::string_view path, size_t bytes, bool is_super) {
+    std::string body;
+    JuteWriter out(body);
+    const std::string data(bytes, 'x');
+    SetDataRequest{path, data}.write(out);
+    return memory_need(state.tree, OpCode::kSetData, body, is_super);
+  };
+  EXPECT_EQ(need("/", 0, false), zab::MemoryNeed::kUpdate);
+  EXPECT_EQ(need("/", 1'024, false), zab::MemoryNeed::kReserve);
+  EXPECT_EQ(need("/", 1'025, false), zab::MemoryNeed::kRoom);
+  EXPECT_EQ(need("/", 65'536, true), zab::MemoryNeed::kReserve);
+  EXPECT_EQ(need("/zookeeper/clients", 100, false), zab::MemoryNeed::kReserve);
+  EXPECT_EQ(need("/zookeeper/clients", 100, true), zab::MemoryNeed::kNothing);
+  EXPECT_EQ(need("/zookeeper/clients", 65'537, true), zab::MemoryNeed::kRoom);
+}
+
+TEST(MemoryOfTheEtcdHistory, CountsEachAclOnceUntilItsLastEventIsGone) {
+  EtcdHistory history;
+  history.set_limit(100'000);
+  int64_t zxid = 0;
+  const auto add = [&](char reader) {
+    const state::Acl acl = {{kPermRead, "x509", std::string(30'000, reader)}};
+    history.add({.zxid = Zxid(++zxid), .key = "/k", .bytes = {}, .acl = &acl});
+  };
+  for (int i = 0; i < 20; ++i) add('a');
+  EXPECT_EQ(history.after(), Zxid(0));
+  EXPECT_EQ(history.memory_bytes() / 10'000, 3U);
+  for (const char reader : {'b', 'c', 'd'}) add(reader);
+  EXPECT_EQ(history.after(), Zxid(20));
+  EXPECT_EQ(history.memory_bytes() / 10'000, 9U);
+  EXPECT_EQ(history.first_after(Zxid(20))->acl->at(0).id.front(), 'b');
 }
 
 TEST(MemoryNeedOfAMulti, IsThatOfItsNeediestOperation) {
@@ -125,11 +186,12 @@ TEST(MemoryNeedOfAMulti, IsThatOfItsNeediestOperation) {
       MultiHeader{static_cast<int32_t>(OpCode::kCreate), false, -1}.write(out);
       CreateRequest create;
       create.path = "/b";
+      create.data = "x";
       create.write(out, false);
     }
     MultiHeader::end().write(out);
     body.resize(body.size() - cut_bytes);
-    return memory_need(state.tree, OpCode::kMulti, body);
+    return memory_need(state.tree, OpCode::kMulti, body, false);
   };
   EXPECT_EQ(need(false, 0), zab::MemoryNeed::kNothing);
   EXPECT_EQ(need(true, 0), zab::MemoryNeed::kRoom);
