@@ -118,7 +118,8 @@ class ApacheLine {
 std::string users_of(const replica::AuditEvent& record) {
   std::string users;
   for (const state::AuthId& id : record.ids) {
-    if (id.scheme == state::kSchemeSuper) continue;  // it has no name
+    // These two name no user.
+    if (id.scheme == state::kSchemeSuper || id.scheme == state::kSchemeRestricted) continue;
     if (!users.empty()) users += ',';
     users += shown(id.scheme, id.id);
   }
@@ -195,6 +196,8 @@ void write_lines(const replica::AuditEvent& record, int64_t wall_ms, ServerId se
     write({}, kLogin);
   } else if (record.kind == replica::AuditEvent::Kind::kLeaderMove) {
     write({}, "moveLeader");
+  } else if (!record.operation.empty()) {
+    write({}, record.operation);
   } else if (record.items.empty() && record.error != ErrorCode::kOk) {
     write({}, kMulti);
   }

@@ -16,6 +16,12 @@ namespace topod::audit {
 namespace {
 // Changes that may wait for the disk; those of one request wait together.
 constexpr size_t kWaitingMax = 100'000;
+// A refusal costs its client almost nothing, so only so many of each client are written in a
+// minute.
+constexpr size_t kRefusalsPerMinuteMax = 100;
+// Further clients in that minute share one allowance.
+constexpr size_t kRefusedClientsMax = 100;
+constexpr int64_t kRefusalsMinuteMs = 60'000;
 // The owner and his group read who has done what.
 constexpr int kMode = 0640;
 }  // namespace
@@ -51,7 +57,30 @@ Result<> AuditLog::open_file() {
   return {};
 }
 
+bool AuditLog::exceeds_refusals(const replica::AuditEvent& record, int64_t wall_ms) {
+  if (record.kind != replica::AuditEvent::Kind::kRefusal) return false;
+  const int64_t minute = wall_ms / kRefusalsMinuteMs;
+  if (std::exchange(refusals_minute_, minute) != minute) refusals_.clear();
+  // A client can invent digest identities, but neither a certificate nor its address.
+  auto id = std::ranges::find(record.ids, state::kSchemeX509, &state::AuthId::scheme);
+  if (id == record.ids.end()) {
+    id = std::ranges::find(record.ids, state::kSchemeIp, &state::AuthId::scheme);
+  }
+  const bool is_tracked = id != record.ids.end() &&
+                          (refusals_.size() < kRefusedClientsMax || refusals_.contains(id->id));
+  const std::string client = is_tracked ? id->id : "others";
+  const size_t count = ++refusals_[client];
+  if (count == kRefusalsPerMinuteMax + 1) {
+    system::log_warn(
+        "audit",
+        "a client is refused too often, so the audit log omits its further refusals in this minute",
+        {{"client", client}, {"limit", kRefusalsPerMinuteMax}});
+  }
+  return count > kRefusalsPerMinuteMax;
+}
+
 void AuditLog::audited(std::vector<replica::AuditEvent>& records, int64_t wall_ms) {
+  std::erase_if(records, [&](const auto& record) { return exceeds_refusals(record, wall_ms); });
   {
     const std::lock_guard lock(mutex_);
     for (replica::AuditEvent& record : records) {

@@ -7,6 +7,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <fstream>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -46,6 +47,8 @@ class AuditLog final : public loop::Auditor {
   AuditLog(std::string path, config::AuditFormat format, ServerId server)
       : path_(std::move(path)), format_(format), server_(server) {}
   [[nodiscard]] Result<> open_file();
+  // Counts a refusal, and tells whether its client has had too many in this minute.
+  [[nodiscard]] bool exceeds_refusals(const replica::AuditEvent& record, int64_t wall_ms);
   void run();
   void write(const std::vector<Waiting>& batch);
   void write_file(const std::string& lines, size_t count);
@@ -56,6 +59,8 @@ class AuditLog final : public loop::Auditor {
   const ServerId server_;
   // Records that came too fast or could not be written, and that the log has not told yet.
   std::atomic<uint64_t> missing_ = 0;
+  int64_t refusals_minute_ = 0;
+  std::map<std::string, size_t> refusals_;  // in that minute, by client
 
   std::mutex mutex_;
   std::condition_variable changed_;

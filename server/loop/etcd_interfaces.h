@@ -32,6 +32,11 @@ class EtcdHandler {
   // connection until `EtcdNet::resume_etcd`.
   virtual bool etcd_message(replica::EtcdStream stream, replica::EtcdMethod method,
                             std::string_view message) = 0;
+  // A client that may download a backup asks for one; its connection need not have been opened. An
+  // answer that ends with success means that this server is current, and the download may begin.
+  virtual void etcd_backup_asked(replica::EtcdStream stream) = 0;
+  // Reports the outcome to the audit log.
+  virtual void etcd_backup_decided(std::vector<state::AuthId> ids, bool has_begun) = 0;
   // The client will send no more messages in this call, of those that take any number. It waits for
   // the end.
   virtual void etcd_ended(replica::EtcdStream stream) = 0;

@@ -187,6 +187,14 @@ bool EventLoop::may_read_etcd(ConnectionId id) const {
   return replica_.etcd().outstanding_of(id) == 0 || (may_write() && may_take_more());
 }
 
+void EventLoop::etcd_backup_asked(replica::EtcdStream stream) { etcd().sync_for_backup(stream); }
+
+void EventLoop::etcd_backup_decided(std::vector<state::AuthId> ids, bool has_begun) {
+  if (auditor_ == nullptr) return;
+  std::vector<replica::AuditEvent> records = {replica::audited_backup(std::move(ids), has_begun)};
+  auditor_->audited(records, now().wall_ms);
+}
+
 void EventLoop::etcd_ended(replica::EtcdStream stream) { etcd().ended(stream); }
 
 void EventLoop::etcd_cancelled(replica::EtcdStream stream) { etcd().cancelled(stream); }
@@ -355,6 +363,9 @@ void EventLoop::audit(replica::Output& output) {
     login.ids = connection->ids;
     login.error = is_refused ? ErrorCode::kAuthFailed : ErrorCode::kOk;
     output.audited.push_back(std::move(login));
+  }
+  for (replica::AuditEvent& refusal : replica_.etcd(now()).take_refusals()) {
+    output.audited.push_back(std::move(refusal));
   }
   if (!output.audited.empty()) auditor_->audited(output.audited, now().wall_ms);
 }

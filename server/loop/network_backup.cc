@@ -14,7 +14,7 @@ namespace topod::loop {
 namespace {
 
 constexpr auto kCheckpointPoll = std::chrono::milliseconds(20);
-constexpr int kCheckpointPollsMax = 150;
+constexpr int kCheckpointPollsMax = 500;
 
 class TreeBackup final : public BackupStream {
  public:
@@ -50,6 +50,11 @@ class TreeBackup final : public BackupStream {
       auto snapshot = TRY(store_->snapshot());
       const Zxid zxid = TRY(snapshot.meta()).zxid;
       if (zxid < applied_ && polls < kCheckpointPollsMax) continue;
+      if (zxid < applied_) {
+        return failure(
+            "this server's database lacks recent writes, because its disk is slow or full, or the "
+            "database is being replaced: back up another member, or try again later");
+      }
       if (zxid == Zxid()) return failure("this server has no data yet: back up another member");
       time_ms_ = system::SystemClock().now().wall_ms;
       used_bytes_ = store_->used_bytes();
@@ -69,10 +74,10 @@ class TreeBackup final : public BackupStream {
 
 }  // namespace
 
-OpenBackup backups_of(const TreeAdapter& tree, const replica::Replica& replica,
-                      std::string data_dir) {
+OpenBackup backups_of(TreeAdapter& tree, const replica::Replica& replica, std::string data_dir) {
   return [&tree, &replica, data_dir = std::move(data_dir)] {
-    return std::make_unique<TreeBackup>(tree.store(), replica.state().applied, data_dir);
+    return std::make_unique<TreeBackup>(tree.store(),
+                                        tree.request_checkpoint(replica.state().applied), data_dir);
   };
 }
 

@@ -10,9 +10,9 @@
 
 namespace topod::loop {
 
-// A backup holds what was applied when it was opened, unless checkpoints are late. Its time is
-// noted in `data_dir` once the client has taken all of it.
-[[nodiscard]] OpenBackup backups_of(const TreeAdapter& tree, const replica::Replica& replica,
+// A backup holds what was applied when it was opened, or fails if the checkpoint is late. Its time
+// is noted in `data_dir` once the client has taken all of it.
+[[nodiscard]] OpenBackup backups_of(TreeAdapter& tree, const replica::Replica& replica,
                                     std::string data_dir);
 
 }  // namespace topod::loop

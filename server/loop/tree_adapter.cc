@@ -282,10 +282,18 @@ bool TreeAdapter::is_over_memory_limit() const {
   return 2 * gathering_.bytes() + gathering_.entries() * kDirtyPageBytes > memory_limit_;
 }
 
+Zxid TreeAdapter::request_checkpoint(Zxid applied) {
+  is_requested_ = !gathering_.empty();
+  if (is_requested_ || is_replacing()) return applied;
+  if (!busy_) return {};
+  // A checkpoint of the replay has no `under_way_zxid_`.
+  return under_way_zxid_ == Zxid() ? applied : under_way_zxid_;
+}
+
 bool TreeAdapter::is_due(int64_t now_ms) const {
   const int64_t since_ms = now_ms - last_begin_ms_;
   if (refused_bytes_ > 0) return since_ms >= kWriteAgainMs;
-  return since_ms >= config_.checkpoint_interval_ms ||
+  return is_requested_ || since_ms >= config_.checkpoint_interval_ms ||
          gathering_.entries() >= limits::kCheckpointMaxEntries ||
          gathering_.bytes() >= limits::kCheckpointMaxBytes || !has_room_for(0, 0) ||
          budget().outgrows_file;
@@ -324,6 +332,7 @@ bool TreeAdapter::lacks_space() const { return lacks_space_ || system::mapped_wr
 
 void TreeAdapter::begin(const replica::Replica& replica) {
   busy_ = true;
+  is_requested_ = false;
   refused_bytes_ = 0;
   under_way_ = position_;
   under_way_bytes_ = gathering_.bytes();

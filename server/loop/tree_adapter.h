@@ -94,6 +94,9 @@ class TreeAdapter final : public TreeStore {
                            storage::LogPosition position);
   // Starts a checkpoint if enough time has passed or enough was collected.
   void checkpoint_if_due(const replica::Replica& replica, int64_t now_ms);
+  // Makes the next checkpoint due at once. Returns the zxid from which on `store` holds every
+  // change that was collected up to `applied`.
+  [[nodiscard]] Zxid request_checkpoint(Zxid applied);
   // `store` is about to be replaced, and may belong to an earlier generation.
   [[nodiscard]] bool is_replacing() const { return replacements_ > 0; }
   // A checkpoint is under way.
@@ -153,6 +156,7 @@ class TreeAdapter final : public TreeStore {
   size_t under_way_bytes_ = 0;
   size_t memory_limit_ = SIZE_MAX;
   size_t replay_callbacks_ = 0;  // still to come, for checkpoints that the replay waited for
+  bool is_requested_ = false;
   bool busy_ = false;
   bool lacks_space_ = false;
   bool refuses_writes_ = false;

@@ -2,13 +2,20 @@
 
 #include <utility>
 
+#include "proto/etcd.pb.h"
 #include "proto/jute.h"
+#include "proto/leader_move.h"
 #include "proto/records.h"
+#include "server/replica/connection.h"
+#include "server/state/etcd/names.h"
 #include "server/state/path.h"
 
 namespace topod::replica {
 
 namespace {
+
+// The path of a refused request is cut off here.
+constexpr size_t kRefusedPathBytesMax = 1'024;
 
 std::string text_of(NullableBytes bytes) { return std::string(bytes.value_or("")); }
 
@@ -96,7 +103,73 @@ ErrorCode error_of_multi(std::string_view reply) {
   return ErrorCode::kOk;
 }
 
+AuditEvent refusal_event(const Connection& connection, ErrorCode error) {
+  AuditEvent record;
+  record.kind = AuditEvent::Kind::kRefusal;
+  record.session = connection.shown_session();
+  record.ids = connection.ids;
+  record.error = error;
+  return record;
+}
+
+template <class Request>
+AuditEvent::Item refused_key(OpCode op, std::string_view message) {
+  Request request;
+  if (!request.ParseFromArray(message.data(), static_cast<int>(message.size())) ||
+      request.key().empty()) {
+    return {op, {}, {}, {}};
+  }
+  const std::string path = state::path_of_key(request.key().substr(0, kRefusedPathBytesMax));
+  return {op, path.substr(0, kRefusedPathBytesMax), {}, {}};
+}
+
 }  // namespace
+
+AuditEvent audited_refusal(const Connection& connection, OpCode write, std::string_view body,
+                           ErrorCode error) {
+  AuditEvent record = refusal_event(connection, error);
+  if (write == OpCode::kReconfig && LeaderMoveRequest::parse(body)) {
+    record.operation = "moveLeader";
+  } else if (write != OpCode::kMulti) {
+    for (const AuditEvent::Item& item : items_of(write, body)) {
+      record.items.push_back({item.op, item.path.substr(0, kRefusedPathBytesMax), item.mode, {}});
+    }
+  }
+  return record;
+}
+
+AuditEvent audited_refusal(const Connection& connection, EtcdMethod method,
+                           std::string_view message, ErrorCode error) {
+  AuditEvent record = refusal_event(connection, error);
+  switch (method) {
+    case EtcdMethod::kPut:
+      record.items = {refused_key<etcd::PutRequest>(OpCode::kSetData, message)};
+      break;
+    case EtcdMethod::kDeleteRange:
+      record.items = {refused_key<etcd::DeleteRangeRequest>(OpCode::kDelete, message)};
+      break;
+    case EtcdMethod::kTxn: break;  // like a multi that failed
+    case EtcdMethod::kLeaseGrant: record.operation = "leaseGrant"; break;
+    case EtcdMethod::kLeaseRevoke: record.operation = "leaseRevoke"; break;
+    case EtcdMethod::kLeaseKeepAlive: record.operation = "leaseKeepAlive"; break;
+    case EtcdMethod::kLock: record.operation = "lock"; break;
+    case EtcdMethod::kMoveLeader: record.operation = "moveLeader"; break;
+    case EtcdMethod::kSnapshot: record.operation = "backup"; break;
+    default: record.operation = "maintenance"; break;
+  }
+  return record;
+}
+
+AuditEvent audited_backup(std::vector<state::AuthId> ids, bool has_begun) {
+  AuditEvent record;
+  record.ids = std::move(ids);
+  record.operation = "backup";
+  if (!has_begun) {
+    record.kind = AuditEvent::Kind::kRefusal;
+    record.error = ErrorCode::kSystemError;
+  }
+  return record;
+}
 
 AuditEvent audited_change(const entry::Entry& entry, Zxid zxid, const state::Effects& effects) {
   const entry::ClientWrite& write = entry.write();

@@ -11,10 +11,13 @@
 #include "proto/codes.h"
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
+#include "server/replica/etcd/calls.h"
 #include "server/state/acl.h"
 #include "server/state/evaluate.h"
 
 namespace topod::replica {
+
+struct Connection;
 
 // One request, or the end of a session.
 struct AuditEvent {
@@ -23,6 +26,7 @@ struct AuditEvent {
     kSessionEnd,  // with ephemeral znodes
     kLogin,
     kLeaderMove,
+    kRefusal,  // of a request that never reached the log
   };
   // A znode of it.
   struct Item {
@@ -37,7 +41,8 @@ struct AuditEvent {
   std::vector<state::AuthId> ids;  // the client's identities; for a login, the new one
   Zxid zxid;
   ErrorCode error = ErrorCode::kOk;
-  std::vector<Item> items;  // a multi that failed has none
+  std::vector<Item> items;     // a multi that failed has none
+  std::string_view operation;  // a literal that names a request without items
 };
 
 // An identity that is safe to show. The hash of a digest identity allows offline password guessing.
@@ -51,6 +56,13 @@ struct AuditEvent {
 // The same for a write of etcd's clients. Nothing: it has neither changed znodes nor failed.
 [[nodiscard]] std::optional<AuditEvent> audited_etcd_change(const entry::Entry& entry, Zxid zxid,
                                                             const state::Effects& effects);
+// A request that this server has refused by itself. The event is small, however long the request.
+[[nodiscard]] AuditEvent audited_refusal(const Connection& connection, OpCode write,
+                                         std::string_view body, ErrorCode error);
+[[nodiscard]] AuditEvent audited_refusal(const Connection& connection, EtcdMethod method,
+                                         std::string_view message, ErrorCode error);
+// A client that may download a backup has asked for one.
+[[nodiscard]] AuditEvent audited_backup(std::vector<state::AuthId> ids, bool has_begun);
 // A session has ended; `ids` of its client, as far as they are known. Nothing: it left no znodes.
 [[nodiscard]] std::optional<AuditEvent> audited_session_end(Zxid zxid,
                                                             const state::Effects& effects,

@@ -113,7 +113,9 @@ void EtcdConnection::introduce() {
 
 bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::string_view message) {
   if (method == replica::EtcdMethod::kSnapshot && may_download_backup(ids_)) {
-    begin_download(stream);
+    is_tool_ = true;
+    syncing_downloads_.insert(stream);
+    handler().etcd_backup_asked({id_, stream});
     return true;
   }
   introduce();
@@ -136,7 +138,8 @@ void EtcdConnection::ended(int32_t stream) { handler().etcd_ended({id_, stream})
 
 void EtcdConnection::cancelled(int32_t stream) {
   listener_.etcd().downloads().cancel({id_, stream});
-  if (is_introduced_) handler().etcd_cancelled({id_, stream});
+  if (syncing_downloads_.erase(stream) > 0 || is_introduced_)
+    handler().etcd_cancelled({id_, stream});
 }
 
 void EtcdConnection::finished(std::optional<replica::EtcdMethod> method, int32_t code) {
@@ -158,17 +161,20 @@ bool EtcdConnection::scrape(int32_t stream, const std::string& query, bool with_
   return listener_.etcd().scrape({id_, stream}, query, with_gzip);
 }
 
-void EtcdConnection::begin_download(int32_t stream) {
-  is_tool_ = true;
+std::optional<replica::EtcdStatus> EtcdConnection::begin_download(
+    int32_t stream, const replica::EtcdStatus& synced) {
   const tls::CertificatePtr certificate = wire_.certificate();
   std::string client = certificate == nullptr
                            ? "the operator's socket"
                            : name_for_log(X509_get_subject_name(certificate.get())) + " at " +
                                  to_string(HostPort{address_, port_});
-  EtcdPort& port = listener_.etcd();
-  if (auto refusal = port.downloads().begin({id_, stream}, std::move(client))) {
-    port.refuse_later({id_, stream}, std::move(*refusal));
-  }
+  auto refusal = synced.code != 0
+                     ? synced
+                     : listener_.etcd().downloads().begin({id_, stream}, std::move(client));
+  std::vector<state::AuthId> ids = ids_;
+  ids.insert(ids.begin(), {std::string(state::kSchemeIp), address_});
+  handler().etcd_backup_decided(std::move(ids), !refusal);
+  return refusal;
 }
 
 size_t EtcdConnection::continue_download() {
@@ -182,6 +188,10 @@ size_t EtcdConnection::continue_download() {
 }
 
 void EtcdConnection::answer(replica::EtcdAnswer answer) {
+  if (answer.end && syncing_downloads_.erase(answer.stream.stream) > 0) {
+    answer.end = begin_download(answer.stream.stream, *answer.end);
+    if (!answer.end) return;
+  }
   session_->answer(answer.stream.stream, std::move(answer.message), answer.end);
   tell_if_full();
   send_in_turn();
@@ -300,6 +310,7 @@ void EtcdConnection::drop() {
 void EtcdConnection::tell_closed(std::string_view reason) {
   if (!reason.empty()) listener_.etcd().log_close(*this, reason);
   listener_.etcd().downloads().cancel_all(id_);
+  while (!syncing_downloads_.empty()) cancelled(*syncing_downloads_.begin());
   if (!is_introduced_) return;
   --listener_.stats().etcd.connections;
   handler().etcd_closed(id_);

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -60,7 +61,9 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   // Tells the loop of this connection, once. The first etcd client makes every later write keep its
   // events, so the loop never hears of a connection that only scrapes or downloads.
   void introduce();
-  void begin_download(int32_t stream);
+  // `synced`: how the wait for the leader has ended. Returns the refusal, if there is one.
+  [[nodiscard]] std::optional<replica::EtcdStatus> begin_download(
+      int32_t stream, const replica::EtcdStatus& synced);
   // Returns the bytes that it has handed to the session.
   size_t continue_download();
   [[nodiscard]] loop::EtcdHandler& handler();
@@ -80,6 +83,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   int64_t busy_since_ms_ = 0;                     // with the requests that came at once
   std::string url_;
   std::vector<state::AuthId> ids_;
+  std::set<int32_t> syncing_downloads_;  // streams that wait for the leader
   bool is_introduced_ = false;
   bool is_tool_ = false;  // it has scraped or downloaded
   bool is_full_ = false;  // the loop knows that the client takes no answers

@@ -77,7 +77,10 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
   ++call.unanswered;
   if (!connection->is_authenticated_enough ||
       (connection->is_restricted && always_changes(method))) {
-    return refuse(stream, etcd::kDenied);
+    const bool is_audited =
+        always_changes(method) || method == EtcdMethod::kTxn || method == EtcdMethod::kSnapshot;
+    return is_audited ? refuse_and_audit(stream, etcd::kDenied, bytes)
+                      : refuse(stream, etcd::kDenied);
   }
   const bool is_probe = method == EtcdMethod::kHealth || method == EtcdMethod::kHealthWatch ||
                         method == EtcdMethod::kStatus;
@@ -90,6 +93,11 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
     return;
   }
   take(stream, method, bytes);
+}
+
+void EtcdClients::sync_for_backup(const EtcdStream& stream) {
+  calls_[stream].method = EtcdMethod::kSnapshot;
+  wait(stream, EtcdMethod::kSnapshot, {});
 }
 
 // Until the first leader has stamped the mark of a rewind, the revision may be lower than the ones
@@ -133,6 +141,17 @@ void EtcdClients::end(const EtcdStream& stream, EtcdStatus status) {
   }
   answers_.end(stream, std::move(status));
   cancelled(stream);
+}
+
+void EtcdClients::refuse_and_audit(const EtcdStream& stream, const etcd::Refusal& why,
+                                   std::string_view bytes) {
+  if (parts_.config.audits) {
+    const ErrorCode error =
+        why.code == etcd::kPermissionDenied ? ErrorCode::kNoAuth : ErrorCode::kSystemError;
+    refusals_.push_back(audited_refusal(*connections_.find(stream.connection),
+                                        calls_.at(stream).method, bytes, error));
+  }
+  refuse(stream, why);
 }
 
 void EtcdClients::cancelled(const EtcdStream& stream) {
@@ -218,12 +237,14 @@ bool EtcdClients::has_memory_for(const Connection& connection, state::EtcdWrite 
 void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
                         bool makes_space, size_t deep_bytes) {
   if (const auto why = why_not_write(makes_space)) {
-    refuse(stream, *why);
+    refuse_and_audit(stream, *why, bytes);
     return;
   }
   Connection& connection = *connections_.find(stream.connection);
-  if (connection.is_restricted) return refuse(stream, etcd::kDenied);
-  if (!has_memory_for(connection, op, bytes, deep_bytes)) return refuse(stream, etcd::kNoSpace);
+  if (connection.is_restricted) return refuse_and_audit(stream, etcd::kDenied, bytes);
+  if (!has_memory_for(connection, op, bytes, deep_bytes)) {
+    return refuse_and_audit(stream, etcd::kNoSpace, bytes);
+  }
   ++connection.etcd_writes;
   entry_.clear_time_ms();
   const uint64_t number = parts_.forwarding.number(entry_);
@@ -393,7 +414,7 @@ bool EtcdClients::synced(uint64_t number) {
 
 void EtcdClients::answer_reads() {
   has_more_reads_ = false;
-  if (!is_active_) return;
+  if (!is_active_ && confirmed_.empty()) return;
   if (!confirmed_.empty() || !ranges_.empty() || !postponed_.empty()) answer_confirmed();
   if (watches_.are_behind()) watches_.catch_up();
   if (!moves_.empty()) answer_moves();
@@ -422,7 +443,7 @@ void EtcdClients::answer_confirmed() {
 // ---- time --------------------------------------------------------------------------------------
 
 void EtcdClients::tick(Moment now, std::optional<int64_t> leaderless_ms) {
-  if (!is_active_) return;
+  if (!is_active_ && calls_.empty() && asked_.empty() && !is_hopeless_) return;
   now_ = now;
   watches_.tick(now);
   ask_for_deletions();

@@ -22,6 +22,7 @@
 #include "proto/entry.pb.h"
 #include "proto/etcd.pb.h"
 #include "proto/ids.h"
+#include "server/replica/audit_event.h"
 #include "server/replica/config.h"
 #include "server/replica/connection_table.h"
 #include "server/replica/etcd/answers.h"
@@ -64,6 +65,9 @@ class EtcdClients {
   void proved(ConnectionId id, std::vector<state::AuthId> ids);
   // `bytes` need only live during the call.
   void message(const EtcdStream& stream, EtcdMethod method, std::string_view bytes, Moment now);
+  // The call ends with success once every write that was acknowledged before it is applied here, or
+  // with Unavailable. Its connection need not be open, so a backup does not start the history.
+  void sync_for_backup(const EtcdStream& stream);
   // The client will send no more on this stream, and waits for its end.
   void ended(const EtcdStream& stream);
   // Nobody waits for an answer any more.
@@ -92,6 +96,8 @@ class EtcdClients {
   void state_replaced() { watches_.begin(); }
 
   void collect(std::vector<EtcdAnswer>& answers);
+  // The writes that were refused since the last call, if the server audits.
+  [[nodiscard]] std::vector<AuditEvent> take_refusals() { return std::exchange(refusals_, {}); }
   // The client takes no answers, or does so again: its reads wait meanwhile.
   void set_full(ConnectionId id, bool is_full);
 
@@ -173,6 +179,7 @@ class EtcdClients {
   [[nodiscard]] std::vector<peer::Touch> renew(const std::vector<Read>& reads);
   void ask(uint64_t number, const std::vector<Read>& reads);
   void refuse(const EtcdStream& stream, const etcd::Refusal& why) { end(stream, why.status()); }
+  void refuse_and_audit(const EtcdStream& stream, const etcd::Refusal& why, std::string_view bytes);
   void end(const EtcdStream& stream, EtcdStatus status);
   // An answer has been given to one message of the call.
   void answered(const EtcdStream& stream);
@@ -229,6 +236,7 @@ class EtcdClients {
   std::map<uint64_t, Write> writes_;  // by their forward numbers
   size_t write_bytes_ = 0;
   Histogram writes_us_;
+  std::vector<AuditEvent> refusals_;
   std::vector<Read> held_;                       // messages of any method, while `must_hold`
   std::vector<Read> gathered_;                   // in this turn
   std::map<uint64_t, std::vector<Read>> asked_;  // by the number that the leader was given

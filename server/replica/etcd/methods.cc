@@ -80,7 +80,7 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
     case EtcdMethod::kAlarm:
       if (const auto request = parse<etcd::AlarmRequest>(stream, bytes)) {
         if (request->action() != etcd::AlarmRequest::GET && is_restricted(stream)) {
-          refuse(stream, etcd::kDenied);
+          refuse_and_audit(stream, etcd::kDenied, bytes);
         } else if (request->action() != etcd::AlarmRequest::ACTIVATE) {
           answer<etcd::AlarmResponse>(stream, alarms_of(parts_.config, parts_.zab));
         } else {
@@ -122,7 +122,7 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
       break;
     case EtcdMethod::kNothing:
     case EtcdMethod::kEmptyList: answer<etcd::LeaseRevokeResponse>(stream, {}); break;
-    case EtcdMethod::kSnapshot: refuse(stream, kSnapshotDenied); break;
+    case EtcdMethod::kSnapshot: refuse_and_audit(stream, kSnapshotDenied, bytes); break;
   }
 }
 
@@ -220,6 +220,7 @@ void EtcdClients::execute(const Read& read) {
     case EtcdMethod::kLeaseTimeToLive: show_lease(read); break;
     case EtcdMethod::kLeaseLeases: list_leases(read.stream); break;
     case EtcdMethod::kMemberList: list_members(read.stream); break;
+    case EtcdMethod::kSnapshot: end(read.stream, {}); break;
     default: break;
   }
 }
@@ -290,7 +291,7 @@ void EtcdClients::txn(const EtcdStream& stream, std::string_view bytes) {
     return refuse(stream, *objection);
   }
   const bool is_read_only = state::is_read_only(*request);
-  if (!is_read_only && is_restricted(stream)) return refuse(stream, etcd::kDenied);
+  if (!is_read_only && is_restricted(stream)) return refuse_and_audit(stream, etcd::kDenied, bytes);
   check_size({.stream = stream,
               .check = state::EtcdSizeCheck(parts_.state, *request,
                                             {.memory_bytes = parts_.config.memory.scratch_bytes}),

@@ -87,6 +87,7 @@ class Clients {
   void collect(Output& output) {
     replies_.collect(connections_, output.clients);
     logins_.collect(output.logins);
+    for (AuditEvent& one : handler_.take_refusals()) output.audited.push_back(std::move(one));
   }
   // The sessions that were active since the last call, for the leader.
   template <class Take>

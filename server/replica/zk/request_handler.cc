@@ -60,6 +60,7 @@ void RequestHandler::execute(Connection& connection, const RequestHeader& header
                              std::string_view body, int64_t arrived_us) {
   const auto op = static_cast<OpCode>(header.op);
   if (!connection.may_ask(op)) {
+    if (is_write(op)) refuse(connection, op, body, ErrorCode::kSessionClosedRequireAuth);
     replies_.reply(connection, header.xid, Zxid(0), ErrorCode::kSessionClosedRequireAuth, {});
     replies_.close(connection, CloseReason::kAuthenticationRequired);
     return;
@@ -120,21 +121,23 @@ ErrorCode RequestHandler::answer(Connection& connection, OpCode op, std::string_
       return ErrorCode::kOk;
     case OpCode::kReconfig:
       if (const auto move = LeaderMoveRequest::parse(body)) {
-        if (connection.is_restricted && !move->is_query) return ErrorCode::kNoAuth;
+        if (connection.is_restricted && !move->is_query) {
+          return refuse(connection, op, body, ErrorCode::kNoAuth);
+        }
         return leader_moves_.answer(connection, *move, now_, out);
       }
-      if (connection.is_restricted) return ErrorCode::kNoAuth;
+      if (connection.is_restricted) return refuse(connection, op, body, ErrorCode::kNoAuth);
       if (is_reconfig_disabled()) return ErrorCode::kReconfigDisabled;
       break;
     default: break;
   }
   if (is_write(op)) {  // nothing was tried
-    if (is_forbidden(connection, op)) return ErrorCode::kNoAuth;
+    if (is_forbidden(connection, op)) return refuse(connection, op, body, ErrorCode::kNoAuth);
     if (must_not_own(connection, op, body)) return refuse_ephemeral(op, body, out);
     RequestStats& stats = replies_.requests();
     ++(has_memory_for(connection, op, body) ? stats.writes_without_room
                                             : stats.writes_without_memory);
-    return ErrorCode::kSystemError;
+    return refuse(connection, op, body, ErrorCode::kSystemError);
   }
   if (pieces_ && piece_reader_ == connection.id) {
     // They are incomplete if the reply has become short meanwhile.
@@ -148,6 +151,12 @@ ErrorCode RequestHandler::answer(Connection& connection, OpCode op, std::string_
   }
   return state::read(state_, watches_, reader_of(connection), op, body, out, events_,
                      &long_answer_);
+}
+
+ErrorCode RequestHandler::refuse(const Connection& connection, OpCode write, std::string_view body,
+                                 ErrorCode error) {
+  if (config_.audits) refusals_.push_back(audited_refusal(connection, write, body, error));
+  return error;
 }
 
 bool RequestHandler::is_held_by(const Connection& connection, OpCode read,

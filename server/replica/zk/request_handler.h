@@ -6,10 +6,13 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "proto/base/moment.h"
 #include "proto/codes.h"
 #include "proto/records.h"
+#include "server/replica/audit_event.h"
 #include "server/replica/config.h"
 #include "server/replica/connection.h"
 #include "server/replica/forwarding.h"
@@ -87,6 +90,8 @@ class RequestHandler {
   [[nodiscard]] MemoryReserve& reserve() { return reserve_; }
   [[nodiscard]] TurnWork& work() { return work_; }
   [[nodiscard]] const state::LongAnswers& long_answers() const { return long_answers_; }
+  // The writes that were refused since the last call, if the server audits.
+  [[nodiscard]] std::vector<AuditEvent> take_refusals() { return std::exchange(refusals_, {}); }
   // The state was replaced.
   void forget() { long_answers_.clear(); }
 
@@ -99,6 +104,9 @@ class RequestHandler {
   [[nodiscard]] uint32_t watch_limit_of(const Connection& connection) const;
   [[nodiscard]] ErrorCode answer(Connection& connection, OpCode op, std::string_view body,
                                  std::string& out);
+  // Audits the refusal, and returns `error`.
+  ErrorCode refuse(const Connection& connection, OpCode write, std::string_view body,
+                   ErrorCode error);
   void authenticate(Connection& connection, const RequestHeader& header, std::string_view body);
   [[nodiscard]] state::Reader reader_of(const Connection& connection) const;
 
@@ -111,6 +119,7 @@ class RequestHandler {
   const Moment& now_;
   state::LongAnswers long_answers_;
   TurnWork work_;
+  std::vector<AuditEvent> refusals_;
   MemoryReserve reserve_{config_};
   std::optional<state::LongRead> pieces_;
   ConnectionId piece_reader_;

@@ -51,6 +51,27 @@ TEST(AuditLog, WhatWaitsIsWrittenBeforeItEnds) {
             std::filesystem::perms::none);
 }
 
+TEST(AuditLog, LimitsTheRefusalsOfEachClientInEachMinute) {
+  const storage::TemporaryFolder folder;
+  const std::string path = folder / "audit.log";
+  {
+    const auto log = AuditLog::open(path, AuditFormat::kZooKeeper, ServerId(1));
+    ASSERT_TRUE(log) << log.error().text();
+    const auto refuse = [&](const std::string& name, int64_t wall_ms) {
+      auto records = one_delete("/a");
+      records[0].kind = replica::AuditEvent::Kind::kRefusal;
+      records[0].ids = {{"ip", "10.0.0.1"}, {"x509", name}};
+      (*log)->audited(records, wall_ms);
+    };
+    for (int i = 0; i < 1'000; ++i) refuse("CN=flood", i);
+    refuse("CN=other", 59'999);
+    refuse("CN=flood", 60'000);
+  }
+  const std::string text = content(path);
+  EXPECT_EQ(std::count(text.begin(), text.end(), '\n'), 102);
+  EXPECT_THAT(text, HasSubstr("CN=other"));
+}
+
 TEST(AuditLog, AFileThatWasMovedAwayIsFollowedByANewOne) {
   const storage::TemporaryFolder folder;
   const std::string path = folder / "audit.log";

@@ -44,6 +44,8 @@ class NotingEtcdHandler final : public loop::EtcdHandler {
     messages.emplace_back(message);
     return takes_more;
   }
+  void etcd_backup_asked(replica::EtcdStream) override {}
+  void etcd_backup_decided(std::vector<state::AuthId>, bool) override {}
   void etcd_ended(replica::EtcdStream) override {}
   void etcd_cancelled(replica::EtcdStream stream) override { cancelled.push_back(stream); }
   void etcd_full(ConnectionId, bool is_full) override { (is_full ? full : free) += 1; }

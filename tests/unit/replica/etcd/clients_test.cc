@@ -357,5 +357,39 @@ TEST_F(EtcdCalls, ARestrictedClientReadsAndChangesNothing) {
   EXPECT_EQ(ensemble_.replica(leader_).state().applied, before);
 }
 
+class BackupSync : public EtcdFixture {
+ protected:
+  void begin(int member) {
+    ended_.reset();
+    ensemble_.replica(member).etcd(ensemble_.now(member)).sync_for_backup(stream_);
+  }
+  bool has_ended() {
+    take<etcd::SnapshotResponse>(stream_);
+    return ended_.has_value();
+  }
+  const EtcdStream stream_{ConnectionId(1'000), 1};
+};
+
+TEST_F(BackupSync, WaitsForWritesThatTheMemberHasMissed) {
+  ensemble_.set_filter([&](int /*from*/, int to, peer::Message&) { return to != follower_; });
+  const Zxid written(put(ensemble_.open_etcd(leader_), "/a", "new"));
+  begin(follower_);
+  ensemble_.advance(200);
+  EXPECT_FALSE(has_ended());
+  ensemble_.set_filter([](int, int, peer::Message&) { return true; });
+  ASSERT_TRUE(ensemble_.await([&] { return has_ended(); }));
+  EXPECT_EQ(ended_, EtcdStatus{});
+  EXPECT_GE(ensemble_.replica(follower_).state().applied, written);
+  EXPECT_FALSE(ensemble_.replica(follower_).etcd().is_active());
+}
+
+TEST_F(BackupSync, FailsAtALeaderThatWasJustCutOff) {
+  ensemble_.set_filter(
+      [&](int from, int to, peer::Message&) { return from != leader_ && to != leader_; });
+  begin(leader_);
+  ASSERT_TRUE(ensemble_.await([&] { return has_ended(); }));
+  EXPECT_EQ(ended_, etcd::kNoLeader.status());
+}
+
 }  // namespace
 }  // namespace topod::replica
