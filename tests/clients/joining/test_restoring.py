@@ -110,6 +110,25 @@ class Restoring(MachinesCase):
         self.assertEqual([self.is_served(app), self.is_served(stolen)], [True, False])
         self.as_client(self.first, app, 'rm', '/zookeeper/clients', code=5)
 
+    def test_a_renewal_never_lifts_a_restriction_that_the_backup_lacks(self):
+        self.files(self.first, 'demoted')
+        self.back_up()
+        self.files(self.first, 'reader', '--read-only')
+        self.first.tool('client', 'demoted', '--revoke')
+        demoted = self.files(self.first, 'demoted', '--read-only')
+        self.lose()
+        self.restore()
+        self.assertIn('add --read-only to keep it',
+                      self.first.tool('client', 'demoted', '--out', demoted, code=6).err)
+        for _ in range(2):
+            self.assertIn('add --read-only, --backup or --read-write',
+                          self.first.tool('client', 'reader', '--out', self.folder, code=6).err)
+            self.first.tool('client', 'reader', '--revoke')
+        self.files(self.first, 'reader', '--read-only')
+        self.as_client(self.first, self.files(self.first, 'reader'), 'put', '/kept', 'x', code=5)
+        for words in (['app'], ['new', '--read-write']):
+            self.as_client(self.first, self.files(self.first, *words), 'put', '/kept', 'x')
+
     def test_revocations_of_an_older_source_are_refused(self):
         self.back_up()
         older = self.backup.rename(self.folder / 'older')

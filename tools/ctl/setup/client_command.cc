@@ -10,6 +10,8 @@
 
 #include "proto/base/codecs.h"
 #include "server/join/client_list.h"
+#include "server/join/invitations.h"
+#include "server/state/rewind_mark.h"
 #include "server/tls/authority.h"
 #include "server/tls/expiry.h"
 #include "server/tls/secrets.h"
@@ -30,7 +32,8 @@ constexpr int64_t kSecondsPerDay = 86'400;
 constexpr std::array<std::pair<tls::Access, const char*>, 3> kAccessOptions = {{
     {tls::Access::kReadOnly, "the client can read and watch, but not write"},
     {tls::Access::kBackup, "like --read-only, and the client can download a backup of all data"},
-    {tls::Access::kReadWrite, "let a client write that was restricted before"},
+    {tls::Access::kReadWrite,
+     "let a client write that was restricted, or is unknown after a restore"},
 }};
 
 struct ClientOptions {
@@ -272,6 +275,40 @@ Result<tls::Access> access_to_issue(const join::ClientList& list, const ClientOp
   return wanted;
 }
 
+// Whether the cluster could issue certificates before its data was last restored or salvaged.
+Result<bool> may_have_forgotten_clients(Znodes& znodes) {
+  const auto mark = TRY(znodes.exists(std::string(state::kRestoredPath)));
+  if (!mark) return false;
+  for (const std::string_view path : {join::kInvitationsPath, join::kClientsPath}) {
+    const auto stat = TRY(znodes.exists(std::string(path)));
+    if (stat && stat->czxid <= mark->czxid) return true;
+  }
+  return false;
+}
+
+// The list lacks restrictions that were made after a restored backup, so write access is not the
+// default where the name may have had one.
+Result<void> check_default_write_access(const RunningServer& server, const join::ClientList& list,
+                                        const ClientOptions& options) {
+  if (!TRY(may_have_forgotten_clients(server.znodes()))) return {};
+  const std::string path = std::filesystem::path(options.out) / (options.name + ".pem");
+  const auto replaced = tls::parse_key_store(read_file(path).value_or(""), "");
+  const auto before = replaced ? tls::access_of(*replaced->certificate) : tls::Access::kReadWrite;
+  if (before != tls::Access::kReadWrite) {
+    return failure(ExitCode::kConflict,
+                   fmt::format("{0} has {1} access, which the restored list of clients does not "
+                               "show: add --{1} to keep it, or --read-write",
+                               path, tls::access_name(before)));
+  }
+  // Revoking an unknown name lists it, but tells nothing about its access.
+  const auto known = list.clients.find(options.name);
+  if (known != list.clients.end() && known->second.made_s != 0) return {};
+  return failure(ExitCode::kConflict,
+                 fmt::format("this cluster was restored, and does not know whether {} had a "
+                             "restricted certificate: add --read-only, --backup or --read-write",
+                             options.name));
+}
+
 int print_client(Context& context, const ClientOptions& options, tls::Access access,
                  const ClientTarget& target, const ClientFiles& files) {
   Json json = {{"name", options.name},
@@ -356,6 +393,9 @@ Result<int> run_client(Context& context, const ClientOptions& options) {
   if (options.name.empty()) return list_clients(context, settings, list);
   if (!options.revokes) {
     const tls::Access access = TRY(access_to_issue(list, options));
+    if (!options.access && !options.has_password && access == tls::Access::kReadWrite) {
+      TRY(check_default_write_access(server, list, options));
+    }
     return let_client_in(context, server, place, options, access);
   }
   if (!list.clients.contains(options.name)) {
