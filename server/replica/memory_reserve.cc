@@ -21,16 +21,15 @@ void MemoryReserve::applied(const state::State& state, zab::MemorySpace space) {
     const int64_t bytes = bytes_of_client_data(state);
     growth_bytes_ = bytes - state_bytes_.value_or(bytes);
     state_bytes_ = bytes;
-  } else if (state_bytes_) {
+  } else {
     state_bytes_.reset();
     held_bytes_.clear();
   }
 }
 
 void MemoryReserve::charge(ConnectionId id) {
-  if (!state_bytes_) return;
-  int64_t& held = held_bytes_[id];
-  held = std::max<int64_t>(held + growth_bytes_, 0);
+  const auto held = held_bytes_.find(id);
+  if (held != held_bytes_.end()) held->second = std::max<int64_t>(held->second + growth_bytes_, 0);
 }
 
 bool MemoryReserve::admits(ConnectionId id, zab::MemorySpace space, zab::MemoryNeed need) const {

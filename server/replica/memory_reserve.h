@@ -21,6 +21,11 @@ class MemoryReserve {
  public:
   explicit MemoryReserve(const ReplicaConfig& config) : config_(config) {}
 
+  // Call for every write. A connection is charged from its first write at the limit on, and not for
+  // those that were only on their way when the limit was reached.
+  void submitted(ConnectionId id, zab::MemorySpace space) {
+    if (space != zab::MemorySpace::kEnough) held_bytes_.try_emplace(id);
+  }
   // Call after every entry. It measures how much the entry has added or freed.
   void applied(const state::State& state, zab::MemorySpace space);
   // That entry was a write of this connection.

@@ -245,6 +245,7 @@ void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::stri
   if (!has_memory_for(connection, op, bytes, deep_bytes)) {
     return refuse_and_audit(stream, etcd::kNoSpace, bytes);
   }
+  reserve_.submitted(connection.id, parts_.forwarding.memory_space());
   ++connection.etcd_writes;
   entry_.clear_time_ms();
   const uint64_t number = parts_.forwarding.number(entry_);

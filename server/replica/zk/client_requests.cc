@@ -153,6 +153,7 @@ void Clients::forward(Connection& connection, PendingRequest& request, std::stri
   } else {
     fill(*entry_.mutable_write(), connection, request.op, body, config_);
   }
+  handler_.reserve().submitted(connection.id, forwarding_.memory_space());
   forwarding_.submit(entry_, connection.id, now_);
 }
 
