@@ -60,6 +60,13 @@ class Machine:
         with open(self.folder / 'topod.log', 'ab') as log:
             self._spawn([topod_binary(), '--config', self.config], stdout=log, stderr=log)
 
+    def restart_with(self, *settings):
+        """Adds these lines to its configuration."""
+        self.kill()
+        self.config.write_text('\n'.join([self.config.read_text(), *settings, '']))
+        self.start()
+        self.await_serving()
+
     def _spawn(self, words, **named):
         process = subprocess.Popen([str(word) for word in words], stdin=subprocess.DEVNULL,
                                    env=os.environ | {'HOME': '/nonexistent'}, **named)

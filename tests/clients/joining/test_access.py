@@ -1,5 +1,6 @@
 """topoctl client --read-only and --backup: what such a certificate can do, and that it stays so."""
 
+import json
 import queue
 import subprocess
 
@@ -83,6 +84,48 @@ class Access(MachinesCase):
                       '--authority', machine.folder / 'authority.pem')
         self.assertEqual(self.as_client(restored, files, 'get', '/owner').out.strip(), 'shop')
         self.assertEqual(listed(restored)['nightly'], ('backup', 'valid'))
+
+    def test_refused_writes_and_downloads_are_audited(self):
+        machine = self.machine()
+        machine.init()
+        log = self.folder / 'audit.log'
+        machine.restart_with('audit.enable=true', f'auditFile={log}', 'auditFormat=json')
+        files = self.files(machine, 'reader', '--read-only')
+        kazoo = self.kazoo([machine], files, 'reader')
+        self.assertRaises(NoAuthError, kazoo.create, '/' + 'z' * 5_000, b'secret')
+        saved = self.folder / 'saved'
+        for words in (['put', '/a', 'secret'], ['get', '/a'], ['del', 'b'], ['txn'],
+                      ['lease', 'grant', 60], ['snapshot', 'save', saved]):
+            etcdctl(machine, files, *words, stdin='\nput /new x\n\n\n')
+        etcdctl(machine, self.files(machine, 'nightly', '--backup'), 'snapshot', 'save', saved)
+        await_that(lambda: 'CN=nightly' in log.read_text(), 'the download is audited')
+
+        def lines_of(name):
+            return [(one['operation'], one.get('znode'), one['result'])
+                    for one in map(json.loads, log.read_text().splitlines())
+                    if f'x509:CN={name}' in one.get('users', ()) and one['ip'] == '127.0.0.1']
+
+        self.assertEqual(lines_of('nightly'), [('backup', None, 'success')])
+        self.assertEqual(lines_of('reader'), [(*one, 'failure') for one in (
+            ('create', '/' + 'z' * 1_023), ('setData', '/a'), ('delete', '/%%etcd/b'),
+            ('multiOperation', None), ('leaseGrant', None), ('backup', None))])
+        self.assertNotIn('secret', log.read_text())
+
+    def test_a_download_has_the_latest_write_or_is_refused(self):
+        first, second, third = self.three()
+        files = self.files(first, 'nightly', '--backup')
+        third.restart_with('checkpointIntervalMs=60000')
+        for value in ('old', 'new'):
+            first.tool('put', '/app', value)
+            saved = self.folder / f'{value}.topod'
+            self.as_client(third, files, 'backup', saved)
+            self.assertEqual(run_tool('get', '/app', '--from', saved).out.strip(), value)
+        first.kill()
+        second.kill()
+        stale = self.folder / 'stale.topod'
+        self.assertIn('no leader', self.as_client(third, files, 'backup', stale, code=None).err)
+        self.assertIn('no leader', etcdctl(third, files, 'snapshot', 'save', stale).stderr)
+        self.assertFalse(stale.exists())
 
     def test_renewal_rekey_and_revocation_keep_the_restriction(self):
         machine = self.machine()

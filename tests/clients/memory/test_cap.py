@@ -10,9 +10,10 @@ import signal
 import subprocess
 import unittest
 
+from etcd.serving import etcdctl
 from harness import records
 from harness.awaiting import await_log, await_that
-from harness.codes import Err, Flags
+from harness.codes import Err, Flags, Perms
 from harness.ensemble import Ensemble, Member
 from harness.server import Topod, topod_binary
 from harness.wire import Closed, WireClient, four_letter
@@ -21,6 +22,7 @@ MIB = 1 << 20
 LARGE = b'x' * 100_000
 THROTTLED = -127
 LIMIT_REACHED = 'the memory limit is reached'
+NO_SPACE = 'etcdserver: mvcc: database space exceeded'
 
 
 class Capped:
@@ -94,6 +96,14 @@ class MemoryCase(unittest.TestCase):
         client = self.connect(server)
         create = records.create('/again', LARGE, flags=Flags.SEQUENTIAL)
         await_that(lambda: not client.exchange(create).err, 'writes are admitted again')
+
+    def fill_for_good(self, client):
+        """Fills /large until the server stays full after its checkpoint, which counts too."""
+        client.create('/large')
+        large = itertools.repeat(records.create('/large/', LARGE, flags=Flags.SEQUENTIAL))
+        while flood(client, large, 1, 4_000)[0]:
+            await_that(lambda: metric(self.server, 'memory_used_bytes_buffers') < len(LARGE),
+                       'a checkpoint')
 
     def assert_recovers(self, root):
         """The server starts under the same cap, takes deletes, and then takes writes again."""
@@ -169,6 +179,72 @@ class OneServer(MemoryCase):
         self.await_writes(self.server)
         self.assert_recovers('/small')
 
+    def test_a_flood_leaves_the_reserve_for_the_failovers_of_others(self):
+        self.start(cap_mib=128)
+        flooder, vitess = self.connect(), self.connect()
+        vitess.create('/shard', b'zone1-9')
+        self.fill_for_good(flooder)
+        for flags in Flags.SEQUENTIAL, Flags.EPHEMERAL_SEQUENTIAL:
+            small = records.create('/large/' + 'n' * 500, flags=flags)
+            flood(flooder, itertools.repeat(small), 20, 100_000)
+        self.assertEqual(flooder.exchange(small).err, Err.SYSTEM_ERROR)
+        for i in range(200):
+            vitess.create('/shard/locks')
+            lock = vitess.create('/shard/locks/', b'j' * 1_000, flags=Flags.EPHEMERAL_SEQUENTIAL)
+            vitess.set_data('/shard', b'zone1-%d' % i)
+            vitess.delete(lock)
+            vitess.delete('/shard/locks')
+        for request in (records.create_container('/mutex'),
+                        records.set_acl('/large', records.READ_ONLY_ACL)):
+            self.assertEqual(vitess.exchange(request).err, 0)
+        self.assertEqual(vitess.exchange(records.create('/data', b'x')).err, Err.SYSTEM_ERROR)
+
+    def test_the_nospace_runbook_of_etcd(self):
+        self.start(cap_mib=128)
+        self.fill_for_good(self.connect())
+
+        def run(*words):
+            return etcdctl(self.server.address, *words, check=True).stdout
+
+        self.assertIn(f'Error: {NO_SPACE}\n', etcdctl(self.server.address, 'put', '/k', 'v').stderr)
+        self.assertIn('alarm:NOSPACE', run('alarm', 'list'))
+        self.assertIn('alarm:NOSPACE', run('endpoint', 'status'))
+        run('del', '--prefix', '/large/')
+        status = json.loads(run('endpoint', 'status', '-w', 'json'))[0]['Status']
+        run('compact', str(status['header']['revision']))
+        run('defrag')
+        run('alarm', 'disarm')
+        self.await_writes(self.server)
+        self.assertNotIn('NOSPACE', run('endpoint', 'status') + run('alarm', 'list'))
+
+    def test_updates_of_a_znode_with_a_long_acl(self):
+        self.start(cap_mib=128)
+        ask(self.connect_etcd(), '/kv/range', key=coded('/k'))
+        client = self.connect()
+        readers = [records.Acl(Perms.READ, 'x509', f'CN=vtgate-{i}') for i in range(200)]
+        client.create('/k', b'0', acl=[records.Acl(Perms.WRITE, 'world', 'anyone'), *readers])
+        for _ in range(40):
+            for xid in client.send_all([records.set_data('/k', b'1')] * 500):
+                self.assertEqual(client.receive_reply(xid).err, 0)
+        self.assertEqual(metric(self.server, 'memory_used_bytes_other'), 0)
+
+    def test_a_fragmented_heap_counts_until_its_data_is_deleted(self):
+        self.start(cap_mib=500)
+        client = self.connect()
+        client.create('/old')
+        creates = (records.create(f'/old/{i}', b'x' * 3_000) for i in itertools.count())
+        taken, _ = flood(client, creates, 100, 200_000)
+        # The holes are too small to be returned to the system, or to hold a large value.
+        for i in range(0, taken - 300, 200):
+            client.multi(*(records.delete(f'/old/{i + k}') for k in range(0, 200, 2)))
+        self.await_writes(self.server)
+        client.create('/large')
+        large = records.create('/large/', LARGE, flags=Flags.SEQUENTIAL)
+        self.assertEqual(flood(client, itertools.repeat(large), 1, 4_000)[1], Err.SYSTEM_ERROR)
+        self.assertGreater(metric(self.server, 'memory_used_bytes_other'), 0)
+        self.assertEqual(topoctl(self.server, 'rm', '-r', '/old').returncode, 0)
+        self.await_writes(self.server)
+
     def test_ephemeral_znodes_of_one_session(self):
         self.start(cap_mib=128)
         client = self.connect()
@@ -183,7 +259,7 @@ class OneServer(MemoryCase):
         etcd = self.connect_etcd()
         refusal = first_refusal(ask(etcd, '/kv/put', key=coded(f'/deep/{i}' + '/d' * 1_000))
                                 for i in range(2_000))
-        self.assertIn('memory limit', refusal)
+        self.assertEqual(refusal, NO_SPACE)
         self.server.restart(graceful=False)
         etcd = self.connect_etcd()
         for i in range(100):
@@ -205,7 +281,7 @@ class OneServer(MemoryCase):
                          range_end=coded(f'/keys/{end:03}'))
             if 'error' not in answer:
                 break
-            self.assertIn('memory', answer['error'])
+            self.assertIn('topoctl rm -r', answer['error'])
         self.assertLess(end, 500)
         self.assertGreater(int(answer['deleted']), 1_000)
         # The largest range that is admitted survives its checkpoint.
@@ -243,10 +319,17 @@ class OneServer(MemoryCase):
 
     def test_leases_use_up_the_reserve_but_leave_sessions(self):
         self.start(cap_mib=64)
-        fill(self.connect())
-        etcd = self.connect_etcd()
-        refusal = first_refusal(ask(etcd, '/lease/grant', TTL=3_600) for _ in range(50_000))
-        self.assertIn('memory limit', refusal)
+        self.fill_for_good(self.connect())
+        # Each connection gets a share, until a new one gets nothing.
+        for _ in range(100):
+            etcd = self.connect_etcd()
+            if 'error' in ask(etcd, '/lease/grant', TTL=3_600):
+                break
+            refusal = first_refusal(ask(etcd, '/lease/grant', TTL=3_600) for _ in range(1_000))
+            self.assertEqual(refusal, NO_SPACE)
+            etcd.close()
+        else:
+            self.fail('the reserve has no end')
         self.assert_recovers('/large')
 
     def test_sessions(self):
