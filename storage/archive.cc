@@ -24,6 +24,10 @@ constexpr int64_t kLogEveryMs = 3'600'000;
 constexpr int64_t kBurstMs = 5'000;
 constexpr int64_t kBaseWaitMsMax = 3'600'000;
 constexpr int64_t kAfterFailureMs = 60'000;
+// A new segment may be the start of a burst if the previous one has lasted this long.
+constexpr int64_t kQuietMs = 60'000;
+// Deleting a smaller history would not help a full disk.
+constexpr uint64_t kWorthDeletingBytes = uint64_t{1} * 1024 * 1024;
 
 std::string history_dir(const std::string& data_dir) {
   return data_dir + "/" + std::string(kHistoryName);
@@ -100,9 +104,11 @@ Result<> Archive::step(const Store& store, const DurableLog& log, bool is_disk_f
   }
   if (options_.retain_ms == 0) return {};
   kept_free_bytes_ = kKeptFreeBytes + store.used_bytes();
-  while (!files_.empty() && (is_disk_full || !has_free(0))) TRY(remove_oldest());
   // A base is smaller than the stored tree.
-  if (files_.empty() && (is_disk_full || !has_free(store.used_bytes()))) return history_yields();
+  if (is_disk_full || !has_free(files_.empty() ? store.used_bytes() : 0)) {
+    TRY(pause(store, is_disk_full, now_ms));
+    return history_yields();
+  }
   if (failed_ms_ && !has_passed(kAfterFailureMs, *failed_ms_, now_ms)) {
     return tl::unexpected(failure_);
   }
@@ -112,10 +118,30 @@ Result<> Archive::step(const Store& store, const DurableLog& log, bool is_disk_f
     failed_ms_ = now_ms;
     failure_ = done.error();
     is_open_ = false;  // the file may exist all the same
-    if (failure_.kind == Error::kNoSpace && !files_.empty()) TRY(remove_oldest());
+    if (failure_.kind == Error::kNoSpace) TRY(pause(store, false, now_ms));
     return done;
   }
-  return expire(now_ms);
+  TRY(expire(now_ms));
+  return scrub(now_ms);
+}
+
+// A shortage is often brief, and the WAL keeps the new entries meanwhile. Files are therefore
+// deleted early only if the server needs their space.
+Result<> Archive::pause(const Store& store, bool is_disk_full, int64_t now_ms) {
+  if (!files_.empty() && store.dir() != tree_dir_) {
+    const auto snapshot = TRY(store.snapshot());
+    checkpoint_ = TRY(snapshot.meta());
+    TRY(remove_after(checkpoint_.zxid));
+    tree_dir_ = store.dir();
+  }
+  is_log_due_ = true;
+  TRY(expire(now_ms));
+  if (files_.empty()) return {};
+  // No new base can replace the last one, but deleted values must not stay for ever.
+  const bool is_overdue = now_ms - files_.front().time_ms >= 2 * options_.retain_ms &&
+                          now_ms - files_.back().time_ms >= options_.retain_ms;
+  return is_overdue || (is_disk_full && bytes() >= kWorthDeletingBytes) ? remove_oldest()
+                                                                        : Result<>();
 }
 
 Result<> Archive::open() {
@@ -143,22 +169,28 @@ Result<> Archive::advance(const Store& store, const DurableLog& log, int64_t now
   snapshot.emplace(std::move(taken));
   const CheckpointMeta meta = TRY(snapshot->meta());
   const bool is_same_tree = store.dir() == tree_dir_;
-  if (is_same_tree && segment_ > 0 && meta.log_segment > segment_) new_segment_ms_ = now_ms;
-  if (!is_same_tree || meta.log_segment != segment_) is_log_due_ = true;
+  const CheckpointMeta previous = std::exchange(checkpoint_, meta);
+  const bool is_new_segment = is_same_tree && meta.log_segment > previous.log_segment;
+  const bool was_quiet = !new_segment_ms_ || has_passed(kQuietMs, *new_segment_ms_, now_ms);
+  if (is_new_segment && previous.log_segment > 0) new_segment_ms_ = now_ms;
+  if (!is_same_tree || meta.log_segment != previous.log_segment) is_log_due_ = true;
   tree_dir_ = store.dir();
-  segment_ = meta.log_segment;
   if (!base_ms_) base_ms_ = now_ms;
-  // The data were replaced by older ones, whose future may be another.
-  while (!files_.empty() && files_.back().through > meta.zxid) {
-    TRY(options_.files->remove(files_.back().path));
-    files_.pop_back();
-  }
+  TRY(remove_after(meta.zxid));
 
   const bool may_write_base = !new_segment_ms_ || has_passed(kBurstMs, *new_segment_ms_, now_ms) ||
                               has_passed(kBaseWaitMsMax, *base_ms_, now_ms);
   if (!may_write_base || !needs_base(meta.zxid, now_ms)) snapshot.reset();
   const Store* const held = snapshot ? &store : nullptr;
-  if (!files_.empty() && !has_gap_ && files_.back().through < meta.zxid) {
+  const auto lacks = [this](Zxid zxid) {
+    return !files_.empty() && !has_gap_ && files_.back().through < zxid;
+  };
+  // A burst can outrun the archiver, and an unfinished file is lost. The entries before the burst
+  // get their own file, which is small and does not wait for an idle CPU.
+  if (is_new_segment && was_quiet && lacks(previous.zxid) && previous.zxid <= log.last) {
+    TRY(write_log(previous, log.end, held, now_ms, Priority::kNormal));
+  }
+  if (lacks(meta.zxid)) {
     if (log.last < meta.zxid) return {};  // a follower may apply entries before its own fsync
     if (held != nullptr || is_log_due_ || has_passed(kLogEveryMs, files_.back().time_ms, now_ms)) {
       TRY(write_log(meta, log.end, held, now_ms));
@@ -177,7 +209,7 @@ Result<> Archive::advance(const Store& store, const DurableLog& log, int64_t now
 
 // Sets `has_gap_` instead if the entries are gone, or if the logs have outgrown their limit.
 Result<> Archive::write_log(const CheckpointMeta& meta, LogPosition end, const Store* held,
-                            int64_t now_ms) {
+                            int64_t now_ms, Priority priority) {
   has_gap_ = held == nullptr && share_of_logs() > 2;
   if (has_gap_) return {};
   Zxid last = files_.back().through;
@@ -204,14 +236,15 @@ Result<> Archive::write_log(const CheckpointMeta& meta, LogPosition end, const S
     bytes = blocks.take();
     return last != meta.zxid;
   };
-  auto written = write({.path = {}, .after = last, .through = meta.zxid}, held, now_ms, produce);
+  auto written =
+      write({.path = {}, .after = last, .through = meta.zxid}, held, now_ms, produce, priority);
   if (!has_gap_) return written;
   // The empty tree of a member that had not synchronized yet is nobody's past.
   return files_.back().through == Zxid() ? remove_oldest() : Result<>();
 }
 
 Result<> Archive::write(HistoryFile file, const Store* held, int64_t now_ms,
-                        const Producer& produce) {
+                        const Producer& produce, Priority priority) {
   FileSystem& files = *options_.files;
   const std::string dir = history_dir(options_.data_dir);
   if (files_.empty()) {
@@ -227,19 +260,58 @@ Result<> Archive::write(HistoryFile file, const Store* held, int64_t now_ms,
     file.bytes += bytes.size();
     return has_more;
   };
-  TRY(options_.run([&] { return write_whole_file(files, file.path, checked); }));
+  const auto write_file = [&] { return write_whole_file(files, file.path, checked); };
+  TRY(priority == Priority::kLow ? options_.run(write_file) : write_file());
   files_.push_back(std::move(file));
   return {};
 }
 
+// Verifies one file in each step. No part of a corrupt file is usable, so it is removed. That
+// leaves an ordinary gap, which the WAL fills or a new base ends.
+Result<> Archive::scrub(int64_t now_ms) {
+  if (options_.scrub_period_ms == 0) return {};
+  if (unverified_.empty() &&
+      (!scrub_ms_ || has_passed(options_.scrub_period_ms, *scrub_ms_, now_ms))) {
+    scrub_ms_ = now_ms;
+    for (const HistoryFile& file : files_) unverified_.push_back(file.path);
+  }
+  if (unverified_.empty()) return {};
+  const auto file = std::ranges::find(files_, unverified_.back(), &HistoryFile::path);
+  unverified_.pop_back();
+  if (file == files_.end()) return {};
+  auto verified = options_.run(
+      [&] { return verify_archive_file(*options_.files, file->path, options_.is_cancelled); });
+  if (verified || options_.is_cancelled()) return {};
+  ++failures_;
+  const Error& why = verified.error();
+  if (why.kind != Error::kDamaged && why.code != EIO && why.code != ENOENT) return verified;
+  if (why.code != ENOENT) TRY(options_.files->remove(file->path));
+  TRY(open());
+  return damaged(why.what);
+}
+
 // The newest base always stays. An older one stays while the window and the size limit allow.
 Result<> Archive::expire(int64_t now_ms) {
-  while (!files_.empty()) {
-    const auto second = std::find_if(files_.begin() + 1, files_.end(),
-                                     [](const HistoryFile& file) { return file.is_base; });
-    if (second == files_.end()) break;
-    if (now_ms - second->time_ms < options_.retain_ms && bytes() <= options_.max_bytes) break;
+  while (std::ranges::count_if(files_, &HistoryFile::is_base) > 1) {
+    // A base that is dated in the future, or before the oldest one, was written under a wrong
+    // clock. The date of its successor counts instead.
+    const int64_t oldest_ms = files_.front().time_ms;
+    const auto next = std::find_if(files_.begin() + 1, files_.end(), [&](const HistoryFile& file) {
+      return file.is_base && file.time_ms <= now_ms &&
+             (file.time_ms >= oldest_ms || oldest_ms > now_ms);
+    });
+    const bool has_expired = next != files_.end() && now_ms - next->time_ms >= options_.retain_ms;
+    if (!has_expired && bytes() <= options_.max_bytes) break;
     TRY(remove_oldest());
+  }
+  return {};
+}
+
+// Data that were replaced by older ones may have another future than the archived one.
+Result<> Archive::remove_after(Zxid zxid) {
+  while (!files_.empty() && files_.back().through > zxid) {
+    TRY(options_.files->remove(files_.back().path));
+    files_.pop_back();
   }
   return {};
 }
@@ -268,7 +340,8 @@ bool Archive::needs_base(Zxid zxid, int64_t now_ms) const {
                                  [](const HistoryFile& file) { return file.is_base; });
   if (base == files_.rend()) return true;
   return base->through < zxid &&
-         (has_gap_ || has_passed(options_.retain_ms, base->time_ms, now_ms) || share_of_logs() > 1);
+         (first_base_without_gap() == nullptr ||
+          has_passed(options_.retain_ms, base->time_ms, now_ms) || share_of_logs() > 1);
 }
 
 // The size of the logs after the newest base, as a multiple of the size that justifies a new base.
@@ -281,13 +354,19 @@ double Archive::share_of_logs() const {
          static_cast<double>(std::max<uint64_t>({options_.max_bytes / 2, base, 1}));
 }
 
-int64_t Archive::begin_ms() const {
-  int64_t begin_ms = 0;
+// The oldest base from which a replay reaches the present; null if there is none.
+const HistoryFile* Archive::first_base_without_gap() const {
+  const HistoryFile* base = nullptr;
   for (size_t at = has_gap_ ? 0 : files_.size(); at-- > 0;) {
-    if (files_[at].is_base) begin_ms = files_[at].time_ms;
+    if (files_[at].is_base) base = &files_[at];
     if (at > 0 && files_[at - 1].through != files_[at].after) break;
   }
-  return begin_ms;
+  return base;
+}
+
+int64_t Archive::begin_ms() const {
+  const HistoryFile* const base = first_base_without_gap();
+  return base == nullptr ? 0 : base->time_ms;
 }
 
 uint64_t Archive::bytes() const {

@@ -43,9 +43,10 @@ struct ArchiveOptions {
   LogIdentity identity;
   int64_t retain_ms = 0;  // 0: there is no history
   uint64_t max_bytes = 0;
+  int64_t scrub_period_ms = 0;  // 0: files are not verified
   FileSystem* files = &posix_file_system();
   FileSystem* log_files = &posix_file_system();
-  // Runs the writing of one file, for example at a low priority.
+  // Runs the writing or verification of one file, for example at a low priority.
   std::function<Result<>(const std::function<Result<>()>&)> run = [](const auto& write) {
     return write();
   };
@@ -60,7 +61,8 @@ class Archive {
   explicit Archive(ArchiveOptions options) : options_(std::move(options)) {}
 
   // Does what is due; to be called about once a second, also after an error. `is_disk_full`: the
-  // stored tree lacks space. kNoSpace: history has yielded to it.
+  // server lacks space. kNoSpace: nothing is archived for lack of space. kDamaged: a corrupt
+  // file was found.
   Result<> step(const Store& store, const DurableLog& log, bool is_disk_full, int64_t now_ms);
 
   // The time since which the history has no gap; 0 during a gap.
@@ -69,17 +71,24 @@ class Archive {
   [[nodiscard]] uint64_t failures() const { return failures_; }
 
  private:
+  enum class Priority { kLow, kNormal };
+
   Result<> open();
+  Result<> pause(const Store& store, bool is_disk_full, int64_t now_ms);
   Result<> advance(const Store& store, const DurableLog& log, int64_t now_ms);
   // `held` is the store if a snapshot of it is open, and otherwise null.
-  Result<> write_log(const CheckpointMeta& meta, LogPosition end, const Store* held,
-                     int64_t now_ms);
-  Result<> write(HistoryFile file, const Store* held, int64_t now_ms, const Producer& produce);
+  Result<> write_log(const CheckpointMeta& meta, LogPosition end, const Store* held, int64_t now_ms,
+                     Priority priority = Priority::kLow);
+  Result<> write(HistoryFile file, const Store* held, int64_t now_ms, const Producer& produce,
+                 Priority priority = Priority::kLow);
+  Result<> scrub(int64_t now_ms);
   Result<> expire(int64_t now_ms);
+  Result<> remove_after(Zxid zxid);
   Result<> remove_oldest();
   [[nodiscard]] bool must_stop(const Store* held) const;
   [[nodiscard]] bool has_free(uint64_t bytes) const;
   [[nodiscard]] bool needs_base(Zxid zxid, int64_t now_ms) const;
+  [[nodiscard]] const HistoryFile* first_base_without_gap() const;
   [[nodiscard]] double share_of_logs() const;
 
   ArchiveOptions options_;
@@ -89,8 +98,10 @@ class Archive {
   bool is_log_due_ = true;  // also at a start, before a snapshot can void the WAL
   uint64_t kept_free_bytes_ = 0;
   uint64_t failures_ = 0;
-  std::string tree_dir_;  // of the last checkpoint that was seen
-  uint64_t segment_ = 0;  // likewise
+  CheckpointMeta checkpoint_;            // the last one that was seen
+  std::string tree_dir_;                 // of that checkpoint
+  std::vector<std::string> unverified_;  // the paths that the current scrub has yet to read
+  std::optional<int64_t> scrub_ms_;      // when that scrub began
   std::optional<int64_t> new_segment_ms_;
   std::optional<int64_t> base_ms_;    // the last attempt
   std::optional<int64_t> failed_ms_;  // the last failure

@@ -211,6 +211,29 @@ tl::unexpected<Error> BlockReader::corrupt(const std::string& why) const {
   return damaged(codec_->path + " is corrupt: " + why);
 }
 
+Result<> verify_archive_file(FileSystem& files, const std::string& path,
+                             const std::function<bool()>& is_cancelled) {
+  const auto file = TRY(files.open(path, {}));
+  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> sha256(EVP_MD_CTX_new(),
+                                                                  EVP_MD_CTX_free);
+  if (!sha256 || EVP_DigestInit_ex(sha256.get(), EVP_sha256(), nullptr) != 1) {
+    return failure("there is not enough memory to verify " + path);
+  }
+  static_assert(kCodecStepBytes % kTrailerAlignBytes == 0);
+  std::string piece(kCodecStepBytes, '\0');
+  for (uint64_t offset = 0; !is_cancelled(); offset += piece.size()) {
+    const size_t count = TRY(file->read(offset, std::as_writable_bytes(std::span(piece))));
+    const size_t hashed = count - count % kTrailerAlignBytes;
+    EVP_DigestUpdate(sha256.get(), piece.data(), hashed);
+    if (count == piece.size()) continue;
+    std::array<unsigned char, kSha256Bytes> hash{};
+    EVP_DigestFinal_ex(sha256.get(), hash.data(), nullptr);
+    if (std::string_view(piece).substr(hashed, count - hashed) == raw_bytes(hash)) return {};
+    return damaged(path + " is corrupt: it is truncated, or its SHA-256 is wrong");
+  }
+  return failure("verifying " + path + " was interrupted");
+}
+
 Result<> write_whole_file(FileSystem& files, const std::string& path, const Producer& produce) {
   const std::string draft = path + std::string(kDraftSuffix);
   const bool is_left_over = TRY(files.exists(draft));

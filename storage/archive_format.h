@@ -78,6 +78,11 @@ class BlockReader {
   std::unique_ptr<Codec> codec_;
 };
 
+// Checks the SHA-256 of a file of either kind, in constant memory. kDamaged: it does not match.
+[[nodiscard]] Result<> verify_archive_file(
+    FileSystem& files, const std::string& path,
+    const std::function<bool()>& is_cancelled = [] { return false; });
+
 // Produces the next bytes of a file, possibly none. Returns false with the last ones.
 using Producer = std::function<Result<bool>(std::string& bytes)>;
 

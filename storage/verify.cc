@@ -6,6 +6,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "storage/archive.h"
 #include "storage/data_dir.h"
 #include "storage/loader.h"
 #include "storage/log_recovery.h"
@@ -63,9 +64,11 @@ class Examination {
     describe_directory();
     examine_trees();
     examine_log();
+    const bool is_history_intact = examine_history();
     report_.intact = report_.intact && report_.examined;
     const char* verdict = "DAMAGED";
-    if (report_.intact) verdict = "intact";
+    if (report_.intact) verdict = is_history_intact ? "intact" : "DAMAGED, but only the history";
+    report_.intact = report_.intact && is_history_intact;
     if (!report_.examined) verdict = "could not be examined in full";
     say("verdict", verdict);
     return std::move(report_);
@@ -91,6 +94,7 @@ class Examination {
   void examine_trees();
   void examine_tree(uint64_t generation);
   void examine_log();
+  bool examine_history();
 
   DataDir dir_;
   std::string log_dir_;
@@ -176,6 +180,28 @@ void Examination::examine_log() {
     say("log", "DAMAGED: it ends at zxid " + hex(scan->contents.last_zxid()) +
                    ", before the checkpoint at " + hex(checkpoint_->zxid));
   }
+}
+
+// Returns false if a file is corrupt. A history that cannot be read does not affect the verdict.
+bool Examination::examine_history() {
+  const auto files = list_history(posix_file_system(), dir_.path());
+  if (!files) {
+    say("history", "not examined: " + files.error().what);
+    return true;
+  }
+  bool is_intact = true;
+  for (const HistoryFile& file : *files) {
+    const auto verified = verify_archive_file(posix_file_system(), file.path);
+    if (verified) continue;
+    if (verified.error().kind == Error::kDamaged) {
+      is_intact = false;
+      say("history", "DAMAGED: " + verified.error().what +
+                         ". The server can start, and does not need this file");
+    } else {
+      say("history", "not examined: " + verified.error().what);
+    }
+  }
+  return is_intact;
 }
 
 }  // namespace

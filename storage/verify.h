@@ -1,6 +1,6 @@
 // Examines a stopped data directory: lock, identity, stored tree row by row, log batch by batch,
-// and whether tree and log belong together. Repairs nothing, and writes nothing but the number
-// of this process into the lock file. One thread.
+// the history, and whether tree and log belong together. Repairs nothing, and writes nothing but
+// the number of this process into the lock file. One thread.
 #pragma once
 
 #include <string>

@@ -34,10 +34,10 @@ void add_history(const loop::HistoryStats& history, MetricFamilies& families) {
                  static_cast<double>(history.begin_ms) / 1'000);
   families.gauge("topod_history_bytes", "Disk space that the history uses.",
                  static_cast<double>(history.bytes));
-  families.counter("topod_history_failures_total", "Errors while writing the history.",
+  families.counter("topod_history_failures_total", "Errors while writing or verifying the history.",
                    static_cast<double>(history.failures));
   families.gauge("topod_history_no_disk_space",
-                 "1 if history is being dropped for lack of disk space, otherwise 0.",
+                 "1 if the history is paused for lack of disk space, otherwise 0.",
                  history.lacks_space ? 1 : 0);
 }
 

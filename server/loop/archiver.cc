@@ -7,6 +7,7 @@
 #include <future>
 #include <utility>
 
+#include "server/config/text_file.h"
 #include "server/system/clock.h"
 #include "server/system/logging.h"
 
@@ -34,7 +35,13 @@ Result<> run_when_idle(const std::function<Result<>()>& write) {
 
 void log_archive_failure(const Error& error) {
   if (error.kind == Error::kNoSpace) {
-    system::log_info("history", "history is not kept while the disk is short of space");
+    system::log_warn("history",
+                     "the history is paused while the disk is short of space, and is deleted if "
+                     "the disk fills up");
+  } else if (error.kind == Error::kDamaged) {
+    system::log_warn("history",
+                     "corrupt data was found, so the history may have a gap; check the disk",
+                     {{"why", error.what}});
   } else {
     system::log_warn("history",
                      "cannot write the history; the server continues and tries again every minute",
@@ -47,13 +54,17 @@ void log_archive_failure(const Error& error) {
 Archiver::Archiver(const config::Config& config, std::string log_dir,
                    const storage::LogIdentity& identity, const TreeAdapter& tree,
                    const LogAdapter& log)
-    : tree_(tree), log_(log) {
+    : tree_(tree),
+      log_(log),
+      shares_disk_with_log_(config::mark_of(config.data_dir).device ==
+                            config::mark_of(log_dir).device) {
   stats_.retain_ms = config.history_days * kHistoryDayMs;
   storage::ArchiveOptions options{.data_dir = config.data_dir,
                                   .log_dir = std::move(log_dir),
                                   .identity = identity,
                                   .retain_ms = stats_.retain_ms,
                                   .max_bytes = config.history_bytes,
+                                  .scrub_period_ms = config.scrub_period_ms,
                                   .run = run_when_idle,
                                   .is_cancelled = [this] { return is_stopping_ || is_disk_full_; }};
   tick();
@@ -61,7 +72,7 @@ Archiver::Archiver(const config::Config& config, std::string log_dir,
 }
 
 void Archiver::tick() {
-  is_disk_full_ = tree_.budget().is_full;
+  is_disk_full_ = tree_.budget().is_full || (shares_disk_with_log_ && log_.is_full());
   const std::lock_guard lock(mutex_);
   store_ = tree_.is_replacing() ? nullptr : tree_.store();
   durable_ = log_.durable_log();

@@ -38,6 +38,7 @@ class Archiver {
 
   const TreeAdapter& tree_;
   const LogAdapter& log_;
+  const bool shares_disk_with_log_;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_disk_full_ = false;
 

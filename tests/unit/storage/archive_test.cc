@@ -38,8 +38,14 @@ class ArchiveTest : public LogFixture {
                                     .identity = kTestIdentity,
                                     .retain_ms = retain_ms_,
                                     .max_bytes = max_bytes_,
+                                    .scrub_period_ms = scrub_period_ms_,
                                     .files = history_.get(),
                                     .log_files = &disk_,
+                                    .run =
+                                        [this](const auto& job) {
+                                          while_waiting_for_cpu_();
+                                          return job();
+                                        },
                                     .is_cancelled = [this] { return is_cancelled_; }});
   }
   CheckpointMeta meta() const {
@@ -97,6 +103,7 @@ class ArchiveTest : public LogFixture {
   std::vector<std::string> files() {
     std::vector<std::string> names;
     for (const HistoryFile& file : listed()) {
+      EXPECT_TRUE(verify_archive_file(*history_, file.path));
       const auto done = read(file);
       EXPECT_TRUE(done) << done.error().what;
       std::string name = file.is_base ? "@" : std::to_string(file.after.value()) + "-";
@@ -113,7 +120,9 @@ class ArchiveTest : public LogFixture {
   std::optional<Archive> archive_;
   int64_t retain_ms_ = 3 * kDayMs;
   uint64_t max_bytes_ = uint64_t{1} << 30;
+  int64_t scrub_period_ms_ = 0;
   int64_t now_ms_ = kStartMs;
+  std::function<void()> while_waiting_for_cpu_ = [] {};
   bool is_cancelled_ = false;
   std::mt19937_64 random_{1};
 };
@@ -270,19 +279,90 @@ TEST_F(ArchiveTest, FilesAheadOfRestoredDataAreRemoved) {
   EXPECT_THAT(files(), ElementsAre("@2"));
 }
 
-TEST_F(ArchiveTest, HistoryYieldsToAShortDiskAndReturns) {
+TEST_F(ArchiveTest, AShortDiskOnlyPausesTheHistory) {
   step();
   write(1);
   step(kHourMs);
   history_->set_capacity(uint64_t{200} << 20);
-  EXPECT_EQ(try_step(1'000).error().kind, Error::kNoSpace);
-  EXPECT_THAT(history_->list("/data/history").value(), IsEmpty());
-  EXPECT_EQ(archive_->begin_ms(), 0);
+  write(1);
+  EXPECT_EQ(try_step(kHourMs).error().kind, Error::kNoSpace);
+  EXPECT_EQ(try_step(1'000, true).error().kind, Error::kNoSpace) << "deleting would gain nothing";
+  EXPECT_THAT(files(), ElementsAre("@0", "0-1"));
   history_->set_capacity(uint64_t{300} << 20);
   step();
-  EXPECT_THAT(files(), ElementsAre("@1"));
-  EXPECT_EQ(try_step(1'000, true).error().kind, Error::kNoSpace) << "a quota";
+  EXPECT_THAT(files(), ElementsAre("@0", "0-1", "1-2"));
+}
+
+TEST_F(ArchiveTest, APausedHistoryStillExpires) {
+  step();
+  history_->set_capacity(uint64_t{200} << 20);
+  EXPECT_FALSE(try_step(5 * kDayMs));
+  EXPECT_THAT(files(), ElementsAre("@0"));
+  EXPECT_FALSE(try_step(kDayMs));
   EXPECT_THAT(files(), IsEmpty());
+}
+
+TEST_F(ArchiveTest, AFullDiskTakesTheOldestFilesFirst) {
+  step();
+  write(1'100);
+  step(3 * kDayMs);
+  ASSERT_THAT(files(), ElementsAre("@0", "0-1100", "@1100"));
+  history_->set_capacity(uint64_t{200} << 20);
+  EXPECT_FALSE(try_step(1'000));
+  EXPECT_EQ(files().size(), 3U);
+  EXPECT_EQ(try_step(1'000, true).error().kind, Error::kNoSpace);
+  EXPECT_THAT(files(), ElementsAre("@1100"));
+}
+
+TEST_F(ArchiveTest, ABaseWithAWrongDateExpiresWithItsSuccessor) {
+  step();
+  for (const int64_t error_ms : {365 * kDayMs, -365 * kDayMs}) {
+    const std::string oldest = files().front();
+    write(1);
+    step(error_ms);
+    write(1);
+    step(1'000 - error_ms);
+    step(2 * kDayMs);
+    EXPECT_EQ(files().front(), oldest);
+    step(2 * kDayMs);
+    EXPECT_THAT(files(), ElementsAre("@" + std::to_string(zxid_)));
+  }
+}
+
+TEST_F(ArchiveTest, TheScrubReplacesACorruptFile) {
+  step();
+  for (int count = 0; count < 2; ++count) {
+    write(1);
+    step(kHourMs);
+  }
+  const auto intact = history_->clone(1);
+  const std::vector<std::vector<std::string>> repaired{
+      {"@2"}, {"@0", "1-2", "@2"}, {"@0", "0-1", "1-2"}};
+  scrub_period_ms_ = kHourMs;
+  for (size_t corrupt = 0; corrupt < repaired.size(); ++corrupt) {
+    history_ = intact->clone(1);
+    restart();
+    for (int count = 0; count < 3; ++count) step();
+    history_->flip(listed()[corrupt].path, 20, 4);
+    now_ms_ += kHourMs;
+    for (size_t newer = 2; newer > corrupt; --newer) step();
+    EXPECT_EQ(try_step(1'000).error().kind, Error::kDamaged);
+    EXPECT_EQ(archive_->begin_ms() == 0, corrupt < 2);
+    step();
+    EXPECT_EQ(files(), repaired[corrupt]);
+    EXPECT_EQ(archive_->failures(), 1U);
+  }
+}
+
+TEST_F(ArchiveTest, ABurstThatOutrunsTheArchiverSparesTheEntriesBeforeIt) {
+  step();
+  write(1);
+  step();
+  fill_segment();
+  fill_segment();
+  while_waiting_for_cpu_ = [this] { ASSERT_TRUE(log_->trim(log_->end()).has_value()); };
+  step();
+  EXPECT_THAT(files(), ElementsAre("@0", "0-1"));
 }
 
 TEST_F(ArchiveTest, ZeroDaysRemoveTheDirectory) {
@@ -353,8 +433,10 @@ TEST_F(ArchiveTest, EveryChangedOrMissingByteIsNoticed) {
     for (size_t at = 0; at < intact.size(); ++at) {
       history_->flip(file.path, at, 4);
       EXPECT_FALSE(read(file)) << file.path << ", byte " << at;
+      EXPECT_FALSE(verify_archive_file(*history_, file.path));
       history_->set_contents(file.path, intact.substr(0, at));
       EXPECT_FALSE(read(file)) << file.path << ", length " << at;
+      EXPECT_FALSE(verify_archive_file(*history_, file.path));
       history_->set_contents(file.path, intact);
     }
   }

@@ -450,10 +450,9 @@ constexpr Cause kCauses[] = {
      "remove `backup-times` from the data directory"},
     {"backup.none", kNote, "no member has taken a backup with topoctl",
      "enable the nightly backup on one member (topod-backup@.timer), or run `topoctl backup FILE`"},
-    {"history.failed", kWarning, "the server cannot write its history",
+    {"history.failed", kWarning, "the server cannot write its history, or found it corrupt",
      "its log has the cause; other members keep their own history"},
-    {"history.short/space", kNote,
-     "the server has dropped its history, because disk space is short",
+    {"history.short/space", kNote, "the server has paused its history, because disk space is short",
      "free disk space, or enlarge the disk"},
     {"history.short", kNote,
      "the history reaches back only {windowMs} instead of {retentionMs}: it has a gap, or has "

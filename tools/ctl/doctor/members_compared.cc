@@ -256,7 +256,9 @@ class Comparison : past::Findings {
       const int64_t begin_ms = report.number("history_begin_ms").value_or(0);
       if (report.number("history_lacks_space") > 0) {
         add("history.short/space", report);
-      } else if (begin_ms <= 0 && report.number("history_failures") > 0) {
+        continue;
+      }
+      if (begin_ms <= 0 && report.number("history_failures") > 0) {
         add("history.failed", report);
       }
       if (begin_ms <= 0) continue;
