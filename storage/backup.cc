@@ -32,9 +32,19 @@ namespace {
 
 constexpr uint64_t kGeneration = 1;  // of a directory that is new
 
+std::string no_quorum_path(const std::string& data_dir) { return data_dir + "/no-quorum"; }
+
+uint64_t size_of(const std::string& path) {
+  std::error_code error;
+  const uint64_t size = std::filesystem::file_size(path, error);
+  return error ? 0 : size;
+}
+
 Result<lmdb::Environment> open_beside_server(const std::string& tree_dir) {
+  // The tree may grow before the read begins.
+  const size_t map_bytes = size_of(tree_dir + "/" + std::string(kTreeFileName)) + kToolMapBytes;
   return lmdb::Environment::open(
-      tree_dir, {.map_bytes = limits::kMapBytes, .read_only = true, .beside_writer = true});
+      tree_dir, {.map_bytes = map_bytes, .read_only = true, .beside_writer = true});
 }
 
 // A tree that was received from a peer gets a place in this server's log with its first checkpoint
@@ -69,12 +79,6 @@ size_t receive(int socket, std::span<std::byte> into) {
 
 // While a tree is copied its file grows: no page comes free. This is no errno.
 constexpr int kTooSlow = -1;
-
-uint64_t size_of(const std::string& path) {
-  std::error_code error;
-  const uint64_t size = std::filesystem::file_size(path, error);
-  return error ? 0 : size;
-}
 
 // All that comes, into a new file. 0 when it is durable, an errno, or kTooSlow.
 int write_received(int socket, FileSystem& files, const std::string& path,
@@ -239,6 +243,17 @@ void note_backup(const std::string& data_dir, int64_t time_ms) {
   fs::remove(draft, ignored);
 }
 
+Result<> note_quorum(const std::string& data_dir, bool has_quorum) {
+  if (has_quorum != lacks_quorum(data_dir)) return {};
+  if (has_quorum) return posix_file_system().remove(no_quorum_path(data_dir));
+  TRY(posix_file_system().open(no_quorum_path(data_dir), {.write = true, .create = true}));
+  return {};
+}
+
+bool lacks_quorum(const std::string& data_dir) {
+  return posix_file_system().exists(no_quorum_path(data_dir)).value_or(false);
+}
+
 Result<> adopt_tree(const DataDir& directory, const std::string& log_dir, const std::string& copy,
                     uint32_t skipped_epochs, std::string_view founding) {
   const auto meta = TRY(read_checkpoint(copy));
@@ -252,7 +267,7 @@ Result<> adopt_tree(const DataDir& directory, const std::string& log_dir, const 
   adopted.log_segment = position.segment;
   adopted.log_offset_bytes = position.offset;
   {
-    auto store = TRY(Store::open(copy, {}));
+    auto store = TRY(Store::open(copy, {.map_bytes = kToolMapBytes}));
     TRY(store.commit({}, adopted));
   }
   TRY(directory.note_log_path(log_dir));

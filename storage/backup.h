@@ -13,6 +13,9 @@
 
 namespace topod::storage {
 
+// The address space that a tool first reserves for a tree. The map grows when it is full.
+inline constexpr size_t kToolMapBytes = size_t{256} * 1024 * 1024;
+
 // The folder of the tree that this data directory's server, which runs, has written checkpoints to;
 // never one that was received from a peer and is not installed yet. kMissing: there is none.
 [[nodiscard]] Result<std::string> current_tree(const std::string& data_dir);
@@ -31,6 +34,11 @@ Result<> copy_tree(const std::string& tree_dir, const std::string& to,
 // Notes the time of a backup in the data directory's file `backup-times`, from which the server
 // reports it. A failure is ignored, because the backup itself is complete.
 void note_backup(const std::string& data_dir, int64_t time_ms);
+
+// A running server keeps the empty file `no-quorum` in its data directory while it has no quorum. A
+// local backup cannot ask the server instead, because it may have neither a network nor a login.
+Result<> note_quorum(const std::string& data_dir, bool has_quorum);
+[[nodiscard]] bool lacks_quorum(const std::string& data_dir);
 
 // Moves this copy into a new data directory as its tree and begins a log that continues from the
 // copy's checkpoint. The first leader skips `skipped_epochs`. `founding` is the log's FOUNDING

@@ -119,13 +119,13 @@ Result<Environment> Environment::open(const std::string& path, const Options& op
   if (code == MDB_SUCCESS) code = mdb_env_open(raw, path.c_str(), flags, kFileMode);
   if (rlimit limit{};
       code == ENOMEM && getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-    return topod::failure(
-        path + ": cannot map the database, which reserves " +
-        std::to_string(options.map_bytes >> 20) +
-        " MiB of address space (not of memory), because " + "`ulimit -v` (LimitAS) allows " +
-        std::to_string(limit.rlim_cur >> 20) +
-        " MiB. Remove that limit, or lower the server's mapBytes. To limit memory, use " +
-        "maxMemoryBytes or a cgroup");
+    return topod::failure(path + ": cannot map the database, which reserves " +
+                          std::to_string(options.map_bytes >> 20) +
+                          " MiB of address space (not of memory), because " +
+                          "`ulimit -v` (LimitAS) allows " + std::to_string(limit.rlim_cur >> 20) +
+                          " MiB. Raise or remove that limit. A server can also lower mapBytes, and "
+                          "limit its memory with " +
+                          "maxMemoryBytes or a cgroup");
   }
   if (code != MDB_SUCCESS) return failure(path, code, "open");
   if (!options.read_only) {

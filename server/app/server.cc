@@ -31,6 +31,7 @@
 #include "server/system/clock.h"
 #include "server/system/logging.h"
 #include "storage/atomic_file.h"
+#include "storage/backup.h"
 
 namespace topod::server {
 
@@ -403,6 +404,7 @@ void Server::schedule_tick() {
     if (readiness_ && !stopping_) readiness_->tick(clock_.now().monotonic_ms());
     note_listed();
     note_members();
+    note_quorum(commits);
     restart_check_.tick(clock_.now().monotonic_ms(), *housekeeper_);
     administration_->set_restart_error(restart_check_.error());
     credentials_.tick(clock_.now().wall_ms);
@@ -430,6 +432,16 @@ void Server::note_listed() {
     const auto noted = recovery::note_listed(config);
     if (noted) return;
     system::log_warn("ensemble", "cannot record that the configured servers have joined",
+                     {{"why", noted.error().text()}});
+  });
+}
+
+void Server::note_quorum(bool has_quorum) {
+  if (std::exchange(noted_quorum_, has_quorum) == has_quorum) return;
+  housekeeper_->post([dir = config_.data_dir, has_quorum] {
+    const auto noted = storage::note_quorum(dir, has_quorum);
+    if (noted) return;
+    system::log_info("ensemble", "cannot record the state of the quorum for local backups",
                      {{"why", noted.error().text()}});
   });
 }

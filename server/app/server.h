@@ -80,6 +80,7 @@ class Server {
   [[nodiscard]] bool is_alone() const { return replica_->zab().membership().is_alone(); }
   void note_listed();
   void note_members();
+  void note_quorum(bool has_quorum);
   void finish();
   void log_summary(const recovery::OpenedData& data, const recovery::Replayed& replayed) const;
 
@@ -123,6 +124,7 @@ class Server {
   admin::StartStats loaded_;
   bool awaits_listed_ = false;  // servers of the edited file have not joined yet
   Zxid noted_members_;
+  std::optional<bool> noted_quorum_;
   monitor::QuotaWarning quota_warning_;
   loop::HeapTrimmer heap_trimmer_;
   bool stopping_ = false;

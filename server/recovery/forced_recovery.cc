@@ -83,7 +83,8 @@ Result<std::string> force_recovery(const std::string& data_dir, int64_t wall_ms,
   // While it is there, no server begins in this directory as if it were empty.
   const std::string draft = dir.path() + "/" + std::string(storage::kRestoredDraftName);
   TRY(remove_unfinished(files, draft));
-  TRY(create_stored_tree(draft, {}, state, checkpoint_meta(state, data.promises, fresh, {})));
+  TRY(create_stored_tree(draft, {.map_bytes = storage::kToolMapBytes}, state,
+                         checkpoint_meta(state, data.promises, fresh, {})));
   TRY(files.sync_dir(dir.path()));
 
   config::Config config;

@@ -1,11 +1,13 @@
 #include "server/recovery/stopped_tree.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "proto/entry.pb.h"
 #include "server/state/configuration.h"
 #include "server/state/evaluate.h"
+#include "storage/backup.h"
 #include "storage/log_reader.h"
 
 namespace topod::recovery {
@@ -79,13 +81,24 @@ Result<StoppedData> read_stopped(const storage::DataDir& stopped, bool without_d
   return data;
 }
 
-Result<> write_stopped_tree(storage::DataDir stopped, const std::string& to, bool without_damaged,
-                            const std::string& said_log_dir) {
+bool is_only_voter(ServerId self, const state::State& state, const entry::Founding& founding) {
+  const std::vector<state::ConfiguredMember> members = state::configuration_of(state).members;
+  if (!members.empty()) {
+    return std::ranges::all_of(members, [&](const state::ConfiguredMember& member) {
+      return member.id == self || member.role == state::MemberRole::kObserver;
+    });
+  }
+  return std::all_of(founding.voters().begin(), founding.voters().end(),
+                     [&](const auto& voter) { return voter.server() == self.value(); });
+}
+
+Result<bool> write_stopped_tree(storage::DataDir stopped, const std::string& to,
+                                bool without_damaged, const std::string& said_log_dir) {
   const auto data = TRY(read_stopped(stopped, without_damaged, said_log_dir));
   const auto meta = checkpoint_meta(data.tree.state, data.promises, stopped.identity(), {});
   { const storage::DataDir released = std::move(stopped); }
-  TRY(create_stored_tree(to, {}, data.tree.state, meta));
-  return {};
+  TRY(create_stored_tree(to, {.map_bytes = storage::kToolMapBytes}, data.tree.state, meta));
+  return is_only_voter(meta.server, data.tree.state, data.promises.founding);
 }
 
 }  // namespace topod::recovery

@@ -39,8 +39,13 @@ struct StoppedData {
 // all is read, however long the writing takes. `without_damaged`: of a log that is damaged or
 // missing, only what stands before the damage. `log_dir`: the folder of the log; nothing: where the
 // data directory says that it is.
-[[nodiscard]] Result<> write_stopped_tree(storage::DataDir stopped, const std::string& to,
-                                          bool without_damaged = false,
-                                          const std::string& log_dir = {});
+// Returns whether the server is the only voter, so that no other can have later writes.
+[[nodiscard]] Result<bool> write_stopped_tree(storage::DataDir stopped, const std::string& to,
+                                              bool without_damaged = false,
+                                              const std::string& log_dir = {});
+
+// `founding` counts only if the state has no configuration.
+[[nodiscard]] bool is_only_voter(ServerId self, const state::State& state,
+                                 const entry::Founding& founding);
 
 }  // namespace topod::recovery

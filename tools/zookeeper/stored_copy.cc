@@ -5,6 +5,7 @@
 #include "proto/limits.h"
 #include "server/recovery/state_rows.h"
 #include "server/recovery/stored_tree.h"
+#include "storage/backup.h"
 #include "storage/checkpoint.h"
 #include "storage/store.h"
 
@@ -38,7 +39,7 @@ class PieceWriter {
 
 Result<> write_state(const state::State& state, const std::string& folder) {
   const auto meta = recovery::checkpoint_meta(state, {}, {}, {});
-  auto store = TRY(storage::Store::create(folder, {}, {}, meta));
+  auto store = TRY(storage::Store::create(folder, {.map_bytes = storage::kToolMapBytes}, {}, meta));
   PieceWriter writer(store, meta);
   Result<> written;
   state.acls.for_each([&](AclId id, const state::Acl& acl) {

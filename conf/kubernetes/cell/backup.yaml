@@ -73,7 +73,7 @@ spec:
                 - |
                   cd /var/lib/topod
                   rm -rf backup
-                  topoctl backup --data-dir data backup
+                  topoctl backup --require-quorum --data-dir data backup
               securityContext: &least
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

@@ -11,6 +11,7 @@ import unittest
 import yaml
 
 from harness.awaiting import await_that
+from harness.ensemble import Ensemble
 from harness.server import REPOSITORY, Topod, topod_binary
 from harness.wire import WireClient
 from topoctl.tool import topoctl_binary
@@ -100,6 +101,16 @@ class Systemd(Case):
         (backup,) = self.backups.iterdir()
         self.run_words('topoctl', 'restore', '--check', backup)
 
+    def test_the_service_fails_before_it_prunes_if_the_member_has_no_quorum(self):
+        with Ensemble() as ensemble:
+            (self.folder / 'data').symlink_to(ensemble[1].data_dir)
+            for member in ensemble.others(ensemble[1]):
+                member.kill()
+            await_that((self.folder / 'data/no-quorum').exists, 'the quorum is lost')
+            _, take, _ = self.commands()
+            self.assertIn('no quorum', self.run_words(*take.split(), code=1))
+        self.assertEqual(list(self.backups.iterdir()), [])
+
     @unittest.skipUnless(shutil.which('systemd-analyze'), 'there is no systemd-analyze here')
     def test_systemd_finds_no_fault_in_the_units(self):
         text = (UNITS / 'topod-backup@.service').read_text()
@@ -170,3 +181,44 @@ class Kubernetes(Case):
                            'the next second, for they are named so')
         for backup in self.backups.iterdir():
             self.run_words('topoctl', 'restore', '--check', backup)
+
+    def test_the_restore_procedure_of_the_manual(self):
+        """Each pod is a directory, in which `kubectl exec` runs its command."""
+        page = (CONF / 'docs/backup-restore.md').read_text().split('### On Kubernetes')[1]
+        script = ''.join(re.findall('```sh\n(.*?)```', page, re.DOTALL)[:2])
+        kubectl = 'kubectl() { if [ $3 = exec ]; then (cd $5; shift 6; "$@"); else echo $3; fi; }'
+        script = f'cd {self.folder}\n{kubectl}\n' + script.replace('/var/lib/topod', '.')
+        ensemble = Ensemble()
+        for index, member in enumerate(ensemble.members):
+            member.data_dir = self.folder / f'topod-zone1-{index}/data'
+            member.data_dir.mkdir(parents=True)
+            member.set_number(member.number)
+        first = self.enterContext(ensemble)[1]
+
+        def stop():
+            for member in ensemble.members:
+                member.stop()
+
+        def restore(backup, code=0):
+            said = self.run_words('sh', '-c', script.replace('=$NEWEST', f'={backup}'), code=code)
+            self.assertEqual('apply' in said.split(), code == 0)
+            ensemble.start()
+            with WireClient(first) as client:
+                result = client.get_data('/key')[0], client.set_data('/', b'').mzxid
+            stop()
+            return result
+
+        with WireClient(first) as client:
+            client.create('/key', b'night')
+        stop()
+        nightly = first.data_dir.with_name('backup')
+        self.run_words('topoctl', 'backup', '--data-dir', first.data_dir, nightly)
+        self.run_words('topoctl', 'backup', '--from', nightly, self.folder / 'night.topod')
+        (self.folder / 'empty.topod').touch()
+        ensemble.start()
+        with WireClient(first) as client:
+            client.set_data('/key', b'noon')
+        stop()
+        values, zxids = zip(restore('$NEWEST'), restore('empty.topod', 2), restore('night.topod'))
+        self.assertEqual(values, (b'noon', b'noon', b'night'))
+        self.assertEqual(list(zxids), sorted(zxids))

@@ -86,6 +86,18 @@ class BackupFiles(WithFolder):
             run_tool('--servers', other.address, 'import', self.file, '/')
             self.assertEqual(client.get_data('/kept')[0], b'value')
 
+    def test_backup_and_restore_need_little_address_space(self):
+        limited = ('prlimit', f'--as={2 << 30}')
+        if run_tool('--version', within=limited, code=None).code != 0:
+            self.skipTest('a sanitizer needs more address space')
+        for name in ('running', 'stopped'):
+            file = self.folder / f'{name}.topod'
+            run_tool('backup', '--require-quorum', '--data-dir', self.server.data_dir, file,
+                     within=limited)
+            run_tool('restore', file, '--data-dir', self.folder / name, within=limited)
+            if name == 'running':
+                self.server.stop()
+
     def test_over_the_network(self):
         refused = run_tool('--servers', self.server.address, 'backup', self.file, code=5)
         self.assertIn('--backup', refused.err)
@@ -105,6 +117,61 @@ class BackupFiles(WithFolder):
         self.assertIn('truncated', run_tool('restore', '--check', self.file, code=1).err)
         self.file.write_text('{}')
         self.assertIn('not a topod backup', run_tool('restore', '--check', self.file, code=2).err)
+
+
+class WithoutQuorum(WithFolder):
+
+    def test_stale_data_is_salvaged_but_not_passed_off_as_current(self):
+        authority = Authority(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())))
+        ensemble = Ensemble(config={'secureClientPortAddress': '127.0.0.1',
+                                    'ssl.trustStore.location': authority.certificate,
+                                    'ssl.keyStore.location': authority.issue('server').both,
+                                    'X509AuthenticationProvider.superUser': 'CN=operator'})
+        for member in ensemble.members:
+            member.config['secureClientPort'] = free_port()
+        stale, good, _ = self.enterContext(ensemble).members
+        put(stale, '/old', b'')
+        stale.stop()
+        put(ensemble.leader(), '/new', b'')
+        ensemble.await_all_serve()
+        put(good, '/newer', b'')
+        file = self.folder / 'backup.topod'
+        local = ('backup', '--data-dir', stale.data_dir, file)
+
+        def check_local_backup():
+            self.assertIn('no quorum', run_tool(*local, '--require-quorum', code=1).err)
+            self.assertEqual(list(self.folder.glob('backup*')), [])
+            made = run_tool(*local, '-o', 'json')
+            self.assertIn('may lack writes', made.err)
+            self.assertFalse((stale.data_dir / 'backup-times').exists())
+            stat = run_tool('export', '/old', '--from', file).json['znodes'][0]['stat']
+            self.assertEqual(made.json['time'][:19], stat['mtime'][:19])
+            file.unlink()
+
+        check_local_backup()
+        # A secret that the others lack cuts the member off from them.
+        secret = self.folder / 'secret'
+        secret.touch(0o600)
+        secret.write_text('0123456789abcdef' * 4)
+        connected, stale.config = stale.config, stale.config | {'peerSecretFile': secret}
+        stale.launch()
+        await_that(lambda: stale.port_file.exists() and (stale.data_dir / 'no-quorum').exists(),
+                   'the member waits for a quorum')
+        check_local_backup()
+
+        remote = ('--tls-ca', authority.certificate, '--tls-cert', authority.issue('operator').both,
+                  'backup', file)
+        first, second = (f'127.0.0.1:{one.config["secureClientPort"]}' for one in (stale, good))
+        self.assertIn('has no quorum', run_tool('--servers', first, *remote, code=3).err)
+        run_tool('--servers', f'{first},{second}', *remote)
+        run_tool('get', '/new', '--from', file)
+        file.unlink()
+
+        stale.stop()
+        stale.config = connected
+        stale.start()
+        await_that(lambda: not (stale.data_dir / 'no-quorum').exists(), 'the quorum is noted')
+        self.assertEqual(run_tool(*local, '--require-quorum').err, '')
 
 
 class WrongSources(WithFolder):
@@ -159,6 +226,24 @@ class Archiver(WithFolder):
             server.start()
             await_log(server, 'cannot write the history')
             put(server, '/written', b'')
+
+    def test_a_corrupt_base_is_reported_and_replaced(self):
+        with Topod() as server:
+            await_base_at_or_after(server, 0)
+            before = put(server, '/a', b'')
+            server.stop()
+            base = history_files(server, 'base')[0]
+            base.write_bytes(base.read_bytes()[:100])
+            done = subprocess.run([topod_binary(), '--verify', '--data-dir', server.data_dir],
+                                  capture_output=True, text=True, timeout=120)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertRegex(done.stdout, f'{base.name} is corrupt.*\n.*but only the history')
+            server.start()
+            await_log(server, f'{base.name} is corrupt')
+            await_base_at_or_after(server, before)
+            past = run_tool('--servers', server.address, 'get', '/b', '--data-dir', server.data_dir,
+                            '--at', hex(put(server, '/b', b'later')))
+            self.assertEqual(past.out, 'later\n')
 
     def test_a_rewind_leaves_a_gap_and_the_past_before_it(self):
         with Topod() as server:

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/state/configuration.h"
+#include "server/recovery/stopped_tree.h"
 #include "server/zab/configurations.h"
 #include "storage/log_reader.h"
 
@@ -41,19 +41,6 @@ topod::Result<storage::LogScan> scan_live_log(const LiveLog& log, Zxid after) {
   return scan;
 }
 
-bool is_only_voter(ServerId self, const state::State& state, const storage::LogContents& contents) {
-  const std::vector<state::ConfiguredMember> members = state::configuration_of(state).members;
-  if (!members.empty()) {
-    return std::ranges::all_of(members, [&](const state::ConfiguredMember& member) {
-      return member.id == self || member.role == state::MemberRole::kObserver;
-    });
-  }
-  entry::Founding founding;
-  return founding.ParseFromString(contents.founding()) &&
-         std::all_of(founding.voters().begin(), founding.voters().end(),
-                     [&](const auto& voter) { return voter.server() == self.value(); });
-}
-
 }  // namespace
 
 topod::Result<> read_live_log(const LiveLog& log, const state::State& state,
@@ -63,7 +50,9 @@ topod::Result<> read_live_log(const LiveLog& log, const state::State& state,
   // A log that ends before the applied zxid may end with entries that are about to be truncated.
   if (scan.contents.last_zxid() >= log.applied) committed = std::max(committed, log.applied);
   // A quorum of one logs no watermark: it has committed whatever it has logged.
-  bool is_alone = is_only_voter(log.identity.server, state, scan.contents);
+  entry::Founding founding;
+  bool is_alone = founding.ParseFromString(scan.contents.founding()) &&
+                  recovery::is_only_voter(log.identity.server, state, founding);
   storage::LogReader reader(*log.files, log.dir, log.identity, scan, scan.begin);
   while (const storage::LogRecordView* record = TRY(reader.next())) {
     if (record->zxid <= state.applied) continue;

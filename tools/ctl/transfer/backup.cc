@@ -4,12 +4,15 @@
 #include <openssl/evp.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <functional>
 #include <memory>
+#include <thread>
 #include <utility>
 
 #include "server/recovery/stopped_tree.h"
@@ -32,6 +35,9 @@ constexpr const char* kBackupManifest = "manifest.json";
 constexpr const char* kTree = "tree";
 constexpr const char* kOtherSourcesAdvice =
     "ZooKeeper's files need `topoctl restore --from-zookeeper`, and an export `topoctl import`";
+// A local backup waits this long for an election to end.
+constexpr std::chrono::milliseconds kQuorumWait{3'000};
+constexpr std::chrono::milliseconds kQuorumPoll{50};
 
 std::string tree_of(const std::string& backup) { return (fs::path(backup) / kTree).string(); }
 std::string file_of(const std::string& backup) {
@@ -109,19 +115,53 @@ Error explain_failed_copy(Error error, const std::string& tree) {
   return error;
 }
 
-// Of a server that runs: its last checkpoint. Of one that is stopped: also what its log holds.
-topod::Result<storage::Loaded> copy_data(const std::string& data_dir, const std::string& log_dir,
-                                         const std::string& to, bool without_damaged) {
-  auto stopped = storage::DataDir::open_existing(storage::posix_file_system(), data_dir, log_dir);
+// A verified tree, and the date of its backup.
+struct DatedTree {
+  storage::Loaded tree;
+  int64_t time_ms = 0;
+};
+
+topod::Result<DatedTree> verify_and_date(const std::string& tree_dir, int64_t now_ms,
+                                         bool may_be_stale) {
+  struct LastChange final : storage::LoadVisitor {
+    bool node(const storage::NodeRow& row, std::string& /*why*/) override {
+      if (row.mtime_ms <= limit_ms) time_ms = std::max(time_ms, row.mtime_ms);
+      return true;
+    }
+    int64_t limit_ms = 0;
+    int64_t time_ms = 0;
+  } last;
+  last.limit_ms = now_ms;
+  const auto tree = TRY(storage::load_tree(tree_dir, last));
+  return DatedTree{tree, may_be_stale && last.time_ms > 0 ? last.time_ms : now_ms};
+}
+
+bool await_quorum(const std::string& data_dir) {
+  for (auto polls = kQuorumWait / kQuorumPoll; storage::lacks_quorum(data_dir); --polls) {
+    if (polls == 0) return false;
+    std::this_thread::sleep_for(kQuorumPoll);
+  }
+  return true;
+}
+
+// Copies the last checkpoint of a running server. For a stopped server it adds what the log holds.
+topod::Result<DatedTree> copy_data(const BackupSource& source, const std::string& to,
+                                   bool& may_be_stale) {
+  const int64_t now_ms = wall_ms();
+  const auto verify = [&] { return verify_and_date(to, now_ms, may_be_stale); };
+  auto stopped = storage::DataDir::open_existing(storage::posix_file_system(), source.data_dir,
+                                                 source.log_dir);
   if (stopped) {
-    const auto written =
-        recovery::write_stopped_tree(std::move(*stopped), to, without_damaged, log_dir);
-    if (!written) return topod::failure(written.error().what);
-    return verify_tree(to);
+    const auto is_only_voter = recovery::write_stopped_tree(std::move(*stopped), to,
+                                                            source.discard_damaged, source.log_dir);
+    if (!is_only_voter) return topod::failure(is_only_voter.error().what);
+    may_be_stale = !*is_only_voter;
+    return verify();
   }
   if (stopped.error().kind != Error::kLocked) return tl::unexpected(stopped.error());
-  const std::string tree = TRY(storage::current_tree(data_dir));
-  auto copied = storage::copy_tree(tree, to).and_then([&] { return verify_tree(to); });
+  may_be_stale = !await_quorum(source.data_dir);
+  const std::string tree = TRY(storage::current_tree(source.data_dir));
+  auto copied = storage::copy_tree(tree, to).and_then(verify);
   if (!copied) return tl::unexpected(explain_failed_copy(copied.error(), tree));
   return copied;
 }
@@ -163,18 +203,17 @@ Result<void> remove_unfinished(const std::string& folder) {
 }
 
 topod::Result<> pack_tree(const std::string& tree_dir, const std::string& file, int64_t time_ms) {
-  const auto store = TRY(storage::Store::open(tree_dir, {}));
+  const auto store = TRY(storage::Store::open(tree_dir, {.map_bytes = storage::kToolMapBytes}));
   auto snapshot = TRY(store.snapshot());
   const storage::Producer produce = TRY(storage::base_producer(std::move(snapshot), time_ms));
   return storage::write_whole_file(storage::posix_file_system(), file, produce);
 }
 
 // Writes a tree into the directory that it is given, and verifies it.
-using TreeMaker = std::function<topod::Result<storage::Loaded>(const std::string& tree_dir)>;
+using TreeMaker = std::function<topod::Result<DatedTree>(const std::string& tree_dir)>;
 
 // The backup gets its name when it is complete: what bears it is a whole backup.
-Result<Manifest> assemble_backup(const BackupTarget& target, int64_t time_ms,
-                                 const TreeMaker& make_tree) {
+Result<Manifest> assemble_backup(const BackupTarget& target, const TreeMaker& make_tree) {
   const std::string& out = target.path;
   std::error_code error;
   if (fs::exists(out, error)) return failure(ExitCode::kConflict, out + " already exists");
@@ -188,13 +227,14 @@ Result<Manifest> assemble_backup(const BackupTarget& target, int64_t time_ms,
     if (made.error().kind != Error::kHangs) fs::remove_all(unfinished, error);
     return tl::unexpected(made.error());
   }
+  const auto& [tree, time_ms] = *made;
   if (target.is_file) {
     const auto packed = pack_tree(tree_of(unfinished), out, time_ms);
     fs::remove_all(unfinished, error);
     TRY(packed);
-    return manifest_of(made->meta, made->sessions, out, time_ms);
+    return manifest_of(tree.meta, tree.sessions, out, time_ms);
   }
-  auto manifest = TRY(manifest_of(made->meta, made->sessions, file_of(unfinished), time_ms));
+  auto manifest = TRY(manifest_of(tree.meta, tree.sessions, file_of(unfinished), time_ms));
   const std::string text = json_text(to_json(manifest)) + "\n";
   TRY(write_file((fs::path(unfinished) / kBackupManifest).string(), text));
   TRY(files.rename(unfinished, out));
@@ -231,22 +271,27 @@ Result<Manifest> check_backup_directory(const std::string& backup) {
 
 }  // namespace
 
-Result<Manifest> make_backup(const std::string& data_dir, const BackupTarget& target,
-                             bool without_damaged, const std::string& log_dir) {
-  auto manifest = TRY(assemble_backup(target, wall_ms(), [&](const std::string& to) {
-    return copy_data(data_dir, log_dir, to, without_damaged);
-  }));
-  storage::note_backup(data_dir, wall_ms());
-  return manifest;
+Result<LocalBackup> make_backup(const BackupSource& source, const BackupTarget& target) {
+  LocalBackup backup;
+  const auto copy = [&](const std::string& to) -> topod::Result<DatedTree> {
+    auto copied = copy_data(source, to, backup.may_be_stale);
+    if (!copied || !backup.may_be_stale || !source.require_quorum) return copied;
+    return topod::failure("no backup was made: the server of " + source.data_dir +
+                          " is stopped or has no quorum, so its data may be stale. Back up another "
+                          "member, or omit --require-quorum to salvage these data");
+  };
+  backup.manifest = TRY(assemble_backup(target, copy));
+  if (!backup.may_be_stale) storage::note_backup(source.data_dir, wall_ms());
+  return backup;
 }
 
 Result<Manifest> write_backup(const recovery::StoredTree& tree, int64_t time_ms,
                               const BackupTarget& target) {
-  return assemble_backup(target, time_ms,
-                         [&](const std::string& to) -> topod::Result<storage::Loaded> {
-                           TRY(recovery::create_stored_tree(to, {}, tree.state, tree.meta));
-                           return verify_tree(to);
-                         });
+  return assemble_backup(target, [&](const std::string& to) -> topod::Result<DatedTree> {
+    TRY(recovery::create_stored_tree(to, {.map_bytes = storage::kToolMapBytes}, tree.state,
+                                     tree.meta));
+    return verify_and_date(to, time_ms, /*may_be_stale=*/false);
+  });
 }
 
 Result<Manifest> check_backup(const std::string& backup) {

@@ -37,12 +37,23 @@ struct BackupTarget {
   bool is_file = true;
 };
 
-// Takes the space of the stored tree; for a file, only until that is written. `without_damaged`:
-// also if the log of a stopped server is damaged or missing, with what stands before the damage.
-// `log_dir`: where a stopped server has its log, if its data directory does not say so any more.
-[[nodiscard]] Result<Manifest> make_backup(const std::string& data_dir, const BackupTarget& target,
-                                           bool without_damaged = false,
-                                           const std::string& log_dir = {});
+struct BackupSource {
+  std::string data_dir;
+  std::string log_dir;           // of a stopped server, if its data directory no longer names it
+  bool discard_damaged = false;  // a stopped server's log is read up to any damage
+  bool require_quorum = false;   // a backup that may be stale is an error
+};
+
+struct LocalBackup {
+  Manifest manifest;
+  // The member is stopped or has no quorum, so others may have later writes. Such a backup is dated
+  // by its last change, and is not noted in `backup-times`.
+  bool may_be_stale = false;
+};
+
+// Takes the space of the stored tree; for a file, only until that is written.
+[[nodiscard]] Result<LocalBackup> make_backup(const BackupSource& source,
+                                              const BackupTarget& target);
 // The backup of a tree in memory, which is dated `time_ms`.
 [[nodiscard]] Result<Manifest> write_backup(const recovery::StoredTree& tree, int64_t time_ms,
                                             const BackupTarget& target);

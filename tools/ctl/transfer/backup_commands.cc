@@ -20,6 +20,7 @@ struct BackupOptions {
   std::string data_dir;
   std::string log_dir;
   bool discard_damaged = false;
+  bool require_quorum = false;
   PastOptions past;
 };
 
@@ -42,6 +43,9 @@ void declare_backup(CLI::App& app, BackupOptions& options) {
   app.add_flag("--discard-damaged", options.discard_damaged,
                "skip corrupt or missing log entries (the server must be stopped)");
   add_past_options(app, options.past);
+  app.add_flag("--require-quorum", options.require_quorum,
+               "fail if the member is stopped or has no quorum (for scheduled backups)")
+      ->excludes("--at", "--from");
 }
 
 std::string manifest_text(const Manifest& manifest) {
@@ -83,7 +87,15 @@ Result<Manifest> take_backup(Context& context, const BackupOptions& options) {
     }
     data_dir = TRY(local_data_dir(context));
   }
-  return make_backup(data_dir, target, options.discard_damaged, options.log_dir);
+  const auto backup = TRY(make_backup(
+      {data_dir, options.log_dir, options.discard_damaged, options.require_quorum}, target));
+  if (backup.may_be_stale) {
+    context.warn("the server of " + data_dir +
+                 " is stopped or has no quorum, so this backup may lack writes made after " +
+                 backup.manifest.time +
+                 ". Prefer a member with a quorum, or else the backup with the highest zxid");
+  }
+  return backup.manifest;
 }
 
 Result<int> run_backup(Context& context, const BackupOptions& options) {
@@ -185,10 +197,10 @@ std::vector<Command> backup_commands() {
   return {
       {"backup", group::kServers, "take a consistent online backup of a server's data",
        "A backup holds the tree at one zxid, with ACLs, versions, timestamps and sessions, and\n"
-       "every row is verified. Any one member is enough, and it keeps running.\n\n"
+       "every row is verified. Any member with a quorum is enough, and it keeps running.\n\n"
        "By default the data directory of this machine's server is read, which needs write access\n"
        "to it. The backup of a running server is about a second old; that of a stopped server\n"
-       "holds every write. With --servers or --context, the backup is taken over the network,\n"
+       "holds its whole log. With --servers or --context, the backup is taken over the network,\n"
        "with a certificate from `topoctl client NAME --backup`.\n\n"
        "The result is one compressed file. With --data-dir, a name that does not end in .topod\n"
        "gets a directory instead, which older versions can restore too.",

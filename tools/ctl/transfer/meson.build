@@ -7,6 +7,7 @@ transfer_sources = files(
   'etcd_export.cc',
   'exported.cc',
   'from_zookeeper.cc',
+  'gateway.cc',
   'importer.cc',
   'new_data_dir.cc',
   'restore.cc',

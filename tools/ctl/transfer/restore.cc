@@ -47,17 +47,27 @@ void write_superuser_znode(state::State& state, std::string_view path, std::stri
 }
 
 // The state of a backup, or of a data directory whose server is stopped or running.
-Result<state::State> load_state(const std::string& directory) {
-  if (is_backup(directory)) return std::move(TRY(load_backup(directory)).state);
+Result<recovery::StoredTree> load_old_tree(const std::string& directory) {
+  if (is_backup(directory)) return load_backup(directory);
   const auto stopped = storage::DataDir::open_existing(storage::posix_file_system(), directory);
-  if (stopped) return std::move(TRY(recovery::read_stopped(*stopped, true)).tree.state);
+  if (stopped) {
+    auto data = TRY(recovery::read_stopped(*stopped, true));
+    data.tree.meta.accepted_epoch = data.promises.accepted_epoch;
+    return std::move(data.tree);
+  }
   if (stopped.error().kind != Error::kLocked) return tl::unexpected(stopped.error());
   const std::string tree = TRY(storage::current_tree(directory));
-  return std::move(TRY(recovery::load_stored_tree(tree)).state);
+  return TRY(recovery::load_stored_tree(tree));
 }
 
-Result<join::ClientList> later_clients(const std::string& directory, Zxid backup) {
-  const state::State state = TRY(load_state(directory));
+// What the old ensemble did after the backup.
+struct LaterData {
+  join::ClientList clients;
+  Epoch epoch;  // the highest one that it is known to have used
+};
+
+Result<LaterData> read_later_data(const std::string& directory, Zxid backup) {
+  const auto [meta, state] = TRY(load_old_tree(directory));
   if (state.applied < backup) {
     return failure(
         ExitCode::kUsage,
@@ -65,7 +75,8 @@ Result<join::ClientList> later_clients(const std::string& directory, Zxid backup
                     "{}). Name the old data directory or a newer backup",
                     directory, hex_number(state.applied.value()), hex_number(backup.value())));
   }
-  return join::ClientList::parse(data_at(state, join::kClientsPath));
+  return LaterData{join::ClientList::parse(data_at(state, join::kClientsPath)),
+                   std::max(meta.accepted_epoch, epoch_of(state.applied))};
 }
 
 // The later entry of a client wins, so a replaced password stays replaced. No revocation is undone.
@@ -94,14 +105,14 @@ void forget_old_ensemble(state::State& state) {
 Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget target) {
   LoadedBackup backup = TRY(open_backup(source.backup));
   RestoreReport report{.manifest = backup.manifest, .authorized = {}};
-  std::optional<join::ClientList> later;
+  std::optional<LaterData> later;
   if (!source.revocations_from.empty()) {
-    later = TRY(later_clients(source.revocations_from, report.manifest.zxid));
+    later = TRY(read_later_data(source.revocations_from, report.manifest.zxid));
   }
   auto& [meta, state] = backup.tree;
   auto clients = join::ClientList::parse(data_at(state, join::kClientsPath));
   if (later) {
-    merge_clients(clients, *later);
+    merge_clients(clients, later->clients);
     write_superuser_znode(state, join::kClientsPath, clients.text());
   }
   for (const auto& [name, client] : clients.clients) {
@@ -114,13 +125,14 @@ Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget 
   recovery::rewind(state);
   if (source.raises_feature_level) state.feature_level = state::kFeatureLevel;
 
-  // Backups of different members at one zxid may differ in time and accepted epoch, so these two
-  // must not change the tree.
+  // The backups and old data of different members may differ in time and accepted epoch, so these
+  // must not change the tree. They only raise the epoch of the first leader.
   const Epoch last = epoch_of(meta.zxid);
-  const uint32_t unused_epochs = std::max(meta.accepted_epoch, last).value() - last.value();
   const auto time = parse_time(report.manifest.time);
-  TRY(make_data_dir(std::move(target), state,
-                    unused_epochs + epochs_since(time ? time->seconds * 1'000 : 0)));
+  uint32_t used =
+      std::max(meta.accepted_epoch, last).value() + epochs_since(time ? time->seconds * 1'000 : 0);
+  if (later) used = std::max(used, later->epoch.value());
+  TRY(make_data_dir(std::move(target), state, used - last.value()));
   return report;
 }
 

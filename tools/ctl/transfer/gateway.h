@@ -1,0 +1,40 @@
+// Calls to etcd's JSON gateway, for the few things that ZooKeeper's protocol cannot do. A call has
+// the identity of its certificate or of the local socket, but no password. Blocking.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "tools/client/address.h"
+#include "tools/ctl/cli/json.h"
+#include "tools/ctl/cli/result.h"
+#include "tools/ctl/cli/znodes.h"
+
+namespace topod::ctl {
+
+struct GatewayServer {
+  client::Address address;
+  const client::Tls* tls = nullptr;
+  int64_t timeout_ms = 0;
+};
+
+// Posts to /v3/ROUTE, and passes on each message of the response. A server without the gateway
+// sends none.
+[[nodiscard]] Result<void> call_gateway(const GatewayServer& server, std::string_view route,
+                                        const Json& request,
+                                        const std::function<void(const Json&)>& take);
+
+// The string at this JSON pointer; empty if there is none.
+[[nodiscard]] std::string text_at_pointer(const Json& json, const char* pointer);
+
+// The id of the ensemble, in decimal; empty if no server tells it.
+[[nodiscard]] std::string cluster_id_of(const Znodes& znodes, int64_t timeout_ms);
+
+// Turns a container with data into a persistent znode, and keeps its data and children. A znode of
+// another kind only gets a new version.
+[[nodiscard]] Result<void> make_persistent(const Znodes& znodes, const std::string& path,
+                                           int64_t timeout_ms);
+
+}  // namespace topod::ctl
