@@ -17,6 +17,10 @@ namespace {
 
 using Bases = std::vector<storage::HistoryFile>;
 
+// Clocks that differ by no more than this are taken to be skewed, and not stepped.
+constexpr int64_t kClockSkewMaxMs = 10'000;
+constexpr size_t kCandidatesShownMax = 8;
+
 std::optional<int64_t> parse_age_ms(std::string_view text) {
   constexpr std::string_view kUnits = "smhd";
   constexpr int64_t kUnitMs[] = {1'000, 60'000, 3'600'000, 86'400'000};
@@ -55,7 +59,58 @@ state::State copy_of(const state::State& state) {
   return copy;
 }
 
-// Replays from one base until the target, the end of the history, or an interruption.
+// Finds every place where the history passes a time. There are several after a clock step, and the
+// stamps alone cannot tell which clock was right.
+class TimeCandidates final : public ReplayObserver {
+ public:
+  explicit TimeCandidates(int64_t time_ms) : time_ms_(time_ms) {}
+
+  void began(const Past& base) override { add(base.tree.state.applied, base.time_ms); }
+  void evaluated(const state::State& state, const entry::Entry& entry) override {
+    add(state.applied, entry.time_ms() == 0 ? last_ms_ : entry.time_ms());
+  }
+  void confirmed() override {}
+  void interrupted(const Error& /*why*/) override {}
+
+  // To be called once, at the end of the history.
+  topod::Result<> require_one() {
+    if (last_ && last_ms_ <= time_ms_) add_candidate("now");
+    if (count_ <= 1) return {};
+    if (count_ > kCandidatesShownMax) text_ += ", or later ones";
+    return topod::failure(time_text_ms(time_ms_) +
+                          " is ambiguous, because a server's clock was stepped. It can mean " +
+                          text_ + ". Choose a zxid with `topoctl history`, and pass it to --at");
+  }
+
+ private:
+  void add(Zxid zxid, int64_t stamp_ms) {
+    // A stamp that is earlier than the one which passed the time shows that one to be doubtful.
+    const bool passes = !last_ || last_ms_ <= time_ms_ || stamp_ms < passed_ms_ - kClockSkewMaxMs;
+    if (stamp_ms > time_ms_ && passes) {
+      add_candidate(time_text_ms(stamp_ms));
+      passed_ms_ = stamp_ms;
+    }
+    last_ = zxid;
+    last_ms_ = stamp_ms;
+  }
+
+  void add_candidate(const std::string& until) {
+    if (++count_ > kCandidatesShownMax) return;
+    if (count_ > 1) text_ += ", or ";
+    text_ += last_ ? "zxid " + hex_number(last_->value()) + " (from " + time_text_ms(last_ms_) +
+                         " to " + until + ")"
+                   : "a point before the history begins";
+  }
+
+  const int64_t time_ms_;
+  std::optional<Zxid> last_;
+  int64_t last_ms_ = 0;
+  int64_t passed_ms_ = 0;  // the stamp after the last candidate
+  size_t count_ = 0;
+  std::string text_;
+};
+
+// Replays from one base until a target zxid, the end of the history, or an interruption.
 class Replay {
  public:
   Replay(const HistorySource& source, Past base, HistoryPoint target, ReplayObserver* observer)
@@ -92,7 +147,7 @@ class Replay {
 
   // Returns the state at the target, if the replay has shown what it was.
   std::optional<Past> take_target() {
-    if (is_wrong_) return std::nullopt;
+    if (is_wrong_ && !is_target_confirmed_) return std::nullopt;
     const bool is_unchanged_since = target_.is_time() && is_at_present();
     if (!found_ && state_.applied != target_.zxid && !is_unchanged_since) return std::nullopt;
     const storage::CheckpointMeta base = now_.tree.meta;
@@ -111,7 +166,10 @@ class Replay {
   [[nodiscard]] bool is_at_present() const {
     return source_.is_current && state_.applied >= source_.log.applied;
   }
-  [[nodiscard]] bool is_done() const { return is_target_confirmed_ || is_at_present(); }
+  // Any later entry can make a time ambiguous.
+  [[nodiscard]] bool is_done() const {
+    return (is_target_confirmed_ && !target_.is_time()) || is_at_present();
+  }
 
   topod::Result<> read_next() {
     const auto continues = [&](const storage::HistoryFile& file) {
@@ -156,7 +214,7 @@ class Replay {
       found_ = Past{{{}, copy_of(state_)}, now_.time_ms};
     }
     state::evaluate(state_, record.zxid, entry_, effects_);
-    now_.time_ms = entry_.time_ms();
+    if (entry_.time_ms() != 0) now_.time_ms = entry_.time_ms();
     if (observer_ != nullptr) observer_->evaluated(state_, entry_);
     state_.changes.clear();
     const auto known = source_.digests.find(record.zxid);
@@ -190,10 +248,22 @@ class Replay {
   state::Effects effects_;
 };
 
-topod::Result<Bases> list_bases(const HistorySource& source) {
-  Bases bases = TRY(storage::list_history(*source.files, source.data_dir));
-  std::erase_if(bases, [](const storage::HistoryFile& file) { return !file.is_base; });
-  if (!bases.empty()) return bases;
+struct BaseList {
+  Bases all;
+  ptrdiff_t before_point = 0;  // so many of them precede every file that is later than the point
+};
+
+topod::Result<BaseList> list_bases(const HistorySource& source, HistoryPoint point) {
+  BaseList bases;
+  bool is_later = false;
+  const auto files = TRY(storage::list_history(*source.files, source.data_dir));
+  for (const storage::HistoryFile& file : files) {
+    is_later = is_later || point.is_before(file.through, file.time_ms);
+    if (!file.is_base) continue;
+    bases.all.push_back(file);
+    if (!is_later) ++bases.before_point;
+  }
+  if (!bases.all.empty()) return bases;
   return topod::failure(source.data_dir +
                         " has no history: historyDays is 0, the disk is short of space, or the "
                         "server has only just started. To read a backup, use --from");
@@ -202,8 +272,10 @@ topod::Result<Bases> list_bases(const HistorySource& source) {
 topod::Result<Past> load_history_base(const HistorySource& source,
                                       const storage::HistoryFile& base) {
   auto tree = TRY(recovery::load_base_tree(base.path, *source.files));
-  // The leader's clock may be ahead of this server's.
-  const int64_t time_ms = std::max(base.time_ms, recovery::last_change_ms(tree.state));
+  // The leader's clock may be a little ahead of this server's. A much later mtime is left over from
+  // a clock step, and says nothing about this base.
+  int64_t time_ms = std::max(base.time_ms, recovery::last_change_ms(tree.state));
+  if (time_ms > base.time_ms + kClockSkewMaxMs) time_ms = base.time_ms;
   return Past{std::move(tree), time_ms};
 }
 
@@ -221,6 +293,51 @@ Error interruption(Error why, const Bases& bases, const Replay& replay) {
              (next == bases.end() ? "its end" : point_text(next->time_ms, next->through)) + ": " +
              why.what;
   return why;
+}
+
+// Replays from the base `file` to the end of the history, across any gaps.
+void replay_from(const HistorySource& source, const Bases& bases, Bases::const_iterator file,
+                 ReplayObserver& observer) {
+  while (file != bases.end()) {
+    auto base = load_history_base(source, *file++);
+    if (!base) {
+      observer.interrupted({Error::kDamaged, base.error().what});
+      continue;
+    }
+    observer.began(*base);
+    Replay replay(source, std::move(*base), {}, &observer);
+    auto ended = replay.run();
+    if (!replay.is_wrong()) observer.confirmed();
+    file = first_base_after(bases, replay.reached());
+    if (ended && file == bases.end()) break;
+    if (ended) ended = topod::failure("the entries in between are not known to be committed");
+    observer.interrupted(interruption(ended.error(), bases, replay));
+  }
+}
+
+// Replays from the last usable base before `next`, and sets `next` to the first base that the
+// replay has not reached.
+topod::Result<Past> replay_to_first_match(const HistorySource& source, const Bases& bases,
+                                          Bases::const_iterator& next, HistoryPoint point,
+                                          ReplayObserver& observer) {
+  const std::string advice = "; " + begin_text(bases) + ". Try another member, or --from BACKUP";
+  std::string unreadable;
+  for (auto file = std::make_reverse_iterator(next); file != bases.rend(); ++file) {
+    // An older base leads to the same state if this one cannot be used.
+    auto base = load_history_base(source, *file);
+    if (!base) unreadable = base.error().what + "; ";
+    if (!base || point.time_ms < base->time_ms) continue;
+    observer.began(*base);
+    Replay replay(source, std::move(*base), point, &observer);
+    const auto ended = replay.run();
+    next = first_base_after(bases, replay.reached());
+    if (auto past = replay.take_target()) return std::move(*past);
+    const std::string why = ended ? "the history ends at " + replay.position()
+                                  : interruption(ended.error(), bases, replay).what;
+    return topod::failure(unreadable.append(why).append(advice));
+  }
+  if (unreadable.empty()) return topod::failure("that point is too early" + advice);
+  return topod::failure(unreadable + "no older base can replace it" + advice);
 }
 
 }  // namespace
@@ -245,46 +362,21 @@ std::string point_text(int64_t time_ms, Zxid zxid) {
 }
 
 topod::Result<Past> replay_to(const HistorySource& source, HistoryPoint point) {
-  const Bases bases = TRY(list_bases(source));
-  const std::string advice = "; " + begin_text(bases) + ". Try another member, or --from BACKUP";
-  std::string unreadable;
-  for (auto file = bases.rbegin(); file != bases.rend(); ++file) {
-    if (point.is_before(file->through, file->time_ms)) continue;
-    // An older base leads to the same state if this one cannot be used.
-    auto base = load_history_base(source, *file);
-    if (!base) unreadable = base.error().what + "; ";
-    if (!base || point.time_ms < base->time_ms) continue;
-    Replay replay(source, std::move(*base), point, nullptr);
-    const auto ended = replay.run();
-    if (auto past = replay.take_target()) return std::move(*past);
-    const std::string why = ended ? "the history ends at " + replay.position()
-                                  : interruption(ended.error(), bases, replay).what;
-    return topod::failure(unreadable.append(why).append(advice));
-  }
-  if (unreadable.empty()) return topod::failure("that point is too early" + advice);
-  return topod::failure(unreadable + "no older base can replace it" + advice);
+  const BaseList bases = TRY(list_bases(source, point));
+  auto next = bases.all.begin() + bases.before_point;
+  TimeCandidates candidates(point.time_ms);
+  auto past = replay_to_first_match(source, bases.all, next, point, candidates);
+  if (!point.is_time()) return past;
+  replay_from(source, bases.all, next, candidates);
+  TRY(candidates.require_one());
+  return past;
 }
 
 topod::Result<> replay_since(const HistorySource& source, HistoryPoint since,
                              ReplayObserver& observer) {
-  const Bases bases = TRY(list_bases(source));
-  auto file = bases.end() - 1;
-  while (file != bases.begin() && since.is_before(file->through, file->time_ms)) --file;
-  while (file != bases.end()) {
-    auto base = load_history_base(source, *file++);
-    if (!base) {
-      observer.interrupted({Error::kDamaged, base.error().what});
-      continue;
-    }
-    observer.began(*base);
-    Replay replay(source, std::move(*base), {}, &observer);
-    auto ended = replay.run();
-    if (!replay.is_wrong()) observer.confirmed();
-    file = first_base_after(bases, replay.reached());
-    if (ended && file == bases.end()) break;
-    if (ended) ended = topod::failure("the entries in between are not known to be committed");
-    observer.interrupted(interruption(ended.error(), bases, replay));
-  }
+  const BaseList bases = TRY(list_bases(source, since));
+  const auto first = bases.all.begin() + std::max<ptrdiff_t>(bases.before_point - 1, 0);
+  replay_from(source, bases.all, first, observer);
   return {};
 }
 

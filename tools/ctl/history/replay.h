@@ -51,7 +51,8 @@ struct Past {
 // "2026-12-29T10:03:11.042Z, zxid 0x16a1163b42899".
 [[nodiscard]] std::string point_text(int64_t time_ms, Zxid zxid);
 
-// The error says which part of the history is available.
+// The error says which part of the history is available. A time that fits several zxids,
+// because a clock was stepped, is an error that names them.
 [[nodiscard]] topod::Result<Past> replay_to(const HistorySource& source, HistoryPoint point);
 
 class ReplayObserver {

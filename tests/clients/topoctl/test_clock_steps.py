@@ -1,0 +1,88 @@
+"""topoctl: points in time and restores, under a clock that is stepped."""
+
+import pathlib
+import re
+import tempfile
+import unittest
+
+from harness.server import Topod
+from harness.wire import WireClient
+from joining.test_authorities import FAKETIME, with_clock
+
+from .test_history import await_base, write
+from .tool import run_tool
+
+
+@unittest.skipUnless(FAKETIME, 'libfaketime is not installed')
+class ClockSteps(unittest.TestCase):
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.clock = with_clock(FAKETIME_TIMESTAMP_FILE=str(self.folder / 'clock'),
+                                FAKETIME_NO_CACHE='1', FAKETIME_FORCE_MONOTONIC_FIX='0')
+        self.set_clock('+0')
+        self.start('first')
+
+    def start(self, name):
+        self.server = self.enterContext(Topod(self.folder / name, environment=self.clock))
+        await_base(self.server)
+
+    def set_clock(self, offset):
+        (self.folder / 'draft').write_text(offset + '\n')
+        (self.folder / 'draft').rename(self.folder / 'clock')
+
+    def put(self, offset, value):
+        self.set_clock(offset)
+        with WireClient(self.server) as client:
+            return write(client, '/key', value.encode())
+
+    def tool(self, *words, code=0):
+        return run_tool('--servers', self.server.address, *words, '--data-dir',
+                        self.server.data_dir, env=self.clock, code=code)
+
+    def get(self, when):
+        return self.tool('get', '/key', '--at', when).out.strip()
+
+    def candidates(self, when):
+        """Returns the values at the zxids that a refused revert names."""
+        refused = self.tool('revert', '/key', '--at', when, '--delete', '--yes', code=1).err
+        self.assertIn('is ambiguous', refused)
+        self.assertIn('is ambiguous', self.tool('get', '/key', '--at', when, code=1).err)
+        return [self.get(zxid) for zxid in re.findall(r'zxid (0x\w+)', refused)]
+
+    def restore(self, backup, name, *options):
+        self.server.stop()
+        run_tool('restore', self.folder / backup, '--data-dir', self.folder / name, *options,
+                 env=self.clock)
+        self.start(name)
+
+    def test_a_step_forward_makes_the_times_that_it_skipped_ambiguous(self):
+        for offset, value in (('+0', 'old'), ('+9h', 'ahead'), ('+2h', 'good'), ('+4h', 'bad')):
+            self.put(offset, value)
+        self.assertEqual(self.candidates('1h'), ['old', 'good'])
+        self.assertEqual(self.candidates('3h'), ['old', 'ahead'])
+        self.put('+11h', 'later')
+        self.assertEqual(self.get('1h'), 'bad')
+
+    def test_a_step_back_does_not_select_a_later_tree(self):
+        for offset, value in (('+0', 'good'), ('+2h', 'bad'), ('-9d', 'behind'), ('+3h', 'last')):
+            self.put(offset, value)
+        self.assertEqual(self.candidates('2h'), ['good', 'behind'])
+
+    def test_a_future_mtime_in_a_backup_does_not_hide_the_new_history(self):
+        zxid = self.put('+365d', 'ahead')
+        self.set_clock('+0')
+        self.tool('backup', self.folder / 'ahead.topod', '--at', hex(zxid))
+        self.restore('ahead.topod', 'second')
+        self.put('+2h', 'later')
+        self.assertEqual(self.get('1h'), 'ahead')
+
+    def test_a_second_restore_from_a_newer_backup_raises_the_zxids(self):
+        for offset, name in (('+0', 'night.topod'), ('+9h', 'noon.topod')):
+            self.tool('backup', self.folder / name, '--at', hex(self.put(offset, name)))
+        self.restore('night.topod', 'second')
+        earlier = self.put('+10h', 'second')
+        self.tool('backup', self.folder / 'second.topod', '--at', hex(earlier))
+        for old in ('second', 'second.topod'):
+            self.restore('noon.topod', f'after-{old}', '--revocations-from', self.folder / old)
+            self.assertGreater(self.put('+10h', 'third'), earlier)
