@@ -79,6 +79,9 @@ class HistoryCase(ToolCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
+    def lease(self):
+        return self.etcd('lease', 'grant', '600').split()[1]
+
 
 class Reading(HistoryCase):
 
@@ -117,6 +120,25 @@ class Reading(HistoryCase):
         mine = [('create', '/locks/mine', 'zookeeper'), ('delete', '/locks/mine', 'session-close')]
         self.assertEqual(listed(self.root, '-r', '--all')[2:], mine)
         self.assertEqual(listed(self.root + '/locks/mine'), mine)
+
+    def test_a_key_that_gets_a_lease_stays_listed(self):
+        lease = self.lease()
+        self.etcd('put', self.root + '/key', 'permanent')
+        self.etcd('put', self.root + '/key', 'leased', '--lease', lease)
+        self.etcd('lease', 'revoke', lease)
+        changes = self.history(self.root, '-r', '-o', 'json').json[1:]
+        self.assertEqual([(one['operation'], one['lines'][-1]) for one in changes],
+                         [('create', '+permanent'), ('set', '+leased'), ('delete', '-leased')])
+
+    def test_diff_shows_a_deleted_empty_key_and_one_line_of_many(self):
+        lines = b''.join(b'%d\n' % number for number in range(2100))
+        make_path(self.zk, self.root + '/key/long', lines)
+        past = self.now()
+        self.etcd('del', self.root + '/key')
+        self.zk.set_data(self.root + '/key/long', lines.replace(b'1000', b'new'))
+        found = self.tool('diff', self.root, *past, '-o', 'json', code=7).json
+        self.assertEqual([one['lines'] for one in found], [
+            ['-(empty)', '+(null)'], [' 998', ' 999', '-1000', '+new', ' 1001', ' 1002']])
 
     def test_no_secret_and_no_control_character_is_printed(self):
         user = self.client()
@@ -193,6 +215,8 @@ class Reading(HistoryCase):
 
 class Reverting(HistoryCase):
 
+    config = HistoryCase.config | {'znode.container.checkIntervalMs': 100}
+
     def revert(self, *words, path='', code=0):
         return self.tool('revert', self.root + path, *words, code=code)
 
@@ -260,6 +284,104 @@ class Reverting(HistoryCase):
         self.assertEqual([stat_if_there(self.zk, path) for path in spared], stats)
         self.revert(*past, '--yes', '--force', path='/was-ephemeral', code=4)
         self.tool('revert', '/zookeeper/config', *past, '--yes', code=2)
+
+    def await_cleanup(self):
+        """Returns when the server has deleted every container that is empty now."""
+        for _ in range(2):  # the first scan may have begun earlier
+            self.zk.create_container('/witness')
+            self.zk.delete(self.zk.create('/witness/child'))
+            await_that(lambda: 'witness' not in self.zk.get_children('/'), 'it is deleted')
+
+    def test_a_value_stays_although_its_znode_came_back_as_a_container(self):
+        etcd, curator = self.root + '/etcd', self.root + '/curator'
+        for path in (etcd, curator):
+            self.zk.create(path, b'settings')
+        past, backup = self.now(), self.folder / 'backup.topod'
+        self.tool('backup', backup, *past)
+        for command in (('revert', self.root, '--yes', *past),
+                        ('revert', self.root, '--yes', '--from', backup),
+                        ('import', backup, '/', '--overwrite')):
+            for path in (etcd, curator):
+                self.zk.delete(path)
+            lease = self.lease()
+            self.etcd('put', etcd + '/instance', 'address', '--lease', lease)
+            self.zk.create_container(curator)
+            self.zk.create(curator + '/instance', flags=Flags.EPHEMERAL)
+            self.assertNotRegex(self.tool(*command).err, 'container|cluster')
+            self.assertIn('needs no change', self.revert(*past).out)
+            self.etcd('lease', 'revoke', lease)
+            self.zk.delete(curator + '/instance')
+            self.await_cleanup()
+            self.assertEqual([self.zk.get_data(path)[0] for path in (etcd, curator)],
+                             [b'settings'] * 2)
+
+    def test_a_ttl_node_is_named_until_it_can_be_replaced(self):
+        path = self.zk.create(self.root + '/a', b'same')
+        past = self.now()
+        self.zk.delete(path)
+        self.zk.create_ttl(path, 3_600_000, b'same')
+        self.zk.create(path + '/child')
+        self.assertIn(f'{path} is now a TTL node', self.revert(*past, '--yes', code=1).err)
+        self.zk.delete(path + '/child')
+        self.assertIn('create 1, update 0, set-acl 0, remove 1',
+                      self.revert(*past, '--yes', path='/a').out)
+        self.assertIn('needs no change', self.revert(*past).out)
+
+    def test_a_container_that_cannot_be_made_persistent_is_an_error(self):
+        acl = (records.Acl(Perms.ALL & ~Perms.WRITE, 'world', 'anyone'),)
+        path = self.zk.create(self.root + '/a', b'same', acl)
+        past = self.now()
+        self.zk.delete(path)
+        self.zk.create_container(path, b'same', acl)
+        self.zk.create(path + '/child')
+        self.assertRegex(self.revert(*past, '--yes', code=1).err,
+                         f'{path} is now a container.*permission denied')
+
+    def test_a_newer_key_above_older_ones_needs_delete(self):
+        keys = [self.root + '/leased', self.root + '/directory']
+        self.etcd('put', keys[0], 'old', '--lease', self.lease())
+        for key in keys:
+            self.etcd('put', key + '/below', 'old')
+        past = self.now()
+        for key in keys:
+            self.etcd('put', key, 'newer')
+        self.assertIn('needs no change', self.revert(*past, '--yes').out)
+        self.revert(*past, '--yes', '--delete')
+        self.assertEqual([self.zk.get_data(key)[0] for key in keys], [None, None])
+
+    def test_tablets_queues_and_a_znode_named_locks_return_in_one_transaction(self):
+        vitess_acl = (records.Acl(Perms.ALL & ~Perms.WRITE, 'world', 'anyone'),)
+        for name in ('/tablets', '/queue', '/locks'):
+            self.zk.create(self.root + name, b'', vitess_acl)
+        for prefix in ('/tablets/zone1-', '/queue/item-'):
+            self.zk.delete(self.zk.create(f'{self.root}{prefix}0000000000'))
+            self.zk.create(f'{self.root}{prefix}0000000001')
+        past = self.now()
+        self.tool('rm', '-r', self.root)
+        self.assertNotIn('several transactions', self.revert(*past, '--yes').err)
+        self.tool('diff', self.root, *past)
+        znodes = self.tool('export', self.root).json['znodes']
+        self.assertEqual(len({one['stat']['czxid'] for one in znodes}), 1)
+        self.assertEqual(self.zk.stat(self.root + '/tablets').cversion, 1)
+        self.assertEqual(self.zk.create(self.root + '/queue/', flags=Flags.SEQUENTIAL),
+                         self.root + '/queue/0000000002')
+
+    def test_a_partial_revert_names_the_zxid_that_completes_it(self):
+        path = self.zk.create(self.root + '/a')
+        past = self.now()
+        self.zk.set_acl(path, records.READ_ONLY_ACL)
+        advice = f'Run the command again with `--at {past[1]}`'
+        self.assertRegex(self.revert(*past, '--yes', code=5).err,
+                         f'partly reverted. {advice}.*\n.*incomplete. {advice}')
+
+    def test_a_backup_of_another_cluster_gets_a_warning(self):
+        backup = self.folder / 'other.topod'
+        with Topod() as other:
+            with WireClient(other) as client:
+                client.create(self.root, b'other')
+            other.stop()
+            run_tool('backup', '--data-dir', other.data_dir, backup)
+        self.assertIn('is from another cluster', self.revert('--from', backup, '--dry-run').err)
 
     def ask(self, past, meanwhile, answer):
         """Runs revert on a terminal, and returns its exit code and standard error."""

@@ -88,8 +88,9 @@ std::optional<ChangeTracker::Image> ChangeTracker::image_of(const state::State& 
   const NullableBytes data = state.tree.data(slot);
   const bool is_churn = fields.kind == state::NodeKind::kEphemeral ||
                         (state.tree.name(slot) == "locks" && data.value_or("").empty());
+  // A tracked znode stays tracked if it gets a lease or loses its data.
   const bool is_tracked =
-      image.path == paths_.path ||
+      images_.contains(state.tree.id(slot)) || image.path == paths_.path ||
       (paths_.recursive && is_below(image.path, paths_.path) && (paths_.all || !is_churn));
   if (!is_tracked || is_internal(image.path)) return std::nullopt;
   if (data) image.data = std::string(*data);

@@ -7,6 +7,7 @@ replay_sources = files(
 history_sources = replay_sources + files(
   'changes.cc',
   'history_command.cc',
+  'kinds.cc',
   'local_history.cc',
   'past.cc',
   'revert_command.cc',

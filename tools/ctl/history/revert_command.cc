@@ -11,8 +11,10 @@
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/value.h"
+#include "tools/ctl/history/kinds.h"
 #include "tools/ctl/history/past.h"
 #include "tools/ctl/locks/queues.h"
+#include "tools/ctl/transfer/gateway.h"
 #include "tools/ctl/transfer/importer.h"
 
 namespace topod::ctl {
@@ -49,15 +51,26 @@ std::set<std::string> lock_directories(const Exported& tree) {
   return directories;
 }
 
-// The past subtree at `path`, with its ancestors up to `top`.
-Result<Exported> past_subtree(const Past& past, const std::string& path, const std::string& top) {
+// The alias of a Vitess tablet, such as zone1-0000000100, only looks like a sequential name.
+bool has_sequential_name(const std::string& path) {
+  constexpr size_t kSequenceDigits = 10;
+  const size_t digits = path.size() - path.find_last_not_of("0123456789") - 1;
+  return digits >= kSequenceDigits && name_in(parent_of(path)) != "tablets";
+}
+
+// The past subtree at the path, with its ancestors up to the root of `there`.
+Result<Exported> past_subtree(const Past& past, const Exported& there,
+                              const RevertOptions& options) {
+  const std::string& path = options.path;
+  const std::string& top = there.root;
   Exported wanted = exported(past.tree.state, top);
-  make_leased_parents_directories(wanted);
+  make_leased_parents_directories(wanted, there, options.remove);
   const std::set<std::string> locks = lock_directories(wanted);
   std::erase_if(wanted.nodes, [&](const auto& one) {
     const std::string at = path_below(top, one.first);
     const bool is_related = at == path || is_below(at, path) || is_below(path, at);
-    return !is_related || one.second.is_ephemeral || locks.contains(one.first);
+    const bool came_with_a_lock = one.second.is_container && locks.contains(one.first);
+    return !is_related || one.second.is_ephemeral || came_with_a_lock;
   });
   if (!wanted.nodes.contains(relative_to_root(top, path))) {
     return failure(ExitCode::kNotFound,
@@ -66,9 +79,8 @@ Result<Exported> past_subtree(const Past& past, const std::string& path, const s
   // Raising a sequence counter creates and deletes children, so it is done only for queues.
   std::set<std::string> queues;
   for (const auto& [relative, node] : wanted.nodes) {
-    constexpr size_t kSequenceDigits = 10;
-    const size_t digits = relative.size() - relative.find_last_not_of("0123456789") - 1;
-    if (!relative.empty() && digits >= kSequenceDigits) queues.insert(relative_parent(relative));
+    if (relative.empty() || !has_sequential_name(path_below(top, relative))) continue;
+    queues.insert(relative_parent(relative));
   }
   for (auto& [relative, node] : wanted.nodes) {
     if (!queues.contains(relative)) node.children_created = 0;
@@ -80,11 +92,12 @@ struct Revert {
   Exported wanted;
   Exported there;
   ImportPlan plan;
+  ChangedKinds kinds;
   size_t newer = 0;  // znodes that stay for lack of --delete
 };
 
 // Makes `wanted` agree with the parts of the present that must not be touched.
-void spare_present(Revert& revert) {
+void spare_present(Revert& revert, bool remove) {
   auto& wanted = revert.wanted.nodes;
   for (auto& [relative, node] : wanted) {
     const auto now = revert.there.nodes.find(relative);
@@ -93,6 +106,12 @@ void spare_present(Revert& revert) {
         exists ? now->second.is_ephemeral : wanted.at(relative_parent(relative)).is_ephemeral;
     // Without the admin permission the hashes in an ACL cannot be compared.
     if (exists && now->second.acls == masked(node.acls)) node.acls = now->second.acls;
+    // An etcd key that was created where a directory was is a newer key, and not a changed one.
+    if (exists && !remove && !node.is_ephemeral && !node.data && now->second.data &&
+        now->second.stat.czxid != node.stat.czxid) {
+      node.data = now->second.data;
+      ++revert.newer;
+    }
   }
   // An empty lock directory is removed only together with a newer parent.
   const std::set<std::string> locks = lock_directories(revert.there);
@@ -106,23 +125,48 @@ void spare_present(Revert& revert) {
   }
 }
 
-Result<Revert> plan_revert(Znodes& znodes, const Past& past, const RevertOptions& options) {
+ImportOptions import_options_for(Znodes& znodes, bool remove) {
+  ImportOptions options{.overwrite = true, .remove = remove, .keeps_null = true};
+  options.identities.emplace("world", "anyone");
+  if (const auto identities = znodes.client().who_am_i()) {
+    for (const auto& [scheme, id] : *identities) {
+      options.is_super = options.is_super || scheme == state::kSchemeSuper;
+      // The address can change if the session moves to another server.
+      if (scheme != state::kSchemeIp) options.identities.emplace(scheme, id);
+    }
+  }
+  return options;
+}
+
+// A childless znode of the wrong kind is removed first, and then planned as a missing one.
+void plan_steps(Revert& revert, const ImportOptions& options) {
+  Exported& there = revert.there;
+  decltype(there.nodes) replaced;
+  std::vector<ImportStep> removals;
+  removals.reserve(revert.kinds.childless.size());
+  for (const std::string& path : revert.kinds.childless) {
+    auto node = there.nodes.extract(relative_to_root(there.root, path));
+    removals.push_back({ImportStep::Kind::kRemove, path, "", node.mapped().stat.version});
+    replaced.insert(std::move(node));
+  }
+  revert.plan = plan_import(revert.wanted, there, there.root, options);
+  revert.plan.steps.insert(revert.plan.steps.begin(), removals.begin(), removals.end());
+  there.nodes.merge(replaced);
+}
+
+Result<Revert> plan_revert(Context& context, Znodes& znodes, const Past& past,
+                           const RevertOptions& options) {
   TRY(znodes.sync());
   std::string top = options.path;
   while (top != "/" && !TRY(znodes.is_there(std::string(parent_of(top))))) {
     top = std::string(parent_of(top));
   }
   Revert revert;
-  revert.wanted = TRY(past_subtree(past, options.path, top));
   revert.there = TRY(read_target(znodes, top));
-  spare_present(revert);
-  const auto identities = znodes.client().who_am_i();
-  const bool is_super = identities && std::ranges::any_of(*identities, [](const auto& identity) {
-                          return identity.scheme == state::kSchemeSuper;
-                        });
-  revert.plan = plan_import(
-      revert.wanted, revert.there, top,
-      {.overwrite = true, .remove = options.remove, .keeps_null = true, .is_super = is_super});
+  revert.wanted = TRY(past_subtree(past, revert.there, options));
+  spare_present(revert, options.remove);
+  revert.kinds = find_changed_kinds(context, options.past.data_dir, revert.wanted, revert.there);
+  plan_steps(revert, import_options_for(znodes, options.remove));
   return revert;
 }
 
@@ -170,6 +214,12 @@ std::string revert_summary(const Revert& revert, const RevertOptions& options) {
   std::string text =
       fmt::format("create {}, update {}, set-acl {}, remove {}", count(Kind::kCreate),
                   count(Kind::kUpdate), count(Kind::kSetAcl), count(Kind::kRemove));
+  if (!revert.kinds.containers.empty()) {
+    text += fmt::format("; {} containers become persistent", revert.kinds.containers.size());
+  }
+  if (!revert.kinds.ttl_nodes.empty()) {
+    text += fmt::format("; {} TTL nodes cannot become persistent", revert.kinds.ttl_nodes.size());
+  }
   if (!options.remove && revert.newer > 0) {
     text += fmt::format("; {} newer znodes stay (--delete removes them)", revert.newer);
   }
@@ -178,6 +228,39 @@ std::string revert_summary(const Revert& revert, const RevertOptions& options) {
                         revert.plan.ephemerals);
   }
   return text;
+}
+
+void warn_of_other_cluster(Context& context, const Znodes& znodes, const Past& past,
+                           const PastOptions& options) {
+  const std::string& source = options.from.empty() ? options.data_dir : options.from;
+  if (source.empty() || past.tree.meta.ensemble == EnsembleId()) return;
+  const std::string id = cluster_id_of(znodes, context.timeout_ms());
+  if (id.empty() || id == std::to_string(past.tree.meta.ensemble.value())) return;
+  context.warn(source + " is from another cluster than " + znodes.addresses() +
+               ", or from before its restore. Check that it is the right one");
+}
+
+// `again` tells the user how to repeat the command.
+Result<void> execute_revert(Context& context, Znodes& znodes, const Revert& revert,
+                            const std::string& again) {
+  const auto with_advice = [&](Failure why) {
+    why.what += ". " + again;
+    return why;
+  };
+  ImportPlan rest = revert.plan;
+  if (rest.steps.empty() ||
+      TRY(execute_atomically(znodes, rest, revert.wanted).map_error(with_advice))) {
+    rest.steps.clear();
+  } else {
+    // This is said in advance, because a killed process cannot say it.
+    context.warn(
+        "this plan takes several transactions, so an interruption leaves the subtree partly "
+        "reverted. " +
+        again + " if that happens");
+  }
+  const auto left = TRY(execute(znodes, rest, revert.wanted, znodes.own_acls(), again));
+  for (const ImportLeft& one : left) context.warn(low_count_text(one.count, one.why));
+  return restore_kinds(context, znodes, revert.kinds).map_error(with_advice);
 }
 
 Result<int> run_revert(Context& context, const RevertOptions& options) {
@@ -189,34 +272,42 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
   }
   const Past past = TRY(load_past(context, options.past));
   Znodes& znodes = *TRY(context.znodes());
-  const Revert revert = TRY(plan_revert(znodes, past, options));
+  warn_of_other_cluster(context, znodes, past, options.past);
+  const std::string zxid = hex_number(past.tree.state.applied.value());
+  // An age would name another point when the command is repeated.
+  const std::string repeat =
+      "Run the command again" + (options.past.at.empty() ? "" : " with `--at " + zxid + "`");
+  const Revert revert = TRY(plan_revert(context, znodes, past, options));
   const std::string summary = revert_summary(revert, options);
   Output& out = context.out();
   const auto report = [&](const std::string& outcome, bool is_done) {
     Json json = plan_json(revert.plan, is_done);
-    json["zxid"] = hex_number(past.tree.state.applied.value());
+    json["zxid"] = zxid;
+    json["madePersistent"] = revert.kinds.containers;
     out.print_done(options.path + " " + outcome + ": " + summary, json);
     return kDone;
   };
-  if (revert.plan.steps.empty()) return report("needs no change", !options.dry_run);
-  if (!out.is_json()) out.print(plan_table(revert.plan), {});
+  if (revert.plan.steps.empty() && revert.plan.counts.empty() && revert.kinds.containers.empty() &&
+      revert.kinds.ttl_nodes.empty()) {
+    return report("needs no change", !options.dry_run);
+  }
+  Table table = plan_table(revert.plan);
+  for (const std::string& path : revert.kinds.containers) table.add({"persist", path});
+  if (!out.is_json()) out.print(table, {});
   out.flush();
   if (!options.force) TRY(refuse_locks(znodes, revert.there));
   if (options.dry_run) return report("would be reverted", false);
   if (!options.yes) {
     TRY(accept_cost("this reverts " + options.path + ": " + summary, false));
-    const Revert again = TRY(plan_revert(znodes, past, options));
+    const Revert again = TRY(plan_revert(context, znodes, past, options));
     if (preconditions_of(again) != preconditions_of(revert)) {
       return failure(ExitCode::kConflict, "nothing was changed: another client wrote to " +
-                                              options.path +
-                                              " after the plan was shown. Run the command again");
+                                              options.path + " after the plan was shown. " +
+                                              repeat);
     }
     if (!options.force) TRY(refuse_locks(znodes, again.there));
   }
-  if (!TRY(execute_atomically(znodes, revert.plan, revert.wanted))) {
-    const auto left = TRY(execute(znodes, revert.plan, revert.wanted, znodes.own_acls()));
-    for (const ImportLeft& one : left) context.warn(low_count_text(one.count, one.why));
-  }
+  TRY(execute_revert(context, znodes, revert, repeat));
   return report("was reverted", true);
 }
 
@@ -229,7 +320,7 @@ Command revert_command() {
           "Shows its plan and asks for confirmation. Data and ACLs are written as new versions,\n"
           "which watchers see. Ephemerals and locks are never touched. The exit code is 6 if a\n"
           "lock is held, or if another client writes one of the znodes meanwhile. A small plan\n"
-          "that sets no ACL is one transaction. Any other plan can be repeated if it fails.",
+          "that sets no ACL is one transaction. Any other plan prints how to continue it.",
           "topoctl revert /vitess/global/keyspaces/customer --at 5m\n"
           "topoctl revert /vitess/zone1 --at 2026-12-29T10:03:00Z --delete --dry-run\n"
           "topoctl revert /vitess/global --from /backup/2026-12-20.topod --yes",

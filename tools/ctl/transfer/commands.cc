@@ -11,6 +11,7 @@
 #include "tools/ctl/data/value.h"
 #include "tools/ctl/history/past.h"
 #include "tools/ctl/transfer/compare.h"
+#include "tools/ctl/transfer/gateway.h"
 #include "tools/ctl/transfer/importer.h"
 #include "tools/ctl/transfer/source.h"
 
@@ -158,8 +159,8 @@ Result<Acls> place_acls(Context& context, const Exported& wanted, Znodes& znodes
 
 Result<int> bring(Context& context, Exported wanted, Znodes& znodes, const std::string& target,
                   const ImportCommandOptions& options) {
-  make_leased_parents_directories(wanted);
   const auto there = TRY(read_target(znodes, target));
+  make_leased_parents_directories(wanted, there, options.import.remove);
   const auto above = TRY(place_acls(context, wanted, znodes, target));
   take_acls_of_place(wanted, there, above);
   const ImportPlan plan = plan_import(wanted, there, target, options.import);
@@ -178,7 +179,19 @@ Result<int> bring(Context& context, Exported wanted, Znodes& znodes, const std::
                        plan.conflicts.front() +
                        "; nothing was done. See --dry-run and --overwrite");
   }
-  const auto left = TRY(execute(znodes, plan, wanted, above));
+  const auto left = TRY(execute(znodes, plan, wanted, above,
+                                "Run the same command again to continue (import and copy need "
+                                "--overwrite if they were setting ACLs)"));
+  for (const ImportStep& step : plan.steps) {
+    // Only a backup tells that the znode was persistent.
+    if (!wanted.is_backup || step.kind != ImportStep::Kind::kUpdate) continue;
+    if (step.path == "/" ||
+        !may_update_container(wanted.nodes.at(step.relative), there.nodes.at(step.relative))) {
+      continue;
+    }
+    const auto made = make_persistent(znodes, step.path, context.timeout_ms());
+    if (!made) context.warn(possible_container_text(step.path, made.error().what));
+  }
   Json json = plan_json(plan, true);
   json["lowCounts"] = Json::array();
   for (const ImportLeft& one : left) {
@@ -273,6 +286,13 @@ std::string content_of(const Exported& exported, const Difference& difference) {
 
 std::vector<std::string> shown_lines(const Exported& left, const Exported& right,
                                      const Difference& difference) {
+  if (difference.kind == Difference::Kind::kData) {
+    const client::Data& before = left.nodes.at(difference.path).data;
+    const client::Data& after = right.nodes.at(difference.path).data;
+    if (before.value_or("") == after.value_or("")) {
+      return {before ? "-(empty)" : "-(null)", after ? "+(empty)" : "+(null)"};
+    }
+  }
   return line_diff(content_of(left, difference), content_of(right, difference), kDiffContext);
 }
 
@@ -324,6 +344,7 @@ Result<int> run_diff(Context& context, const DiffOptions& options) {
   }
   CompareOptions compare_options = options.compare;
   compare_options.acls = !options.no_acls;
+  compare_options.keeps_null = options.past.is_set();
   const std::vector<Difference> differences = compare(left, right, compare_options);
   Output& out = context.out();
   Json json = Json::array();

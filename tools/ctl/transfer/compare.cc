@@ -1,6 +1,7 @@
 #include "tools/ctl/transfer/compare.h"
 
 #include <algorithm>
+#include <span>
 
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/value.h"
@@ -19,14 +20,13 @@ std::vector<std::string> lines_of(std::string_view text) {
 }
 
 // An edit script by the longest common subsequence.
-std::vector<std::string> edit_script(const std::vector<std::string>& left,
-                                     const std::vector<std::string>& right) {
-  std::vector<std::string> script;
+void append_edits(std::span<const std::string> left, std::span<const std::string> right,
+                  std::vector<std::string>& script) {
   const size_t width = right.size() + 1;
   if ((left.size() + 1) * width > kLinePairsMax) {
     for (const std::string& line : left) script.push_back("-" + line);
     for (const std::string& line : right) script.push_back("+" + line);
-    return script;
+    return;
   }
   // common[i * width + j]: length of the longest one of left from i on and right from j on.
   std::vector<uint32_t> common((left.size() + 1) * width, 0);
@@ -51,6 +51,24 @@ std::vector<std::string> edit_script(const std::vector<std::string>& left,
       script.push_back("+" + right[j++]);
     }
   }
+}
+
+// The common beginning and end do not count towards kLinePairsMax.
+std::vector<std::string> edit_script(const std::vector<std::string>& left,
+                                     const std::vector<std::string>& right) {
+  const size_t shorter = std::min(left.size(), right.size());
+  size_t head = 0;
+  while (head < shorter && left[head] == right[head]) ++head;
+  size_t tail = 0;
+  while (head + tail < shorter && left[left.size() - 1 - tail] == right[right.size() - 1 - tail]) {
+    ++tail;
+  }
+  std::vector<std::string> script;
+  script.reserve(left.size());
+  for (size_t i = 0; i < head; ++i) script.push_back(" " + left[i]);
+  append_edits(std::span(left).subspan(head, left.size() - head - tail),
+               std::span(right).subspan(head, right.size() - head - tail), script);
+  for (size_t i = left.size() - tail; i < left.size(); ++i) script.push_back(" " + left[i]);
   return script;
 }
 
@@ -100,8 +118,8 @@ std::vector<Difference> compare(const Exported& left, const Exported& right,
       ++b;
     } else {
       if (counts(a->second) || counts(b->second)) {
-        // Nobody but a test tells no data from empty data.
-        if (a->second.data.value_or("") != b->second.data.value_or("")) {
+        if (options.keeps_null ? a->second.data != b->second.data
+                               : a->second.data.value_or("") != b->second.data.value_or("")) {
           differences.push_back({Kind::kData, a->first});
         }
         const bool has_acls = a->second.has_acls && b->second.has_acls;

@@ -21,6 +21,7 @@ struct CompareOptions {
   bool acls = true;
   bool ephemerals = false;  // they belong to sessions, not to the topology
   bool counts = false;      // of children ever created, which number sequential names
+  bool keeps_null = false;  // null data differ from empty data, as they do for etcd clients
 };
 
 // In the order of the paths. Versions, times and zxids are not compared: they are of a server.

@@ -16,11 +16,6 @@ namespace {
 using Kind = ImportStep::Kind;
 
 constexpr size_t kStepsPerBatch = 1'000;
-// ACLs come last: until then what has children is open to whoever imports, and differs from what is
-// wanted.
-constexpr const char* kPartly =
-    "; the result is incomplete. Run the same command again to continue (import and copy need "
-    "--overwrite if they were setting ACLs)";
 // A larger plan is not one transaction. This is half of the default jute.maxbuffer.
 constexpr size_t kAtomicPlanBytes = size_t{512} * 1024;
 
@@ -96,6 +91,15 @@ void plan_removals(const Exported& wanted, const Exported& there, const std::str
   }
 }
 
+bool may_manage_children(const Acls& acls, const ImportOptions& options) {
+  constexpr int32_t kNeeded = kPermRead | kPermCreate | kPermDelete;
+  return options.is_super || acls == client::open_acls() ||
+         std::ranges::any_of(acls, [&](const Acl& acl) {
+           return (acl.perms & kNeeded) == kNeeded &&
+                  options.identities.contains({acl.scheme, acl.id});
+         });
+}
+
 }  // namespace
 
 bool has_children(const Exported& exported, const std::string& relative) {
@@ -127,7 +131,7 @@ ImportPlan plan_import(const Exported& wanted, const Exported& there, const std:
     const std::string path = path_below(target, relative);
     const auto found = there.nodes.find(relative);
     if (found == there.nodes.end()) {
-      const bool come_later = !options.is_super && node.acls != client::open_acls() &&
+      const bool come_later = !may_manage_children(node.acls, options) &&
                               (has_children(wanted, relative) || counts.contains(relative));
       plan.steps.push_back({Kind::kCreate, path, relative, kAnyVersion, come_later});
       if (come_later) acls.push_back({Kind::kSetAcl, path, relative, kAnyVersion});
@@ -153,12 +157,36 @@ ImportPlan plan_import(const Exported& wanted, const Exported& there, const std:
   return plan;
 }
 
-void make_leased_parents_directories(Exported& wanted) {
+void make_leased_parents_directories(Exported& wanted, const Exported& there, bool remove) {
   for (auto& [relative, node] : wanted.nodes) {
     if (!node.is_ephemeral || !has_children(wanted, relative)) continue;
     node.is_ephemeral = false;
     node.data.reset();
+    const auto now = there.nodes.find(relative);
+    if (now == there.nodes.end() || (remove && !now->second.is_ephemeral)) continue;
+    node.data = now->second.data;
+    node.acls = now->second.acls;
   }
+}
+
+bool may_have_changed_kind(const ExportedNode& then, const ExportedNode& now) {
+  if (then.stat.ephemeral_owner != 0 || then.is_container || then.ttl_ms || now.is_ephemeral) {
+    return false;
+  }
+  // A key that got a lease leaves a container without data if it expires while keys are below it.
+  return then.stat.czxid != now.stat.czxid || (then.data && !now.data);
+}
+
+bool may_update_container(const ExportedNode& then, const ExportedNode& now) {
+  return may_have_changed_kind(then, now) && then.data && then.data != now.data &&
+         now.children_created > 0;
+}
+
+std::string possible_container_text(const std::string& path, const std::string& why) {
+  return path +
+         " may now be a container, which the server deletes after its last child. It could not be "
+         "made persistent: " +
+         why;
 }
 
 Table plan_table(const ImportPlan& plan) {
@@ -245,9 +273,8 @@ Result<void> make_parents(Znodes& znodes, const std::string& path, const Acls& a
 Result<std::vector<ImportLeft>> count_all_up(Znodes& znodes, const ImportPlan& plan) {
   std::vector<ImportLeft> left;
   for (const ImportCount& count : plan.counts) {
-    const auto low = count_up(znodes, count.path, count.next);
-    if (!low) return failure(low.error().code, low.error().what + kPartly);
-    if (*low) left.push_back({{count.path, count.next, (*low)->count}, (*low)->why});
+    const auto low = TRY(count_up(znodes, count.path, count.next));
+    if (low) left.push_back({{count.path, count.next, low->count}, low->why});
   }
   return left;
 }
@@ -262,13 +289,12 @@ Result<void> take_steps(Znodes& znodes, const ImportPlan& plan, const Exported& 
     for (size_t i = begin; i < next; ++i) {
       requests.push_back(request_of(plan.steps[i], wanted, meanwhile));
     }
-    const auto replies = znodes.call_all(std::move(requests));
-    if (!replies) return failure(replies.error().code, replies.error().what + kPartly);
+    const auto replies = TRY(znodes.call_all(std::move(requests)));
     for (size_t i = begin; i < next; ++i) {
-      const auto& reply = (*replies)[i - begin];
+      const auto& reply = replies[i - begin];
       if (reply) continue;
       const Failure why = reply.error();
-      return failure(why.code, std::string(name_of(plan.steps[i].kind)) + " " + why.what + kPartly);
+      return failure(why.code, std::string(name_of(plan.steps[i].kind)) + " " + why.what);
     }
   }
   return {};
@@ -277,7 +303,8 @@ Result<void> take_steps(Znodes& znodes, const ImportPlan& plan, const Exported& 
 }  // namespace
 
 Result<std::vector<ImportLeft>> execute(Znodes& znodes, const ImportPlan& plan,
-                                        const Exported& wanted, const Acls& above) {
+                                        const Exported& wanted, const Acls& above,
+                                        const std::string& advice) {
   TRY(must_fit(znodes, plan, wanted));
   if (!plan.steps.empty()) {
     TRY(make_parents(znodes, std::string(parent_of(plan.steps.front().path)), above));
@@ -285,15 +312,19 @@ Result<std::vector<ImportLeft>> execute(Znodes& znodes, const ImportPlan& plan,
   const auto acls = std::find_if(plan.steps.begin(), plan.steps.end(),
                                  [](const ImportStep& step) { return step.kind == Kind::kSetAcl; });
   const auto middle = static_cast<size_t>(acls - plan.steps.begin());
-  TRY(take_steps(znodes, plan, wanted, 0, middle));
-  auto left = count_all_up(znodes, plan);
-  if (!left) return left;
-  TRY(take_steps(znodes, plan, wanted, middle, plan.steps.size()));
+  const auto incomplete = [&](Failure why) {
+    why.what += "; the result is incomplete. " + advice;
+    return why;
+  };
+  // ACLs come last, because they may forbid the other steps.
+  TRY(take_steps(znodes, plan, wanted, 0, middle).map_error(incomplete));
+  auto left = TRY(count_all_up(znodes, plan).map_error(incomplete));
+  TRY(take_steps(znodes, plan, wanted, middle, plan.steps.size()).map_error(incomplete));
   return left;
 }
 
 Result<bool> execute_atomically(Znodes& znodes, const ImportPlan& plan, const Exported& wanted) {
-  if (!plan.counts.empty() || plan.steps.size() > kStepsPerBatch) return false;
+  if (plan.steps.size() > kStepsPerBatch) return false;
   std::vector<client::Request> requests;
   requests.reserve(plan.steps.size());
   size_t bytes = 0;

@@ -4,7 +4,9 @@
 // removed: they belong to sessions.
 #pragma once
 
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tools/ctl/cli/result.h"
@@ -29,6 +31,8 @@ struct ImportOptions {
   bool remove = false;      // what is below the target and not in the export
   bool keeps_null = false;  // null data differ from empty data, as they do for etcd clients
   bool is_super = false;    // no ACL is in the way, so each znode is created with its own
+  // A znode is also created with its own ACL if that lets one of these manage its children.
+  std::set<std::pair<std::string, std::string>> identities = {};  // scheme and id
 };
 
 // A znode whose next sequential child would get a lower number than in the export.
@@ -52,8 +56,16 @@ struct ImportPlan {
 [[nodiscard]] ImportPlan plan_import(const Exported& wanted, const Exported& there,
                                      const std::string& target, const ImportOptions& options);
 
-// A key with a lease may have other keys below it. A directory takes its place.
-void make_leased_parents_directories(Exported& wanted);
+// A key with a lease may have other keys below it. A directory takes its place, but a znode that
+// is already there stays as it is, unless `remove` is set and the znode is not ephemeral.
+void make_leased_parents_directories(Exported& wanted, const Exported& there, bool remove);
+
+// Whether a persistent znode may have become a container or a TTL node since. No read tells that.
+[[nodiscard]] bool may_have_changed_kind(const ExportedNode& then, const ExportedNode& now);
+// Whether an update may write a persistent znode's data into a container that the server will
+// delete.
+[[nodiscard]] bool may_update_container(const ExportedNode& then, const ExportedNode& now);
+[[nodiscard]] std::string possible_container_text(const std::string& path, const std::string& why);
 
 [[nodiscard]] Table plan_table(const ImportPlan& plan);
 [[nodiscard]] Json plan_json(const ImportPlan& plan, bool done);
@@ -72,10 +84,12 @@ struct ImportLeft {
   ImportCount count;
   std::string why;
 };
-// `above` protects what is missing above the target.
+// `above` protects what is missing above the target. `advice` says how to continue after a failure.
 [[nodiscard]] Result<std::vector<ImportLeft>> execute(Znodes& znodes, const ImportPlan& plan,
-                                                      const Exported& wanted, const Acls& above);
-// Runs the plan as one transaction. Returns false, and does nothing, if it does not fit into one.
+                                                      const Exported& wanted, const Acls& above,
+                                                      const std::string& advice);
+// Runs the steps as one transaction, and leaves the counters alone. Returns false, and does
+// nothing, if they do not fit into one.
 [[nodiscard]] Result<bool> execute_atomically(Znodes& znodes, const ImportPlan& plan,
                                               const Exported& wanted);
 
