@@ -14,7 +14,7 @@
 namespace topod::ctl {
 
 inline constexpr const char* kRevocationsHelp =
-    "keep the revocations, and exceed the zxids, of this old data directory or newer backup";
+    "keep the revocations and exceed the zxids of this old data or newer backup";
 
 struct RestoreSource {
   std::string backup;
