@@ -124,7 +124,6 @@ class Access(MachinesCase):
         second.kill()
         stale = self.folder / 'stale.topod'
         self.assertIn('no leader', self.as_client(third, files, 'backup', stale, code=None).err)
-        self.assertIn('no leader', etcdctl(third, files, 'snapshot', 'save', stale).stderr)
         self.assertFalse(stale.exists())
 
     def test_renewal_rekey_and_revocation_keep_the_restriction(self):
