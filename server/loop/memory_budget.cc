@@ -35,11 +35,26 @@ constexpr size_t kReserveWatchBytes = 1'024;
 
 // A checkpoint may take a third of the free memory, and at least this share.
 constexpr size_t kCheckpointMinPercent = 5;
+// LMDB keeps the pages of its largest checkpoint for reuse, up to twice the estimate. So that
+// deletes do not push resident memory over the limit, a checkpoint takes only this part of the
+// distance to it, as a divisor, and at least this share.
+constexpr size_t kResidentCheckpointParts = 4;
+constexpr size_t kResidentCheckpointMinPercent = 2;
+
+size_t checkpoint_bytes_for(size_t percent, size_t free_bytes, size_t resident) {
+  const size_t bytes = std::max(free_bytes / 3, percent * kCheckpointMinPercent);
+  if (resident == 0) return bytes;
+  const size_t limit = percent * kMemoryFullPercent;
+  return std::clamp((limit - std::min(limit, resident)) / kResidentCheckpointParts,
+                    percent * kResidentCheckpointMinPercent, bytes);
+}
 
 MemorySpace space_for(size_t percent, const MemoryUse& use, MemorySpace before) {
   // Each state ends somewhat below its start, so that it does not change with every request.
   const auto reaches = [&](MemorySpace space, size_t start, size_t end) {
-    return use.total() >= percent * (before >= space ? end : start);
+    if (before < space) return use.total() >= percent * start;
+    // Deletes may not lower resident memory, so it only has to stay just below the start.
+    return use.total() - use.other >= percent * end || use.total() >= percent * (start - 1);
   };
   const bool has_many_sessions = use.sessions + use.connections >= percent * kSessionsSharePercent;
   if (use.resident >=
@@ -103,7 +118,7 @@ MemoryBudget memory_budget(size_t usable_bytes, const MemoryUse& use, size_t con
                         .scratch_bytes = free_bytes,
                         .reserve_bytes = std::max(reserve_bytes / kReserveShares,
                                                   replica::kReserveRequestBytes)},
-          .checkpoint_bytes = std::max(free_bytes / 3, percent * kCheckpointMinPercent)};
+          .checkpoint_bytes = checkpoint_bytes_for(percent, free_bytes, use.resident)};
 }
 
 }  // namespace topod::loop

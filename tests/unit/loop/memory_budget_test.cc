@@ -100,11 +100,20 @@ TEST(MemoryBudget, FollowsResidentMemoryThatTheCountDoesNotExplain) {
   EXPECT_EQ(space_at(94), MemorySpace::kSessionsOnly);
   EXPECT_EQ(space_at(98), MemorySpace::kDeletesOnly);
   EXPECT_EQ(space_at(98, {.sessions = 5 * kPercent}), MemorySpace::kNone);
-  EXPECT_EQ(space_at(85), MemorySpace::kReserve);
-  EXPECT_EQ(space_at(84), MemorySpace::kEnough);
+  EXPECT_EQ(space_at(89), MemorySpace::kReserve);
+  EXPECT_EQ(space_at(88), MemorySpace::kEnough);
   // Deletes end the refusals even if the allocator returns nothing to the system.
   EXPECT_EQ(space_at(80, {.znodes = 80 * kPercent}), MemorySpace::kReserve);
-  EXPECT_EQ(space_at(80, {.znodes = 74 * kPercent}), MemorySpace::kEnough);
+  EXPECT_EQ(space_at(88, {.znodes = 74 * kPercent}), MemorySpace::kEnough);
+}
+
+TEST(MemoryBudget, ShrinksCheckpointsAsResidentMemoryNearsTheLimit) {
+  const auto bytes = [](size_t resident) {
+    return memory_budget(kUsableBytes, {.resident = resident}, 1, MemorySpace::kEnough)
+        .checkpoint_bytes;
+  };
+  EXPECT_EQ(bytes(60 * kPercent), 5 * kPercent);
+  EXPECT_EQ(bytes(90 * kPercent), 2 * kPercent);
 }
 
 TEST(MemoryBudget, AllowsEverythingWithoutACap) {
