@@ -252,19 +252,25 @@ class OneServerTest(unittest.TestCase):
     def tool(self, *arguments, **named):
         return run_tool('--servers', self.server.address, *arguments, **named)
 
-    def test_the_history_yields_before_any_write_is_refused_and_returns(self):
-        def has_history():
-            return any((self.disk.folder / 'history').glob('base-*'))
+    def test_the_history_survives_low_space_and_yields_to_a_full_disk(self):
+        def has_history(kind):
+            return any((self.disk.folder / 'history').glob(f'{kind}-*[0-9]'))
 
-        await_that(has_history, 'the first base')
-        with open(self.disk.ballast, 'wb') as ballast:
-            os.posix_fallocate(ballast.fileno(), 0, 100 << 20)
-        await_that(lambda: not has_history(), 'the history is removed')
+        await_that(lambda: has_history('base'), 'the first base')
         with WireClient(self.server) as client:
-            client.create('/large', DATA)
-        self.assertNotIn('the disk is full', self.server.log_text())
-        self.disk.free()
-        await_that(has_history, 'a new base')
+            for name in ('/a', '/b'):
+                client.create(name, os.urandom(len(DATA)))
+        self.server.restart()
+        await_that(lambda: has_history('log'), 'the writes are archived')
+        with open(self.disk.ballast, 'wb') as ballast:
+            os.posix_fallocate(ballast.fileno(), 0, 200 << 20)
+        await_log(self.server, 'the history is paused')
+        self.assertTrue(has_history('base') and has_history('log'))
+        with WireClient(self.server) as client:
+            for number in range(WRITES_MAX):
+                if client.exchange(records.create(f'/{number}', DATA)).err:
+                    break
+        await_that(lambda: not has_history('base'), 'the history is removed')
 
     def ready(self):
         try:
