@@ -124,7 +124,7 @@ class Replica {
   void peer_connected(LinkId link, ServerId server, const InstanceId& instance, Moment now);
   // False: protocol violation; the caller closes the link.
   [[nodiscard]] bool peer_message(LinkId link, peer::Message& message, Moment now);
-  // Bytes have arrived that make no whole message for the replica.
+  // A large message to or from this peer has made progress.
   void peer_alive(LinkId link, Moment now);
   void set_round_trip(LinkId link, int64_t us) { zab_.set_round_trip(link, us); }
   void peer_disconnected(LinkId link, Moment now);

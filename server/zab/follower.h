@@ -109,7 +109,7 @@ class Follower {
 
   peer::StateCheck state_check_ = peer::STATE_UNCHECKED;
   std::optional<peer::Digest> leader_state_;
-  // Until the check. This server may apply entries sooner than the leader.
+  // Digests are kept until the check, because this server may apply entries before the leader.
   std::deque<std::pair<Zxid, uint64_t>> digests_;
 
   bool is_receiving_ = false;  // a snapshot has begun to arrive and is not whole yet
