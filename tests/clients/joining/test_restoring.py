@@ -110,24 +110,30 @@ class Restoring(MachinesCase):
         self.assertEqual([self.is_served(app), self.is_served(stolen)], [True, False])
         self.as_client(self.first, app, 'rm', '/zookeeper/clients', code=5)
 
-    def test_a_renewal_never_lifts_a_restriction_that_the_backup_lacks(self):
+    def test_a_renewal_keeps_a_restriction_that_the_backup_lacks(self):
         self.files(self.first, 'demoted')
         self.back_up()
-        self.files(self.first, 'reader', '--read-only')
+        reader = self.files(self.first, 'reader', '--read-only')
         self.first.tool('client', 'demoted', '--revoke')
         demoted = self.files(self.first, 'demoted', '--read-only')
         self.lose()
         self.restore()
-        self.assertIn('add --read-only to keep it',
+        self.assertIn('first run topoctl client demoted --revoke',
                       self.first.tool('client', 'demoted', '--out', demoted, code=6).err)
-        for _ in range(2):
-            self.assertIn('add --read-only, --backup or --read-write',
-                          self.first.tool('client', 'reader', '--out', self.folder, code=6).err)
-            self.first.tool('client', 'reader', '--revoke')
-        self.files(self.first, 'reader', '--read-only')
-        self.as_client(self.first, self.files(self.first, 'reader'), 'put', '/kept', 'x', code=5)
-        for words in (['app'], ['new', '--read-write']):
-            self.as_client(self.first, self.files(self.first, *words), 'put', '/kept', 'x')
+        self.first.tool('client', 'demoted', '--revoke')
+        for name, files in (('reader', reader), ('demoted', demoted)):
+            self.first.tool('client', name, '--out', files)
+            for renewed in (files, self.files(self.first, name)):
+                self.as_client(self.first, renewed, 'put', '/kept', 'x', code=5)
+
+    def test_a_new_name_gets_write_access_with_one_warning(self):
+        self.back_up()
+        self.lose()
+        self.restore()
+        for files, warns in ((self.folder / 'issued', True), (self.folder / 'renewed', False)):
+            result = self.first.tool('client', 'new', '--out', files)
+            self.assertEqual('was restored and does not know new' in result.err, warns)
+            self.as_client(self.first, files, 'put', '/kept', 'x')
 
     def test_revocations_of_an_older_source_are_refused(self):
         self.back_up()

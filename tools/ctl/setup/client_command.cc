@@ -32,8 +32,7 @@ constexpr int64_t kSecondsPerDay = 86'400;
 constexpr std::array<std::pair<tls::Access, const char*>, 3> kAccessOptions = {{
     {tls::Access::kReadOnly, "the client can read and watch, but not write"},
     {tls::Access::kBackup, "like --read-only, and the client can download a backup of all data"},
-    {tls::Access::kReadWrite,
-     "let a client write that was restricted, or is unknown after a restore"},
+    {tls::Access::kReadWrite, "let a client write that was restricted before"},
 }};
 
 struct ClientOptions {
@@ -286,27 +285,27 @@ Result<bool> may_have_forgotten_clients(Znodes& znodes) {
   return false;
 }
 
-// The list lacks restrictions that were made after a restored backup, so write access is not the
-// default where the name may have had one.
-Result<void> check_default_write_access(const RunningServer& server, const join::ClientList& list,
-                                        const ClientOptions& options) {
-  if (!TRY(may_have_forgotten_clients(server.znodes()))) return {};
+// A restored list lacks the restrictions that were made after the backup. The certificate that is
+// about to be replaced still shows them. Without that file, a renewal looks like a new name.
+Result<std::optional<tls::Access>> forgotten_access(Context& context, const RunningServer& server,
+                                                    const join::ClientList& list,
+                                                    const ClientOptions& options) {
+  const auto known = list.clients.find(options.name);
+  const auto listed = known == list.clients.end() ? join::ListedClient{} : known->second;
+  if (listed.access != tls::Access::kReadWrite) return std::nullopt;
+  if (!TRY(may_have_forgotten_clients(server.znodes()))) return std::nullopt;
   const std::string path = std::filesystem::path(options.out) / (options.name + ".pem");
-  const auto replaced = tls::parse_key_store(read_file(path).value_or(""), "");
-  const auto before = replaced ? tls::access_of(*replaced->certificate) : tls::Access::kReadWrite;
-  if (before != tls::Access::kReadWrite) {
-    return failure(ExitCode::kConflict,
-                   fmt::format("{0} has {1} access, which the restored list of clients does not "
-                               "show: add --{1} to keep it, or --read-write",
-                               path, tls::access_name(before)));
+  if (const auto replaced = tls::parse_key_store(read_file(path).value_or(""), "")) {
+    return tls::access_of(*replaced->certificate);
   }
   // Revoking an unknown name lists it, but tells nothing about its access.
-  const auto known = list.clients.find(options.name);
-  if (known != list.clients.end() && known->second.made_s != 0) return {};
-  return failure(ExitCode::kConflict,
-                 fmt::format("this cluster was restored, and does not know whether {} had a "
-                             "restricted certificate: add --read-only, --backup or --read-write",
-                             options.name));
+  if (listed.made_s == 0) {
+    context.warn(fmt::format(
+        "this cluster was restored and does not know {0}, so the certificate can write. If {0} was "
+        "restricted, run topoctl client {0} --revoke, and repeat with --read-only or --backup",
+        options.name));
+  }
+  return std::nullopt;
 }
 
 int print_client(Context& context, const ClientOptions& options, tls::Access access,
@@ -392,10 +391,11 @@ Result<int> run_client(Context& context, const ClientOptions& options) {
   const auto list = join::ClientList::parse(text);
   if (options.name.empty()) return list_clients(context, settings, list);
   if (!options.revokes) {
-    const tls::Access access = TRY(access_to_issue(list, options));
-    if (!options.access && !options.has_password && access == tls::Access::kReadWrite) {
-      TRY(check_default_write_access(server, list, options));
+    ClientOptions wanted = options;
+    if (!options.access && !options.has_password) {
+      wanted.access = TRY(forgotten_access(context, server, list, options));
     }
+    const tls::Access access = TRY(access_to_issue(list, wanted));
     return let_client_in(context, server, place, options, access);
   }
   if (!list.clients.contains(options.name)) {
