@@ -5,6 +5,7 @@ import os
 import pathlib
 import select
 import signal
+import socket
 import subprocess
 import tempfile
 import threading
@@ -116,6 +117,13 @@ class Machine:
     def await_serving(self):
         await_that(lambda: self.tool('--request-timeout', 1, 'ls', '/', code=None).code == 0,
                    lambda: f'it serves: {self.log_text()[-3000:]}')
+
+    def await_peer_port(self):
+        """A single server opens its peer port after it has begun to serve clients."""
+        def is_open():
+            with socket.socket() as probe:
+                return probe.connect_ex((LOOPBACK, self.peer_port)) == 0
+        await_that(is_open, 'the peer port is open')
 
 
 class Counter(threading.Thread):

@@ -144,6 +144,7 @@ class Clients(MachinesCase):
         again.start()
         again.await_serving()
         second = self.machine()
+        again.await_peer_port()
         second.join(again.invite())
         self.assertEqual(self.as_client(second, files, 'get', '/owner').out.strip(), 'shop')
 

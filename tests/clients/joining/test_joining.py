@@ -159,6 +159,7 @@ class Joining(MachinesCase):
         first.kill()
         first.start()
         first.await_serving()
+        first.await_peer_port()
         second.join(first.invite())
         self.assertEqual(run_tool('--servers', second.address, 'get', '/owner').out.strip(), 'shop')
 

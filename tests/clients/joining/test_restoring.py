@@ -164,6 +164,7 @@ class Restoring(MachinesCase):
         run_tool('restore', self.backup, '--data-dir', self.first.data_dir)
         self.first.start()
         self.first.await_serving()
+        self.first.await_peer_port()
         self.assertIn('token has expired or was cancelled',
                       self.machine().join(line, code=None).err)
 
