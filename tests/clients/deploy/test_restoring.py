@@ -39,7 +39,8 @@ class Restoring(unittest.TestCase):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix='restoring-'))
         self.folder = pathlib.Path(folder)
         text = (REPOSITORY / 'conf/docs/backup-restore.md').read_text()
-        self.commands = re.search(r'### On Kubernetes.*?```sh\n(.*?)```', text, re.S).group(1)
+        section = text.split('### On Kubernetes')[1].split('\n## ')[0]
+        self.commands = ''.join(re.findall(r'```sh\n(.*?)```', section, re.S))
 
     def run_commands(self):
         """Returns what kubectl was asked besides: lists of words, with the manifest's names."""

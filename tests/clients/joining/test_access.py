@@ -123,7 +123,9 @@ class Access(MachinesCase):
         first.kill()
         second.kill()
         stale = self.folder / 'stale.topod'
-        self.assertIn('no leader', self.as_client(third, files, 'backup', stale, code=None).err)
+        # The member may notice the loss before or during the request.
+        self.assertRegex(self.as_client(third, files, 'backup', stale, code=3).err,
+                         'no quorum|no leader')
         self.assertFalse(stale.exists())
 
     def test_renewal_rekey_and_revocation_keep_the_restriction(self):
