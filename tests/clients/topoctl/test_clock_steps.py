@@ -64,6 +64,12 @@ class ClockSteps(unittest.TestCase):
         self.put('+11h', 'later')
         self.assertEqual(self.get('1h'), 'bad')
 
+    def test_an_age_is_ambiguous_while_the_last_stamp_is_in_the_future(self):
+        self.put('+0', 'old')
+        self.put('+9h', 'ahead')
+        self.clock = with_clock(FAKETIME='+2h')  # only for topoctl
+        self.assertEqual(self.candidates('1h'), ['old', 'ahead'])
+
     def test_a_step_back_does_not_select_a_later_tree(self):
         for offset, value in (('+0', 'good'), ('+2h', 'bad'), ('-9d', 'behind'), ('+3h', 'last')):
             self.put(offset, value)

@@ -73,8 +73,10 @@ class TimeCandidates final : public ReplayObserver {
   void interrupted(const Error& /*why*/) override {}
 
   // To be called once, at the end of the history.
-  topod::Result<> require_one() {
-    if (last_ && last_ms_ <= time_ms_) add_candidate("now");
+  topod::Result<> require_one(std::optional<int64_t> now_ms) {
+    // An age means nothing while the stamps are ahead of the clock from which it was counted.
+    const bool is_ahead = now_ms && last_ms_ > *now_ms + kClockSkewMaxMs;
+    if (last_ && (last_ms_ <= time_ms_ || is_ahead)) add_candidate("now");
     if (count_ <= 1) return {};
     if (count_ > kCandidatesShownMax) text_ += ", or later ones";
     return topod::failure(time_text_ms(time_ms_) +
@@ -351,6 +353,7 @@ std::optional<HistoryPoint> parse_history_point(std::string_view text, int64_t n
     point.time_ms = time->seconds * 1'000 + time->nanoseconds / 1'000'000;
   } else if (const auto age_ms = parse_age_ms(text)) {
     point.time_ms = now_ms - *age_ms;
+    point.now_ms = now_ms;
   } else {
     return std::nullopt;
   }
@@ -368,7 +371,7 @@ topod::Result<Past> replay_to(const HistorySource& source, HistoryPoint point) {
   auto past = replay_to_first_match(source, bases.all, next, point, candidates);
   if (!point.is_time()) return past;
   replay_from(source, bases.all, next, candidates);
-  TRY(candidates.require_one());
+  TRY(candidates.require_one(point.now_ms));
   return past;
 }
 

@@ -20,6 +20,7 @@ namespace topod::ctl {
 struct HistoryPoint {
   Zxid zxid{std::numeric_limits<int64_t>::max()};
   int64_t time_ms = std::numeric_limits<int64_t>::max();
+  std::optional<int64_t> now_ms = {};  // if the time was given as an age, counted from here
 
   [[nodiscard]] bool is_before(Zxid other, int64_t other_ms) const {
     return zxid < other || time_ms < other_ms;
