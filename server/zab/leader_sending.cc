@@ -8,6 +8,11 @@
 
 namespace topod::zab {
 
+namespace {
+// The window bounds the learner's log queue, where each entry also has a header.
+constexpr size_t kEntryOverheadBytes = 32;
+}  // namespace
+
 // Voters are sent everything, others only what is committed.
 Zxid Leader::send_limit(const Learner& learner) const {
   const Zxid last = parts_.history.last_zxid();
@@ -23,7 +28,9 @@ Zxid Leader::new_leader_at(const Learner& learner) const {
 bool Leader::window_is_full(const Learner& learner) const {
   // A learner keeps what follows a snapshot in memory, and acknowledges it only once the snapshot
   // is complete: waiting for acknowledgements would block for ever.
-  return !learner.buffers && learner.unacked_bytes >= limits::kPeerWindowBytes;
+  if (learner.buffers) return false;
+  // The next message must fit too. It may exceed kProposeBytes by its headers and its last entry.
+  return learner.unacked_bytes + 2 * limits::kProposeBytes >= limits::kPeerWindowBytes;
 }
 
 void Leader::send(bool holds_back, Moment now) {
@@ -79,7 +86,7 @@ void Leader::send_proposals(Learner& learner, size_t from) {
     proposed.set_zxid(proposal.zxid.value());
     proposed.set_predecessor(proposal.predecessor.value());
     proposed.set_entry(proposal.bytes);
-    bytes += proposal.bytes.size();
+    bytes += kEntryOverheadBytes + proposal.bytes.size();
     learner.cursor = proposal.zxid;
   }
   propose.set_committed(std::min(committed_, learner.cursor).value());
@@ -124,7 +131,7 @@ void Leader::history_read(ServerId server, std::vector<HistoryEntry>& entries, b
     peer::Proposed& proposed = *propose.add_entries();
     proposed.set_zxid(entry.zxid.value());
     proposed.set_predecessor(entry.predecessor.value());
-    bytes += entry.bytes.size();
+    bytes += kEntryOverheadBytes + entry.bytes.size();
     proposed.set_entry(std::move(entry.bytes));
     learner.cursor = entry.zxid;
   }

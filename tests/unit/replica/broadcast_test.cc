@@ -141,9 +141,10 @@ TEST_F(Broadcast, SendsAFollowerThatAcknowledgesNothingNoMoreThanTheWindow) {
     ensemble_.run();
   }
   EXPECT_EQ(client.answers.size(), static_cast<size_t>(kWrites)) << "the others go on";
-  // The window, and the message that fills it.
-  EXPECT_LE(sent, limits::kPeerWindowBytes + limits::kProposeBytes + kBytes);
-  EXPECT_GE(sent, limits::kPeerWindowBytes);
+  // The leader stops early enough for an ordinary message to fit.
+  constexpr size_t kFullBytes = limits::kPeerWindowBytes - 2 * limits::kProposeBytes;
+  EXPECT_LE(sent, kFullBytes + limits::kProposeBytes + kBytes);
+  EXPECT_GE(sent, kFullBytes);
   ensemble_.hold_flushes(first_, false);
   ASSERT_TRUE(ensemble_.await_agreement());
   EXPECT_GE(sent, kWrites * kBytes);
