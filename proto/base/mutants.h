@@ -126,6 +126,7 @@ namespace topod {
   X(EtcdDeletionUnlisted, "a deleted key is not listed for watches that come back")             \
   X(EtcdLeaseKeepsKey, "a lease takes a key along that has left it")                            \
   X(EtcdReadUnconfirmed, "a range shows what is applied, whatever the leader has committed")    \
+  X(EtcdExpiringRenewed, "a renewal is confirmed while the expiry of its lease is under way") \
   X(EtcdRenewalsLost, "a leader does not hear which leases its followers' clients renew")       \
   X(EtcdLocksApart, "locks of etcd's clients do not stand in ZooKeeper's queues")
 // clang-format on

@@ -90,7 +90,7 @@ bool EventLoop::may_read(ConnectionId id) const {
   if (writes && !may_write()) return false;
   // One request in flight is always allowed, so that no connection starves.
   if (mine == 0) return true;
-  return may_take_more();
+  return may_take_more(connection->pending_bytes);
 }
 
 replica::Outstanding EventLoop::outstanding() const {
@@ -100,9 +100,12 @@ replica::Outstanding EventLoop::outstanding() const {
           .bytes = clients.outstanding_bytes() + etcd.outstanding_bytes()};
 }
 
-bool EventLoop::may_take_more() const {
+bool EventLoop::may_take_more(size_t own_bytes) const {
   const replica::Outstanding all = outstanding();
-  return all.requests < limits_.max_outstanding_total &&
+  if (all.requests >= limits_.max_outstanding_total) return false;
+  // The large writes of other clients must not keep this client's pings and renewals unread.
+  constexpr size_t kSmallShare = 1'024;
+  return own_bytes < limits_.max_outstanding_bytes / kSmallShare ||
          std::max(all.bytes, log_.queued_bytes()) < limits_.max_outstanding_bytes;
 }
 
@@ -184,7 +187,9 @@ bool EventLoop::etcd_message(replica::EtcdStream stream, replica::EtcdMethod met
 // One connection carries all calls of a client, so they all wait where a write has to. One write in
 // flight is always allowed, so that no connection starves.
 bool EventLoop::may_read_etcd(ConnectionId id) const {
-  return replica_.etcd().outstanding_of(id) == 0 || (may_write() && may_take_more());
+  const replica::EtcdClients& clients = replica_.etcd();
+  return clients.outstanding_of(id) == 0 ||
+         (may_write() && may_take_more(clients.outstanding_bytes_of(id)));
 }
 
 void EventLoop::etcd_backup_asked(replica::EtcdStream stream) { etcd().sync_for_backup(stream); }

@@ -133,7 +133,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   [[nodiscard]] bool may_write() const;
   // Requests that wait for the log, of all clients, whatever they speak.
   [[nodiscard]] replica::Outstanding outstanding() const;
-  [[nodiscard]] bool may_take_more() const;
+  [[nodiscard]] bool may_take_more(size_t own_bytes) const;
   [[nodiscard]] bool may_read_etcd(ConnectionId id) const;
 
   LoopLimits limits_;

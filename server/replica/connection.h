@@ -114,7 +114,8 @@ struct Connection {
   size_t pending_bytes = 0;
   size_t waiting = 0;      // of `pending`, not processed yet
   size_t etcd_writes = 0;  // outstanding ones
-  size_t id_bytes = 0;     // of the ids that were proved
+  size_t etcd_write_bytes = 0;
+  size_t id_bytes = 0;  // of the ids that were proved
   // `pending` holds a request that the writes behind it must wait for, such as auth, which may
   // change what they are allowed to do.
   bool has_barrier = false;

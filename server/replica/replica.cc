@@ -145,17 +145,10 @@ bool Replica::peer_message(LinkId link, peer::Message& message, Moment now) {
     case peer::Message::kSyncRequest:
       if (!leads) return true;
       take_touches(message.sync_request());
-      if (zab_.leading()->accepts_from(*server)) {
-        const auto& leases = message.sync_request().leases();
-        syncs_.asked_by(*server, message.sync_request().number(), {leases.begin(), leases.end()});
-      }
+      if (zab_.leading()->accepts_from(*server)) syncs_.asked_by(*server, message.sync_request());
       return true;
     case peer::Message::kSyncReply:
-      if (zab_.follows(link)) {
-        const peer::SyncReply& reply = message.sync_reply();
-        etcd_.told_ends(reply.number(), reply.left_ms());
-        syncs_.confirmed(reply.number(), Zxid(reply.zxid()));
-      }
+      if (zab_.follows(link)) take_sync_reply(message.sync_reply());
       return true;
     case peer::Message::kDiverged:
       if (zab_.follows(link)) {
@@ -369,8 +362,13 @@ void Replica::finish_turn() {
   zab_.finish_turn();
 }
 
+void Replica::take_sync_reply(const peer::SyncReply& reply) {
+  etcd_.take_lease_status(reply, now_);
+  syncs_.confirmed(reply.number(), Zxid(reply.zxid()));
+}
+
 void Replica::answer_syncs() {
-  syncs_.answer(tracker_, now_);
+  for (const peer::SyncReply& reply : syncs_.answer(tracker_, now_)) take_sync_reply(reply);
   const bool skips = MUTANT(SyncBeforeApplied) && zab_.next_committed() != nullptr;
   const Zxid applied = skips ? zab_.history().last_zxid() : state_.applied;
   while (const auto number = syncs_.take_ready(applied)) {

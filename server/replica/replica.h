@@ -184,6 +184,7 @@ class Replica {
   void check_founding();
   void begin_serving();
   void propose_due();
+  void take_sync_reply(const peer::SyncReply& reply);
   void answer_syncs();
   void apply_committed();
   void confirm_change();

@@ -23,10 +23,19 @@ class SessionActivity {
   void set_contact(int64_t contact_us) { contact_us_ = contact_us; }
   // The connection has its session. The leader evaluated the entry that gave it after what it is
   // known to have heard.
-  void began(Connection& connection) { connection.report = {contact_us_, contact_us_}; }
+  void began(Connection& connection) {
+    resuming_.erase(connection.id);
+    connection.report = {contact_us_, contact_us_};
+  }
+  // The client has shown the password of its session, and waits until its attachment is applied.
+  // That can take longer than the timeout on a slow link, so the session is active meanwhile.
+  void resuming(const Connection& connection, SessionId session) {
+    resuming_[connection.id] = session;
+  }
   void touch(Connection& connection, Moment now);
   void closed(const Connection& connection) {
     overdue_.erase(connection.id);
+    resuming_.erase(connection.id);
     // Still report its last activity: the client may be about to reconnect to another server.
     if (connection.touch_listed) departed_[connection.session] = connection.timeout_ms;
   }
@@ -47,6 +56,7 @@ class SessionActivity {
   void take(ConnectionTable& connections, const Take& take, Moment now) {
     for (const auto& [session, timeout_ms] : departed_) take(session, timeout_ms);
     departed_.clear();
+    for (const auto& [id, session] : resuming_) take(session, connections.find(id)->timeout_ms);
     for (const ConnectionId id : listed_) {
       Connection* connection = connections.find(id);
       if (connection == nullptr) continue;
@@ -67,6 +77,7 @@ class SessionActivity {
   // These clients spoke again after a whole timeout. Their sessions may have expired by an entry
   // that this server has not applied yet.
   std::set<ConnectionId> overdue_;
+  std::map<ConnectionId, SessionId> resuming_;
   std::map<SessionId, int32_t> departed_;  // active, but their connections have closed since
 };
 

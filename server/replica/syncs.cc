@@ -26,24 +26,31 @@ bool Syncs::is_confirmed(Zxid applied) const {
 
 void Syncs::ask(uint64_t number, std::span<const peer::Touch> askers,
                 std::span<const SessionId> leases) {
+  peer::SyncRequest request;
+  request.set_number(number);
+  for (const peer::Touch& asker : askers) *request.add_touches() = asker;
   if (zab_.leading() != nullptr) {
-    asked_by(config_.self, number);
+    asked_by(config_.self, request);
   } else if (peer::Message* message = zab_.send_to_leader()) {
-    peer::SyncRequest& request = *message->mutable_sync_request();
-    request.set_number(number);
-    for (const peer::Touch& asker : askers) *request.add_touches() = asker;
     for (const SessionId lease : leases) request.add_leases(lease.value());
+    *message->mutable_sync_request() = std::move(request);
   }
 }
 
-void Syncs::asked_by(ServerId server, uint64_t number, std::vector<SessionId> leases) {
+void Syncs::asked_by(ServerId server, const peer::SyncRequest& request) {
   zab::Leader& leader = *zab_.leading();
   // The barrier covers the leader's initial history, and what followers may have committed and
   // answered before the leader knows of it. The asker takes the answer as proof that its session
   // lives, so no answer comes before an expiry that is under way.
   const Zxid barrier = MUTANT(SyncIgnoresOffers) ? leader.committed() : leader.maybe_committed();
-  asked_[server].push_back({number, leader.ask_confirmation(server),
-                            std::max(barrier, last_expiry_), std::move(leases)});
+  Sync& sync = asked_[server].emplace_back();
+  sync.number = request.number();
+  sync.token = leader.ask_confirmation(server);
+  sync.zxid = std::max(barrier, last_expiry_);
+  for (const int64_t lease : request.leases()) sync.leases.emplace_back(lease);
+  for (const peer::Touch& touch : request.touches()) {
+    if (touch.timeout_ms() == 0) sync.renewals.emplace_back(touch.session());
+  }
 }
 
 size_t Syncs::pending() const {
@@ -58,9 +65,10 @@ void Syncs::leader_lost() {
   ready_.clear();
 }
 
-void Syncs::answer(const SessionTracker& tracker, Moment now) {
+std::vector<peer::SyncReply> Syncs::answer(const SessionTracker& tracker, Moment now) {
   const zab::Leader* leader = zab_.leading();
-  if (leader == nullptr) return;
+  if (leader == nullptr) return {};
+  std::vector<peer::SyncReply> own;
   for (auto& [server, syncs] : asked_) {
     for (; !syncs.empty(); syncs.pop_front()) {
       const Sync& sync = syncs.front();
@@ -68,15 +76,29 @@ void Syncs::answer(const SessionTracker& tracker, Moment now) {
       // The asker may have granted a lease that the tracker does not know yet.
       if (!sync.leases.empty() && zab_.history().applied_zxid() < sync.zxid) break;
       if (server == config_.self) {
-        confirmed(sync.number, sync.zxid);
+        own.push_back(reply_to(sync, tracker, now));
       } else if (peer::Message* message = zab_.send_to(server)) {
-        peer::SyncReply& reply = *message->mutable_sync_reply();
-        reply.set_number(sync.number);
-        reply.set_zxid(sync.zxid.value());
-        for (const SessionId lease : sync.leases) reply.add_left_ms(tracker.left_ms(lease, now));
+        *message->mutable_sync_reply() = reply_to(sync, tracker, now);
       }
     }
   }
+  return own;
+}
+
+peer::SyncReply Syncs::reply_to(const Sync& sync, const SessionTracker& tracker, Moment now) const {
+  peer::SyncReply reply;
+  reply.set_number(sync.number);
+  reply.set_zxid(sync.zxid.value());
+  for (const SessionId lease : sync.leases) reply.add_left_ms(tracker.left_ms(lease, now));
+  // A renewal cannot stop an expiry that this leader or an earlier one has already proposed.
+  const auto initial = zab_.barrier();
+  const bool may_be_expiring =
+      !initial || zab_.history().applied_zxid() < std::max(*initial, last_expiry_);
+  if (may_be_expiring && !MUTANT(EtcdExpiringRenewed)) return reply;
+  for (const SessionId lease : sync.renewals) {
+    if (tracker.left_ms(lease, now) > 0) reply.add_renewed(lease.value());
+  }
+  return reply;
 }
 
 std::optional<uint64_t> Syncs::take_ready(Zxid applied) {

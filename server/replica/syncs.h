@@ -18,7 +18,7 @@
 
 namespace topod::replica {
 
-// What the leader is told of a session that was active.
+// What the leader is told of a session that was active. A lease has the timeout 0.
 [[nodiscard]] peer::Touch touch_of(SessionId session, int32_t timeout_ms);
 
 class Syncs {
@@ -33,15 +33,15 @@ class Syncs {
            std::span<const SessionId> leases = {});
   void ask(uint64_t number, const peer::Touch& asker) { ask(number, std::span(&asker, 1)); }
   // Leading: another server asks.
-  void asked_by(ServerId server, uint64_t number, std::vector<SessionId> leases = {});
-  // Following: the leader has confirmed that it led after it was asked; `zxid` was committed.
+  void asked_by(ServerId server, const peer::SyncRequest& request);
+  // The leader has confirmed that it led after it was asked; `zxid` was committed.
   void confirmed(uint64_t number, Zxid zxid) { ready_.emplace(zxid, number); }
   // Leading: an expiry that is under way.
   void expiry_proposed(Zxid zxid) { last_expiry_ = zxid; }
   void leader_lost();
 
-  // Leading: answers what a quorum has confirmed.
-  void answer(const SessionTracker& tracker, Moment now);
+  // Leading: answers what a quorum has confirmed. Returns the replies to this server itself.
+  [[nodiscard]] std::vector<peer::SyncReply> answer(const SessionTracker& tracker, Moment now);
   // The number of a sync of this server that can be answered.
   [[nodiscard]] std::optional<uint64_t> take_ready(Zxid applied);
   // Leading: those that wait for a quorum.
@@ -53,7 +53,11 @@ class Syncs {
     int64_t token = 0;
     Zxid zxid;
     std::vector<SessionId> leases;
+    std::vector<SessionId> renewals;
   };
+
+  [[nodiscard]] peer::SyncReply reply_to(const Sync& sync, const SessionTracker& tracker,
+                                         Moment now) const;
 
   const ReplicaConfig& config_;
   zab::Zab& zab_;

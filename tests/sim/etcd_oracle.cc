@@ -17,6 +17,7 @@ constexpr int64_t kFastPercent = 94;
 
 void EtcdOracle::committed(Zxid zxid, const entry::Entry& entry, const state::Effects& effects) {
   if (entry.has_expire_session() && effects.closed_session != SessionId{}) {
+    expired_us_[effects.closed_session.value()] = world_.now_us();
     const auto lease = alive_until_us_.find(effects.closed_session.value());
     if (lease != alive_until_us_.end() && world_.now_us() < lease->second) {
       world_.violated("leases", "a lease that was renewed ends too early at " + text_of(zxid));
@@ -133,6 +134,10 @@ void EtcdOracle::heard(const std::string& prefix, Zxid told, const etcd::WatchRe
 void EtcdOracle::renewed(int64_t lease, int64_t sent_us, int64_t ttl_seconds) {
   int64_t& until_us = alive_until_us_[lease];
   until_us = std::max(until_us, sent_us + ttl_seconds * kSecond * kFastPercent / 100);
+  const auto expired = expired_us_.find(lease);
+  if (expired != expired_us_.end() && expired->second < until_us) {
+    world_.violated("leases", "the renewal of an expired lease is confirmed");
+  }
 }
 
 }  // namespace topod::sim

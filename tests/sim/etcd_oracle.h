@@ -58,6 +58,7 @@ class EtcdOracle {
   const Witness& witness_;
   std::map<std::string, Zxid, std::less<>> writes_;  // by what was asked
   std::map<int64_t, int64_t> alive_until_us_;        // leases
+  std::map<int64_t, int64_t> expired_us_;            // leases
   std::vector<Change> changes_;
   std::map<std::string, int64_t> leases_;  // of the keys, as they were put last
   Zxid listed_after_{INT64_MAX};           // deletions are listed from here on

@@ -275,6 +275,7 @@ const std::vector<Aim> kAims = {
     {Mutant::kResignsWithAllDisks, {"failovers"}, 3, "", "disk-stall"},
     {Mutant::kPartialFrameIsLife, {"failovers"}, 3, "", "damaged-frame"},
     {Mutant::kRoundTripKept, {"failovers"}, 3, "", "longer-route"},
+    {Mutant::kEtcdExpiringRenewed, {"disk-stalls", "slow-disks", "client-cuts"}, 3},
     {Mutant::kCopyKeepsVote, {"copies"}, 3},
     {Mutant::kCopyForgotten, {"copies"}, 3},
     {Mutant::kLinkedIsOriginal, {"copies"}, 3},

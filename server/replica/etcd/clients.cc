@@ -17,6 +17,7 @@ namespace {
 constexpr uint64_t kEtcdNumbers = uint64_t{1} << 63;
 constexpr int64_t kEndAgainMs = 1'000;
 constexpr int64_t kAskForDeletionsMs = 1'000;
+constexpr int64_t kRenewalWaitMs = 250;
 
 // Whether a transaction or an alarm request changes anything depends on its message.
 bool always_changes(EtcdMethod method) {
@@ -247,6 +248,7 @@ void EtcdClients::write(const EtcdStream& stream, state::EtcdWrite op, std::stri
   }
   reserve_.submitted(connection.id, parts_.forwarding.memory_space());
   ++connection.etcd_writes;
+  connection.etcd_write_bytes += bytes.size() + deep_bytes;
   entry_.clear_time_ms();
   const uint64_t number = parts_.forwarding.number(entry_);
   entry::ClientWrite& write = *entry_.mutable_etcd_write();
@@ -274,12 +276,15 @@ bool EtcdClients::waits_for(ConnectionId name) const {
 void EtcdClients::forget_write(uint64_t number) {
   const auto write = writes_.find(number);
   write_bytes_ -= write->second.bytes;
-  uncount(write->second.stream.connection);
+  uncount(write->second.stream.connection, write->second.bytes);
   writes_.erase(write);
 }
 
-void EtcdClients::uncount(ConnectionId id) {
-  if (Connection* const connection = connections_.find(id)) --connection->etcd_writes;
+void EtcdClients::uncount(ConnectionId id, size_t bytes) {
+  Connection* const connection = connections_.find(id);
+  if (connection == nullptr) return;
+  --connection->etcd_writes;
+  connection->etcd_write_bytes -= bytes;
 }
 
 void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effects, Moment now) {
@@ -370,7 +375,7 @@ void EtcdClients::ask(uint64_t number, const std::vector<Read>& reads) {
   parts_.syncs.ask(number, renew(reads), leases);
 }
 
-// Returns what the leader must be told; nothing, if it is this server.
+// Returns the renewals that the leader must confirm.
 std::vector<peer::Touch> EtcdClients::renew(const std::vector<Read>& reads) {
   std::vector<peer::Touch> touches;
   for (const Read& read : reads) {
@@ -378,24 +383,40 @@ std::vector<peer::Touch> EtcdClients::renew(const std::vector<Read>& reads) {
     const state::Session* const session = parts_.state.sessions.find(read.lease);
     // Sessions of ZooKeeper's clients are none of our business.
     if (session != nullptr && !state::is_lease(*session)) continue;
-    if (!parts_.tracker.is_active()) {
-      // Perhaps it was granted by another member, and is not known here yet.
-      if (!MUTANT(EtcdRenewalsLost)) touches.push_back(touch_of(read.lease, 0));
-    } else if (session != nullptr) {
-      parts_.tracker.touch(*session, now_);
-    }
+    if (session != nullptr) parts_.tracker.touch(*session, now_);
+    // An unknown lease may have been granted at another member.
+    if (!MUTANT(EtcdRenewalsLost)) touches.push_back(touch_of(read.lease, 0));
   }
   return touches;
 }
 
-void EtcdClients::told_ends(uint64_t number,
-                            const google::protobuf::RepeatedField<int64_t>& left_ms) {
-  const auto asked = asked_.find(number);
+void EtcdClients::take_lease_status(const peer::SyncReply& reply, Moment now) {
+  const auto asked = asked_.find(reply.number());
   if (asked == asked_.end()) return;
-  auto next = left_ms.begin();
+  // Both lists are in the order of the requests.
+  auto left_ms = reply.left_ms().begin();
+  auto renewed = reply.renewed().begin();
   for (Read& read : asked->second) {
-    if (read.method != EtcdMethod::kLeaseTimeToLive || next == left_ms.end()) continue;
-    read.left_ms = *next++;
+    if (read.method == EtcdMethod::kLeaseTimeToLive && left_ms != reply.left_ms().end()) {
+      read.left_ms = *left_ms++;
+    } else if (read.method == EtcdMethod::kLeaseKeepAlive && renewed != reply.renewed().end() &&
+               *renewed == read.lease.value()) {
+      read.renewed_ms = now.monotonic_ms();
+      ++renewed;
+    }
+  }
+}
+
+// A renewal is normally answered like a read, so that it sees the latest revocations. It must not
+// wait for a long backlog, because its client gives the lease up after one TTL without a reply.
+void EtcdClients::release_renewals() {
+  const auto is_due = [&](const Read& read) {
+    return read.renewed_ms && now_.monotonic_ms() - *read.renewed_ms >= kRenewalWaitMs &&
+           parts_.state.sessions.find(read.lease) != nullptr;
+  };
+  for (auto& [number, reads] : asked_) {
+    std::ranges::copy_if(reads, std::back_inserter(confirmed_), is_due);
+    std::erase_if(reads, is_due);
   }
 }
 
@@ -447,6 +468,7 @@ void EtcdClients::tick(Moment now, std::optional<int64_t> leaderless_ms) {
   if (!is_active_ && calls_.empty() && asked_.empty() && !is_hopeless_) return;
   now_ = now;
   watches_.tick(now);
+  release_renewals();
   ask_for_deletions();
   const int64_t now_ms = now.monotonic_ms();
   is_hopeless_ = leaderless_ms && now_ms - *leaderless_ms > parts_.config.failover_hold_ms;

@@ -81,7 +81,7 @@ class EtcdClients {
   // The end of a turn: asks the leader for the reads that have come in it.
   void ask_leader();
   // The leader says how long the leases of this round live.
-  void told_ends(uint64_t number, const google::protobuf::RepeatedField<int64_t>& left_ms);
+  void take_lease_status(const peer::SyncReply& reply, Moment now);
   // False: not a number of this class.
   bool synced(uint64_t number);
   // Answers reads that the leader has confirmed, and watches that are behind: about a turn's work.
@@ -115,6 +115,11 @@ class EtcdClients {
     const Connection* const connection = connections_.find(id);
     return connection == nullptr ? 0 : connection->etcd_writes;
   }
+  // An upper bound, because requests that await their size check count for every connection.
+  [[nodiscard]] size_t outstanding_bytes_of(ConnectionId id) const {
+    const Connection* const connection = connections_.find(id);
+    return connection == nullptr ? 0 : connection->etcd_write_bytes + unchecked_bytes_;
+  }
   [[nodiscard]] size_t calls() const { return calls_.size(); }
   // A read-only txn takes one turn, like an entry. Since the last call.
   [[nodiscard]] HeaviestEntry take_heaviest_txn() { return std::exchange(heaviest_txn_, {}); }
@@ -138,8 +143,9 @@ class EtcdClients {
     EtcdStream stream;
     EtcdMethod method = EtcdMethod::kRange;
     std::string message;
-    SessionId lease = {};  // to be renewed, or whose end is asked for
-    int64_t left_ms = -1;  // until that; -1: not known
+    SessionId lease = {};                    // to be renewed, or whose end is asked for
+    int64_t left_ms = -1;                    // until that; -1: not known
+    std::optional<int64_t> renewed_ms = {};  // when the leader confirmed the renewal
   };
   // A delete range or txn whose keys are being counted.
   struct Unchecked {
@@ -171,11 +177,12 @@ class EtcdClients {
   void answer_write(const entry::Entry& entry, const state::Effects& effects);
   void forget_write(uint64_t number);
   // A request of this connection is no longer outstanding.
-  void uncount(ConnectionId id);
+  void uncount(ConnectionId id, size_t bytes = 0);
   void release_held();
   void answer_locks();
   void ask_for_deletions();
   void answer_confirmed();
+  void release_renewals();
   [[nodiscard]] std::vector<peer::Touch> renew(const std::vector<Read>& reads);
   void ask(uint64_t number, const std::vector<Read>& reads);
   void refuse(const EtcdStream& stream, const etcd::Refusal& why) { end(stream, why.status()); }

@@ -85,6 +85,7 @@ bool SessionRequests::ask_to_attach(Connection& connection, SessionId id,
     if (connection.is_restricted && !session->ephemerals.empty()) return false;
     // It must not expire while the log entry is on its way.
     tracker_.touch(id, connection.timeout_ms, now_);
+    activity_.resuming(connection, id);
   }
   entry_.Clear();
   entry::Attach* attach = entry_.mutable_attach();

@@ -342,6 +342,17 @@ TEST_F(BusyClient, MayWriteMoreThanTheWholeByteWindowInOneRequest) {
   EXPECT_THAT(net_.resumed, ElementsAre(client));
 }
 
+TEST_F(Flood, OfLargeWritesDoesNotPauseClientsThatHoldLittle) {
+  const ConnectionId small = connect();
+  const ConnectionId small_etcd = connect_etcd();
+  const std::string share(limits::kMaxOutstandingBytes / 1'024, 'x');
+  EXPECT_FALSE(create(connect(), 1, std::string(limits::kMaxOutstandingBytes, 'x')));
+  EXPECT_TRUE(create(small, 2));
+  EXPECT_TRUE(put(small_etcd, "/small"));
+  EXPECT_FALSE(create(small, 3, share));
+  EXPECT_FALSE(put(small_etcd, "/" + share));
+}
+
 // Compares the memory that the server counts with what malloc has handed out.
 class CountedMemory : public Flood {
  protected:
