@@ -32,7 +32,7 @@ class Syncs {
   void ask(uint64_t number, std::span<const peer::Touch> askers,
            std::span<const SessionId> leases = {});
   void ask(uint64_t number, const peer::Touch& asker) { ask(number, std::span(&asker, 1)); }
-  // Leading: another server asks.
+  // Leading: a server asks, which may be this one.
   void asked_by(ServerId server, const peer::SyncRequest& request);
   // The leader has confirmed that it led after it was asked; `zxid` was committed.
   void confirmed(uint64_t number, Zxid zxid) { ready_.emplace(zxid, number); }
