@@ -13,8 +13,20 @@ project('topod', 'cpp', 'c',
 
 cpp = meson.get_compiler('cpp')
 add_project_arguments(
-  cpp.get_supported_arguments('-Wconversion', '-Wshadow', '-fno-omit-frame-pointer'),
+  cpp.get_supported_arguments('-Wconversion', '-Wshadow', '-fno-omit-frame-pointer',
+    # Meson compiles static libraries with -fPIC, under which GCC would inline no global function.
+    '-fno-semantic-interposition'),
   language : 'cpp')
+
+# Hardening. The checked functions of libc need optimization, and would bypass a sanitizer.
+add_project_arguments(
+  cpp.get_supported_arguments('-fstack-protector-strong', '-fstack-clash-protection'),
+  language : 'cpp')
+if get_option('optimization') not in ['0', 'plain'] and get_option('b_sanitize') == 'none'
+  add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language : 'cpp')
+endif
+add_project_link_arguments('-Wl,-z,relro,-z,now', '-Wl,--build-id', language : 'cpp')
+
 asio_args = [
   '-DASIO_STANDALONE', '-DASIO_NO_DEPRECATED',
   # Else it depends on the order of the includes, and files that disagree are linked together.
@@ -22,12 +34,21 @@ asio_args = [
 ]
 add_project_arguments(asio_args, '-DSPDLOG_FMT_EXTERNAL', language : 'cpp')
 
-# Sources that are compiled at once are named by their whole path. Programs shall not differ with the
-# folder that they are built in; and so ccache knows what another clone has compiled.
-add_project_arguments('-ffile-prefix-map=@0@/../../=../../'.format(meson.project_build_root()),
+# Binaries and their build ids must not depend on the directory of the clone. This also lets clones
+# share ccache.
+add_project_arguments(
+  '-fdebug-prefix-map=@0@=build/release'.format(meson.project_build_root()),
+  '-ffile-prefix-map=@0@/../../=../../'.format(meson.project_build_root()),
   language : ['c', 'cpp'])
 
 root_include = include_directories('.')
+# With implicit include directories, proto/limits.h would replace <limits.h>.
+hot_code = {'include_directories' : root_include, 'implicit_include_directories' : false}
+# Code outside the path of a request is optimized for size, which compiles faster.
+cold_code = hot_code + {
+  'override_options' : get_option('optimization') == '2' ? ['optimization=s'] : [],
+}
+
 threads = dependency('threads')
 
 # asio is headers only and ships no pkg-config file.
@@ -51,6 +72,7 @@ zlib_dep = dependency('zlib')
 nghttp2_dep = dependency('libnghttp2')
 snappy_dep = dependency('snappy')
 json_dep = dependency('nlohmann_json')
+cli11_dep = dependency('CLI11')
 gtest_dep = dependency('gtest', main : false)
 gmock_dep = dependency('gmock', main : false)
 gtest_main_dep = dependency('gtest', main : true)

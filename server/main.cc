@@ -18,6 +18,7 @@
 #include "server/config/memory_cap.h"
 #include "server/recovery/startup.h"
 #include "server/system/bus_errors.h"
+#include "server/system/crash_trace.h"
 #include "server/system/logging.h"
 #include "storage/lmdb.h"
 #include "storage/verify.h"
@@ -104,6 +105,7 @@ int serve(const CommandLine& line, topod::config::Config config) {
 
 int main(int count, char** arguments) {
   open_standard_streams();
+  topod::system::trace_crashes();
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGHUP, SIG_IGN);  // until the server answers it
   const auto line = topod::config::parse_command_line(count, arguments);

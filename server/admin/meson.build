@@ -1,5 +1,4 @@
-# What is told about a running server: figures gathered once, as words, JSON and metrics.
-admin_lib = static_library('admin',
+admin_sources = files(
   'command_json.cc',
   'disk_metrics.cc',
   'ensemble_metrics.cc',
@@ -21,24 +20,4 @@ admin_lib = static_library('admin',
   'session_text.cc',
   'tls_metrics.cc',
   'zookeeper_metrics.cc',
-  '../monitor/administration.cc',
-  '../monitor/client_usage.cc',
-  '../monitor/failures.cc',
-  '../monitor/load_meter.cc',
-  '../monitor/lock_tracker.cc',
-  '../monitor/meters.cc',
-  '../monitor/metrics_source.cc',
-  '../monitor/namespace_quotas.cc',
-  '../monitor/period.cc',
-  '../monitor/quota_warning.cc',
-  '../monitor/recorder.cc',
-  '../monitor/request_path.cc',
-  '../monitor/slow_turns.cc',
-  '../monitor/stats.cc',
-  include_directories : root_include,
-  implicit_include_directories : false,
-  dependencies : [loop_dep, record_dep, http_server_dep, prometheus_dep, zlib_dep, json_dep])
-admin_dep = declare_dependency(
-  link_with : admin_lib,
-  include_directories : root_include,
-  dependencies : [loop_dep, record_dep, http_server_dep, prometheus_dep, json_dep])
+)

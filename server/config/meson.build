@@ -1,4 +1,4 @@
-config_lib = static_library('config',
+config_sources = files(
   'changes.cc',
   'ciphers.cc',
   'client_ports.cc',
@@ -20,11 +20,4 @@ config_lib = static_library('config',
   'tls_port.cc',
   'version.cc',
   '../tls/port_keys.cc',
-  include_directories : root_include,
-  implicit_include_directories : false,
-  cpp_args : '-DTOPOD_VERSION="@0@"'.format(meson.project_version()),
-  dependencies : [system_dep, state_dep, tls_session_dep])
-config_dep = declare_dependency(
-  link_with : config_lib,
-  include_directories : root_include,
-  dependencies : [system_dep, state_dep, tls_session_dep])
+)

@@ -1,5 +1,4 @@
-# What etcd's clients speak, without sockets.
-grpc_lib = static_library('grpc',
+grpc_sources = files(
   'json_call.cc',
   'json_request.cc',
   'json_routes.cc',
@@ -10,10 +9,4 @@ grpc_lib = static_library('grpc',
   'percent.cc',
   'session.cc',
   'session_json.cc',
-  include_directories : root_include,
-  implicit_include_directories : false,
-  dependencies : [replica_dep, http_server_dep, json_dep, nghttp2_dep])
-grpc_dep = declare_dependency(
-  link_with : grpc_lib,
-  include_directories : root_include,
-  dependencies : [replica_dep, http_server_dep, json_dep, nghttp2_dep])
+)

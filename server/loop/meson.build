@@ -1,5 +1,4 @@
-# The loop and what stands between it and the disk; and who has changed what, in a file.
-loop_lib = static_library('loop',
+loop_sources = files(
   'archiver.cc',
   'disk_monitor.cc',
   'event_loop.cc',
@@ -18,10 +17,4 @@ loop_lib = static_library('loop',
   'tree_adapter.cc',
   '../audit/audit_line.cc',
   '../audit/audit_log.cc',
-  include_directories : root_include,
-  implicit_include_directories : false,
-  dependencies : [recovery_dep, sasl_dep, asio_dep, json_dep])
-loop_dep = declare_dependency(
-  link_with : loop_lib,
-  include_directories : root_include,
-  dependencies : [recovery_dep, sasl_dep, asio_dep, json_dep])
+)

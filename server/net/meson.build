@@ -1,5 +1,4 @@
-# Connections of clients, and the links between members.
-net_lib = static_library('net',
+net_sources = files(
   'acceptor.cc',
   'failed_handshakes.cc',
   'listening_socket.cc',
@@ -28,10 +27,4 @@ net_lib = static_library('net',
   'peer/refusals.cc',
   'peer/renewal.cc',
   'peer/wire.cc',
-  include_directories : root_include,
-  implicit_include_directories : false,
-  dependencies : [loop_dep, grpc_dep, join_dep, peer_dep, xxhash_dep, crypto_dep, asio_dep])
-net_dep = declare_dependency(
-  link_with : net_lib,
-  include_directories : root_include,
-  dependencies : [loop_dep, grpc_dep, join_dep, peer_dep, xxhash_dep, crypto_dep, asio_dep])
+)

@@ -1,5 +1,4 @@
-# From a disk to a running replica.
-recovery_lib = static_library('recovery',
+recovery_sources = files(
   'feature_level.cc',
   'forced_recovery.cc',
   'listed_members.cc',
@@ -15,10 +14,4 @@ recovery_lib = static_library('recovery',
   'state_rows.cc',
   'stopped_tree.cc',
   'stored_tree.cc',
-  include_directories : root_include,
-  implicit_include_directories : false,
-  dependencies : [replica_dep, storage_dep, config_dep, system_dep])
-recovery_dep = declare_dependency(
-  link_with : recovery_lib,
-  include_directories : root_include,
-  dependencies : [replica_dep, storage_dep, config_dep, system_dep])
+)

@@ -1,5 +1,4 @@
-# Agreement and state together, and the clients of one server.
-replica_lib = static_library('replica',
+replica_sources = files(
   'audit_event.cc',
   'client_bytes.cc',
   'connection.cc',
@@ -36,10 +35,4 @@ replica_lib = static_library('replica',
   'zk/reply_writer.cc',
   'zk/request_handler.cc',
   'zk/session_requests.cc',
-  include_directories : root_include,
-  implicit_include_directories : false,
-  dependencies : [state_dep, zab_dep])
-replica_dep = declare_dependency(
-  link_with : replica_lib,
-  include_directories : root_include,
-  dependencies : [state_dep, zab_dep])
+)

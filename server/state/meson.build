@@ -1,4 +1,4 @@
-state_lib = static_library('state',
+state_sources = files(
   'acl.cc',
   'authentication.cc',
   'blob_arena.cc',
@@ -39,10 +39,4 @@ state_lib = static_library('state',
   'etcd/requests.cc',
   'etcd/size_check.cc',
   'etcd/wire.cc',
-  include_directories : root_include,
-  implicit_include_directories : false,
-  dependencies : [proto_dep, entry_dep, etcd_dep, xxhash_dep, crypto_dep])
-state_dep = declare_dependency(
-  link_with : state_lib,
-  include_directories : root_include,
-  dependencies : [proto_dep, entry_dep, etcd_dep, xxhash_dep, crypto_dep])
+)

@@ -1,5 +1,4 @@
-# Agreement: who leads, and which entries are committed.
-zab_lib = static_library('zab',
+zab_sources = files(
   'bootstrap.cc',
   'configurations.cc',
   'election.cc',
@@ -17,10 +16,4 @@ zab_lib = static_library('zab',
   'zab_peers.cc',
   'zab_failover.cc',
   'zab_roles.cc',
-  include_directories : root_include,
-  implicit_include_directories : false,
-  dependencies : [proto_dep, entry_dep, peer_dep, xxhash_dep])
-zab_dep = declare_dependency(
-  link_with : zab_lib,
-  include_directories : root_include,
-  dependencies : [proto_dep, entry_dep, peer_dep, xxhash_dep])
+)

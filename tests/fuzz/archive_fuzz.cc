@@ -14,10 +14,10 @@
 #include "proto/base/check.h"
 #include "storage/archive_format.h"
 #include "tests/fuzz/sealed_rows.h"
+#include "tests/fuzz/target.h"
 #include "tests/unit/storage/simulated_file.h"
 
-namespace topod::storage {
-namespace {
+namespace topod::storage::archive_fuzz {
 
 constexpr Zxid kLogAfter{0};
 constexpr Zxid kLogThrough{3};
@@ -71,15 +71,14 @@ std::string file_of_blocks(std::string_view format, std::string_view rest) {
   return writer.take();
 }
 
-}  // namespace
-}  // namespace topod::storage
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  namespace storage = topod::storage;
+void test_input(const uint8_t* data, size_t size) {
   const std::string input(reinterpret_cast<const char*>(data), size);
-  storage::read_as_both(input);
-  storage::read_as_both(storage::with_trailer(input));
-  storage::read_as_both(storage::file_of_blocks(storage::kBaseFormat, input));
-  storage::read_as_both(storage::file_of_blocks(storage::kArchivedLogFormat, input));
-  return 0;
+  read_as_both(input);
+  read_as_both(with_trailer(input));
+  read_as_both(file_of_blocks(kBaseFormat, input));
+  read_as_both(file_of_blocks(kArchivedLogFormat, input));
 }
+
+const fuzz::Target kTarget("archive_fuzz", test_input);
+
+}  // namespace topod::storage::archive_fuzz

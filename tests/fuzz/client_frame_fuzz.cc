@@ -13,10 +13,10 @@
 #include "proto/records.h"
 #include "server/state/evaluate.h"
 #include "server/state/read.h"
+#include "tests/fuzz/target.h"
 #include "tests/unit/proto/encode.h"
 
-namespace topod::state {
-namespace {
+namespace topod::state::client_frame_fuzz {
 
 constexpr ConnectionId kConnection{1};
 constexpr ServerId kServer{1};
@@ -270,10 +270,10 @@ void run(std::string_view input) {
   world.finish();
 }
 
-}  // namespace
-}  // namespace topod::state
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  topod::state::run({reinterpret_cast<const char*>(data), size});
-  return 0;
+void test_input(const uint8_t* data, size_t size) {
+  run({reinterpret_cast<const char*>(data), size});
 }
+
+const fuzz::Target kTarget("client_frame_fuzz", test_input);
+
+}  // namespace topod::state::client_frame_fuzz

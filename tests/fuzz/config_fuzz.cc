@@ -6,9 +6,9 @@
 
 #include "proto/base/check.h"
 #include "server/config/config.h"
+#include "tests/fuzz/target.h"
 
-namespace topod::config {
-namespace {
+namespace topod::config::config_fuzz {
 
 void check_remarks(const std::vector<ConfigRemark>& remarks) {
   for (const ConfigRemark& remark : remarks) {
@@ -67,11 +67,11 @@ void run(FuzzedDataProvider& data) {
   check_config(result->config, options);
 }
 
-}  // namespace
-}  // namespace topod::config
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+void test_input(const uint8_t* bytes, size_t size) {
   FuzzedDataProvider data(bytes, size);
-  topod::config::run(data);
-  return 0;
+  run(data);
 }
+
+const fuzz::Target kTarget("config_fuzz", test_input);
+
+}  // namespace topod::config::config_fuzz

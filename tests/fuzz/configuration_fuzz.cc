@@ -7,9 +7,9 @@
 
 #include "proto/base/check.h"
 #include "server/state/configuration.h"
+#include "tests/fuzz/target.h"
 
-namespace topod::state {
-namespace {
+namespace topod::state::configuration_fuzz {
 
 NullableBytes take_part(std::string_view& text) {
   const size_t end = text.find('\0');
@@ -27,14 +27,11 @@ void check_text(const Configuration& configuration) {
   CHECK_MSG(lines_of(again->members) == lines_of(configuration.members), text.c_str());
 }
 
-}  // namespace
-}  // namespace topod::state
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+void test_input(const uint8_t* bytes, size_t size) {
   using namespace topod::state;
   std::string_view text(reinterpret_cast<const char*>(bytes), size);
   const auto present = parse_configuration(take_part(text).value_or(text));
-  if (!present) return 0;
+  if (!present) return;
   check_text(*present);
   topod::ReconfigRequest request;
   request.joining = take_part(text);
@@ -43,9 +40,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
   const auto wanted = changed(*present, request);
   if (!wanted) {
     CHECK(!wanted.error().empty());
-    return 0;
+    return;
   }
   CHECK(!to_entry(*wanted).voters().empty());
   check_text(*wanted);
-  return 0;
 }
+
+const fuzz::Target kTarget("configuration_fuzz", test_input);
+
+}  // namespace topod::state::configuration_fuzz

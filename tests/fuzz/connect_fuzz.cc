@@ -10,10 +10,10 @@
 
 #include "proto/base/check.h"
 #include "proto/records.h"
+#include "tests/fuzz/target.h"
 #include "tests/unit/replica/replica_driver.h"
 
-namespace topod::replica {
-namespace {
+namespace topod::replica::connect_fuzz {
 
 constexpr size_t kConnections = 4;
 // Enough for any sequence that matters; the driver keeps its log for ever.
@@ -119,10 +119,10 @@ void run(std::string_view input) {
   world.finish();
 }
 
-}  // namespace
-}  // namespace topod::replica
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  topod::replica::run({reinterpret_cast<const char*>(data), size});
-  return 0;
+void test_input(const uint8_t* data, size_t size) {
+  run({reinterpret_cast<const char*>(data), size});
 }
+
+const fuzz::Target kTarget("connect_fuzz", test_input);
+
+}  // namespace topod::replica::connect_fuzz

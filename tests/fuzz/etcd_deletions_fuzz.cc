@@ -9,9 +9,9 @@
 #include "proto/entry.pb.h"
 #include "server/state/etcd/deletions.h"
 #include "server/state/etcd/requests.h"
+#include "tests/fuzz/target.h"
 
-namespace topod::state {
-namespace {
+namespace topod::state::etcd_deletions_fuzz {
 
 // So that a line of the list has room for it.
 constexpr size_t kFuzzedKeyBytesMax = 4'000;
@@ -42,10 +42,10 @@ void fuzz(std::string_view input) {
   }
 }
 
-}  // namespace
-}  // namespace topod::state
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
-  topod::state::fuzz({reinterpret_cast<const char*>(bytes), size});
-  return 0;
+void test_input(const uint8_t* bytes, size_t size) {
+  fuzz({reinterpret_cast<const char*>(bytes), size});
 }
+
+const fuzz::Target kTarget("etcd_deletions_fuzz", test_input);
+
+}  // namespace topod::state::etcd_deletions_fuzz

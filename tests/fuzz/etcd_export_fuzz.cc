@@ -5,10 +5,10 @@
 
 #include "proto/base/check.h"
 #include "server/state/path.h"
+#include "tests/fuzz/target.h"
 #include "tools/ctl/transfer/etcd_export.h"
 
-namespace topod::ctl {
-namespace {
+namespace topod::ctl::etcd_export_fuzz {
 
 void check_tree(const Exported& exported) {
   CHECK(state::is_valid_path(exported.root));
@@ -23,18 +23,17 @@ void check_tree(const Exported& exported) {
   }
 }
 
-}  // namespace
-}  // namespace topod::ctl
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  using topod::ctl::Json;
+void test_input(const uint8_t* data, size_t size) {
   const Json json = Json::parse(data, data + size, nullptr, false);
-  if (!topod::ctl::is_etcd_export(json)) return 0;
-  const auto exported = topod::ctl::from_etcd_export(json, "file");
+  if (!is_etcd_export(json)) return;
+  const auto exported = from_etcd_export(json, "file");
   if (exported) {
-    topod::ctl::check_tree(*exported);
+    check_tree(*exported);
   } else {
     CHECK(exported.error().what.starts_with("file: "));
   }
-  return 0;
 }
+
+const fuzz::Target kTarget("etcd_export_fuzz", test_input);
+
+}  // namespace topod::ctl::etcd_export_fuzz

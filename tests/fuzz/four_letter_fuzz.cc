@@ -7,9 +7,9 @@
 
 #include "proto/base/check.h"
 #include "server/admin/four_letter.h"
+#include "tests/fuzz/target.h"
 
-namespace topod::admin {
-namespace {
+namespace topod::admin::four_letter_fuzz {
 
 constexpr size_t kListMax = 5;
 constexpr size_t kTextMax = 40;
@@ -148,11 +148,11 @@ void run(FuzzedDataProvider& data) {
   CHECK(told.request == Request::kNothing || may_change);
 }
 
-}  // namespace
-}  // namespace topod::admin
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+void test_input(const uint8_t* bytes, size_t size) {
   FuzzedDataProvider data(bytes, size);
-  topod::admin::run(data);
-  return 0;
+  run(data);
 }
+
+const fuzz::Target kTarget("four_letter_fuzz", test_input);
+
+}  // namespace topod::admin::four_letter_fuzz

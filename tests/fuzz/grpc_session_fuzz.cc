@@ -9,8 +9,9 @@
 
 #include "proto/base/check.h"
 #include "server/grpc/session.h"
+#include "tests/fuzz/target.h"
 
-namespace {
+namespace topod::grpc_session_fuzz {
 
 using topod::grpc::Session;
 
@@ -43,9 +44,7 @@ void step(Session& session, Answering& service) {
   session.step();
 }
 
-}  // namespace
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+void test_input(const uint8_t* bytes, size_t size) {
   std::string_view input(reinterpret_cast<const char*>(bytes), size);
   Answering service;
   Session session(service, {.message_bytes_max = kMessageBytesMax, .unsent_pause_bytes = 100});
@@ -61,5 +60,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
   session.go_away();
   step(session, service);
   CHECK(session.is_over() || session.calls() > 0);
-  return 0;
 }
+
+const fuzz::Target kTarget("grpc_session_fuzz", test_input);
+
+}  // namespace topod::grpc_session_fuzz

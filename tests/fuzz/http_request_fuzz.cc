@@ -7,8 +7,9 @@
 
 #include "proto/base/check.h"
 #include "server/http/request.h"
+#include "tests/fuzz/target.h"
 
-namespace {
+namespace topod::http_request_fuzz {
 
 using topod::http::kRequestBytesMax;
 using topod::http::parse_request;
@@ -28,22 +29,24 @@ void check_request(std::string_view bytes, const Request& request) {
   CHECK(parse_request(bytes.substr(0, bytes.size() / 2), again) == size_t{0});
 }
 
-}  // namespace
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+void test_input(const uint8_t* bytes, size_t size) {
   std::string_view input(reinterpret_cast<const char*>(bytes), size);
   while (true) {
     Request request;
     const auto length = parse_request(input, request);
     if (!length) {
       CHECK(length.error().status >= 400 && !length.error().why.empty());
-      return 0;
+      return;
     }
     if (*length == 0) {
       CHECK(input.size() < kRequestBytesMax);
-      return 0;
+      return;
     }
     check_request(input.substr(0, *length), request);
     input.remove_prefix(*length);
   }
 }
+
+const fuzz::Target kTarget("http_request_fuzz", test_input);
+
+}  // namespace topod::http_request_fuzz

@@ -8,8 +8,11 @@
 #include "server/join/invitations.h"
 #include "server/join/messages.h"
 #include "server/join/token.h"
+#include "tests/fuzz/target.h"
 
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+namespace topod::join_fuzz {
+
+void test_input(const uint8_t* bytes, size_t size) {
   using namespace topod::join;
   const std::string_view input(reinterpret_cast<const char*>(bytes), size);
   const topod::config::Secret key("key");
@@ -23,5 +26,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
   const ClientList clients = ClientList::parse(input);
   CHECK(ClientList::parse(clients.text()).text() == clients.text());
   for (const auto& [name, client] : clients.clients) static_cast<void>(client.ends_soon(0));
-  return 0;
 }
+
+const fuzz::Target kTarget("join_fuzz", test_input);
+
+}  // namespace topod::join_fuzz

@@ -10,8 +10,9 @@
 
 #include "proto/base/check.h"
 #include "server/grpc/json_session.h"
+#include "tests/fuzz/target.h"
 
-namespace {
+namespace topod::json_session_fuzz {
 
 constexpr size_t kMessageBytesMax = 1'000;
 
@@ -27,9 +28,7 @@ class Echo final : public topod::grpc::Service {
   std::optional<std::pair<int32_t, std::string>> asked;
 };
 
-}  // namespace
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+void test_input(const uint8_t* bytes, size_t size) {
   std::string_view input(reinterpret_cast<const char*>(bytes), size);
   Echo service;
   topod::grpc::JsonSession session(service, {.message_bytes_max = kMessageBytesMax});
@@ -46,5 +45,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
     session.write(out, SIZE_MAX);
     session.resume();
   }
-  return 0;
 }
+
+const fuzz::Target kTarget("json_session_fuzz", test_input);
+
+}  // namespace topod::json_session_fuzz

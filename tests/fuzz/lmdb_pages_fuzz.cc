@@ -13,9 +13,9 @@
 #include "proto/base/check.h"
 #include "storage/lmdb_pages.h"
 #include "storage/store.h"
+#include "tests/fuzz/target.h"
 
-namespace topod::storage {
-namespace {
+namespace topod::storage::lmdb_pages_fuzz {
 
 constexpr std::string_view kPath = "memory";
 
@@ -70,10 +70,7 @@ std::string intact_file() {
   return bytes;
 }
 
-}  // namespace
-}  // namespace topod::storage
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+void test_input(const uint8_t* bytes, size_t size) {
   using namespace topod::storage;
   static const std::string kIntact = intact_file();
   std::string file = kIntact;
@@ -90,5 +87,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
   }
   const auto verdict = check_pages(std::make_unique<MemoryFile>(file), std::string(kPath));
   if (!verdict) CHECK(verdict.error().kind == topod::Error::kDamaged);
-  return 0;
 }
+
+const fuzz::Target kTarget("lmdb_pages_fuzz", test_input);
+
+}  // namespace topod::storage::lmdb_pages_fuzz

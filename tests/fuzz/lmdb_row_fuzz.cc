@@ -8,9 +8,9 @@
 
 #include "proto/base/check.h"
 #include "storage/tree_schema.h"
+#include "tests/fuzz/target.h"
 
-namespace topod::storage {
-namespace {
+namespace topod::storage::lmdb_row_fuzz {
 
 template <class Row>
 void expect_same_bytes(const Row& row, std::string_view value) {
@@ -65,13 +65,10 @@ void decode_row(Table table, std::string_view key, std::string_view value) {
   }
 }
 
-}  // namespace
-}  // namespace topod::storage
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+void test_input(const uint8_t* bytes, size_t size) {
   using namespace topod::storage;
   std::string_view input(reinterpret_cast<const char*>(bytes), size);
-  if (input.size() < 2) return 0;
+  if (input.size() < 2) return;
   const auto table = static_cast<Table>(static_cast<uint8_t>(input[0]) % kTableCount);
   const size_t key_bytes = static_cast<uint8_t>(input[1]) % 16;
   input.remove_prefix(2);
@@ -80,5 +77,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
   const std::string value(input.substr(key.size()));
   (void)row_is_intact(table, key, value);
   decode_row(table, key, value);
-  return 0;
 }
+
+const fuzz::Target kTarget("lmdb_row_fuzz", test_input);
+
+}  // namespace topod::storage::lmdb_row_fuzz

@@ -20,10 +20,10 @@
 #include "proto/base/check.h"
 #include "storage/log_reader.h"
 #include "storage/log_repair.h"
+#include "tests/fuzz/target.h"
 #include "tests/unit/storage/simulated_file.h"
 
-namespace topod::storage {
-namespace {
+namespace topod::storage::log_batch_fuzz {
 
 constexpr LogIdentity kIdentity{{7}, ServerId(1)};
 constexpr size_t kSegmentBytes = size_t{64} << 10;
@@ -196,10 +196,10 @@ void run(std::string_view bytes) {
   append_and_read_again(disk);
 }
 
-}  // namespace
-}  // namespace topod::storage
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  topod::storage::run({reinterpret_cast<const char*>(data), size});
-  return 0;
+void test_input(const uint8_t* data, size_t size) {
+  run({reinterpret_cast<const char*>(data), size});
 }
+
+const fuzz::Target kTarget("log_batch_fuzz", test_input);
+
+}  // namespace topod::storage::log_batch_fuzz

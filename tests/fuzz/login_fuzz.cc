@@ -10,10 +10,13 @@
 #include "server/sasl/jaas.h"
 #include "server/sasl/kerberos.h"
 #include "server/sasl/passwords.h"
+#include "tests/fuzz/target.h"
 
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+namespace topod::login_fuzz {
+
+void test_input(const uint8_t* bytes, size_t size) {
   using namespace topod::sasl;
-  if (size == 0) return 0;
+  if (size == 0) return;
   const std::string_view text(reinterpret_cast<const char*>(bytes) + 1, size - 1);
   switch (bytes[0] % 5) {
     case 0: {
@@ -33,5 +36,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
       break;
     }
   }
-  return 0;
 }
+
+const fuzz::Target kTarget("login_fuzz", test_input);
+
+}  // namespace topod::login_fuzz

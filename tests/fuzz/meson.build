@@ -1,81 +1,65 @@
-# What is fuzzed: NAME_fuzz.cc -> the library. `tools/build fuzz fuzzers` builds NAME_fuzz with
-# libFuzzer, which comes with clang; every compiler builds NAME_replay, a test over the inputs
-# that are kept in corpus/NAME_fuzz.
-fuzzed = {
-  'archive_fuzz.cc' : declare_dependency(
-    sources : files('../unit/storage/simulated_file.cc'),
-    dependencies : storage_dep),
-  'client_frame_fuzz.cc' : state_dep,
-  'config_fuzz.cc' : config_dep,
-  'configuration_fuzz.cc' : state_dep,
-  'connect_fuzz.cc' : declare_dependency(
-    sources : files('../unit/replica/ensemble_clients.cc', '../unit/replica/ensemble_driver.cc',
-                    '../unit/replica/replica_driver.cc'),
-    dependencies : recovery_dep),
-  'etcd_deletions_fuzz.cc' : state_dep,
-  'etcd_export_fuzz.cc' : declare_dependency(
-    sources : files('../../tools/ctl/transfer/etcd_export.cc', '../../tools/ctl/cli/text.cc'),
-    dependencies : [client_dep, state_dep, fmt_dep, json_dep]),
-  'four_letter_fuzz.cc' : admin_dep,
-  'grpc_session_fuzz.cc' : grpc_dep,
-  'http_request_fuzz.cc' : http_server_dep,
-  'join_fuzz.cc' : join_dep,
-  'json_session_fuzz.cc' : grpc_dep,
-  'lmdb_pages_fuzz.cc' : storage_dep,
-  'lmdb_row_fuzz.cc' : storage_dep,
-  'login_fuzz.cc' : sasl_dep,
-  'log_batch_fuzz.cc' : declare_dependency(
-    sources : files('../unit/storage/simulated_file.cc'),
-    dependencies : storage_dep),
-  'peer_link_fuzz.cc' : net_dep,
-  'peer_tls_fuzz.cc' : net_dep,
-  'record_fuzz.cc' : ctl_dep,
-  'snapshot_rows_fuzz.cc' : storage_dep,
-  'tls_fuzz.cc' : config_dep,
-  'zookeeper_log_fuzz.cc' : declare_dependency(dependencies : [zookeeper_dep, zlib_dep]),
-  'zookeeper_snapshot_fuzz.cc' : declare_dependency(dependencies : [zookeeper_dep, zlib_dep]),
-}
+# `tools/build fuzz fuzzers` builds the program `fuzzer` with libFuzzer, which comes with clang. Every
+# compiler builds `replay`, which runs a target over the inputs that are kept in corpus/.
+fuzz_sources = [
+  'archive_fuzz.cc',
+  'client_frame_fuzz.cc',
+  'configuration_fuzz.cc',
+  'connect_fuzz.cc',
+  'etcd_deletions_fuzz.cc',
+  'etcd_export_fuzz.cc',
+  'grpc_session_fuzz.cc',
+  'http_request_fuzz.cc',
+  'join_fuzz.cc',
+  'json_session_fuzz.cc',
+  'lmdb_pages_fuzz.cc',
+  'lmdb_row_fuzz.cc',
+  'log_batch_fuzz.cc',
+  'login_fuzz.cc',
+  'peer_link_fuzz.cc',
+  'peer_tls_fuzz.cc',
+  'record_fuzz.cc',
+  'snapshot_rows_fuzz.cc',
+  'tls_fuzz.cc',
+  'zookeeper_log_fuzz.cc',
+  'zookeeper_snapshot_fuzz.cc',
+]
 
-# clang's header that cuts an input into values; other compilers can use it, but must not see
-# the rest of that folder before their own headers.
+# Two targets need a header of clang. Other compilers can use it, but must search their own headers
+# first.
 clang = find_program('clang', required : false)
 provider_args = []
 if clang.found()
   clang_folder = run_command(clang, '-print-resource-dir', check : true).stdout().strip()
   provider_args = ['-idirafter', clang_folder / 'include']
 endif
-has_provider = cpp.has_header('fuzzer/FuzzedDataProvider.h', args : provider_args)
-needs_provider = ['config', 'four_letter']
+if cpp.has_header('fuzzer/FuzzedDataProvider.h', args : provider_args)
+  fuzz_sources += ['config_fuzz.cc', 'four_letter_fuzz.cc']
+endif
 
-fuzzers = []
-foreach source, dep : fuzzed
-  name = source.substring(0, -8)
-  if name in needs_provider and not has_provider
-    continue
-  endif
-  if cpp.get_id() == 'clang'
-    fuzzer = executable(name + '_fuzz', source,
-      include_directories : root_include,
-      implicit_include_directories : false,
-      cpp_args : '-fsanitize=fuzzer',
-      link_args : '-fsanitize=fuzzer',
-      build_by_default : false,
-      dependencies : [proto_dep, dep])
-    test('fuzz_' + name, find_program('../stages/fuzz'),
-      args : [fuzzer.full_path(), meson.current_source_dir() / 'corpus' / name + '_fuzz'],
+fuzzed = [drivers_dep, server_dep, ctl_dep]
+replay = executable('replay', fuzz_sources, 'target.cc', 'replay.cc',
+  kwargs : test_program + {'cpp_args' : [unoptimized_args, provider_args]},
+  dependencies : fuzzed)
+has_libfuzzer = cpp.get_id() == 'clang'
+if has_libfuzzer
+  fuzzer = executable('fuzzer', fuzz_sources, 'target.cc',
+    kwargs : hot_code,
+    cpp_args : '-fsanitize=fuzzer',
+    link_args : '-fsanitize=fuzzer',
+    build_by_default : false,
+    dependencies : fuzzed)
+  alias_target('fuzzers', fuzzer)
+endif
+
+foreach index : range(fuzz_sources.length())
+  name = fuzz_sources[index].split('.')[0]
+  corpus = meson.current_source_dir() / 'corpus' / name
+  test(name + ' corpus', replay, args : corpus, env : {'FUZZ_TARGET' : name}, suite : unit_suites)
+  if has_libfuzzer
+    test(name, find_program('../stages/fuzz'),
+      args : [fuzzer.full_path(), corpus],
       depends : fuzzer,
       timeout : 60,
-      suite : [['fuzz', 'fuzz_second', 'fuzz_third'][fuzzers.length() % 3], 'full'])
-    fuzzers += fuzzer
+      suite : [['fuzz', 'fuzz_second', 'fuzz_third'][index % 3], 'full'])
   endif
-  test('replay_' + name,
-    executable(name + '_replay', source, 'replay.cc',
-      kwargs : test_program,
-      cpp_args : provider_args,
-      dependencies : [proto_dep, dep]),
-    args : meson.current_source_dir() / 'corpus' / name + '_fuzz',
-    suite : unit_suites)
 endforeach
-if fuzzers.length() > 0
-  alias_target('fuzzers', fuzzers)
-endif

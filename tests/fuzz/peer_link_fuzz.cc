@@ -14,9 +14,9 @@
 #include "proto/base/check.h"
 #include "server/net/peer/frame.h"
 #include "server/net/peer/handshake.h"
+#include "tests/fuzz/target.h"
 
-namespace topod::net {
-namespace {
+namespace topod::net::peer_link_fuzz {
 
 using Progress = PeerHandshake::Progress;
 using Side = PeerHandshake::Side;
@@ -177,12 +177,12 @@ void run_stream(std::string_view input) {
   if (decode(input, hello) == HelloVerdict::kWhole) CHECK(encode(hello) == input);
 }
 
-}  // namespace
-}  // namespace topod::net
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+void test_input(const uint8_t* data, size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
-  topod::net::run_stream(input);
-  topod::net::run_handshake(topod::net::Script(input));
-  return 0;
+  run_stream(input);
+  run_handshake(Script(input));
 }
+
+const fuzz::Target kTarget("peer_link_fuzz", test_input);
+
+}  // namespace topod::net::peer_link_fuzz

@@ -15,9 +15,9 @@
 #include "server/net/peer/wire.h"
 #include "server/tls/context.h"
 #include "server/tls/self_signed.h"
+#include "tests/fuzz/target.h"
 
-namespace topod::net {
-namespace {
+namespace topod::net::peer_tls_fuzz {
 
 using Progress = PeerHandshake::Progress;
 using Side = PeerHandshake::Side;
@@ -146,10 +146,10 @@ void run(std::string_view input) {
   CHECK(is_open || !only_cut);
 }
 
-}  // namespace
-}  // namespace topod::net
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  topod::net::run({reinterpret_cast<const char*>(data), size});
-  return 0;
+void test_input(const uint8_t* data, size_t size) {
+  run({reinterpret_cast<const char*>(data), size});
 }
+
+const fuzz::Target kTarget("peer_tls_fuzz", test_input);
+
+}  // namespace topod::net::peer_tls_fuzz

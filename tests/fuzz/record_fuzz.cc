@@ -3,9 +3,12 @@
 #include <string_view>
 
 #include "proto/base/check.h"
+#include "tests/fuzz/target.h"
 #include "tools/ctl/doctor/judgement.h"
 
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+namespace topod::record_fuzz {
+
+void test_input(const uint8_t* data, size_t size) {
   using namespace topod::ctl::past;
   const auto records = read_records({reinterpret_cast<const char*>(data), size});
   for (const Record& record : records) {
@@ -19,5 +22,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const auto& finding : as_of_now(judge(records, {}, {0, end_ms}, false))) {
     CHECK(!to_json(finding).dump().empty());
   }
-  return 0;
 }
+
+const fuzz::Target kTarget("record_fuzz", test_input);
+
+}  // namespace topod::record_fuzz

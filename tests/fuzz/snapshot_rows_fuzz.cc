@@ -10,9 +10,9 @@
 #include "proto/base/check.h"
 #include "storage/snapshot_stream.h"
 #include "tests/fuzz/sealed_rows.h"
+#include "tests/fuzz/target.h"
 
-namespace topod::storage {
-namespace {
+namespace topod::storage::snapshot_rows_fuzz {
 
 // Returns the number of bytes that were understood.
 size_t read_rows(std::string_view piece) {
@@ -29,14 +29,14 @@ size_t read_rows(std::string_view piece) {
   return at;
 }
 
-}  // namespace
-}  // namespace topod::storage
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+void test_input(const uint8_t* data, size_t size) {
   const std::string piece(reinterpret_cast<const char*>(data), size);
-  topod::storage::read_rows(piece);
-  const std::string sealed = topod::storage::with_right_hashes(piece);
-  const size_t understood = topod::storage::read_rows(sealed);
+  read_rows(piece);
+  const std::string sealed = with_right_hashes(piece);
+  const size_t understood = read_rows(sealed);
   CHECK(understood <= sealed.size());
-  return 0;
 }
+
+const fuzz::Target kTarget("snapshot_rows_fuzz", test_input);
+
+}  // namespace topod::storage::snapshot_rows_fuzz

@@ -12,10 +12,13 @@
 #include "server/tls/session.h"
 #include "server/tls/stores.h"
 #include "server/tls/subject.h"
+#include "tests/fuzz/target.h"
 
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
+namespace topod::tls_fuzz {
+
+void test_input(const uint8_t* bytes, size_t size) {
   using namespace topod::tls;
-  if (size == 0) return 0;
+  if (size == 0) return;
   std::string_view input(reinterpret_cast<const char*>(bytes) + 1, size - 1);
   if (bytes[0] % 2 == 0) {
     if (const auto store = parse_key_store(input, "s3cret")) {
@@ -24,7 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
     (void)parse_trust_store(input, "s3cret");
     (void)parse_revocation_lists(input);
     for (const std::string& id : topod::subjects_meant_by(input)) CHECK(!id.empty());
-    return 0;
+    return;
   }
   static const ContextPtr kContext = *make_context({});
   Session session(*kContext);
@@ -36,5 +39,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* bytes, size_t size) {
     input.remove_prefix(length);
   }
   CHECK(plaintext.empty() && !session.is_established());
-  return 0;
 }
+
+const fuzz::Target kTarget("tls_fuzz", test_input);
+
+}  // namespace topod::tls_fuzz

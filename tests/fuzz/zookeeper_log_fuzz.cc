@@ -12,12 +12,12 @@
 #include <string_view>
 
 #include "proto/jute.h"
+#include "tests/fuzz/target.h"
 #include "tests/fuzz/zookeeper_state.h"
 #include "tools/zookeeper/log.h"
 #include "tools/zookeeper/transactions.h"
 
-namespace topod::zookeeper {
-namespace {
+namespace topod::zookeeper::zookeeper_log_fuzz {
 
 class MemoryFile final : public storage::File {
  public:
@@ -72,10 +72,10 @@ void replay(const std::string& log) {
   check_tree(std::move(tree), last);
 }
 
-}  // namespace
-}  // namespace topod::zookeeper
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  topod::zookeeper::replay(topod::zookeeper::log_from({reinterpret_cast<const char*>(data), size}));
-  return 0;
+void test_input(const uint8_t* data, size_t size) {
+  replay(log_from({reinterpret_cast<const char*>(data), size}));
 }
+
+const fuzz::Target kTarget("zookeeper_log_fuzz", test_input);
+
+}  // namespace topod::zookeeper::zookeeper_log_fuzz

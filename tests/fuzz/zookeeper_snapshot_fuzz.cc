@@ -11,11 +11,11 @@
 #include <string_view>
 
 #include "proto/jute.h"
+#include "tests/fuzz/target.h"
 #include "tests/fuzz/zookeeper_state.h"
 #include "tools/zookeeper/snapshot.h"
 
-namespace topod::zookeeper {
-namespace {
+namespace topod::zookeeper::zookeeper_snapshot_fuzz {
 
 class InputStream final : public ByteStream {
  public:
@@ -50,10 +50,10 @@ void read(std::string bytes) {
   if (shown) check_tree(std::move(tree), *shown);
 }
 
-}  // namespace
-}  // namespace topod::zookeeper
-
-extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  if (size > 0) topod::zookeeper::read({reinterpret_cast<const char*>(data), size});
-  return 0;
+void test_input(const uint8_t* data, size_t size) {
+  if (size > 0) read({reinterpret_cast<const char*>(data), size});
 }
+
+const fuzz::Target kTarget("zookeeper_snapshot_fuzz", test_input);
+
+}  // namespace topod::zookeeper::zookeeper_snapshot_fuzz

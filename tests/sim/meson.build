@@ -46,4 +46,4 @@ topod_sim = executable('topod_sim',
   # The bug that stands in this folder can be put back in every build: the check's canary.
   cpp_args : '-DTOPOD_MUTANTS',
   build_by_default : false,
-  dependencies : [client_dep, loop_dep, storage_dep, xxhash_dep])
+  dependencies : [client_dep, server_dep])

@@ -1,5 +1,3 @@
-cli11_dep = dependency('CLI11')
-
 bench_lib = static_library('bench',
   'address.cc',
   'connection.cc',

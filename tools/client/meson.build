@@ -1,7 +1,4 @@
-json_dep = dependency('nlohmann_json')
-
-# What a session is and how it is kept: no socket, clock, thread or randomness.
-client_core_lib = static_library('client_core',
+client_lib = static_library('client',
   'core/contender.cc',
   'core/error.cc',
   'core/leader_watch.cc',
@@ -12,15 +9,6 @@ client_core_lib = static_library('client_core',
   'core/session_calls.cc',
   'core/tls_end.cc',
   'core/watch_table.cc',
-  implicit_include_directories : false,
-  include_directories : root_include,
-  dependencies : [proto_dep, tls_session_dep, json_dep])
-client_core_dep = declare_dependency(
-  link_with : client_core_lib,
-  include_directories : root_include,
-  dependencies : [proto_dep, tls_session_dep])
-
-client_lib = static_library('client',
   'address.cc',
   'client.cc',
   'connection.cc',
@@ -28,18 +16,14 @@ client_lib = static_library('client',
   'lock.cc',
   'recipe_runner.cc',
   'tls.cc',
-  implicit_include_directories : false,
-  include_directories : root_include,
-  dependencies : [client_core_dep, asio_dep])
-client_dep = declare_dependency(
-  link_with : client_lib,
-  include_directories : root_include,
-  dependencies : [client_core_dep, asio_dep])
+  kwargs : hot_code,
+  dependencies : [tls_session_dep, asio_dep, json_dep])
+client_dep = declare_dependency(link_with : client_lib, dependencies : [tls_session_dep, asio_dep])
 
 # For programs elsewhere: one archive, and the headers in the folders by which they include each other.
 client_headers = 'topod'
 client_archive = static_library('topod-client',
-  link_whole : [client_lib, client_core_lib, tls_session_lib, proto_lib],
+  link_whole : [client_lib, tls_session_lib, proto_lib],
   install : true)
 install_headers(
   'address.h',

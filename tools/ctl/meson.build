@@ -1,3 +1,6 @@
+# The files that include CLI11 are in command_sources, so that it is compiled only once.
+ctl_sources = []
+command_sources = []
 subdir('cli')
 subdir('data')
 subdir('doctor')
@@ -11,30 +14,14 @@ subdir('transfer')
 subdir('ui')
 subdir('vitess')
 
-ctl_lib = static_library('ctl',
-  cli_sources,
-  data_sources,
-  doctor_sources,
-  history_sources,
-  locks_sources,
-  members_sources,
-  mirror_sources,
-  setup_sources,
-  top_sources,
-  transfer_sources,
-  ui_sources,
-  vitess_sources,
-  implicit_include_directories : false,
-  include_directories : root_include,
-  dependencies : [client_dep, http_server_dep, join_dep, sasl_dep, topodata_dep, storage_dep, state_dep, recovery_dep, zookeeper_dep, crypto_dep,
-                  fmt_dep, cli11_dep, json_dep, threads])
-ctl_dep = declare_dependency(
-  link_with : ctl_lib,
-  include_directories : root_include,
-  dependencies : [client_dep, topodata_dep, fmt_dep, cli11_dep, json_dep])
+ctl_needs = [client_dep, core_dep, topodata_dep, snappy_dep]
+ctl_lib = static_library('ctl', zookeeper_sources, ctl_sources,
+  kwargs : cold_code,
+  dependencies : ctl_needs)
+ctl_dep = declare_dependency(link_with : ctl_lib, dependencies : ctl_needs)
 
-topoctl = executable('topoctl', 'main.cc',
-  implicit_include_directories : false,
-  dependencies : [ctl_dep, threads],
+topoctl = executable('topoctl', command_sources, 'main.cc',
+  kwargs : cold_code,
+  dependencies : [ctl_dep, cli11_dep],
   link_whole : commit,
   install : true)

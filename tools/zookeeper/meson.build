@@ -1,5 +1,4 @@
-# Reads the data directories of Apache ZooKeeper.
-zookeeper_lib = static_library('zookeeper',
+zookeeper_sources = files(
   'conversion.cc',
   'files.cc',
   'log.cc',
@@ -10,10 +9,4 @@ zookeeper_lib = static_library('zookeeper',
   'stored_copy.cc',
   'streams.cc',
   'transactions.cc',
-  implicit_include_directories : false,
-  include_directories : root_include,
-  dependencies : [storage_dep, state_dep, recovery_dep, crypto_dep, fmt_dep, snappy_dep, zlib_dep])
-zookeeper_dep = declare_dependency(
-  link_with : zookeeper_lib,
-  include_directories : root_include,
-  dependencies : [storage_dep, state_dep, recovery_dep])
+)

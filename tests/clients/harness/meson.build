@@ -5,11 +5,6 @@ client_programs += shared_library('slow_disk', 'slow_disk.c',
   override_options : ['b_sanitize=none'])
 # The pure core behind a pipe, for core.py; found in the same way.
 client_programs += executable('core', 'core.cc',
-  '../../unit/replica/ensemble_clients.cc',
-  '../../unit/replica/ensemble_driver.cc',
-  '../../unit/replica/replica_driver.cc',
-  include_directories : root_include,
-  implicit_include_directories : false,
-  override_options : ['optimization=1'],
+  kwargs : test_program,
   build_by_default : false,
-  dependencies : [recovery_dep])
+  dependencies : drivers_dep)

@@ -1,5 +1,4 @@
-# What a node is told before it starts, and how it speaks.
-config_test = executable('config_test',
+config_tests = files(
   'changes_test.cc',
   'client_ports_test.cc',
   'command_line_test.cc',
@@ -13,8 +12,4 @@ config_test = executable('config_test',
   'memory_cap_test.cc',
   'properties_test.cc',
   'tls_port_test.cc',
-  kwargs : test_program,
-  cpp_args : '-DTOPOD_SAMPLE_CONFIG="@0@"'.format(
-    meson.project_source_root() / 'conf' / 'topod.cfg'),
-  dependencies : [config_dep, gtest_main_dep, gmock_dep])
-test('config', config_test, protocol : 'gtest', suite : unit_suites, timeout : 120)
+)

@@ -1,4 +1,4 @@
-ctl_test = executable('ctl_test',
+ctl_tests = files(
   'setup_test.cc',
   'cli/config_file_test.cc',
   'cli/output_test.cc',
@@ -30,7 +30,4 @@ ctl_test = executable('ctl_test',
   'ui/stats_test.cc',
   'vitess/message_test.cc',
   'vitess/topology_check_test.cc',
-  kwargs : test_program,
-  cpp_args : '-DPAST_SAMPLES="' + meson.current_source_dir() / 'doctor/samples"',
-  dependencies : [ctl_dep, admin_dep, gtest_main_dep, gmock_dep])
-test('ctl', ctl_test, protocol : 'gtest', suite : unit_suites, timeout : 120)
+)

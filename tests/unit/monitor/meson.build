@@ -1,13 +1,7 @@
-test('monitor', executable('monitor_test',
-    'load_meter_test.cc',
-    'lock_tracker_test.cc',
-    'namespace_quotas_test.cc',
-    'quota_warning_test.cc',
-    'recorder_test.cc',
-    '../replica/ensemble_clients.cc',
-    '../replica/ensemble_driver.cc',
-    '../replica/replica_driver.cc',
-    '../state/state_driver.cc',
-    kwargs : test_program,
-    dependencies : [admin_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : unit_suites)
+monitor_tests = files(
+  'load_meter_test.cc',
+  'lock_tracker_test.cc',
+  'namespace_quotas_test.cc',
+  'quota_warning_test.cc',
+  'recorder_test.cc',
+)

@@ -1,4 +1,4 @@
-proto_test = executable('proto_test',
+proto_tests = files(
   'codes_test.cc',
   'frame_test.cc',
   'ids_test.cc',
@@ -10,6 +10,4 @@ proto_test = executable('proto_test',
   'base/escape_test.cc',
   'base/histogram_test.cc',
   'base/subjects_test.cc',
-  kwargs : test_program,
-  dependencies : [proto_dep, gtest_main_dep, gmock_dep, rapidcheck_dep])
-test('proto', proto_test, protocol : 'gtest', suite : unit_suites, timeout : 120)
+)

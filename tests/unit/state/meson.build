@@ -1,4 +1,4 @@
-state_test_sources = files(
+state_tests = files(
   'acl_test.cc',
   'authentication_test.cc',
   'blob_arena_test.cc',
@@ -23,7 +23,6 @@ state_test_sources = files(
   'row_store.cc',
   'server_lines_test.cc',
   'sessions_test.cc',
-  'state_driver.cc',
   'state_test.cc',
   'tree_test.cc',
   'watches_model_test.cc',
@@ -35,17 +34,3 @@ state_test_sources = files(
   'etcd/replay_test.cc',
   'etcd/requests_test.cc',
 )
-
-test('state',
-  executable('state_test', state_test_sources,
-    kwargs : test_program,
-    dependencies : [state_dep, gtest_main_dep, gmock_dep, rapidcheck_dep]),
-  protocol : 'gtest', suite : unit_suites, timeout : 120)
-
-test('state_cost',
-  executable('state_cost_test',
-    'cost_test.cc',
-    'state_driver.cc',
-    kwargs : test_program,
-    dependencies : [state_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : unit_suites)

@@ -24,7 +24,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-constexpr auto kDeadline = std::chrono::seconds(30);
+constexpr auto kStoreDeadline = std::chrono::seconds(30);
 
 // What the callbacks have said, to be waited for.
 class Heard {
@@ -36,7 +36,7 @@ class Heard {
   }
   bool wait_for(const std::string& what) {
     std::unique_lock lock(mutex_);
-    return changed_.wait_for(lock, kDeadline, [&] {
+    return changed_.wait_for(lock, kStoreDeadline, [&] {
       return std::find_if(all_.begin(), all_.end(), [&](const std::string& heard) {
                return heard.find(what) != std::string::npos;
              }) != all_.end();

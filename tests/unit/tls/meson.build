@@ -1,13 +1,9 @@
-test('tls', executable('tls_test',
-    'access_test.cc',
-    'authority_test.cc',
-    'certificates.cc',
-    'odd_client_test.cc',
-    'port_keys_test.cc',
-    'session_test.cc',
-    'stores_test.cc',
-    'subject_test.cc',
-    kwargs : test_program,
-    cpp_args : '-DJAVA_SUBJECTS="@0@"'.format(meson.current_source_dir() / 'java_subjects.txt'),
-    dependencies : [config_dep, gtest_main_dep, gmock_dep]),
-  protocol : 'gtest', suite : unit_suites)
+tls_tests = files(
+  'access_test.cc',
+  'authority_test.cc',
+  'odd_client_test.cc',
+  'port_keys_test.cc',
+  'session_test.cc',
+  'stores_test.cc',
+  'subject_test.cc',
+)

@@ -1,12 +1,8 @@
-cli_sources = files(
-  'command_line.cc',
-  'completion.cc',
+ctl_sources += files(
   'config_file.cc',
   'connect_string.cc',
   'consent.cc',
   'context.cc',
-  'habits.cc',
-  'help_commands.cc',
   'interruption.cc',
   'local_server.cc',
   'no_session.cc',
@@ -22,4 +18,10 @@ cli_sources = files(
   'walk.cc',
   'written_text.cc',
   'znodes.cc',
+)
+command_sources += files(
+  'command_line.cc',
+  'completion.cc',
+  'habits.cc',
+  'help_commands.cc',
 )

@@ -87,8 +87,8 @@ Json changes_json(const std::vector<AclChange>& changes, bool done) {
 
 // What who asks for these changes loses by them; empty: nothing. `users`: whose passwords he has
 // given besides.
-std::string cost_of(Znodes& znodes, const std::vector<AclChange>& changes,
-                    const std::vector<std::string>& users) {
+std::string acl_change_cost(Znodes& znodes, const std::vector<AclChange>& changes,
+                            const std::vector<std::string>& users) {
   const auto ids = own_ids(znodes.client(), users);
   for (const AclChange& change : changes) {
     const std::string lost = lockout(change.was, change.becomes, ids);
@@ -111,7 +111,8 @@ void declare_acl_change(CLI::App& app, AclChangeOptions& options) {
 Result<int> change_acls(Context& context, Znodes& znodes, const std::vector<AclChange>& changes,
                         const AclChangeOptions& options,
                         const std::vector<std::string>& users = {}) {
-  TRY(accept_or_tell(context, cost_of(znodes, changes, users), options.yes || options.dry_run));
+  TRY(accept_or_tell(context, acl_change_cost(znodes, changes, users),
+                     options.yes || options.dry_run));
   if (options.dry_run) {
     Table table({"PATH", "WAS", "BECOMES"});
     for (const AclChange& change : changes) {

@@ -1,14 +1,16 @@
-data_sources = files(
-  'acl_commands.cc',
-  'commands.cc',
+ctl_sources += files(
   'editor.cc',
   'inheritance.cc',
   'lockout.cc',
-  'put_command.cc',
   'removal.cc',
-  'search_commands.cc',
   'sequence.cc',
   'snapshot.cc',
   'value.cc',
+)
+command_sources += files(
+  'acl_commands.cc',
+  'commands.cc',
+  'put_command.cc',
+  'search_commands.cc',
   'watch_command.cc',
 )

@@ -1,9 +1,8 @@
-doctor_sources = files(
+ctl_sources += files(
   'absences.cc',
   'ailments.cc',
   'causes.cc',
   'clients.cc',
-  'command.cc',
   'diagnosis.cc',
   'failures.cc',
   'finding.cc',
@@ -14,4 +13,7 @@ doctor_sources = files(
   'moments.cc',
   'records.cc',
   'sources.cc',
+)
+command_sources += files(
+  'command.cc',
 )

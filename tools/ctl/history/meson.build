@@ -4,11 +4,14 @@ replay_sources = files(
   'replay.cc',
 )
 
-history_sources = replay_sources + files(
+ctl_sources += replay_sources
+ctl_sources += files(
   'changes.cc',
-  'history_command.cc',
   'kinds.cc',
   'local_history.cc',
+)
+command_sources += files(
+  'history_command.cc',
   'past.cc',
   'revert_command.cc',
 )

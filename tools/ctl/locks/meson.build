@@ -1,5 +1,7 @@
-locks_sources = files(
+ctl_sources += files(
   'child_process.cc',
-  'commands.cc',
   'queues.cc',
+)
+command_sources += files(
+  'commands.cc',
 )

@@ -1,16 +1,18 @@
-members_sources = files(
+ctl_sources += files(
   'agreed_members.cc',
   'change.cc',
-  'commands.cc',
   'connections.cc',
-  'ensemble_commands.cc',
   'founder_file.cc',
   'losses.cc',
   'maintenance.cc',
-  'maintenance_commands.cc',
   'member.cc',
   'newcomers.cc',
-  'recover_command.cc',
   'roles.cc',
   'standby.cc',
+)
+command_sources += files(
+  'commands.cc',
+  'ensemble_commands.cc',
+  'maintenance_commands.cc',
+  'recover_command.cc',
 )

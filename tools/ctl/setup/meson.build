@@ -1,17 +1,20 @@
-setup_sources = files(
-  'client_command.cc',
+ctl_sources += files(
   'client_flags.cc',
-  'commands.cc',
-  'init_command.cc',
   'installation.cc',
-  'invite_command.cc',
   'join_client.cc',
-  'join_command.cc',
   'joining.cc',
-  'leave_command.cc',
   'new_server.cc',
-  'rekey_command.cc',
   'rekeying.cc',
   'running_server.cc',
   'service.cc',
-  'settings.cc')
+  'settings.cc',
+)
+command_sources += files(
+  'client_command.cc',
+  'commands.cc',
+  'init_command.cc',
+  'invite_command.cc',
+  'join_command.cc',
+  'leave_command.cc',
+  'rekey_command.cc',
+)

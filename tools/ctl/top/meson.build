@@ -1,7 +1,9 @@
-top_sources = files(
-  'command.cc',
+ctl_sources += files(
   'estimate.cc',
-  'listing_commands.cc',
   'terminal.cc',
   'view.cc',
+)
+command_sources += files(
+  'command.cc',
+  'listing_commands.cc',
 )

@@ -1,8 +1,6 @@
-transfer_sources = files(
+ctl_sources += files(
   'backup.cc',
-  'backup_commands.cc',
   'backup_download.cc',
-  'commands.cc',
   'compare.cc',
   'etcd_export.cc',
   'exported.cc',
@@ -13,4 +11,8 @@ transfer_sources = files(
   'restore.cc',
   'source.cc',
   'spool.cc',
+)
+command_sources += files(
+  'backup_commands.cc',
+  'commands.cc',
 )

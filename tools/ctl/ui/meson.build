@@ -1,4 +1,4 @@
-page_files = custom_target(
+ctl_sources += custom_target(
   input : files(
     'page/api.js',
     'page/app.js',
@@ -22,7 +22,7 @@ page_files = custom_target(
   command : [find_program('embed'), '@INPUT@'],
   capture : true)
 
-ui_sources = [page_files] + files(
+ctl_sources += files(
   'board.cc',
   'changes.cc',
   'gate.cc',
@@ -35,5 +35,7 @@ ui_sources = [page_files] + files(
   'stats.cc',
   'toposphere_monitor.cc',
   'tree_copy.cc',
+)
+command_sources += files(
   'ui_command.cc',
 )

@@ -1,9 +1,11 @@
-vitess_sources = files(
-  'cell_commands.cc',
+ctl_sources += files(
   'cell_members.cc',
   'message.cc',
   'message_json.cc',
   'topology.cc',
   'topology_check.cc',
+)
+command_sources += files(
+  'cell_commands.cc',
   'topology_commands.cc',
 )

@@ -1,0 +1,18 @@
+app_sources = files(
+  'certificate_expiry.cc',
+  'check_files.cc',
+  'check_hosts.cc',
+  'client_access.cc',
+  'config_reader.cc',
+  'credentials.cc',
+  'ensemble_log.cc',
+  'join_service.cc',
+  'key_reloader.cc',
+  'loopback_session.cc',
+  'member_links.cc',
+  'monitoring.cc',
+  'options.cc',
+  'readiness.cc',
+  'restart_check.cc',
+  'server.cc',
+)

@@ -1,0 +1,16 @@
+monitor_sources = files(
+  'administration.cc',
+  'client_usage.cc',
+  'failures.cc',
+  'load_meter.cc',
+  'lock_tracker.cc',
+  'meters.cc',
+  'metrics_source.cc',
+  'namespace_quotas.cc',
+  'period.cc',
+  'quota_warning.cc',
+  'recorder.cc',
+  'request_path.cc',
+  'slow_turns.cc',
+  'stats.cc',
+)
