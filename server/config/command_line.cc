@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "server/config/decimal_options.h"
 #include "server/config/version.h"
 
 namespace topod::config {
@@ -60,6 +61,7 @@ void declare(CLI::App& app, CommandLine& line, Flags& flags) {
   app.add_flag("--version", flags.version, "Print the version");
   app.set_help_flag("-h,--help", "Print this help");
   app.footer(kExamples);
+  use_decimal_numbers(app);
 }
 
 tl::unexpected<CommandLineExit> mistake(const std::string& text) {

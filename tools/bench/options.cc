@@ -4,6 +4,7 @@
 
 #include <array>
 
+#include "server/config/decimal_options.h"
 #include "tools/bench/request.h"
 #include "tools/bench/workload.h"
 
@@ -200,6 +201,7 @@ tl::expected<Options, ExitEarly> parse_options(int argc, char** argv) {
     set_defaults(options[i], kCommands[i]);
     add_options(*apps[i], options[i]);
     describe_defaults(*apps[i]);
+    config::use_decimal_numbers(*apps[i]);
   }
   try {
     app.parse(argc, argv);

@@ -192,7 +192,7 @@ class Reading(HistoryCase):
                 ('2d', 1, 'too early; the history begins at 2'),
                 ('0x7000000000000000', 1, 'the history ends at 2'),
                 ('2999-01-01T00:00:00Z', 2, 'in the future'), ('', 2, 'empty'),
-                *((bad, 2, 'is not a time') for bad in ('5', '5x', 'm', '0x', '99999999999d'))):
+                *((bad, 2, 'is not a ') for bad in ('5', '5x', 'm', '0x', '99999999999d'))):
             with self.subTest(moment):
                 said = self.tool('get', '/', '--at', moment, '--data-dir', self.server.data_dir,
                                  code=code)

@@ -9,6 +9,7 @@
 #include <map>
 #include <span>
 
+#include "server/config/decimal_options.h"
 #include "server/config/version.h"
 #include "tools/ctl/cli/completion.h"
 #include "tools/ctl/cli/connect_string.h"
@@ -253,6 +254,7 @@ void CommandLine::add(const Command& command) {
               "\n"
               "For global options, such as -o json, see topoctl --help\n");
   bound_.push_back({app, command.name, command.configure(*app)});
+  config::use_decimal_numbers(*app);
 }
 
 int CommandLine::complain(const CLI::ParseError& error, const std::string& unknown_word) const {

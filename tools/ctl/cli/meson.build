@@ -5,6 +5,7 @@ ctl_sources += files(
   'context.cc',
   'interruption.cc',
   'local_server.cc',
+  'moments.cc',
   'no_session.cc',
   'operator_login.cc',
   'output.cc',

@@ -73,34 +73,6 @@ std::string time_text(int64_t seconds, int32_t nanoseconds) {
   return text + "Z";
 }
 
-std::optional<TimePoint> parse_time(std::string_view text) {
-  std::tm parts{};
-  const std::string copy(text);
-  int consumed = 0;
-  // NOLINTNEXTLINE(cert-err34-c): %n says how much was read
-  if (std::sscanf(copy.c_str(), "%4d-%2d-%2dT%2d:%2d:%2d%n", &parts.tm_year, &parts.tm_mon,
-                  &parts.tm_mday, &parts.tm_hour, &parts.tm_min, &parts.tm_sec, &consumed) != 6) {
-    return std::nullopt;
-  }
-  std::string_view rest = text.substr(static_cast<size_t>(consumed));
-  TimePoint point;
-  if (rest.starts_with('.')) {
-    const std::string_view digits = rest.substr(1, rest.find('Z') - 1);
-    if (digits.empty() || digits.size() > 9) return std::nullopt;
-    for (size_t i = 0; i < 9; ++i) {
-      const char c = i < digits.size() ? digits[i] : '0';
-      if (c < '0' || c > '9') return std::nullopt;
-      point.nanoseconds = point.nanoseconds * 10 + (c - '0');
-    }
-    rest.remove_prefix(digits.size() + 1);
-  }
-  if (rest != "Z") return std::nullopt;
-  parts.tm_year -= 1900;
-  parts.tm_mon -= 1;
-  point.seconds = timegm(&parts);
-  return point;
-}
-
 std::string time_text_ms(int64_t milliseconds) {
   const int64_t seconds = milliseconds / 1000;
   return time_text(seconds, static_cast<int32_t>(milliseconds % 1000) * 1'000'000);

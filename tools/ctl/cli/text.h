@@ -25,11 +25,6 @@ namespace topod::ctl {
 
 // "2026-11-23T20:16:53Z", with nanoseconds if there are any.
 [[nodiscard]] std::string time_text(int64_t seconds, int32_t nanoseconds = 0);
-struct TimePoint {
-  int64_t seconds = 0;
-  int32_t nanoseconds = 0;
-};
-[[nodiscard]] std::optional<TimePoint> parse_time(std::string_view text);
 [[nodiscard]] std::string time_text_ms(int64_t milliseconds);
 // Now, since 1970.
 [[nodiscard]] int64_t wall_ms();

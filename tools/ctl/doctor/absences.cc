@@ -5,9 +5,9 @@
 #include <map>
 #include <set>
 
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/finders.h"
-#include "tools/ctl/doctor/moments.h"
 #include "tools/ctl/members/member.h"
 
 namespace topod::ctl::past {

@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/finders.h"
-#include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl::past {
 

@@ -3,8 +3,8 @@
 #include <map>
 #include <set>
 
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/doctor/finders.h"
-#include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl::past {
 

@@ -26,7 +26,7 @@ namespace {
 
 struct DoctorOptions {
   bool quiet = false;
-  past::SpanOptions when;
+  SpanOptions when;
   std::vector<std::string> records;
   double wait_s = -1;  // negative: not given
 };
@@ -190,7 +190,7 @@ Result<int> judge_files(Context& context, const DoctorOptions& options) {
     return failure(ExitCode::kUsage, "--record works offline, so --cell has no effect: remove it");
   }
   const auto records = TRY(past::load_records(options.records));
-  const past::Span span = TRY(past::parse_span(options.when, past::end_of(records)));
+  const Span span = TRY(parse_span(options.when, past::end_of(records)));
   std::vector<Finding> findings = past::judge(records, {}, span, false);
   explain_by_config(context, options, findings);
   return tell(context, options, std::move(findings));
@@ -198,7 +198,7 @@ Result<int> judge_files(Context& context, const DoctorOptions& options) {
 
 Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   if (!options.records.empty()) return judge_files(context, options);
-  past::Span span = TRY(past::parse_span(options.when, wall_ms()));
+  Span span = TRY(parse_span(options.when, wall_ms()));
   context.hide_config_error();
   const auto servers = TRY(find_servers(context));
   const LocalServer* local = servers.asking.local;
@@ -252,7 +252,7 @@ void declare_record(CLI::App& app, RecordOptions& options) {
 
 Result<int> run_record(Context& context, const RecordOptions& options) {
   int64_t since_ms = 0;
-  if (!options.since.empty()) since_ms = TRY(past::parse_moment(options.since, wall_ms()));
+  if (!options.since.empty()) since_ms = TRY(parse_moment(options.since, wall_ms()));
   const auto servers = TRY(find_servers(context));
   const auto reports = ask_members(servers.addresses, servers.asking);
   const std::string text = past::ask_past(reports, since_ms, servers.asking);

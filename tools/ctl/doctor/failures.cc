@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/doctor/finders.h"
-#include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl::past {
 

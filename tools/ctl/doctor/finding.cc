@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/impacts.h"
-#include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl {
 
@@ -23,10 +23,10 @@ Colour colour_of(Finding::Severity severity) {
 // "02:47:15 to 02:47:37", "since 02:47:15"; empty if it is not known.
 std::string when_of(const Finding& finding) {
   if (finding.from_ms == 0) return "";
-  std::string from = past::moment_text(finding.from_ms, wall_ms());
+  std::string from = moment_text(finding.from_ms, wall_ms());
   if (!finding.is_over) return "since " + from;
   if (finding.to_ms - finding.from_ms < 1'000) return from;
-  return from + " to " + past::moment_text(finding.to_ms, finding.from_ms);
+  return from + " to " + moment_text(finding.to_ms, finding.from_ms);
 }
 
 std::string what_and_when(const Finding& finding) {

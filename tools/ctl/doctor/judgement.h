@@ -4,8 +4,8 @@
 
 #include <vector>
 
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/doctor/finding.h"
-#include "tools/ctl/doctor/moments.h"
 #include "tools/ctl/doctor/records.h"
 #include "tools/ctl/members/member.h"
 

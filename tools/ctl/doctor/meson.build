@@ -10,7 +10,6 @@ ctl_sources += files(
   'judgement.cc',
   'machine.cc',
   'members_compared.cc',
-  'moments.cc',
   'records.cc',
   'sources.cc',
 )

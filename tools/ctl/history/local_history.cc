@@ -13,6 +13,7 @@
 #include "storage/backup.h"
 #include "storage/loader.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
@@ -149,14 +150,21 @@ Result<HistorySource> open_history(Context& context, std::string data_dir) {
 }
 
 Result<HistoryPoint> point_of_option(const char* option, const std::string& text) {
+  const auto refuse = [&](const std::string& why) {
+    return failure(ExitCode::kUsage, option + (" " + why));
+  };
+  if (text.starts_with("0x")) {
+    const HistoryPoint point{.zxid = Zxid(parse_number(text).value_or(-1))};
+    if (point.zxid >= Zxid() && !point.is_time()) return point;
+    return refuse(text + " is not a zxid, such as 0x16a1163b42899");
+  }
   const int64_t now_ms = wall_ms();
-  const auto point = parse_history_point(text, now_ms);
-  if (point && (!point->is_time() || point->time_ms <= now_ms)) return *point;
-  return failure(ExitCode::kUsage,
-                 option + (" " + text) +
-                     (point ? " is in the future: it is now " + time_text_ms(now_ms)
-                            : " is not a time (2026-12-29T10:03:11Z), an age (90s, 5m, 1h30m, 2d) "
-                              "or a zxid (0x16a1163b42899)"));
+  if (const auto age_ms = parse_age_ms(text)) {
+    return HistoryPoint{.time_ms = now_ms - *age_ms, .now_ms = now_ms};
+  }
+  const auto at_ms = parse_moment(text, now_ms);
+  if (!at_ms) return refuse(at_ms.error().what + ". A zxid (0x16a1163b42899) also works");
+  return HistoryPoint{.time_ms = *at_ms};
 }
 
 }  // namespace topod::ctl

@@ -4,6 +4,7 @@
 
 #include "server/state/read.h"
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/transfer/backup.h"
 

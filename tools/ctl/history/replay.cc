@@ -1,7 +1,6 @@
 #include "tools/ctl/history/replay.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 #include <vector>
 
@@ -20,23 +19,6 @@ using Bases = std::vector<storage::HistoryFile>;
 // Clocks that differ by no more than this are taken to be skewed, and not stepped.
 constexpr int64_t kClockSkewMaxMs = 10'000;
 constexpr size_t kCandidatesShownMax = 8;
-
-std::optional<int64_t> parse_age_ms(std::string_view text) {
-  constexpr std::string_view kUnits = "smhd";
-  constexpr int64_t kUnitMs[] = {1'000, 60'000, 3'600'000, 86'400'000};
-  constexpr size_t kAgeLengthMax = 32;  // so that the sum cannot overflow
-  if (text.empty() || text.size() > kAgeLengthMax) return std::nullopt;
-  int64_t age_ms = 0;
-  while (!text.empty()) {
-    uint32_t count = 0;
-    const auto [end, error] = std::from_chars(text.begin(), text.end(), count);
-    const size_t unit = end == text.end() ? kUnits.npos : kUnits.find(*end);
-    if (error != std::errc() || unit == kUnits.npos) return std::nullopt;
-    age_ms += count * kUnitMs[unit];
-    text.remove_prefix(static_cast<size_t>(end - text.begin()) + 1);
-  }
-  return age_ms;
-}
 
 state::State copy_of(const state::State& state) {
   state::State copy;
@@ -343,22 +325,6 @@ topod::Result<Past> replay_to_first_match(const HistorySource& source, const Bas
 }
 
 }  // namespace
-
-std::optional<HistoryPoint> parse_history_point(std::string_view text, int64_t now_ms) {
-  HistoryPoint point;
-  if (text.starts_with("0x")) {
-    point.zxid = Zxid(parse_number(text).value_or(-1));
-    if (point.zxid < Zxid() || point.is_time()) return std::nullopt;
-  } else if (const auto time = parse_time(text)) {
-    point.time_ms = time->seconds * 1'000 + time->nanoseconds / 1'000'000;
-  } else if (const auto age_ms = parse_age_ms(text)) {
-    point.time_ms = now_ms - *age_ms;
-    point.now_ms = now_ms;
-  } else {
-    return std::nullopt;
-  }
-  return point;
-}
 
 std::string point_text(int64_t time_ms, Zxid zxid) {
   return time_text_ms(time_ms) + ", zxid " + hex_number(zxid.value());

@@ -28,10 +28,6 @@ struct HistoryPoint {
   [[nodiscard]] bool is_time() const { return zxid == HistoryPoint().zxid; }
 };
 
-// Accepts 2026-12-29T10:03:11Z, an age such as 90s, 5m, 1h30m or 2d, or a zxid with 0x.
-[[nodiscard]] std::optional<HistoryPoint> parse_history_point(std::string_view text,
-                                                              int64_t now_ms);
-
 struct HistorySource {
   storage::FileSystem* files = &storage::posix_file_system();
   std::string data_dir;

@@ -342,7 +342,7 @@ void declare_elect(CLI::App& app, ElectOptions& options) {
       app.add_option("command", options.command, "command to run while leading; put it after --")
           ->type_name("COMMAND");
   app.add_option("--id", options.id, "candidate id shown to other clients (default: host:pid)")
-      ->type_name("ID")
+      ->type_name("NAME")
       ->needs(command);
   app.add_flag("-w,--watch", options.follow, "without a command, print every leader change")
       ->excludes(command);

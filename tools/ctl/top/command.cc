@@ -7,8 +7,8 @@
 
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/doctor/moments.h"
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/top/estimate.h"
 #include "tools/ctl/top/terminal.h"
@@ -205,15 +205,15 @@ Result<int> show_past(Context& context, Output& out, const TopOptions& options, 
     auto records = TRY(past::load_records(options.records));
     const int64_t end_ms = past::end_of(records);
     int64_t at_ms = end_ms;
-    if (!options.at.empty()) at_ms = TRY(past::parse_moment(options.at, end_ms));
+    if (!options.at.empty()) at_ms = TRY(parse_moment(options.at, end_ms));
     std::erase_if(records,
                   [&](const auto& one) { return options.server && one.server != options.server; });
     view.servers = servers_at("", records, at_ms);
   } else {
-    const int64_t at_ms = TRY(past::parse_moment(options.at, wall_ms()));
+    const int64_t at_ms = TRY(parse_moment(options.at, wall_ms()));
     auto ensembles = TRY(ensembles_of(context, options, context.timeout_ms()));
     view.servers = servers_of(ensembles, [at_ms](const Ensemble& one) {
-      return servers_at(one.cell(), one.records(one.members(), at_ms - past::kMinuteMs), at_ms);
+      return servers_at(one.cell(), one.records(one.members(), at_ms - kMinuteMs), at_ms);
     });
   }
   TRY(code_of(view, options));

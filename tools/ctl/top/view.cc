@@ -7,8 +7,8 @@
 #include <map>
 #include <tuple>
 
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/doctor/moments.h"
 
 namespace topod::ctl::top {
 
@@ -163,8 +163,8 @@ std::vector<std::pair<double, std::string>> paths_of(const View& view) {
   return shares;
 }
 
-past::Span span_of(const View& view) {
-  past::Span span;
+Span span_of(const View& view) {
+  Span span;
   for (const Server& server : view.servers) {
     if (server.time && server.time->to_ms - server.time->from_ms > span.to_ms - span.from_ms) {
       span = {server.time->from_ms, server.time->to_ms};
@@ -190,7 +190,7 @@ Json number_of(double value) {
 }
 
 std::string heading_of(const View& view) {
-  const past::Span span = span_of(view);
+  const Span span = span_of(view);
   std::string text;
   if (!view.is_by_cells && !view.servers.empty()) {
     const Row all = row_of(view.servers.front().cell, view.servers);
@@ -198,10 +198,10 @@ std::string heading_of(const View& view) {
   }
   if (span.to_ms == 0) return text;
   const std::string when =
-      view.is_past ? past::moment_text(span.from_ms, wall_ms()) + " to " +
-                         past::moment_text(span.to_ms, span.from_ms)
-                   : fmt::format("{}  last {} s", past::moment_text(span.to_ms, span.to_ms),
-                                 (span.to_ms - span.from_ms + 500) / 1'000);
+      view.is_past
+          ? moment_text(span.from_ms, wall_ms()) + " to " + moment_text(span.to_ms, span.from_ms)
+          : fmt::format("{}  last {} s", moment_text(span.to_ms, span.to_ms),
+                        (span.to_ms - span.from_ms + 500) / 1'000);
   return fmt::format("{}{}, by {}", text, when, kMeasures[view.sorted_by].name);
 }
 
@@ -298,7 +298,7 @@ std::vector<Server> servers_at(const std::string& cell, const std::vector<past::
 }
 
 Json to_json(const View& view) {
-  const past::Span span = span_of(view);
+  const Span span = span_of(view);
   Json json = {{"from", span.from_ms},
                {"to", span.to_ms},
                {"servers", Json::array()},

@@ -15,6 +15,7 @@
 #include "server/state/path.h"
 #include "server/state/tree_writer.h"
 #include "storage/backup.h"
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {

@@ -18,7 +18,7 @@ using std::chrono::milliseconds;
 
 constexpr int64_t kAnswerMs = 3'000;
 // A whole day is long to send and to read, so it is asked for seldom, and only its beginning kept.
-constexpr int64_t kDayAgainMs = 10 * past::kMinuteMs;
+constexpr int64_t kDayAgainMs = 10 * kMinuteMs;
 // One that dies is to be seen within a second.
 constexpr int kLooksBetween = 15;
 constexpr auto kLookBetween = milliseconds(50);
@@ -65,9 +65,8 @@ MemberPoller::Records MemberPoller::ask_records(const std::vector<MemberReport>&
     const int64_t since_ms = hour_ms - past::kComparedWithMs;
     day_before_ = ask(since_ms);
     for (past::Record& day : day_before_) {
-      const int64_t until_ms =
-          std::min(std::max(since_ms, day.since_ms) + Stats::kHourMs + kDayAgainMs,
-                   hour_ms - past::kMinuteMs);
+      const int64_t until_ms = std::min(
+          std::max(since_ms, day.since_ms) + Stats::kHourMs + kDayAgainMs, hour_ms - kMinuteMs);
       std::erase_if(day.minutes, [&](const past::Minute& one) { return one.to_ms > until_ms; });
       std::erase_if(day.events, [&](const past::Event& one) { return one.at_ms > until_ms; });
     }

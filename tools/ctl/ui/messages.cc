@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl::ui {

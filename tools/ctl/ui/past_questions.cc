@@ -17,11 +17,11 @@ constexpr int64_t kLongAnswerMs = 10'000;
 
 Result<int64_t> moment_in(const std::string& text) {
   const auto ms = parse_number(text);
-  if (ms && *ms >= 0 && *ms <= wall_ms() + past::kDayMs) return *ms;
+  if (ms && *ms >= 0 && *ms <= wall_ms() + kDayMs) return *ms;
   return failure(ExitCode::kUsage, "expected a past time, in milliseconds since 1970");
 }
 
-Json causes_json(const std::vector<past::Record>& records, past::Span span, bool is_global) {
+Json causes_json(const std::vector<past::Record>& records, Span span, bool is_global) {
   Json causes = Json::array();
   for (const Finding& finding : past::judge(records, {}, span, is_global)) {
     // The page tells where the record begins in its own way.
@@ -56,20 +56,19 @@ Result<std::string> answer_of_past(std::string_view question, std::string_view q
   if (question == "record") return ask(0);
   if (question == "top") {
     const int64_t at_ms = TRY(moment_in(value("at")));
-    const auto records = past::read_records(ask(at_ms - past::kMinuteMs));
+    const auto records = past::read_records(ask(at_ms - kMinuteMs));
     return json_text(
         to_json(top::View{.servers = top::servers_at("", records, at_ms),
                           .sorted_by = top::measure_named(value("sort")).value_or(0)}));
   }
   const bool is_global = ensemble == "global";
   if (value("day").empty()) {
-    const past::Span hour{round->at_ms - Stats::kHourMs, round->at_ms};
+    const Span hour{round->at_ms - Stats::kHourMs, round->at_ms};
     return json_text(causes_json(*round->records, hour, is_global));
   }
   const int64_t from_ms = TRY(moment_in(value("day")));
   const auto records = past::read_records(ask(from_ms - past::kComparedWithMs));
-  Json day =
-      causes_json(records, {from_ms, std::min(from_ms + past::kDayMs, wall_ms())}, is_global);
+  Json day = causes_json(records, {from_ms, std::min(from_ms + kDayMs, wall_ms())}, is_global);
   day["figures"] = Stats::of_day(records, from_ms);
   return json_text(day);
 }

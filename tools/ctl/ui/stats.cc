@@ -4,7 +4,7 @@
 #include <cmath>
 #include <utility>
 
-#include "tools/ctl/doctor/moments.h"
+#include "tools/ctl/cli/moments.h"
 
 namespace topod::ctl::ui {
 
@@ -146,10 +146,9 @@ Json Stats::of_day(const std::vector<past::Record>& records, int64_t from_ms) {
   Members members;
   for (const past::Record& record : records) {
     if (!record.is_told) continue;
-    members[record.server] =
-        member_of(record, from_ms, past::kMinuteMs, past::kDayMs / past::kMinuteMs);
+    members[record.server] = member_of(record, from_ms, kMinuteMs, kDayMs / kMinuteMs);
   }
-  return json_of(members, from_ms, past::kMinuteMs);
+  return json_of(members, from_ms, kMinuteMs);
 }
 
 Json Stats::last(const std::string& ensemble) const {

@@ -10,6 +10,7 @@
 #include <map>
 
 #include "proto/topodata.pb.h"
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tools/ctl/cli/moments.h"
+
 #include <string>
 
 namespace topod::ctl {

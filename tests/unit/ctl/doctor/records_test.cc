@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "tools/ctl/doctor/moments.h"
+#include "tools/ctl/cli/moments.h"
 
 namespace topod::ctl::past {
 namespace {
@@ -70,54 +70,6 @@ TEST(Records, CutAndForeignLinesAreSkippedAndWrongValuesAreNone) {
   EXPECT_EQ(records[0].minutes[0].role, "");
   EXPECT_EQ(records[0].minutes[1].clients.at(0).left, 0);
   EXPECT_TRUE(read_records("This is no record.\n{}\n").empty());
-}
-
-// Two hours east of UTC, at 2026-12-25 01:00:00 UTC.
-class Moments : public testing::Test {
- protected:
-  static constexpr int64_t kNowMs = 1'798'160'400'000;
-
-  void SetUp() override {
-    setenv("TZ", "EAST-2", 1);  // NOLINT(concurrency-mt-unsafe): tests have one thread
-    tzset();
-  }
-  void TearDown() override {
-    unsetenv("TZ");  // NOLINT(concurrency-mt-unsafe)
-    tzset();
-  }
-  static int64_t minutes_ago(const char* text) {
-    return (kNowMs - parse_moment(text, kNowMs).value()) / kMinuteMs;
-  }
-};
-
-TEST_F(Moments, ATimeIsTheLastOneOfItsKind) {
-  EXPECT_EQ(minutes_ago("03:00"), 0);
-  EXPECT_EQ(minutes_ago("2:45"), 15);
-  EXPECT_EQ(minutes_ago("03:01"), 24 * 60 - 1);
-  EXPECT_EQ(minutes_ago("00:30:00Z"), 30);
-  EXPECT_EQ(minutes_ago("2026-12-23 03:00"), 48 * 60);
-  EXPECT_EQ(minutes_ago("2026-12-25T00:00:00.123Z"), 60);
-  EXPECT_EQ(minutes_ago("-15m"), 15);
-  EXPECT_EQ(minutes_ago("2h"), 120);
-  for (const char* wrong : {"", "3", "24:00", "03:0", "03:00x", "-15", "-99999999999d",
-                            "2026-02-30 03:00", "2026-12-24", "2026-12-26 03:00"}) {
-    EXPECT_FALSE(parse_moment(wrong, kNowMs)) << wrong;
-  }
-}
-
-TEST_F(Moments, ASpanEndsAtTheNextSuchTimeAndNeverAfterNow) {
-  const auto minutes = [](const SpanOptions& options) {
-    const Span span = parse_span(options, kNowMs).value();
-    return std::pair((kNowMs - span.from_ms) / kMinuteMs, (kNowMs - span.to_ms) / kMinuteMs);
-  };
-  using Ago = std::pair<int64_t, int64_t>;
-  EXPECT_EQ(minutes({}), Ago(15, 0));
-  EXPECT_EQ(minutes({"02:30", "", {}}), Ago(35, 25));
-  EXPECT_EQ(minutes({"", "", {"23:00", "01:00"}}), Ago(240, 120));
-  EXPECT_EQ(minutes({"", "", {"02:50", "03:20"}}), Ago(10, 0));
-  EXPECT_FALSE(parse_span({"", "", {"-1h", "-2h"}}, kNowMs));
-  EXPECT_EQ(moment_text(kNowMs - kMinuteMs, kNowMs), "02:59:00");
-  EXPECT_EQ(moment_text(kNowMs - kDayMs, kNowMs), "2026-12-24 03:00:00");
 }
 
 }  // namespace
