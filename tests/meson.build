@@ -8,6 +8,7 @@ drivers_dep = declare_dependency(
   link_with : static_library('drivers',
     'unit/replica/ensemble_clients.cc',
     'unit/replica/ensemble_driver.cc',
+    'unit/replica/invariants.cc',
     'unit/replica/replica_driver.cc',
     'unit/state/state_driver.cc',
     'unit/storage/simulated_file.cc',

@@ -4,7 +4,6 @@ replica_sources = files(
   'connection.cc',
   'forwarding.cc',
   'heaviest_entry.cc',
-  'invariants.cc',
   'known_members.cc',
   'leader_moves.cc',
   'member_changes.cc',

@@ -8,10 +8,10 @@
 
 #include "proto/base/check.h"
 #include "server/recovery/listed_members.h"
-#include "server/replica/invariants.h"
 #include "server/replica/known_members.h"
 #include "storage/log_segment.h"
 #include "tests/sim/process.h"
+#include "tests/unit/replica/invariants.h"
 
 namespace topod::sim {
 

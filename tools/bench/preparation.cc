@@ -3,200 +3,125 @@
 #include <algorithm>
 #include <vector>
 
+#include "proto/base/error.h"
+#include "tools/bench/interruption.h"
 #include "tools/bench/workload.h"
+#include "tools/client/client.h"
 
 namespace topod::bench {
 
 namespace {
 
-constexpr size_t kWindow = 256;
-constexpr Nanoseconds kPatience = 15 * kSecond;
+constexpr int32_t kPreparationTimeoutMs = 15'000;
 constexpr std::string_view kMark = "topobench made this znode and deletes it with all below it";
 
-Connection::Settings settings_of(const Options& options) {
-  Connection::Settings settings;
-  settings.server = options.address_for(0);
-  settings.session_timeout_ms = options.session_timeout_ms;
-  return settings;
-}
+class Preparation {
+ public:
+  using Outcome = tl::expected<void, std::string>;
+
+  Outcome connect(const Options& options) {
+    auto client =
+        client::Client::connect({.servers = options.servers.substr(0, options.servers.find(',')),
+                                 .call_timeout_ms = kPreparationTimeoutMs,
+                                 .tls = options.address_for(0).tls,
+                                 .fails_if_all_down = true});
+    if (!client) return tl::unexpected(client.error().text());
+    client_ = std::move(*client);
+    return {};
+  }
+
+  Outcome create_root(const std::string& root) {
+    return call_each(1, [&](size_t) { return client::create_request(root, kMark, {}); });
+  }
+
+  Outcome create_numbered(std::string_view prefix, size_t count, std::string_view data) {
+    return call_each(count, [&](size_t i) {
+      return client::create_request(numbered_path(prefix, i), data, {});
+    });
+  }
+
+  Outcome delete_tree(const std::string& root) {
+    const auto node = client_->get(root);
+    if (!node && node.error().is(ErrorCode::kNoNode)) return {};
+    if (!node) return tl::unexpected(node.error().text());
+    if (node->bytes() != kMark) {
+      return tl::unexpected(
+          root +
+          " exists and was not made by topobench, which would delete it: choose another --root");
+    }
+    return delete_level({root});
+  }
+
+ private:
+  // Deletes the descendants of these znodes, and then the znodes.
+  Outcome delete_level(const std::vector<std::string>& paths) {
+    if (paths.empty()) return {};
+    std::vector<std::string> below;
+    const auto collect = [&](size_t i, const client::Reply& reply) {
+      const auto children = client::children(reply).value_or(client::Children());
+      for (const std::string& name : children.names) below.push_back(paths[i] + "/" + name);
+    };
+    const auto list = [&](size_t i) { return client::children_request(paths[i]); };
+    const auto remove = [&](size_t i) { return client::remove_request(paths[i], kAnyVersion); };
+    TRY(call_each(paths.size(), list, /*may_be_gone=*/true, collect));
+    TRY(delete_level(below));
+    return call_each(paths.size(), remove, /*may_be_gone=*/true);
+  }
+
+  Outcome call_each(size_t count, const std::function<client::Request(size_t)>& make,
+                    bool may_be_gone = false,
+                    const std::function<void(size_t, const client::Reply&)>& take = {}) {
+    for (size_t done = 0; done < count;) {
+      if (is_interrupted() && !was_interrupted_) return tl::unexpected(std::string("interrupted"));
+      std::vector<client::Request> requests(std::min(count - done, client::Client::kPipelined));
+      for (size_t i = 0; i < requests.size(); ++i) requests[i] = make(done + i);
+      for (const auto& reply : client_->call_all(requests)) {
+        if (reply && take) take(done, *reply);
+        if (!reply && !(may_be_gone && reply.error().is(ErrorCode::kNoNode))) {
+          return tl::unexpected(reply.error().text());
+        }
+        ++done;
+      }
+    }
+    return {};
+  }
+
+  std::unique_ptr<client::Client> client_;
+  const bool was_interrupted_ = is_interrupted();
+};
 
 }  // namespace
 
-Preparation::Preparation(const Options& options)
-    : options_(options), connection_(loop_, *this, 0, settings_of(options)) {}
-
-void Preparation::on_connected(Connection&, Nanoseconds) {}
-
-void Preparation::on_reply(Connection&, const Reply& reply) {
-  ++replies_;
-  if (take_reply_) take_reply_(reply.tag, reply);
-}
-
-void Preparation::on_lost(Connection&, std::string_view why) { trouble_ = why; }
-
-Preparation::Outcome Preparation::wait_for_progress(const std::function<bool()>& is_done) {
-  size_t seen = replies_;
-  Nanoseconds deadline = monotonic_now() + kPatience;
-  while (!is_done()) {
-    if (!trouble_.empty()) return tl::unexpected(trouble_);
-    if (is_interrupted() && !was_interrupted_) return tl::unexpected(std::string("interrupted"));
-    if (replies_ != seen) {
-      seen = replies_;
-      deadline = monotonic_now() + kPatience;
-    }
-    const Nanoseconds now = monotonic_now();
-    if (now >= deadline) return tl::unexpected(std::string("the server does not answer"));
-    loop_.turn(std::min(deadline - now, kSleepMax));
-  }
-  return {};
-}
-
-Preparation::Outcome Preparation::connect() {
-  connection_.open();
-  auto outcome = wait_for_progress([this] { return connection_.is_ready(); });
-  if (!outcome) return tl::unexpected(options_.servers + ": " + outcome.error());
-  return {};
-}
-
-void Preparation::disconnect() {
-  if (!connection_.is_ready()) return;
-  take_reply_ = nullptr;
-  const size_t before = replies_;
-  connection_.send(make_bare(OpCode::kCloseSession), 0, 0);
-  // An answer that does not come changes nothing any more: the session expires by itself.
-  (void)wait_for_progress([this, before] { return replies_ > before; });
-  connection_.close();
-}
-
-Preparation::Outcome Preparation::send_all(size_t count, const MakeRequest& make,
-                                           const TakeReply& take) {
-  take_reply_ = take;
-  size_t sent = 0;
-  return wait_for_progress([&] {
-    while (sent < count && connection_.is_ready() && connection_.outstanding() < kWindow) {
-      connection_.send(make(sent), static_cast<uint32_t>(sent), 0);
-      ++sent;
-    }
-    return sent == count && connection_.outstanding() == 0;
-  });
-}
-
-Preparation::Outcome Preparation::create_numbered(std::string_view prefix, size_t count,
-                                                  std::string_view data) {
-  ErrorCode error = ErrorCode::kOk;
-  Request request = make_numbered_create(prefix, data);
-  auto outcome = send_all(
-      count,
-      [&](size_t i) {
-        put_number(request.frame.data() + request.numbers.front(), i);
-        return request;
-      },
-      [&](size_t, const Reply& reply) {
-        if (reply.error != ErrorCode::kOk) error = reply.error;
-      });
-  if (outcome && error != ErrorCode::kOk) {
-    return tl::unexpected("cannot create " + std::string(prefix) +
-                          "...: " + std::string(name_of(error)));
-  }
-  return outcome;
-}
-
-Preparation::Outcome Preparation::create_root() {
-  ErrorCode error = ErrorCode::kOk;
-  auto outcome = send_all(
-      1, [&](size_t) { return make_create(options_.root, kMark, CreateMode::kPersistent); },
-      [&](size_t, const Reply& reply) { error = reply.error; });
-  if (outcome && error != ErrorCode::kOk) {
-    return tl::unexpected("cannot create " + options_.root + ": " + std::string(name_of(error)));
-  }
-  return outcome;
-}
-
-Preparation::Outcome Preparation::prepare() {
-  if (auto outcome = clean_up(); !outcome) return outcome;
-  if (auto outcome = create_root(); !outcome) return outcome;
-  const std::string value = make_value(options_.value_bytes, options_.seed);
-  switch (options_.command) {
+tl::expected<void, std::string> prepare_znodes(const Options& options) {
+  Preparation preparation;
+  TRY(preparation.connect(options));
+  TRY(preparation.delete_tree(options.root));
+  TRY(preparation.create_root(options.root));
+  const std::string prefix = znode_prefix(options);
+  const std::string value = make_value(options.value_bytes, options.seed);
+  switch (options.command) {
     case Command::kReads:
     case Command::kWrites:
     case Command::kMixed:
     case Command::kMulti:
-    case Command::kChildren: return create_numbered(znode_prefix(options_), options_.znodes, value);
-    case Command::kWatches: return create_numbered(znode_prefix(options_), 1, value);
+    case Command::kChildren: return preparation.create_numbered(prefix, options.znodes, value);
+    case Command::kWatches: return preparation.create_numbered(prefix, 1, value);
     case Command::kLocks: {
-      const uint64_t slots = uint64_t{options_.connections} * options_.window;
-      return create_numbered(znode_prefix(options_), std::min(options_.znodes, slots), "");
+      const uint64_t slots = uint64_t{options.connections} * options.window;
+      return preparation.create_numbered(prefix, std::min(options.znodes, slots), "");
     }
     case Command::kLoad: {
-      const uint64_t parents = (options_.znodes + kZnodesPerParent - 1) / kZnodesPerParent;
-      return create_numbered(parent_prefix(options_), parents, "");
+      const uint64_t parents = (options.znodes + kZnodesPerParent - 1) / kZnodesPerParent;
+      return preparation.create_numbered(parent_prefix(options), parents, "");
     }
     default: return {};
   }
 }
 
-tl::expected<bool, std::string> Preparation::find_marked_root() {
-  ErrorCode error = ErrorCode::kOk;
-  bool is_marked = false;
-  auto outcome = send_all(
-      1, [&](size_t) { return make_get_data(options_.root, false); },
-      [&](size_t, const Reply& reply) {
-        error = reply.error;
-        JuteReader in(reply.body);
-        is_marked = error == ErrorCode::kOk && in.read_buffer() == kMark;
-      });
-  if (!outcome) return tl::unexpected(outcome.error());
-  if (error == ErrorCode::kNoNode) return false;
-  if (error != ErrorCode::kOk) {
-    return tl::unexpected("cannot read " + options_.root + ": " + std::string(name_of(error)));
-  }
-  if (!is_marked) {
-    return tl::unexpected(
-        options_.root +
-        " exists and was not made by topobench, which would delete it: choose another --root");
-  }
-  return true;
-}
-
-Preparation::Outcome Preparation::clean_up() {
-  const auto found = find_marked_root();
-  if (!found) return tl::unexpected(found.error());
-  if (!*found) return {};
-  // Level by level downwards to find everything, then upwards to delete it.
-  std::vector<std::vector<std::string>> levels = {{options_.root}};
-  while (!levels.back().empty()) {
-    const std::vector<std::string>& parents = levels.back();
-    std::vector<std::string> children;
-    auto outcome = send_all(
-        parents.size(), [&](size_t i) { return make_get_children(parents[i]); },
-        [&](size_t i, const Reply& reply) {
-          if (reply.error != ErrorCode::kOk) return;  // there is none, or none any more
-          JuteReader in(reply.body);
-          std::vector<std::string_view> names;
-          read_strings(in, names);
-          for (const std::string_view name : names) {
-            children.push_back(parents[i] + "/" + std::string(name));
-          }
-        });
-    if (!outcome) return outcome;
-    levels.push_back(std::move(children));
-  }
-  for (auto level = levels.rbegin(); level != levels.rend(); ++level) {
-    ErrorCode error = ErrorCode::kOk;
-    auto outcome = send_all(
-        level->size(), [&](size_t i) { return make_delete((*level)[i]); },
-        [&](size_t, const Reply& reply) {
-          if (reply.error != ErrorCode::kOk && reply.error != ErrorCode::kNoNode) {
-            error = reply.error;
-          }
-        });
-    if (!outcome) return outcome;
-    if (error != ErrorCode::kOk) {
-      return tl::unexpected("cannot delete what is below " + options_.root + ": " +
-                            std::string(name_of(error)));
-    }
-  }
-  return {};
+tl::expected<void, std::string> delete_znodes(const Options& options) {
+  Preparation preparation;
+  TRY(preparation.connect(options));
+  return preparation.delete_tree(options.root);
 }
 
 }  // namespace topod::bench

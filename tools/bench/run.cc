@@ -231,12 +231,9 @@ tl::expected<RunResult, std::string> run_prepared(const Options& options) {
 }
 
 tl::expected<RunResult, std::string> run_workload(const Options& options) {
-  Preparation preparation(options);
-  if (auto outcome = preparation.connect(); !outcome) return tl::unexpected(outcome.error());
-  auto prepared = preparation.prepare();
+  const auto prepared = prepare_znodes(options);
   // After an interruption, the run ends by itself at once, and what was prepared is cleaned up.
   if (!prepared && !is_interrupted()) return tl::unexpected(prepared.error());
-  preparation.disconnect();
 
   auto result = run_prepared(options);
   if (result && options.command == Command::kLoad && result->answers < options.znodes) {
@@ -244,10 +241,7 @@ tl::expected<RunResult, std::string> run_workload(const Options& options) {
   }
   if (options.keep) return result;
 
-  Preparation cleaning(options);
-  auto outcome = cleaning.connect();
-  if (outcome) outcome = cleaning.clean_up();
-  cleaning.disconnect();
+  const auto outcome = delete_znodes(options);
   if (!outcome && result) ++result->errors["not cleaned up (" + outcome.error() + ")"];
   return result;
 }

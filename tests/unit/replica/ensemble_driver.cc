@@ -7,7 +7,7 @@
 #include "proto/base/check.h"
 #include "proto/limits.h"
 #include "server/recovery/replay.h"
-#include "server/replica/invariants.h"
+#include "tests/unit/replica/invariants.h"
 
 namespace topod::replica {
 

@@ -1,4 +1,4 @@
-#include "server/replica/invariants.h"
+#include "tests/unit/replica/invariants.h"
 
 #include <algorithm>
 

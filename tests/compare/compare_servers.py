@@ -15,7 +15,7 @@ import tempfile
 import threading
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / 'tests' / 'clients'))
 
 from harness.ensemble import HASTY_CONFIG, Ensemble, MemberOfEnsemble  # noqa: E402
