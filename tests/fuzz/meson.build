@@ -16,6 +16,7 @@ fuzz_sources = [
   'log_batch_fuzz.cc',
   'login_fuzz.cc',
   'peer_link_fuzz.cc',
+  'peer_message_fuzz.cc',
   'peer_tls_fuzz.cc',
   'record_fuzz.cc',
   'snapshot_rows_fuzz.cc',
