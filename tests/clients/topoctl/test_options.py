@@ -94,6 +94,13 @@ class Options(ToolCase):
         self.tool('put', '/trunk/a', 'leaf')
         self.assertIn('/trunk/a\tleaf\n', self.tool('tree', '-v', '/trunk', '-o', 'text').out)
 
+    def test_a_number_with_a_leading_zero_is_decimal(self):
+        for _ in range(11):
+            self.tool('put', '/tenth', 'x')
+        self.tool('put', '/tenth', '010', '--version', '010')
+        self.assertEqual(self.tool('get', '/tenth').out.strip(), '010')
+        self.tool('rm', '/tenth', '--version', '0xb')
+
 
 class LockedNames(ToolCase):
 
