@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "proto/base/check.h"
-#include "storage/atomic_file.h"
 
 namespace topod::storage {
 
@@ -24,8 +23,6 @@ constexpr int kGzipMemoryLevel = 8;
 constexpr size_t kCodecStepBytes = size_t{64} * 1024;
 // A block of a log is one piece, whose last record may have any allowed length.
 constexpr size_t kBlockBytesMax = limits::kMaxRecordBytes + 16 * kArchivePieceBytes;
-// One large fsync would hold up those of the WAL on the same disk.
-constexpr size_t kUnsyncedBytesMax = size_t{2} * 1024 * 1024;
 
 template <class Value>
 std::string_view raw_bytes(const Value& value) {
@@ -39,22 +36,6 @@ Result<std::string> read_whole_file(FileSystem& files, const std::string& path) 
   const size_t count = TRY(file->read(0, std::as_writable_bytes(std::span(bytes))));
   bytes.resize(count);
   return bytes;
-}
-
-Result<> write_draft(FileSystem& files, const std::string& path, const Producer& produce) {
-  const auto file = TRY(files.open(path, {.write = true, .create = true}));
-  uint64_t written = 0;
-  uint64_t synced = 0;
-  std::string bytes;
-  for (bool has_more = true; has_more;) {
-    has_more = TRY(produce(bytes));
-    if (!bytes.empty()) TRY(file->write(written, std::as_bytes(std::span(bytes))));
-    written += bytes.size();
-    if (has_more && written - synced < kUnsyncedBytesMax) continue;
-    TRY(file->sync());
-    synced = written;
-  }
-  return {};
 }
 
 Result<std::string> required_block(BlockReader& blocks) {
@@ -232,17 +213,6 @@ Result<> verify_archive_file(FileSystem& files, const std::string& path,
     return damaged(path + " is corrupt: it is truncated, or its SHA-256 is wrong");
   }
   return failure("verifying " + path + " was interrupted");
-}
-
-Result<> write_whole_file(FileSystem& files, const std::string& path, const Producer& produce) {
-  const std::string draft = path + std::string(kDraftSuffix);
-  const bool is_left_over = TRY(files.exists(draft));
-  if (is_left_over) TRY(files.remove(draft));
-  auto done =
-      write_draft(files, draft, produce).and_then([&] { return files.rename(draft, path); });
-  if (done) return files.sync_dir(parent_of(path));
-  static_cast<void>(files.remove(draft));
-  return done;
 }
 
 // ---- bases ---------------------------------------------------------------------------------

@@ -23,6 +23,7 @@
 #include <utility>
 
 #include "proto/base/error.h"
+#include "storage/atomic_file.h"
 #include "storage/file.h"
 #include "storage/loader.h"
 #include "storage/log_format.h"
@@ -82,12 +83,6 @@ class BlockReader {
 [[nodiscard]] Result<> verify_archive_file(
     FileSystem& files, const std::string& path,
     const std::function<bool()>& is_cancelled = [] { return false; });
-
-// Produces the next bytes of a file, possibly none. Returns false with the last ones.
-using Producer = std::function<Result<bool>(std::string& bytes)>;
-
-// The file appears at `path` complete and durable, or not at all. Its draft is `path` + ".new".
-Result<> write_whole_file(FileSystem& files, const std::string& path, const Producer& produce);
 
 // The producer of a base. It keeps the snapshot open until it is destroyed.
 [[nodiscard]] Result<Producer> base_producer(Snapshot snapshot, int64_t time_ms);

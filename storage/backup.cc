@@ -11,7 +11,6 @@
 #include <cerrno>
 #include <csignal>
 #include <cstddef>
-#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <span>
@@ -19,6 +18,7 @@
 #include <variant>
 
 #include "proto/limits.h"
+#include "storage/atomic_file.h"
 #include "storage/file.h"
 #include "storage/lmdb.h"
 #include "storage/loader.h"
@@ -233,14 +233,8 @@ void note_backup(const std::string& data_dir, int64_t time_ms) {
   }
   // The caller may be root in the server's directory: no link is followed, and the server can read
   // the file.
-  const std::string draft = path + ".new";
-  fs::remove(draft, ignored);
-  std::FILE* file = std::fopen(draft.c_str(), "wx");
-  if (file == nullptr) return;
-  const bool is_written =
-      fchmod(fileno(file), 0644) == 0 && std::fputs((text + "\n").c_str(), file) >= 0;
-  if (std::fclose(file) == 0 && is_written) fs::rename(draft, path, ignored);
-  fs::remove(draft, ignored);
+  static_cast<void>(
+      write_whole_file(posix_file_system(), path, text + "\n", {.owner = FileOwner{.mode = 0644}}));
 }
 
 Result<> note_quorum(const std::string& data_dir, bool has_quorum) {

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cstdio>
+#include <cstring>
 #include <filesystem>
 #include <utility>
 
@@ -89,15 +90,16 @@ Result<std::unique_ptr<FileLock>> lock_folder(FileSystem& files, const std::stri
     return failure(Error::kLocked,
                    folder + " is in use by process " + (pid.empty() ? "(unknown)" : pid));
   }
-  OpenFlags flags;
-  flags.write = true;
   // A disk that fails may have become read-only: what it holds can still be examined and copied.
-  const auto file = files.open(path, flags);
+  const auto file = files.open(path, {.write = true});
   if (!file && file.error().code == EROFS) return std::move(*lock);
   // Fixed length, to overwrite all of a longer number.
   char text[24];
   std::snprintf(text, sizeof text, "%-20d\n", static_cast<int>(::getpid()));
-  const auto written = write_small_file(files, path, flags, text);
+  const auto written = file.and_then([&](const std::unique_ptr<File>& opened) -> Result<> {
+    TRY(opened->write(0, std::as_bytes(std::span(text, std::strlen(text)))));
+    return opened->sync();
+  });
   if (!written && written.error().kind != Error::kNoSpace) return tl::unexpected(written.error());
   // The number is only for messages, and on a full btrfs even an overwrite fails. No number is
   // better than that of an earlier process.

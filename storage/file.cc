@@ -158,6 +158,15 @@ class PosixFile final : public File {
     return {};
   }
 
+  Result<> set_owner(const FileOwner& owner) override {
+    const int fd = descriptor_.get();
+    if (::fchown(fd, owner.user, owner.group) != 0 || ::fchmod(fd, owner.mode) != 0 ||
+        ::fsync(fd) != 0) {
+      return io_failure("set the owner and mode of", path_);
+    }
+    return {};
+  }
+
   Result<uint64_t> size() override {
     struct stat status {};
     if (::fstat(descriptor_.get(), &status) != 0) return io_failure("stat", path_);
@@ -301,12 +310,12 @@ class PosixFileSystem final : public FileSystem {
     mode.syncs_each_write = flags.durable && !honours_dsync(type);
     if (flags.durable && !mode.syncs_each_write) bits |= O_DSYNC;
     int fd = -1;
-    if (flags.direct) fd = open_once(path, bits | O_DIRECT);
+    if (flags.direct) fd = open_once(path, bits | O_DIRECT, flags.mode);
     const bool is_direct = fd >= 0;
     // Some file systems (tmpfs) know no direct access; correctness does not depend on it there.
     if (!flags.direct || (fd < 0 && errno == EINVAL)) {
       if (flags.direct && flags.create) ::unlink(path.c_str());
-      fd = open_once(path, bits);
+      fd = open_once(path, bits, flags.mode);
     }
     if (fd < 0) return io_failure(flags.create ? "create" : "open", path);
     Descriptor descriptor(fd);
@@ -388,8 +397,8 @@ class PosixFileSystem final : public FileSystem {
   }
 
  private:
-  static int open_once(const std::string& path, int bits) {
-    return uninterrupted([&] { return ::open(path.c_str(), bits, 0640); });
+  static int open_once(const std::string& path, int bits, mode_t mode = OpenFlags().mode) {
+    return uninterrupted([&] { return ::open(path.c_str(), bits, mode); });
   }
 };
 

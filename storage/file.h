@@ -9,6 +9,8 @@
 // Threads: a File belongs to one thread at a time; a FileSystem may be used by any.
 #pragma once
 
+#include <sys/types.h>
+
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
@@ -35,6 +37,13 @@ struct OpenFlags {
   bool direct = false;
   // A write returns only when it is durable, as if followed by `sync`.
   bool durable = false;
+  mode_t mode = 0640;  // of a new file, before the umask
+};
+
+struct FileOwner {
+  uid_t user = static_cast<uid_t>(-1);  // -1: that of this process
+  gid_t group = static_cast<gid_t>(-1);
+  mode_t mode = 0600;
 };
 
 inline constexpr size_t kDirectAlignBytes = 4'096;
@@ -64,6 +73,8 @@ class File {
   // The unit of direct I/O: a power of two from kDirectAlignBytes to kMaxBlockBytes. A write that
   // covers part of a block reads the rest of that block and writes it back unchanged.
   [[nodiscard]] virtual size_t block_bytes() const { return kDirectAlignBytes; }
+  // The change is durable on success. A simulated file has no owner.
+  virtual Result<> set_owner(const FileOwner& /*owner*/) { return {}; }
 
   // ---- what a file need not be able to do: it only costs time or space -----------------------
   // Gives the disk back what lies behind this size.

@@ -376,7 +376,8 @@ class Backups(ToolCase):
         flushed = self.folder / 'flushed'
         flushed.unlink(missing_ok=True)
         self.tool(*arguments, env=slow_disk_variables('') | {'FLUSHED': str(flushed)})
-        return [os.path.relpath(line, self.folder) for line in flushed.read_text().splitlines()]
+        names = re.sub(r'\.\d+\.new$', '.new', flushed.read_text(), flags=re.MULTILINE)
+        return [os.path.relpath(line, self.folder) for line in names.splitlines()]
 
     def test_what_is_announced_as_written_outlasts_a_crash_of_the_machine(self):
         make_path(self.client(), '/kept/well', b'x')

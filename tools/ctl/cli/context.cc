@@ -13,7 +13,7 @@
 #include <iterator>
 #include <utility>
 
-#include "storage/file.h"
+#include "storage/atomic_file.h"
 #include "tools/ctl/cli/logins.h"
 #include "tools/ctl/cli/no_session.h"
 #include "tools/ctl/cli/text.h"
@@ -37,19 +37,6 @@ std::string home() {
 
 std::string with_home(const std::string& path) {
   return path.starts_with("~/") ? home() + path.substr(1) : path;
-}
-
-// Some file systems cannot do this for a folder, and some folders may only be written to: there the
-// name is as durable as it can be.
-topod::Result<> sync_names(const std::string& folder) {
-  auto done = storage::posix_file_system().sync_dir(folder);
-  if (!done && (done.error().code == EINVAL || done.error().code == EACCES)) return {};
-  return done;
-}
-
-topod::Result<> sync_bytes(const std::string& path) {
-  const auto file = TRY(storage::posix_file_system().open(path, {.write = true}));
-  return file->sync();
 }
 
 // A server may ask for no certificates, and then it does not know whose ours is. One that cannot
@@ -97,45 +84,17 @@ Result<std::string> read_option_file(const std::string& path) {
 bool is_standard_output(const std::string& path) { return path == "-" || path == "/dev/stdout"; }
 
 Result<void> write_file(const std::string& path, std::string_view bytes) {
-  if (is_standard_output(path)) {
-    std::fwrite(bytes.data(), 1, bytes.size(), stdout);
-    return {};
-  }
-  return stream_file(path, [&](std::ostream& file) -> Result<void> {
-    file << bytes;
-    return {};
-  });
+  return stream_file(path, [&](const ByteSink& append) { return append(bytes); });
 }
 
 Result<void> stream_file(const std::string& path,
-                         const std::function<Result<void>(std::ostream&)>& write) {
-  std::error_code error;
-  const auto kind = std::filesystem::symlink_status(path, error).type();
-  error.clear();
-  const bool is_plain =
-      kind == std::filesystem::file_type::not_found || kind == std::filesystem::file_type::regular;
-  const std::string target = is_plain ? path + ".new" : path;
-  std::ofstream file(target, std::ios::binary | std::ios::trunc);
-  auto written = write(file);
-  file.close();
-  int code = file ? 0 : errno;
-  if (written && file && is_plain) {
-    const auto done =
-        sync_bytes(target)
-            .and_then([&] { return storage::posix_file_system().rename(target, path); })
-            .and_then([&] { return sync_names(storage::parent_of(path)); });
-    if (!done) code = done.error().code;
-  }
-  if (written && code == 0) return {};
-  if (is_plain) std::filesystem::remove(target, error);
-  if (!written) return written;
-  return failure(ExitCode::kFailed, path + " cannot be written: " + std::strerror(code));
-}
-
-Result<void> make_durable(const std::string& path) {
-  const auto done = sync_bytes(path).and_then([&] { return sync_names(storage::parent_of(path)); });
-  if (!done) return failure(ExitCode::kFailed, done.error().what);
-  return {};
+                         const std::function<Result<void>(const ByteSink&)>& write) {
+  const auto explain = [&](const Error& error) {
+    return Failure(ExitCode::kFailed, path + " cannot be written: " + std::strerror(error.code));
+  };
+  storage::AtomicFile file(storage::posix_file_system(), path, {storage::FileUse::kOutput});
+  TRY(write([&](std::string_view bytes) { return file.append(bytes).map_error(explain); }));
+  return file.commit().map_error(explain);
 }
 
 // ---- which servers -----------------------------------------------------------------------------

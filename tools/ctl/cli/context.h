@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <iosfwd>
 #include <map>
 #include <memory>
 #include <optional>
@@ -148,13 +147,11 @@ class Context {
 // One that an option names: if it cannot be read, the option is wrong.
 [[nodiscard]] Result<std::string> read_option_file(const std::string& path);
 [[nodiscard]] bool is_standard_output(const std::string& path);
-// Atomically: the file is there whole or as it was, and on the disk when this returns. What is no
-// plain file, such as a pipe, a device or a link, is written to as it stands.
+// Writes as storage::FileUse::kOutput describes. The caller handles standard output.
 [[nodiscard]] Result<void> write_file(const std::string& path, std::string_view bytes);
-// The same for content that `write` produces piece by piece. `path` is not standard output.
+// The same for content that `write` produces piece by piece.
+using ByteSink = std::function<Result<void>(std::string_view)>;
 [[nodiscard]] Result<void> stream_file(const std::string& path,
-                                       const std::function<Result<void>(std::ostream&)>& write);
-// What was written to this file, and its name, outlast a crash of the machine.
-[[nodiscard]] Result<void> make_durable(const std::string& path);
+                                       const std::function<Result<void>(const ByteSink&)>& write);
 
 }  // namespace topod::ctl

@@ -110,7 +110,9 @@ Result<bool> edit_value(const std::string& path, const client::Data& data,
       const auto written = write(*result);
       if (written) return true;
       const std::string kept = file.keep();
-      const auto lasts = make_durable(kept);
+      // The editor may not have synced the file.
+      const auto lasts =
+          read_file(kept).and_then([&](const std::string& edit) { return write_file(kept, edit); });
       return failure(written.error().code, written.error().what + "; your edit is saved in " +
                                                kept + (lasts ? "" : ", " + lasts.error().what));
     }

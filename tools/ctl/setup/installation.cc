@@ -1,6 +1,5 @@
 #include "tools/ctl/setup/installation.h"
 
-#include <fcntl.h>
 #include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -11,9 +10,9 @@
 #include <filesystem>
 
 #include "server/config/text_file.h"
+#include "storage/atomic_file.h"
 #include "storage/data_dir.h"
 #include "storage/foreign_data.h"
-#include "tools/ctl/cli/context.h"
 
 namespace topod::ctl {
 
@@ -33,20 +32,10 @@ FileOwner owner_of(const std::string& path) {
 }
 
 Result<void> write_owned(const std::string& path, std::string_view bytes, const FileOwner& owner) {
-  const std::string draft = path + ".new";
-  unlink(draft.c_str());
-  const int file = open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (file < 0) return not_written(path, errno);
-  errno = ENOSPC;  // of a write that is cut short
-  const bool is_written = ::write(file, bytes.data(), bytes.size()) == std::ssize(bytes) &&
-                          fchown(file, owner.user, owner.group) == 0 &&
-                          fchmod(file, owner.mode) == 0 && fsync(file) == 0 &&
-                          rename(draft.c_str(), path.c_str()) == 0;
-  const int error = errno;
-  close(file);
-  if (is_written) return make_durable(path);
-  unlink(draft.c_str());
-  return not_written(path, error);
+  const auto written = storage::write_whole_file(storage::posix_file_system(), path, bytes,
+                                                 {storage::FileUse::kUser, owner});
+  if (!written) return not_written(path, written.error().code);
+  return {};
 }
 
 std::string own_folder() {

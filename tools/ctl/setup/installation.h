@@ -1,11 +1,10 @@
 // Where the files of a server lie on this machine, and whose they are. One thread.
 #pragma once
 
-#include <sys/types.h>
-
 #include <string>
 #include <string_view>
 
+#include "storage/file.h"
 #include "tools/ctl/cli/result.h"
 
 namespace topod::ctl {
@@ -16,11 +15,7 @@ struct Where {
   std::string dir;   // all in one folder, and no service
 };
 
-struct FileOwner {
-  uid_t user = static_cast<uid_t>(-1);  // -1: who writes it
-  gid_t group = static_cast<gid_t>(-1);
-  mode_t mode = 0600;
-};
+using storage::FileOwner;
 [[nodiscard]] FileOwner owner_of(const std::string& path);
 // Whole or not at all, on the disk when this returns, and never open to anybody else in between.
 [[nodiscard]] Result<void> write_owned(const std::string& path, std::string_view bytes,

@@ -206,7 +206,8 @@ topod::Result<> pack_tree(const std::string& tree_dir, const std::string& file, 
   const auto store = TRY(storage::Store::open(tree_dir, {.map_bytes = storage::kToolMapBytes}));
   auto snapshot = TRY(store.snapshot());
   const storage::Producer produce = TRY(storage::base_producer(std::move(snapshot), time_ms));
-  return storage::write_whole_file(storage::posix_file_system(), file, produce);
+  return storage::write_whole_file(storage::posix_file_system(), file, produce,
+                                   {storage::FileUse::kUser});
 }
 
 // Writes a tree into the directory that it is given, and verifies it.

@@ -273,23 +273,20 @@ Result<void> ExportWriter::write_data_files() {
 }
 
 Result<void> ExportWriter::finish(const Subtree& subtree, std::string_view time, Output& out) {
-  const auto write_document = [&](const auto& write) -> Result<void> {
-    write(open_json_object(header_json(subtree, time), "znodes", 0));
-    TRY(document_.replay([&](std::string_view piece) -> Result<void> {
-      write(piece);
-      return {};
-    }));
-    write(znodes_.end() + close_json_object(0) + "\n");
-    return {};
+  const auto write_document = [&](const ByteSink& write) -> Result<void> {
+    TRY(write(open_json_object(header_json(subtree, time), "znodes", 0)));
+    TRY(document_.replay(write));
+    return write(znodes_.end() + close_json_object(0) + "\n");
   };
   if (is_standard_output(target_.path)) {
-    return write_document([&](std::string_view text) { out.print_json_text(text); });
+    return write_document([&](std::string_view text) {
+      out.print_json_text(text);
+      return Result<void>();
+    });
   }
   if (target_.is_directory) TRY(write_data_files());
   const fs::path path = target_.path;
-  return stream_file(target_.is_directory ? path / kExportManifest : path, [&](std::ostream& file) {
-    return write_document([&](std::string_view text) { file << text; });
-  });
+  return stream_file(target_.is_directory ? path / kExportManifest : path, write_document);
 }
 
 Result<Exported> from_json(const Json& json, const std::string& name) {
