@@ -5,9 +5,11 @@
 #include <deque>
 #include <future>
 #include <optional>
+#include <system_error>
 #include <utility>
 #include <vector>
 
+#include "proto/base/worker.h"
 #include "storage/lmdb.h"
 #include "storage/lmdb_pages.h"
 #include "storage/row_writer.h"
@@ -250,18 +252,20 @@ Result<> Scan::read_nodes() {
   NodeBatch next;
   TRY(read_batch(rows, chunks, next));
   std::string why;
+  const auto read_next = [&] { return read_batch(rows, chunks, next); };
+  std::optional<Worker> reader;  // An early return waits for its job.
+  try {
+    if (!next.is_last) reader.emplace("loader");
+  } catch (const std::system_error&) {  // This thread then reads the batches itself.
+  }
   while (!batch.is_last) {
     std::swap(batch, next);
-    // Here and now if there is no thread to be had. An early return waits for it.
     std::future<Result<>> reading;
-    if (!batch.is_last) {
-      reading = std::async(std::launch::async | std::launch::deferred,
-                           [&] { return read_batch(rows, chunks, next); });
-    }
+    if (reader && !batch.is_last) reading = reader->submit(read_next);
     for (const NodeRow& row : batch.rows) {
       if (!visitor_.node(row, why)) return damage(Table::kNodes, RowKey::of(row.id).view(), why);
     }
-    if (reading.valid()) TRY(reading.get());
+    if (!batch.is_last) TRY(reader ? reading.get() : read_next());
   }
   const auto orphan = TRY(chunks.next());
   if (orphan) return damage(Table::kData, orphan->key, "it belongs to no node");

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "proto/base/check.h"
+#include "proto/base/worker.h"
 
 namespace topod::storage {
 namespace {
@@ -22,7 +23,10 @@ LogThread::LogThread(std::unique_ptr<Log> log, const LogThreadOptions& options,
   prepare_at_ = Clock::now();
   seal_at_ = Clock::now() + options_.seal_after;
   room_bytes_ = log_->room_bytes();
-  thread_ = std::thread([this] { run(); });
+  thread_ = std::thread([this] {
+    name_this_thread("wal-writer");
+    run();
+  });
 }
 
 LogThread::~LogThread() { stop(); }

@@ -2,7 +2,6 @@
 storage_sources = files(
   'file.cc',
   'history_reader.cc',
-  'history_thread.cc',
   'log.cc',
   'log_contents.cc',
   'log_format.cc',

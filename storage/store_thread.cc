@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "proto/base/check.h"
+#include "proto/base/worker.h"
 
 namespace topod::storage {
 
@@ -22,7 +23,10 @@ StoreThread::StoreThread(Store store, const StoreThreadOptions& options, StoreCa
       scrubber_(store_),
       scrub_at_(Clock::now() + options.scrub_slice) {
   if (options_.has_thread) {
-    thread_ = std::thread([this] { run(); });
+    thread_ = std::thread([this] {
+      name_this_thread("store");
+      run();
+    });
   } else {
     look_for_space();
   }

@@ -32,11 +32,11 @@ void JoinService::join_requested(std::shared_ptr<net::PeerLink> link, std::strin
                                  const config::Secret& secret) {
   if (secret.empty() || waiting_ >= kVisitsMax) return link->answer_join_request({});
   ++waiting_;
-  if (!thread_) thread_ = std::make_unique<asio::thread_pool>(1);
+  if (!worker_) worker_.emplace("join");
   const std::string& address = link->address();
   Call call{std::string(request), link->session()->channel_binding(),
             address.substr(0, address.rfind(':')), secret};
-  asio::post(*thread_, [this, link = std::move(link), call = std::move(call)]() mutable {
+  worker_->post([this, link = std::move(link), call = std::move(call)]() mutable {
     asio::post(loop_, [this, link = std::move(link), bytes = answer(call)] {
       --waiting_;
       link->answer_join_request(bytes);

@@ -4,12 +4,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include <asio/io_context.hpp>
-#include <asio/thread_pool.hpp>
 
+#include "proto/base/worker.h"
 #include "server/config/config.h"
 #include "server/join/messages.h"
 #include "server/net/peer/link.h"
@@ -24,7 +25,7 @@ class JoinService {
   // `secret` is the current peer secret. The link gets a response or is closed.
   void join_requested(std::shared_ptr<net::PeerLink> link, std::string_view request,
                       const config::Secret& secret);
-  void stop() { thread_.reset(); }
+  void stop() { worker_.reset(); }
 
  private:
   struct Call {
@@ -45,7 +46,7 @@ class JoinService {
   asio::io_context& loop_;
   const config::Config& config_;  // only its immutable settings are read
   size_t waiting_ = 0;
-  std::unique_ptr<asio::thread_pool> thread_;
+  std::optional<Worker> worker_;
 };
 
 }  // namespace topod::server

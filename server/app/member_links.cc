@@ -137,13 +137,16 @@ void MemberLinks::open_late(const replica::Replica& replica) {
     trouble = "a peerSecretFile is required to authenticate them";
   } else if (!is_looked_up) {
     // A name server that does not answer must not hold up the clients.
-    places_ = std::async(std::launch::async, places_of, listen_addresses(config_, *self));
+    places_ = resolver_.emplace("resolver").submit([addresses = listen_addresses(config_, *self)] {
+      return places_of(addresses);
+    });
     return;
   } else if (const auto opened = places_.get().and_then(
                  [this](const std::vector<HostPort>& places) { return open(places); });
              !opened) {
     trouble = opened.error().what;
   } else {
+    resolver_.reset();
     connect(*parts_);
     followed_ = 0;
     start(replica);

@@ -22,6 +22,7 @@
 #include <asio/io_context.hpp>
 
 #include "proto/base/error.h"
+#include "proto/base/worker.h"
 #include "server/app/join_service.h"
 #include "server/config/config.h"
 #include "server/loop/event_loop.h"
@@ -101,6 +102,7 @@ class MemberLinks {
   std::string told_differing_;                         // likewise
   std::set<std::string_view> warned_;                  // likewise
   std::optional<net::PeerSecrets> taken_secrets_;
+  std::optional<Worker> resolver_;  // looks up `places_`
 };
 
 }  // namespace topod::server

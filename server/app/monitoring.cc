@@ -3,8 +3,6 @@
 #include <chrono>
 #include <utility>
 
-#include <asio/post.hpp>
-
 #include "server/admin/command_json.h"
 #include "server/app/options.h"
 #include "server/net/listening_socket.h"
@@ -124,9 +122,9 @@ void Monitoring::serve(const monitor::MetricsSource& source) {
 
 void Monitoring::serve_metrics_on(net::EtcdPort& port) {
   port.serve_metrics([this](const std::string& query, bool with_gzip, auto done) {
-    if (!renderer_) renderer_.emplace(1);
+    if (!renderer_) renderer_.emplace("metrics");
     http::Request request{.path = "/metrics", .query = query, .accepts_gzip = with_gzip};
-    asio::post(*renderer_, [this, scrape = std::move(request), deliver = std::move(done)] {
+    renderer_->post([this, scrape = std::move(request), deliver = std::move(done)] {
       deliver(metrics_.answer(scrape).body);
     });
   });

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include <asio/io_context.hpp>
-#include <asio/thread_pool.hpp>
 
 #include "proto/base/error.h"
+#include "proto/base/worker.h"
 #include "server/admin/http_status.h"
 #include "server/admin/metrics_page.h"
 #include "server/http/server.h"
@@ -66,8 +66,8 @@ class Monitoring {
 
   admin::HttpStatus status_;
   admin::MetricsPage metrics_;
-  std::unique_ptr<http::Server> http_;         // null: no port is asked for
-  std::optional<asio::thread_pool> renderer_;  // from the first scrape of a client port on
+  std::unique_ptr<http::Server> http_;  // null: no port is asked for
+  std::optional<Worker> renderer_;      // from the first scrape of a client port on
   std::vector<NamedKeys> keys_;
   uint16_t metrics_port_ = 0;
   uint16_t metrics_https_port_ = 0;

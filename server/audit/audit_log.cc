@@ -30,18 +30,7 @@ Result<std::unique_ptr<AuditLog>> AuditLog::open(std::string path, config::Audit
                                                  ServerId server) {
   std::unique_ptr<AuditLog> log(new AuditLog(std::move(path), format, server));
   if (!log->path_.empty()) TRY(log->open_file());
-  log->thread_ = std::thread([raw = log.get()] { raw->run(); });
   return log;
-}
-
-AuditLog::~AuditLog() {
-  if (!thread_.joinable()) return;
-  {
-    const std::lock_guard lock(mutex_);
-    ends_ = true;
-  }
-  changed_.notify_one();
-  thread_.join();
 }
 
 Result<> AuditLog::open_file() {
@@ -81,43 +70,35 @@ bool AuditLog::exceeds_refusals(const replica::AuditEvent& record, int64_t wall_
 
 void AuditLog::audited(std::vector<replica::AuditEvent>& records, int64_t wall_ms) {
   std::erase_if(records, [&](const auto& record) { return exceeds_refusals(record, wall_ms); });
-  {
-    const std::lock_guard lock(mutex_);
-    for (replica::AuditEvent& record : records) {
-      if (waiting_changes_ < kWaitingMax) {
-        waiting_changes_ += std::max<size_t>(record.items.size(), 1);
-        waiting_.push_back({std::move(record), wall_ms, {}});
-      } else {
-        ++missing_;
-      }
+  const std::lock_guard lock(mutex_);
+  for (replica::AuditEvent& record : records) {
+    if (waiting_changes_ < kWaitingMax) {
+      waiting_changes_ += std::max<size_t>(record.items.size(), 1);
+      enqueue({std::move(record), wall_ms, {}});
+    } else {
+      ++missing_;
     }
   }
   records.clear();
-  changed_.notify_one();
 }
 
 void AuditLog::note_server(std::string_view operation, int64_t wall_ms) {
-  {
-    const std::lock_guard lock(mutex_);
-    waiting_.push_back({{}, wall_ms, operation});
-  }
-  changed_.notify_one();
+  const std::lock_guard lock(mutex_);
+  enqueue({{}, wall_ms, operation});
 }
 
-void AuditLog::run() {
-  std::vector<Waiting> batch;
-  while (true) {
-    {
-      std::unique_lock lock(mutex_);
-      changed_.wait(lock, [this] { return ends_ || !waiting_.empty(); });
-      if (waiting_.empty()) return;
-      batch.swap(waiting_);
-      waiting_changes_ = 0;
-    }
-    write(batch);
-    tell_missing();
-    batch.clear();
-  }
+void AuditLog::enqueue(Waiting entry) {
+  if (waiting_.empty()) worker_.post([this] { write_waiting(); });
+  waiting_.push_back(std::move(entry));
+}
+
+void AuditLog::write_waiting() {
+  std::unique_lock lock(mutex_);
+  const std::vector<Waiting> batch = std::exchange(waiting_, {});
+  waiting_changes_ = 0;
+  lock.unlock();
+  write(batch);
+  tell_missing();
 }
 
 void AuditLog::write(const std::vector<Waiting>& batch) {

@@ -4,17 +4,16 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <fstream>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "proto/base/error.h"
+#include "proto/base/worker.h"
 #include "proto/ids.h"
 #include "server/config/config.h"
 #include "server/config/text_file.h"
@@ -29,7 +28,7 @@ class AuditLog final : public loop::Auditor {
                                                               config::AuditFormat format,
                                                               ServerId server);
   // Writes what waits.
-  ~AuditLog() override;
+  ~AuditLog() override { worker_.drain_and_stop(); }
   AuditLog(const AuditLog&) = delete;
   AuditLog& operator=(const AuditLog&) = delete;
 
@@ -49,7 +48,9 @@ class AuditLog final : public loop::Auditor {
   [[nodiscard]] Result<> open_file();
   // Counts a refusal, and tells whether its client has had too many in this minute.
   [[nodiscard]] bool exceeds_refusals(const replica::AuditEvent& record, int64_t wall_ms);
-  void run();
+  // The caller holds the mutex.
+  void enqueue(Waiting entry);
+  void write_waiting();
   void write(const std::vector<Waiting>& batch);
   void write_file(const std::string& lines, size_t count);
   void tell_missing();
@@ -63,16 +64,14 @@ class AuditLog final : public loop::Auditor {
   std::map<std::string, size_t> refusals_;  // in that minute, by client
 
   std::mutex mutex_;
-  std::condition_variable changed_;
   std::vector<Waiting> waiting_;
   size_t waiting_changes_ = 0;
-  bool ends_ = false;
 
   // Of the thread, once it runs.
   std::ofstream file_;
   config::FileMark mark_;  // of the file that is open
   bool is_broken_ = false;
-  std::thread thread_;
+  Worker worker_{"audit"};
 };
 
 }  // namespace topod::audit

@@ -43,7 +43,7 @@ Port::Port(tcp::acceptor acceptor, Service service, Tokens* tokens)
       refresh_timer_(acceptor_.get_executor()),
       service_(std::move(service)),
       tokens_(tokens),
-      workers_(service_.threads) {}
+      workers_("http-handler", service_.threads) {}
 
 void Port::start() {
   accept();
@@ -144,7 +144,7 @@ std::optional<Answer> Port::refusal_of(const Connection& who, const Request& req
 
 void Port::ask(std::shared_ptr<Connection> who, Request request) {
   if (const auto refusal = refusal_of(*who, request)) return who->answer(*refusal);
-  asio::post(workers_, [this, who = std::move(who), request = std::move(request)]() mutable {
+  workers_.post([this, who = std::move(who), request = std::move(request)]() mutable {
     // Connections live and die on the server's thread.
     asio::post(acceptor_.get_executor(),
                [who = std::move(who), answer = service_.handler(request)] { who->answer(answer); });
@@ -152,15 +152,10 @@ void Port::ask(std::shared_ptr<Connection> who, Request request) {
 }
 
 void Port::ask_more(std::shared_ptr<Connection> who, decltype(Answer::more) more) {
-  asio::post(workers_, [this, who = std::move(who), more = std::move(more)]() mutable {
+  workers_.post([this, who = std::move(who), more = std::move(more)]() mutable {
     asio::post(acceptor_.get_executor(),
                [who = std::move(who), piece = more()] { who->send_piece(piece); });
   });
-}
-
-void Port::stop_answering() {
-  workers_.stop();
-  workers_.join();
 }
 
 void Port::note_failed_tls(const std::string& peer, const std::string& why) {

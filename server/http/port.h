@@ -13,8 +13,8 @@
 
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
-#include <asio/thread_pool.hpp>
 
+#include "proto/base/worker.h"
 #include "server/http/answer.h"
 #include "server/http/connection.h"
 #include "server/http/request.h"
@@ -47,7 +47,7 @@ class Port {
 
   void start();
   // Any thread. Waits until no handler runs, and none will run any more.
-  void stop_answering();
+  void stop_answering() { workers_.stop(); }
 
   // For its connections.
   void ask(std::shared_ptr<Connection> who, Request request);
@@ -81,7 +81,7 @@ class Port {
   Tokens* const tokens_;
   system::RateLimitedLog log_{"http"};
   std::vector<std::shared_ptr<Connection>> connections_;  // the oldest first
-  asio::thread_pool workers_;
+  Worker workers_;
 };
 
 }  // namespace topod::http

@@ -6,13 +6,14 @@
 
 namespace topod::http {
 
-Server::Server(std::unique_ptr<Tokens> tokens)
-    : tokens_(std::move(tokens)), thread_([this] { io_.run(); }) {}
+Server::Server(std::unique_ptr<Tokens> tokens) : tokens_(std::move(tokens)) {
+  worker_.post([this] { io_.run(); });
+}
 
 Server::~Server() {
   for (const auto& port : ports_) port->stop_answering();
   io_.stop();
-  thread_.join();
+  worker_.stop();
 }
 
 uint16_t Server::serve(asio::ip::tcp::acceptor acceptor, Service service) {

@@ -1,16 +1,16 @@
 // A small HTTP/1.1 server, with or without TLS. One thread serves the connections of all its ports;
-// http_port.h says who makes the answers.
+// port.h says who makes the answers.
 #pragma once
 
 #include <cstdint>
 #include <memory>
-#include <thread>
 #include <vector>
 
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
+#include "proto/base/worker.h"
 #include "server/http/port.h"
 
 namespace topod::http {
@@ -34,7 +34,7 @@ class Server {
   asio::io_context io_{1};
   asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
   std::vector<std::unique_ptr<Port>> ports_;
-  std::thread thread_;
+  Worker worker_{"http"};
 };
 
 }  // namespace topod::http

@@ -4,7 +4,6 @@
 
 #include <chrono>
 #include <exception>
-#include <future>
 #include <utility>
 
 #include "server/config/text_file.h"
@@ -21,13 +20,12 @@ constexpr int64_t kHistoryDayMs = 86'400'000;
 // A thread cannot raise its priority again, so each file gets a thread of its own.
 Result<> run_when_idle(const std::function<Result<>()>& write) {
   try {
-    return std::async(std::launch::async,
-                      [&] {
-                        const sched_param none{};
-                        sched_setscheduler(0, SCHED_IDLE, &none);
-                        return write();
-                      })
-        .get();
+    Worker writer("archive-writer");
+    writer.post([] {
+      const sched_param none{};
+      sched_setscheduler(0, SCHED_IDLE, &none);
+    });
+    return writer.submit(std::cref(write)).get();
   } catch (const std::exception& error) {  // no thread or no memory
     return failure(error.what());
   }
@@ -68,7 +66,9 @@ Archiver::Archiver(const config::Config& config, std::string log_dir,
                                   .run = run_when_idle,
                                   .is_cancelled = [this] { return is_stopping_ || is_disk_full_; }};
   tick();
-  thread_ = std::thread(&Archiver::run, this, storage::Archive(std::move(options)));
+  archive_.emplace(std::move(options));
+  worker_.post([this] { step(); });
+  worker_.every(kArchiveStepPeriod, [this] { step(); });
 }
 
 void Archiver::tick() {
@@ -84,34 +84,29 @@ HistoryStats Archiver::stats() const {
 }
 
 void Archiver::stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    is_stopping_ = true;
-  }
-  stopped_.notify_one();
-  if (thread_.joinable()) thread_.join();
+  is_stopping_ = true;
+  worker_.stop();
+  archive_.reset();
 }
 
-void Archiver::run(storage::Archive archive) {
-  Result<> last;
+void Archiver::step() {
   std::unique_lock lock(mutex_);
-  do {
-    auto store = store_.lock();
-    if (!store) continue;
-    const storage::DurableLog durable = durable_;
-    lock.unlock();
-    auto done = archive.step(*store, durable, is_disk_full_, system::SystemClock().now().wall_ms);
-    store.reset();
-    if (!done && !is_stopping_ && (last || last.error().kind != done.error().kind)) {
-      log_archive_failure(done.error());
-    }
-    last = std::move(done);
-    lock.lock();
-    stats_.begin_ms = archive.begin_ms();
-    stats_.bytes = archive.bytes();
-    stats_.failures = archive.failures();
-    stats_.lacks_space = !last && last.error().kind == Error::kNoSpace;
-  } while (!stopped_.wait_for(lock, kArchiveStepPeriod, [this] { return is_stopping_.load(); }));
+  auto store = store_.lock();
+  if (!store) return;
+  const storage::DurableLog durable = durable_;
+  lock.unlock();
+  const auto done =
+      archive_->step(*store, durable, is_disk_full_, system::SystemClock().now().wall_ms);
+  store.reset();
+  if (!done && !is_stopping_ && (last_step_ || last_step_.error().kind != done.error().kind)) {
+    log_archive_failure(done.error());
+  }
+  last_step_ = done;
+  lock.lock();
+  stats_.begin_ms = archive_->begin_ms();
+  stats_.bytes = archive_->bytes();
+  stats_.failures = archive_->failures();
+  stats_.lacks_space = !done && done.error().kind == Error::kNoSpace;
 }
 
 }  // namespace topod::loop

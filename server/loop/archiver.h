@@ -5,12 +5,12 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
-#include <thread>
 
+#include "proto/base/worker.h"
 #include "server/config/config.h"
 #include "server/loop/history_stats.h"
 #include "server/loop/log_adapter.h"
@@ -34,7 +34,7 @@ class Archiver {
   void stop();
 
  private:
-  void run(storage::Archive archive);
+  void step();
 
   const TreeAdapter& tree_;
   const LogAdapter& log_;
@@ -42,12 +42,15 @@ class Archiver {
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_disk_full_ = false;
 
-  mutable std::mutex mutex_;  // never held during a system call
-  std::condition_variable stopped_;
+  mutable std::mutex mutex_;                   // never held during a system call
   std::weak_ptr<const storage::Store> store_;  // empty while the tree is being replaced
   storage::DurableLog durable_;
   HistoryStats stats_;
-  std::thread thread_;
+
+  // Only the worker uses these two.
+  std::optional<storage::Archive> archive_;
+  Result<> last_step_;
+  Worker worker_{"archiver"};
 };
 
 }  // namespace topod::loop

@@ -24,7 +24,10 @@ size_t read_anonymous_bytes() {
 }  // namespace
 
 Housekeeper::Housekeeper(system::SampledPaths paths)
-    : paths_(std::move(paths)), sample_(system::sample_files(paths_)), thread_([this] { run(); }) {}
+    : paths_(std::move(paths)), sample_(system::sample_files(paths_)) {
+  worker_.every(kResidentPeriod, [this] { resident_bytes_ = read_anonymous_bytes(); });
+  worker_.every(kSamplePeriod, [this] { take_sample(); });
+}
 
 system::FileSample Housekeeper::sample() const {
   const std::lock_guard lock(mutex_);
@@ -37,42 +40,18 @@ void Housekeeper::set_tree_dir(std::string path) {
 }
 
 void Housekeeper::post(std::function<void()> job) {
-  {
-    const std::lock_guard lock(mutex_);
-    jobs_.push_back(std::move(job));
-  }
-  changed_.notify_one();
+  worker_.post(std::move(job));
+  worker_.post([this] { take_sample(); });
 }
 
-void Housekeeper::stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    is_stopping_ = true;
-  }
-  changed_.notify_one();
-  if (thread_.joinable()) thread_.join();
-}
-
-void Housekeeper::run() {
-  auto sampled = std::chrono::steady_clock::now();
+void Housekeeper::take_sample() {
+  resident_bytes_ = read_anonymous_bytes();
   std::unique_lock lock(mutex_);
-  while (!is_stopping_ || !jobs_.empty()) {
-    changed_.wait_for(lock, kResidentPeriod, [this] { return is_stopping_ || !jobs_.empty(); });
-    const auto jobs = std::exchange(jobs_, {});
-    const system::SampledPaths paths = paths_;
-    lock.unlock();
-    for (const auto& job : jobs) job();
-    resident_bytes_ = read_anonymous_bytes();
-    const auto now = std::chrono::steady_clock::now();
-    if (jobs.empty() && now - sampled < kSamplePeriod) {
-      lock.lock();
-      continue;
-    }
-    sampled = now;
-    system::FileSample sample = system::sample_files(paths);
-    lock.lock();
-    sample_ = std::move(sample);
-  }
+  const system::SampledPaths paths = paths_;
+  lock.unlock();
+  system::FileSample sample = system::sample_files(paths);
+  lock.lock();
+  sample_ = std::move(sample);
 }
 
 }  // namespace topod::loop

@@ -6,13 +6,11 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <mutex>
 #include <string>
-#include <thread>
-#include <vector>
 
+#include "proto/base/worker.h"
 #include "server/system/disk.h"
 
 namespace topod::loop {
@@ -21,9 +19,6 @@ class Housekeeper {
  public:
   // Takes the first sample before it returns.
   explicit Housekeeper(system::SampledPaths paths);
-  ~Housekeeper() { stop(); }
-  Housekeeper(const Housekeeper&) = delete;
-  Housekeeper& operator=(const Housekeeper&) = delete;
 
   [[nodiscard]] system::FileSample sample() const;
   // The anonymous memory of the process; 0 if it is unknown. Mapped files and the page cache are
@@ -31,21 +26,19 @@ class Housekeeper {
   [[nodiscard]] size_t resident_bytes() const { return resident_bytes_; }
   // The stored tree moves when a snapshot is installed.
   void set_tree_dir(std::string path);
+  // A new sample follows the job, which may have freed memory or written a file.
   void post(std::function<void()> job);
   // Runs the remaining jobs and ends the thread.
-  void stop();
+  void stop() { worker_.drain_and_stop(); }
 
  private:
-  void run();
+  void take_sample();
 
   mutable std::mutex mutex_;  // never held during a system call
-  std::condition_variable changed_;
   system::SampledPaths paths_;
   system::FileSample sample_;
-  std::vector<std::function<void()>> jobs_;
   std::atomic<size_t> resident_bytes_ = 0;
-  bool is_stopping_ = false;
-  std::thread thread_;  // last: it uses the rest
+  Worker worker_{"housekeeper"};
 };
 
 }  // namespace topod::loop

@@ -27,12 +27,7 @@ LogAdapter::LogAdapter(asio::io_context& io, std::unique_ptr<storage::Log> log, 
       warning_ms_(warning_ms),
       reserve_bytes_(std::min(kReserveBytesMax, log->segment_bytes() / 2)),
       index_(*log),
-      history_(storage::HistoryReader(log->file_system(), log->dir(), log->identity()),
-               [this](const storage::HistoryRequest& request, storage::HistoryAnswer answer) {
-                 asio::post(io_, [this, request, found = std::move(answer)]() mutable {
-                   history_read(request, found);
-                 });
-               }) {
+      reader_(log->file_system(), log->dir(), log->identity()) {
   storage::LogCallbacks callbacks;
   callbacks.on_durable = [this](const storage::LogDurable& done) { inbox_.put(done); };
   callbacks.on_fatal = [this](const Error& error) {
@@ -58,7 +53,14 @@ void LogAdapter::submit() {
 }
 
 void LogAdapter::read_history(const zab::HistoryRead& read) {
-  history_.submit(index_.request(read));
+  reads_[read.link] = std::make_shared<storage::HistoryRequest>(index_.request(read));
+  reader_thread_.post([this, queued = std::weak_ptr(reads_[read.link])] {
+    const auto request = queued.lock();
+    if (!request) return;
+    asio::post(io_, [this, request, answer = reader_.read(*request)]() mutable {
+      history_read(*request, answer);
+    });
+  });
 }
 
 void LogAdapter::history_read(const storage::HistoryRequest& request,
@@ -91,7 +93,7 @@ zab::DiskSpace LogAdapter::disk_space() const {
 void LogAdapter::end_hold(LinkId link) { index_.end_hold(link, system::monotonic_ms()); }
 
 void LogAdapter::stop() {
-  history_.stop();
+  reader_thread_.stop();
   thread_->stop();
   if (thread_->queued_bytes() > 0) {
     system::log_warn("log", "some log records could not be written; none of them was acknowledged",

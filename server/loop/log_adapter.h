@@ -1,21 +1,23 @@
 // Connects the loop to the log thread: the records of a turn become one batch, and the loop is told
-// when they are durable. A third thread reads history for peers. Loop thread only, except for the
+// when they are durable. A third thread reads the WAL for peers. Loop thread only, except for the
 // callbacks, which only post.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
 #include <asio/io_context.hpp>
 
+#include "proto/base/worker.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/log_index.h"
 #include "server/loop/loop_inbox.h"
 #include "server/zab/disk_space.h"
 #include "server/zab/history.h"
-#include "storage/history_thread.h"
+#include "storage/history_reader.h"
 #include "storage/log_thread.h"
 
 namespace topod::loop {
@@ -37,7 +39,8 @@ class LogAdapter final : public LogStore {
   void submit() override;
   void read_history(const zab::HistoryRead& read) override;
   void forget_link(LinkId link) override {
-    history_.forget(link);
+    reads_.erase(link);
+    reader_thread_.post([this, link] { reader_.forget(link); });
     end_hold(link);  // no answer will do so
   }
   [[nodiscard]] size_t queued_bytes() const override { return thread_->queued_bytes(); }
@@ -77,7 +80,10 @@ class LogAdapter final : public LogStore {
   storage::RecordBatchPtr batch_;
   bool is_full_ = false;
   LogIndex index_;
-  storage::HistoryThread history_;
+  // The latest request of each link. A queued request is skipped once it is replaced or erased.
+  std::map<LinkId, std::shared_ptr<storage::HistoryRequest>> reads_;
+  storage::HistoryReader reader_;  // used only on `reader_thread_`
+  Worker reader_thread_{"wal-reader"};
   std::unique_ptr<storage::LogThread> thread_;  // last: its callbacks use the rest
 };
 

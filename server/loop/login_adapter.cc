@@ -57,7 +57,7 @@ void LoginAdapter::tick(int64_t now_ms) {
 }
 
 void LoginAdapter::refresh() {
-  asio::post(thread_, [this] {
+  worker_.post([this] {
     // Noted before the files are read: what changes meanwhile is another change.
     std::vector<config::FileMark> marks = sasl::marks_of_credentials(config_);
     if (marks == marks_) return;
@@ -84,7 +84,7 @@ void LoginAdapter::step(replica::LoginStep step) {
   std::shared_ptr<sasl::Login>& login = logins_[step.connection];
   if (login == nullptr) login = std::make_shared<sasl::Login>(credentials_, new_nonce());
   // A login has one step at a time, so that no other thread uses it meanwhile.
-  asio::post(thread_, [this, login, step = std::move(step)] {
+  worker_.post([this, login, step = std::move(step)] {
     asio::post(
         io_, [this, id = step.connection, reply = login->take(step.token)] { answer(id, reply); });
   });

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include <asio/io_context.hpp>
-#include <asio/thread_pool.hpp>
 
 #include "proto/base/error.h"
+#include "proto/base/worker.h"
 #include "proto/ids.h"
 #include "server/config/config.h"
 #include "server/loop/interfaces.h"
@@ -55,7 +55,7 @@ class LoginAdapter final : public Logins {
   int64_t refreshed_ms_ = 0;
   std::vector<config::FileMark> marks_;  // after `start` the thread's
   std::string told_trouble_;             // in the log; the thread's
-  asio::thread_pool thread_{1};          // last: its jobs use the rest
+  Worker worker_{"login"};
 };
 
 }  // namespace topod::loop

@@ -63,8 +63,7 @@ SnapshotReceiver::~SnapshotReceiver() { stop(); }
 void SnapshotReceiver::stop() {
   if (incoming_) incoming_->cancelled = true;
   incoming_.reset();
-  thread_.stop();
-  thread_.join();
+  worker_.stop();
 }
 
 // ---- on the loop ---------------------------------------------------------------------------
@@ -118,7 +117,7 @@ bool SnapshotReceiver::end(LinkId link, const peer::SnapshotEnd& part) {
 void SnapshotReceiver::cancel(LinkId link) {
   if (incoming_ && incoming_->link == link) {
     incoming_->cancelled = true;
-    asio::post(thread_, [this, incoming = std::move(incoming_)] {
+    worker_.post([this, incoming = std::move(incoming_)] {
       const bool whole = incoming->sink == nullptr;
       incoming->sink.reset();
       if (whole) remove(incoming->path);
@@ -130,7 +129,7 @@ void SnapshotReceiver::cancel(LinkId link) {
   const uint64_t generation = found->second;
   received_.erase(found);
   if (outside_.is_needed(generation)) return;
-  asio::post(thread_, [this, path = storage::tree_path(data_dir_, generation)] { remove(path); });
+  worker_.post([this, path = storage::tree_path(data_dir_, generation)] { remove(path); });
 }
 
 void SnapshotReceiver::reply(const IncomingPtr& incoming, std::function<void()> act) {
@@ -143,7 +142,7 @@ void SnapshotReceiver::reply(const IncomingPtr& incoming, std::function<void()> 
 
 void SnapshotReceiver::work(const IncomingPtr& incoming,
                             std::function<std::string(const IncomingPtr&)> step) {
-  asio::post(thread_, [this, incoming, step = std::move(step)] {
+  worker_.post([this, incoming, step = std::move(step)] {
     if (incoming->cancelled) return;
     const std::string wrong = step(incoming);
     if (wrong.empty()) return;

@@ -14,8 +14,8 @@
 #include <string>
 
 #include <asio/io_context.hpp>
-#include <asio/thread_pool.hpp>
 
+#include "proto/base/worker.h"
 #include "proto/ids.h"
 #include "proto/peer.pb.h"
 #include "server/loop/memory_monitor.h"
@@ -87,7 +87,7 @@ class SnapshotReceiver {
   const Outside outside_;
   IncomingPtr incoming_;                 // under way
   std::map<LinkId, uint64_t> received_;  // generations that are whole
-  asio::thread_pool thread_{1};          // last: its jobs use the rest
+  Worker worker_{"snapshot-recv"};
 };
 
 }  // namespace topod::loop

@@ -32,8 +32,7 @@ SnapshotSender::~SnapshotSender() { stop(); }
 
 void SnapshotSender::stop() {
   for (auto& [link, outgoing] : streams_) outgoing.stream->cancelled = true;
-  thread_.stop();
-  thread_.join();
+  worker_.stop();
   // Queued jobs may keep streams alive, but no snapshot may stay open: growing the map would wait
   // for it for ever.
   for (auto& [link, outgoing] : streams_) outgoing.stream->source.reset();
@@ -89,7 +88,7 @@ void SnapshotSender::start_waiting() {
 void SnapshotSender::ask_for_more(Outgoing& outgoing) {
   if (outgoing.producing || outgoing.complete || outgoing.ready.size() >= kReadAhead) return;
   outgoing.producing = true;
-  asio::post(thread_, [this, stream = outgoing.stream] {
+  worker_.post([this, stream = outgoing.stream] {
     if (stream->cancelled) return;
     asio::post(io_, [this, stream, part = next_part(*stream)]() mutable {
       produced(stream, std::move(part));

@@ -20,9 +20,9 @@
 
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
-#include <asio/thread_pool.hpp>
 
 #include "proto/base/error.h"
+#include "proto/base/worker.h"
 #include "proto/limits.h"
 #include "proto/peer.pb.h"
 #include "server/loop/interfaces.h"
@@ -132,7 +132,7 @@ class SnapshotSender {
   double allowance_bytes_ = 0;
   Clock::time_point refilled_ = Clock::now();
   asio::steady_timer timer_;
-  asio::thread_pool thread_{1};  // last: its jobs use the rest
+  Worker worker_{"snapshot-send"};
 };
 
 }  // namespace topod::loop

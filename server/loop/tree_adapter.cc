@@ -66,7 +66,8 @@ void TreeAdapter::run_job(Job job) {
 
 void TreeAdapter::start_next_job() {
   if (running_job_.valid() || jobs_.empty()) return;
-  running_job_ = std::async(std::launch::async, [job = std::move(jobs_.front())]() mutable {
+  if (!worker_) worker_.emplace("store-replacer");
+  running_job_ = worker_->submit([job = std::move(jobs_.front())]() mutable {
     return std::exchange(job, nullptr)();  // what it holds is freed here, too
   });
   jobs_.pop_front();

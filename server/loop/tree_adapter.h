@@ -18,6 +18,7 @@
 #include <asio/io_context.hpp>
 
 #include "proto/base/error.h"
+#include "proto/base/worker.h"
 #include "server/config/config.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/space_budget.h"
@@ -165,6 +166,7 @@ class TreeAdapter final : public TreeStore {
   int replacements_ = 0;               // that have begun and not ended
   std::deque<Job> jobs_;
   std::future<std::function<void()>> running_job_;
+  std::optional<Worker> worker_;                  // from the first job on
   std::shared_ptr<storage::StoreThread> thread_;  // last: its callbacks use the rest
 };
 

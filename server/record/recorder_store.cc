@@ -44,17 +44,8 @@ std::optional<RecorderStore::Line> RecorderStore::parse(std::string text) {
   return Line{*begin_ms, *begin_ms + lasts_s * 1'000, std::move(text)};
 }
 
-RecorderStore::~RecorderStore() {
-  {
-    const std::lock_guard lock(mutex_);
-    is_stopping_ = true;
-    changed_.notify_all();
-  }
-  if (thread_.joinable()) thread_.join();
-}
-
 void RecorderStore::open(const std::string& data_dir) {
-  if (thread_.joinable()) return;
+  if (file_) return;
   const std::string tail = read_tail(files_, data_dir, kMemoryBytes);
   const std::lock_guard lock(mutex_);
   std::deque<Line> early = std::exchange(lines_, {});
@@ -66,7 +57,8 @@ void RecorderStore::open(const std::string& data_dir) {
   }
   written_ = added_;
   for (Line& line : early) keep(std::move(line.text));
-  thread_ = std::thread([this, data_dir] { write_until_stopped({files_, data_dir}); });
+  file_.emplace(files_, data_dir);
+  if (added_ > 0 || !unfinished_.empty()) schedule_write();
 }
 
 void RecorderStore::keep(std::string text) {
@@ -76,22 +68,20 @@ void RecorderStore::keep(std::string text) {
   bytes_ += line->text.size();
   lines_.push_back(std::move(*line));
   ++added_;
-  has_news_ = true;
   for (; bytes_ > kMemoryBytes; lines_.pop_front()) bytes_ -= lines_.front().text.size();
 }
 
 void RecorderStore::add(std::string line) {
   const std::lock_guard lock(mutex_);
   keep(std::move(line));
-  changed_.notify_all();
+  schedule_write();
 }
 
 void RecorderStore::set_minute(std::string line, bool is_whole) {
   const std::lock_guard lock(mutex_);
   if (is_whole) keep(std::exchange(line, {}));
   unfinished_ = std::move(line);
-  has_news_ = true;
-  changed_.notify_all();
+  schedule_write();
 }
 
 void RecorderStore::shift(int64_t ms) {
@@ -104,8 +94,7 @@ void RecorderStore::shift(int64_t ms) {
 
 void RecorderStore::flush(std::chrono::milliseconds patience) {
   std::unique_lock lock(mutex_);
-  if (!thread_.joinable()) return;
-  changed_.wait_for(lock, patience, [this] { return !has_news_ && !is_writing_; });
+  changed_.wait_for(lock, patience, [this] { return !is_write_scheduled_ && !is_writing_; });
 }
 
 void RecorderStore::append_since(int64_t wall_ms, std::string& text) const {
@@ -122,33 +111,33 @@ std::optional<int64_t> RecorderStore::begin_ms() const {
   return lines_.front().begin_ms;
 }
 
-// What has failed is tried again with the next news, which is seconds away.
-void RecorderStore::write_until_stopped(RecordFile file) {
-  bool has_failed = false;
+void RecorderStore::schedule_write() {
+  if (file_ && !std::exchange(is_write_scheduled_, true)) worker_.post([this] { write(); });
+}
+
+// After a failure, the next write includes the same lines again. It is only seconds away.
+void RecorderStore::write() {
   std::unique_lock lock(mutex_);
-  while (true) {
-    changed_.wait(lock, [this] { return has_news_ || is_stopping_; });
-    if (!std::exchange(has_news_, false)) return;
-    const uint64_t last = added_;
-    std::string lines;
-    const size_t count = std::min<uint64_t>(last - written_, lines_.size());
-    for (size_t at = lines_.size() - count; at < lines_.size(); ++at) lines += lines_[at].text;
-    const std::string unfinished = unfinished_;
-    is_writing_ = true;
-    lock.unlock();
-    const Result<> done = file.write(std::move(lines), unfinished);
-    // Where another process has it, this one is about to say that it does not start.
-    if (!std::exchange(has_failed, !done) && !done && done.error().code != EWOULDBLOCK) {
-      system::log_info("record",
-                       "cannot write the flight recorder's file; its data stays in memory until it "
-                       "can be written",
-                       {{"why", done.error().what}});
-    }
-    lock.lock();
-    if (done) written_ = last;
-    is_writing_ = false;
-    changed_.notify_all();
+  is_write_scheduled_ = false;
+  const uint64_t last = added_;
+  std::string lines;
+  const size_t count = std::min<uint64_t>(last - written_, lines_.size());
+  for (size_t at = lines_.size() - count; at < lines_.size(); ++at) lines += lines_[at].text;
+  const std::string unfinished = unfinished_;
+  is_writing_ = true;
+  lock.unlock();
+  const Result<> done = file_->write(std::move(lines), unfinished);
+  // Where another process has it, this one is about to say that it does not start.
+  if (!std::exchange(has_failed_, !done) && !done && done.error().code != EWOULDBLOCK) {
+    system::log_info("record",
+                     "cannot write the flight recorder's file; its data stays in memory until it "
+                     "can be written",
+                     {{"why", done.error().what}});
   }
+  lock.lock();
+  if (done) written_ = last;
+  is_writing_ = false;
+  changed_.notify_all();
 }
 
 }  // namespace topod::record

@@ -13,10 +13,10 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "proto/base/worker.h"
 #include "server/record/record_file.h"
 
 namespace topod::record {
@@ -33,7 +33,7 @@ class RecorderStore {
   explicit RecorderStore(storage::FileSystem& files = storage::posix_file_system())
       : files_(files) {}
   // Writes the rest.
-  ~RecorderStore();
+  ~RecorderStore() { worker_.drain_and_stop(); }
   RecorderStore(const RecorderStore&) = delete;
   RecorderStore& operator=(const RecorderStore&) = delete;
 
@@ -63,7 +63,9 @@ class RecorderStore {
   };
   [[nodiscard]] static std::optional<Line> parse(std::string text);
   void keep(std::string text);
-  void write_until_stopped(RecordFile file);
+  // The caller holds the mutex.
+  void schedule_write();
+  void write();
 
   storage::FileSystem& files_;
   mutable std::mutex mutex_;
@@ -74,10 +76,11 @@ class RecorderStore {
   // Lines are numbered as they are added.
   uint64_t added_ = 0;
   uint64_t written_ = 0;
-  bool has_news_ = false;
+  bool is_write_scheduled_ = false;
   bool is_writing_ = false;
-  bool is_stopping_ = false;
-  std::thread thread_;
+  bool has_failed_ = false;         // used only by the worker
+  std::optional<RecordFile> file_;  // set once by `open`, then written by the worker
+  Worker worker_{"recorder"};
 };
 
 }  // namespace topod::record

@@ -26,7 +26,7 @@ std::optional<replica::EtcdStatus> BackupDownloads::begin(const replica::EtcdStr
                                                           std::string client) {
   if (!open_) return etcd::kStopped.status();
   if (downloads_.size() == kBackupDownloadsMax) return kTooManyDownloads.status();
-  if (!worker_) worker_.emplace(1);
+  if (!worker_) worker_.emplace("backup");
   Download& download = downloads_[stream];
   download.client = std::move(client);
   download.source = std::make_shared<Source>();
@@ -38,7 +38,7 @@ std::optional<replica::EtcdStatus> BackupDownloads::begin(const replica::EtcdStr
 void BackupDownloads::read_piece(const replica::EtcdStream& stream, Download& download) {
   download.piece.reset();
   download.taken_bytes = 0;
-  asio::post(*worker_, [this, stream, source = download.source] {
+  worker_->post([this, stream, source = download.source] {
     if (source->is_cancelled) return;
     asio::post(io_, [this, stream, piece = source->stream->next()]() mutable {
       take_piece(stream, std::move(piece));
@@ -100,7 +100,7 @@ void BackupDownloads::cancel_all(ConnectionId id) {
 void BackupDownloads::stop() {
   open_ = nullptr;
   while (!downloads_.empty()) finish(downloads_.begin(), "the server is stopping");
-  if (worker_) worker_->join();
+  if (worker_) worker_->drain_and_stop();
   worker_.reset();
 }
 
@@ -116,7 +116,7 @@ BackupDownloads::Downloads::iterator BackupDownloads::finish(Downloads::iterator
         {{"client", finished.client}, {"bytes", finished.total_bytes}, {"why", error}});
   }
   finished.source->is_cancelled = true;
-  asio::post(*worker_, [source = std::move(finished.source)] { source->stream.reset(); });
+  worker_->post([source = std::move(finished.source)] { source->stream.reset(); });
   return downloads_.erase(download);
 }
 

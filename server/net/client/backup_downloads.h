@@ -14,8 +14,8 @@
 #include <utility>
 
 #include <asio/io_context.hpp>
-#include <asio/thread_pool.hpp>
 
+#include "proto/base/worker.h"
 #include "server/loop/etcd_interfaces.h"
 
 namespace topod::net {
@@ -70,7 +70,7 @@ class BackupDownloads {
   Wake wake_;
   loop::OpenBackup open_;
   Downloads downloads_;
-  std::optional<asio::thread_pool> worker_;  // from the first download on
+  std::optional<Worker> worker_;  // from the first download on
 };
 
 }  // namespace topod::net

@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 #include <asio/post.hpp>
@@ -24,7 +25,7 @@ ClientHandshakes::ClientHandshakes(asio::io_context& loop, const ClientTls& tls,
   const unsigned count = std::clamp(std::thread::hardware_concurrency() / 2, 1U, kThreadsMax);
   for (unsigned i = 0; i < count; ++i) {
     threads_.push_back(std::make_unique<Thread>(tls_));
-    threads_.back()->thread = std::thread([&io = threads_.back()->io] {
+    threads_.back()->worker.post([&io = threads_.back()->io] {
       setpriority(PRIO_PROCESS, 0, kNice);  // of this thread alone
       io.run();
     });
@@ -33,7 +34,7 @@ ClientHandshakes::ClientHandshakes(asio::io_context& loop, const ClientTls& tls,
 
 void ClientHandshakes::stop() {
   for (const auto& thread : threads_) thread->io.stop();
-  for (const auto& thread : threads_) thread->thread.join();
+  for (const auto& thread : threads_) thread->worker.stop();
   threads_.clear();
 }
 

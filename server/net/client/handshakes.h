@@ -6,13 +6,13 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <thread>
 #include <vector>
 
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
+#include "proto/base/worker.h"
 #include "server/net/client/handshake.h"
 #include "server/net/client/refusal_log.h"
 #include "server/net/failed_handshakes.h"
@@ -43,7 +43,7 @@ class ClientHandshakes {
     asio::io_context io{1};
     ClientHandshakeQueue queue;
     asio::executor_work_guard<asio::io_context::executor_type> work{io.get_executor()};
-    std::thread thread;
+    Worker worker{"tls-handshake"};
   };
 
   void ended(HandshakeResult result);

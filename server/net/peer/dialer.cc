@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include <asio/post.hpp>
+
 #include "proto/base/check.h"
 #include "server/net/listening_socket.h"
 #include "server/net/peer/options.h"
@@ -11,13 +13,13 @@ namespace topod::net {
 
 using asio::ip::tcp;
 
-PeerDialer::PeerDialer(asio::io_context& io, std::vector<HostPort> addresses, std::string dial_from,
-                       Events events)
+PeerDialer::PeerDialer(asio::io_context& io, Worker& resolver, std::vector<HostPort> addresses,
+                       std::string dial_from, Events events)
     : io_(io),
       addresses_(std::move(addresses)),
       dial_from_(std::move(dial_from)),
       events_(std::move(events)),
-      resolver_(io),
+      resolver_(resolver),
       socket_(io),
       timer_(io) {}
 
@@ -39,7 +41,6 @@ void PeerDialer::cancel() {
   busy_ = false;
   ++step_;
   timer_.cancel();
-  resolver_.cancel();
   asio::error_code ignored;
   socket_.close(ignored);
 }
@@ -73,20 +74,18 @@ void PeerDialer::resolve() {
   Known& known = known_[to_string(wanted)];
   if (!known.is_asked) {
     known.is_asked = true;
-    resolver_.async_resolve(wanted.host, std::to_string(wanted.port),
-                            [this, step, &known](const asio::error_code& failure,
-                                                 const tcp::resolver::results_type& results) {
-                              known.is_asked = false;
-                              Endpoints endpoints;
-                              for (const auto& result : results) {
-                                endpoints.push_back(result.endpoint());
-                              }
-                              if (step == step_) {
-                                resolved(std::move(endpoints), failure ? failure.message() : "");
-                              } else if (!endpoints.empty()) {
-                                known.endpoints = std::move(endpoints);  // late: for the next time
-                              }
-                            });
+    resolver_.post([this, wanted, step, &known] {
+      asio::error_code failure;
+      const auto results =
+          tcp::resolver(io_).resolve(wanted.host, std::to_string(wanted.port), failure);
+      asio::post(io_,
+                 [this, step, &known, failure, found = Endpoints(results.begin(), results.end())] {
+                   known.is_asked = false;
+                   if (step == step_) return resolved(found, failure ? failure.message() : "");
+                   if (!found.empty())
+                     known.endpoints = found;  // A late result serves the next attempt.
+                 });
+    });
   }
   time_out_after_ms(kPeerConnectMs, [this] { resolved({}, "the name service does not answer"); });
 }

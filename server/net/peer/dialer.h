@@ -17,6 +17,7 @@
 #include <asio/steady_timer.hpp>
 
 #include "proto/base/address.h"
+#include "proto/base/worker.h"
 #include "server/net/peer/options.h"
 
 namespace topod::net {
@@ -30,9 +31,10 @@ class PeerDialer {
     std::function<void(const std::string& why)> failed;
   };
 
+  // `resolver` looks up names, and must be stopped before the dialer is destroyed.
   // `dial_from`: local address, empty for the kernel's choice.
-  PeerDialer(asio::io_context& io, std::vector<HostPort> addresses, std::string dial_from,
-             Events events);
+  PeerDialer(asio::io_context& io, Worker& resolver, std::vector<HostPort> addresses,
+             std::string dial_from, Events events);
 
   // From now on, for a member that has moved. An attempt that is under way ends.
   void set_addresses(std::vector<HostPort> addresses);
@@ -78,7 +80,7 @@ class PeerDialer {
   Endpoints endpoints_;  // of that address
   size_t endpoint_ = 0;  // index of the next one
   std::string why_;      // reason of the last failure
-  asio::ip::tcp::resolver resolver_;
+  Worker& resolver_;
   asio::ip::tcp::socket socket_;
   asio::steady_timer timer_;
 };

@@ -36,10 +36,10 @@ int64_t rank_of(const PeerOptions& options) {
 
 }  // namespace
 
-PeerMesh::Member::Member(asio::io_context& io, PeerMember configured, const std::string& dial_from,
-                         PeerDialer::Events events)
+PeerMesh::Member::Member(asio::io_context& io, Worker& resolver, PeerMember configured,
+                         const std::string& dial_from, PeerDialer::Events events)
     : config(std::move(configured)),
-      dialer(io, config.addresses, dial_from, std::move(events)),
+      dialer(io, resolver, config.addresses, dial_from, std::move(events)),
       retry_timer(io) {
   stats.server = config.id;
 }
@@ -69,7 +69,7 @@ PeerMesh::Member& PeerMesh::entry_of(ServerId id) {
   if (Member* const known = find(id)) return *known;
   CHECK(id != options_.self);
   Member& added = *members_.emplace_back(std::make_unique<Member>(
-      io_, PeerMember{id, {}}, options_.dial_from,
+      io_, resolver_, PeerMember{id, {}}, options_.dial_from,
       PeerDialer::Events{
           .connected =
               [this, id](tcp::socket socket, const std::string& address) {

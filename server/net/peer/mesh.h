@@ -32,6 +32,7 @@
 #include <asio/steady_timer.hpp>
 
 #include "proto/base/error.h"
+#include "proto/base/worker.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/peer_stats.h"
 #include "server/net/acceptor.h"
@@ -98,8 +99,8 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   using LinkPointer = std::shared_ptr<PeerLink>;
 
   struct Member {
-    Member(asio::io_context& io, PeerMember configured, const std::string& dial_from,
-           PeerDialer::Events events);
+    Member(asio::io_context& io, Worker& resolver, PeerMember configured,
+           const std::string& dial_from, PeerDialer::Events events);
 
     PeerMember config;
     PeerDialer dialer;
@@ -179,6 +180,7 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   int64_t sweep_due_ms_ = 0;
   bool flush_scheduled_ = false;
   bool stopped_ = false;
+  Worker resolver_{"resolver"};
 };
 
 }  // namespace topod::net

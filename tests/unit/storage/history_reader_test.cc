@@ -3,13 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <chrono>
-#include <condition_variable>
-#include <mutex>
 #include <random>
 #include <set>
 
-#include "storage/history_thread.h"
 #include "tests/unit/storage/log_fixture.h"
 
 namespace topod::storage {
@@ -219,30 +215,6 @@ TEST(HistoryReaderModel, WhatIsReadIsWhatStillStands) {
       EXPECT_EQ(answer.transactions, standing);
     }
   }
-}
-
-TEST(HistoryThread, AnswersComeFromTheThread) {
-  SimulatedFileSystem disk(1);
-  ASSERT_TRUE(disk.make_dir("/data") && disk.sync_dir("/"));
-  LogWorkload workload(3);
-  ASSERT_TRUE(workload.open(disk));
-  workload.run(20);
-  std::mutex mutex;
-  std::condition_variable changed;
-  std::set<uint64_t> answered;
-  HistoryThread thread(HistoryReader(disk, kTestDir, kTestIdentity),
-                       [&](const HistoryRequest& request, const HistoryAnswer&) {
-                         const std::lock_guard lock(mutex);
-                         answered.insert(request.link.value());
-                         changed.notify_all();
-                       });
-  for (uint64_t link = 1; link <= 20; ++link) {
-    thread.submit({LinkId(link), Zxid(), workload.log().contents().last_zxid(), 1'000,
-                   workload.log().end(), 0});
-  }
-  std::unique_lock lock(mutex);
-  EXPECT_TRUE(
-      changed.wait_for(lock, std::chrono::seconds(30), [&] { return answered.size() == 20; }));
 }
 
 }  // namespace
