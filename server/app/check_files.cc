@@ -4,6 +4,7 @@
 #include <string>
 #include <system_error>
 
+#include "proto/base/escape.h"
 #include "server/app/options.h"
 #include "server/http/tokens.h"
 #include "server/sasl/credentials.h"
@@ -11,6 +12,7 @@
 #include "server/tls/port_keys.h"
 #include "storage/data_dir.h"
 #include "storage/foreign_data.h"
+#include "storage/identity.h"
 
 namespace topod::server {
 
@@ -59,6 +61,20 @@ Result<> check_files(const config::Config& config) {
   TRY(sasl::read_credentials(config));
   if (!config.http_token_file.empty()) TRY(http::Tokens::load(config.http_token_file));
   return {};
+}
+
+std::string why_start_fails(const config::LoadResult& loaded) {
+  if (!loaded) return config::to_string(loaded.error().front());
+  // A start continues without the HTTP status, and the check would log its error each time.
+  config::Config needed = loaded->config;
+  needed.status_port = -1;
+  if (const auto usable = check_files(needed); !usable) return escaped(usable.error().text());
+  const auto identity =
+      storage::read_identity(storage::posix_file_system(), needed.data_dir).value_or(std::nullopt);
+  if (!identity || identity->server == needed.server_id) return "";
+  return escaped(needed.data_dir) + " holds the data of server " +
+         std::to_string(identity->server.value()) + ", but serverId or myid is now " +
+         std::to_string(needed.server_id.value());
 }
 
 }  // namespace topod::server

@@ -1,24 +1,152 @@
 #include "server/app/credentials.h"
 
+#include <ctime>
 #include <utility>
 
 #include "server/config/operator_key.h"
+#include "server/config/peer_trust.h"
+#include "server/join/messages.h"
+#include "server/system/logging.h"
 
 namespace topod::server {
 
-Result<std::shared_ptr<tls::PortKeys>> Credentials::load_client_keys() {
+namespace {
+
+using Reloaded = Result<loop::Reloader::Apply>;
+
+constexpr const char* kClientPortName = "client";
+constexpr const char* kPeerPortName = "quorum";
+
+Result<config::Secret> read_secret_file(const std::string& path, bool is_optional) {
+  if (path.empty() || (is_optional && config::mark_of(path) == config::FileMark{})) return {};
+  auto secret = config::read_peer_secret(path, is_optional, config::read_small_file);
+  if (!secret) return failure(secret.error());
+  if (!config::is_open_to_others(path)) return std::move(*secret);
+  return failure("others can read or write " + path + ": " + config::kHowToClose);
+}
+
+}  // namespace
+
+Result<Credentials::Keys> Credentials::load_keys(const std::string& port,
+                                                 const config::TlsOptions& options,
+                                                 const std::string& prefix,
+                                                 const std::function<void()>& renewed) {
+  Keys keys = TRY(tls::PortKeys::load(options, prefix));
+  watch_keys(port, keys, renewed);
+  return keys;
+}
+
+Result<Credentials::Keys> Credentials::load_client_keys() {
   config::TlsOptions tls = config_.client_tls;
   tls.with_http2 = true;
-  client_keys_ = TRY(tls::PortKeys::load(tls, "ssl."));
-  reloader_.add("client", client_keys_, [this] { users_.listener->check_certificates(); });
-  return client_keys_;
+  return load_keys(kClientPortName, tls, "ssl.", [this] { users_.listener->check_certificates(); });
+}
+
+void Credentials::watch_keys(const std::string& port, const Keys& keys,
+                             const std::function<void()>& renewed) {
+  ports_[port].keys = keys;
+  expiry_.note(port, keys->expiry(), std::time(nullptr));
+  const loop::Reloader::Apply apply = [this, port, keys, renewed](bool is_changed) {
+    if (!is_changed) return;
+    ports_[port].is_outdated = false;
+    system::log(system::Event::kKeysRenewed, system::LogLevel::kInfo, "tls", "loaded new TLS keys",
+                {{"port", port}});
+    expiry_.note(port, keys->expiry(), std::time(nullptr));
+    renewed();
+  };
+  const auto load = [keys, apply]() -> Reloaded {
+    TRY(keys->read());
+    return apply;
+  };
+  const auto failed = [this, port](const std::string& why) {
+    ports_[port].is_outdated = true;
+    system::log_error("tls", "cannot load the new TLS keys; the old ones stay in use",
+                      {{"port", port}, {"why", why}});
+  };
+  reloader_.add({keys->initial_marks(), [keys] { return keys->needs_renewal(); }, load, failed});
+}
+
+Result<std::shared_ptr<http::Tokens>> Credentials::load_http_tokens() {
+  if (config_.http_token_file.empty()) return nullptr;
+  const auto marks = config::marks_of({config_.http_token_file});
+  std::shared_ptr<http::Tokens> tokens = TRY(http::Tokens::load(config_.http_token_file));
+  const auto load = [tokens]() -> Reloaded {
+    TRY(tokens->read());
+    return [](bool is_changed) {
+      if (is_changed) system::log_info("http", "loaded new tokens");
+    };
+  };
+  const auto failed = [](const std::string& why) {
+    system::log_error("http", "cannot load the new tokens; the old ones stay in use",
+                      {{"why", why}});
+  };
+  reloader_.add({.marks = marks, .load = load, .failed = failed});
+  return tokens;
+}
+
+void Credentials::watch_logins(loop::LoginAdapter& logins) {
+  const auto marks =
+      config::marks_of({config_.digest_users_file, config_.jaas_file, config_.sasl_password_file});
+  const auto load = [&logins, settings = config_]() -> Reloaded {
+    const auto users = std::make_shared<sasl::Credentials>(TRY(sasl::read_credentials(settings)));
+    return [&logins, users](bool is_changed) {
+      logins.use(users);
+      if (is_changed) system::log_info("login", "reloaded the login files");
+    };
+  };
+  const auto failed = [](const std::string& why) {
+    system::log_error("login",
+                      "cannot load the changed login files; the previous credentials stay in use",
+                      {{"why", why}});
+  };
+  reloader_.add({.marks = marks, .load = load, .failed = failed});
+}
+
+void Credentials::watch_peer_keys(net::PeerMesh& mesh) {
+  if (const Keys& keys = mesh.keys().stores()) {
+    watch_keys(kPeerPortName, keys, [&mesh] { mesh.renew_distrusted_links(); });
+  }
+  const std::string own = config_.peer_secret_file;
+  const std::string next = config_.peer_secret_next_file;
+  if (own.empty() && next.empty()) return;
+  const auto load = [this, &mesh, own, next]() -> Reloaded {
+    const bool is_rekeying = config::mark_of(join::rekey_file(own)) != config::FileMark{};
+    net::PeerSecrets secrets;
+    secrets.own = TRY(read_secret_file(own, false));
+    secrets.next = TRY(read_secret_file(next, true));
+    return
+        [this, &mesh, secrets, is_rekeying](bool) { use_peer_secrets(mesh, secrets, is_rekeying); };
+  };
+  const auto failed = [this](const std::string& why) {
+    are_secrets_outdated_ = true;
+    system::log_error("peer", "cannot load the new peer secrets; the old ones stay in use",
+                      {{"why", why}});
+  };
+  // The secrets were read with the configuration, so their marks are unknown. No file has this one.
+  const config::FileMark unknown{.size = -1};
+  const config::FileMarks marks{{own, unknown}, {next, unknown}, {join::rekey_file(own), unknown}};
+  reloader_.add({.marks = marks, .load = load, .failed = failed});
+}
+
+void Credentials::use_peer_secrets(net::PeerMesh& mesh, const net::PeerSecrets& secrets,
+                                   bool is_rekeying) {
+  are_secrets_outdated_ = false;
+  if (secrets != mesh.keys().secrets()) {
+    system::log(system::Event::kKeysRenewed, system::LogLevel::kInfo, "peer",
+                "new secrets are in force for new links",
+                {{"file", config_.peer_secret_file}, {"acceptsNext", !secrets.next.empty()}});
+  }
+  if (mesh.keys().set_secrets(secrets, is_rekeying)) mesh.renew_distrusted_links();
+  // An operator on this machine authenticates with a key that is derived from the peer secret.
+  if (config::members_may_change(config_)) {
+    users_.replica->set_operator_keys(config::operator_keys(secrets.own, secrets.next));
+  }
 }
 
 void Credentials::follow_client_list() {
   if (!access_.follow(users_.replica->state())) return;
   if (auto users = access_.digest_users()) users_.replica->set_digest_users(std::move(*users));
-  for (const auto& [port, keys] : users_.monitoring->keys()) keys->withdraw(access_.withdrawn());
-  if (client_keys_) client_keys_->withdraw(access_.withdrawn());
+  for (const auto& [name, port] : ports_) port.keys->withdraw(access_.withdrawn());
   expiry_.set_clients(access_.list());
   users_.listener->check_certificates();
 }
@@ -26,24 +154,13 @@ void Credentials::follow_client_list() {
 void Credentials::tick(int64_t wall_ms) {
   const int64_t now_s = wall_ms / 1'000;
   access_.tick(now_s);
-  if (client_keys_) expiry_.set_rotation("client", client_keys_->rotation());
-  // The peer and monitoring ports reload their keys themselves.
-  if (const auto peers = users_.links->keys_expiry()) expiry_.note("quorum", *peers, now_s);
-  for (const auto& [port, keys] : users_.monitoring->keys()) {
-    expiry_.note(port, keys->expiry(), now_s);
-    expiry_.set_outdated(port, keys->is_outdated());
+  expiry_.set_outdated(kPeerPortName, are_secrets_outdated_);
+  for (const auto& [name, port] : ports_) {
+    expiry_.note(name, port.keys->expiry(), now_s);
+    expiry_.set_outdated(name,
+                         port.is_outdated || (name == kPeerPortName && are_secrets_outdated_));
+    if (name == kClientPortName) expiry_.set_rotation(name, port.keys->rotation());
   }
-  expiry_.set_outdated("quorum", users_.links->has_unusable_keys());
-  // An operator on this machine authenticates with a key that is derived from the peer secret.
-  const net::PeerSecrets* secrets = users_.links->take_new_secrets();
-  if (secrets != nullptr && config::members_may_change(config_)) {
-    users_.replica->set_operator_keys(config::operator_keys(secrets->own, secrets->next));
-  }
-}
-
-void Credentials::reload() {
-  users_.links->refresh_keys();
-  reloader_.look();
 }
 
 void Credentials::set_users_of_file(const state::DigestUsers& users) {

@@ -1,9 +1,12 @@
-// Keeps the TLS keys, the peer secret and the list of revoked clients up to date in the parts of
-// the server that use them, and tracks when certificates expire. Loop thread only.
+// Keeps TLS keys, peer secrets, HTTP tokens, login files and the list of revoked clients up to date
+// in the parts of the server that use them, and tracks when certificates expire. Loop thread only.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include <asio/io_context.hpp>
@@ -11,11 +14,12 @@
 #include "proto/base/error.h"
 #include "server/app/certificate_expiry.h"
 #include "server/app/client_access.h"
-#include "server/app/key_reloader.h"
-#include "server/app/member_links.h"
-#include "server/app/monitoring.h"
 #include "server/config/config.h"
+#include "server/http/tokens.h"
+#include "server/loop/login_adapter.h"
+#include "server/loop/reloader.h"
 #include "server/net/client/listener.h"
+#include "server/net/peer/mesh.h"
 #include "server/replica/replica.h"
 
 namespace topod::server {
@@ -25,24 +29,32 @@ class Credentials {
   struct Users {
     replica::Replica* replica = nullptr;
     net::ClientListener* listener = nullptr;
-    MemberLinks* links = nullptr;
-    const Monitoring* monitoring = nullptr;
   };
 
   Credentials(asio::io_context& io, const config::Config& config)
-      : config_(config), reloader_(io, expiry_) {}
+      : config_(config), reloader_(io, "key-reloader") {}
 
-  // Loads the keys of the client port. Call before `connect`.
-  [[nodiscard]] Result<std::shared_ptr<tls::PortKeys>> load_client_keys();
+  using Keys = std::shared_ptr<tls::PortKeys>;
+
+  // These three read their files now, and again whenever the files change. `port` is the name in
+  // metrics and in the log, and `prefix` is that of the port's settings.
+  [[nodiscard]] Result<Keys> load_keys(
+      const std::string& port, const config::TlsOptions& options, const std::string& prefix,
+      const std::function<void()>& renewed = [] {});
+  [[nodiscard]] Result<Keys> load_client_keys();
+  // Returns null if no token file is configured.
+  [[nodiscard]] Result<std::shared_ptr<http::Tokens>> load_http_tokens();
+  // Call before `logins` first reads its files.
+  void watch_logins(loop::LoginAdapter& logins);
+  void watch_peer_keys(net::PeerMesh& mesh);
+  // Call before the loop runs.
   void connect(const Users& users) { users_ = users; }
-  void start() { reloader_.start(); }
-  void stop() { reloader_.stop(); }
 
   // Call after each turn, so that a revocation takes effect as soon as it is applied.
   void follow_client_list();
   void tick(int64_t wall_ms);
   // Rereads the files now, as on SIGHUP.
-  void reload();
+  void reload() { reloader_.reload_all(); }
   void set_users_of_file(const state::DigestUsers& users);
 
   [[nodiscard]] const std::vector<admin::CertificateStats>& stats() const {
@@ -50,12 +62,21 @@ class Credentials {
   }
 
  private:
+  struct Port {
+    Keys keys;
+    bool is_outdated = false;  // The last reload failed.
+  };
+
+  void watch_keys(const std::string& port, const Keys& keys, const std::function<void()>& renewed);
+  void use_peer_secrets(net::PeerMesh& mesh, const net::PeerSecrets& secrets, bool is_rekeying);
+
   const config::Config& config_;
   Users users_;
   CertificateExpiry expiry_;
-  KeyReloader reloader_;
-  std::shared_ptr<tls::PortKeys> client_keys_;  // null if no client port has TLS
+  std::map<std::string, Port> ports_;  // those with TLS keys, by name
+  bool are_secrets_outdated_ = false;
   ClientAccess access_{config_};
+  loop::Reloader reloader_;
 };
 
 }  // namespace topod::server

@@ -73,12 +73,13 @@ Result<> MemberLinks::open(std::vector<HostPort> addresses) {
   net::PeerOptions options = peer_options(config_, identity_);
   options.listen = std::move(addresses);
   options.door = [this](net::PeerLink& link, std::string_view request) {
-    join_service_.join_requested(link.shared_from_this(), request, mesh_->secrets().own);
+    join_service_.join_requested(link.shared_from_this(), request, mesh_->keys().secrets().own);
   };
   options.called_a_copy = [this](const std::string& why) { end_as_copy(why); };
   auto mesh = std::make_unique<net::PeerMesh>(io_, std::move(options), entropy_);
   TRY(mesh->listen());
   mesh_ = std::move(mesh);
+  credentials_.watch_peer_keys(*mesh_);
   return {};
 }
 
@@ -290,24 +291,6 @@ void MemberLinks::stop() {
   snapshots_->stop();  // before the links end: it lets go of the trees that it reads for them
   mesh_->stop();
   join_service_.stop();
-}
-
-// ---- keys --------------------------------------------------------------------------------------
-
-void MemberLinks::refresh_keys() {
-  if (mesh_) mesh_->refresh_keys();
-}
-
-const net::PeerSecrets* MemberLinks::take_new_secrets() {
-  if (!mesh_ || taken_secrets_ == mesh_->secrets()) return nullptr;
-  taken_secrets_ = mesh_->secrets();
-  return &*taken_secrets_;
-}
-
-bool MemberLinks::has_unusable_keys() const { return mesh_ && mesh_->has_unusable_keys(); }
-
-std::optional<tls::Expiry> MemberLinks::keys_expiry() const {
-  return mesh_ ? mesh_->keys_expiry() : std::nullopt;
 }
 
 }  // namespace topod::server

@@ -23,6 +23,7 @@
 
 #include "proto/base/error.h"
 #include "proto/base/worker.h"
+#include "server/app/credentials.h"
 #include "server/app/join_service.h"
 #include "server/config/config.h"
 #include "server/loop/event_loop.h"
@@ -48,8 +49,9 @@ class MemberLinks {
     std::optional<storage::DataDir>& dir;  // is there by `start`
   };
 
-  MemberLinks(asio::io_context& io, const config::Config& config, system::Entropy& entropy)
-      : io_(io), config_(config), entropy_(entropy) {}
+  MemberLinks(asio::io_context& io, const config::Config& config, system::Entropy& entropy,
+              Credentials& credentials)
+      : io_(io), config_(config), entropy_(entropy), credentials_(credentials) {}
 
   // Opens the port of a member of an ensemble; the error says which address, and why not.
   [[nodiscard]] Result<> listen(const storage::DirectoryIdentity& identity);
@@ -61,14 +63,6 @@ class MemberLinks {
   void tick(const replica::Replica& replica);
   void stop();
   [[nodiscard]] bool await_name() const { return mesh_ && mesh_->awaits_name(); }
-
-  // Looks now whether secrets, keys or certificates have changed.
-  void refresh_keys();
-  // The secrets of the members, if they are others than at the last call. nullptr: they are not.
-  [[nodiscard]] const net::PeerSecrets* take_new_secrets();
-  // When the files of the keys end that are shown to members; nothing: never.
-  [[nodiscard]] std::optional<tls::Expiry> keys_expiry() const;
-  [[nodiscard]] bool has_unusable_keys() const;
 
  private:
   [[nodiscard]] Result<> open(std::vector<HostPort> addresses);
@@ -86,6 +80,7 @@ class MemberLinks {
   asio::io_context& io_;
   const config::Config& config_;
   system::Entropy& entropy_;
+  Credentials& credentials_;
   bool members_may_change_ = false;
   storage::DirectoryIdentity identity_;
   std::optional<Parts> parts_;
@@ -101,8 +96,7 @@ class MemberLinks {
   std::string told_trouble_;                           // likewise
   std::string told_differing_;                         // likewise
   std::set<std::string_view> warned_;                  // likewise
-  std::optional<net::PeerSecrets> taken_secrets_;
-  std::optional<Worker> resolver_;  // looks up `places_`
+  std::optional<Worker> resolver_;                     // looks up `places_`
 };
 
 }  // namespace topod::server

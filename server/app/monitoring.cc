@@ -48,22 +48,20 @@ Monitoring::Monitoring(asio::io_context& io, const config::Config& config)
 
 Monitoring::~Monitoring() { stop(); }
 
-Result<> Monitoring::listen() {
+Result<> Monitoring::listen(Credentials& credentials) {
   if (!has_metrics(config_) && config_.status_port < 0) return {};
-  std::unique_ptr<http::Tokens> tokens;
-  if (!config_.http_token_file.empty()) {
-    tokens = TRY(http::Tokens::load(config_.http_token_file));
-  }
+  auto tokens = TRY(credentials.load_http_tokens());
   http_ = std::make_unique<http::Server>(std::move(tokens));
-  if (auto served = serve_metrics(); !served) return failure("metrics: " + served.error().what);
-  if (auto served = serve_status(); !served) {
+  if (auto served = serve_metrics(credentials); !served)
+    return failure("metrics: " + served.error().what);
+  if (auto served = serve_status(credentials); !served) {
     system::log_error("monitoring", "the HTTP status is not served",
                       {{"why", served.error().what}});
   }
   return {};
 }
 
-Result<> Monitoring::serve_metrics() {
+Result<> Monitoring::serve_metrics(Credentials& credentials) {
   const auto answer = [this](const auto& request) { return metrics_.answer(request); };
   if (config_.metrics_port >= 0) {
     metrics_port_ =
@@ -73,8 +71,7 @@ Result<> Monitoring::serve_metrics() {
   }
   if (config_.metrics_https_port >= 0) {
     std::shared_ptr<tls::PortKeys> keys =
-        TRY(tls::PortKeys::load(metrics_tls(config_), "metricsProvider.ssl."));
-    keys_.emplace_back("metrics", keys);
+        TRY(credentials.load_keys("metrics", metrics_tls(config_), "metricsProvider.ssl."));
     metrics_https_port_ =
         TRY(serve_http(config_.metrics_address, config_.metrics_https_port,
                        {.handler = answer,
@@ -88,7 +85,7 @@ Result<> Monitoring::serve_metrics() {
   return {};
 }
 
-Result<> Monitoring::serve_status() {
+Result<> Monitoring::serve_status(Credentials& credentials) {
   if (config_.status_port < 0) return {};
   http::Service service{
       .handler = [this](const auto& request) { return status_.answer(request.path); },
@@ -97,8 +94,7 @@ Result<> Monitoring::serve_status() {
       .needs_certificate = config_.status_needs_certificate,
       .method_hint = admin::kRestoreHint};
   if (config_.status_needs_tls || config_.status_takes_tls) {
-    service.keys = TRY(tls::PortKeys::load(status_tls(config_), "ssl.quorum."));
-    keys_.emplace_back("status", service.keys);
+    service.keys = TRY(credentials.load_keys("status", status_tls(config_), "ssl.quorum."));
   }
   const uint16_t port =
       TRY(serve_http(config_.status_address, config_.status_port, std::move(service)));

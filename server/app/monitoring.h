@@ -10,8 +10,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include <asio/io_context.hpp>
 
@@ -19,11 +17,11 @@
 #include "proto/base/worker.h"
 #include "server/admin/http_status.h"
 #include "server/admin/metrics_page.h"
+#include "server/app/credentials.h"
 #include "server/http/server.h"
 #include "server/loop/loop_gate.h"
 #include "server/monitor/metrics_source.h"
 #include "server/net/client/etcd_port.h"
-#include "server/tls/port_keys.h"
 
 namespace topod::server {
 
@@ -36,7 +34,7 @@ class Monitoring {
 
   // A failure to serve configured metrics is an error; a failure of the HTTP status is only logged,
   // as in ZooKeeper.
-  [[nodiscard]] Result<> listen();
+  [[nodiscard]] Result<> listen(Credentials& credentials);
   // Of the metrics, as bound; 0: there is none.
   [[nodiscard]] uint16_t metrics_port() const { return metrics_port_; }
   [[nodiscard]] uint16_t metrics_https_port() const { return metrics_https_port_; }
@@ -46,13 +44,10 @@ class Monitoring {
   void stop();
   // The configuration has other four-letter words.
   void words_changed() { status_.set_words(config_.four_letter_words); }
-  // Of the ports that speak TLS, which keep them up to date: the port's name and its keys.
-  using NamedKeys = std::pair<std::string, std::shared_ptr<tls::PortKeys>>;
-  [[nodiscard]] const std::vector<NamedKeys>& keys() const { return keys_; }
 
  private:
-  [[nodiscard]] Result<> serve_metrics();
-  [[nodiscard]] Result<> serve_status();
+  [[nodiscard]] Result<> serve_metrics(Credentials& credentials);
+  [[nodiscard]] Result<> serve_status(Credentials& credentials);
   // Returns the port as bound.
   [[nodiscard]] Result<uint16_t> serve_http(const std::string& host, int32_t port,
                                             http::Service service);
@@ -68,7 +63,6 @@ class Monitoring {
   admin::MetricsPage metrics_;
   std::unique_ptr<http::Server> http_;  // null: no port is asked for
   std::optional<Worker> renderer_;      // from the first scrape of a client port on
-  std::vector<NamedKeys> keys_;
   uint16_t metrics_port_ = 0;
   uint16_t metrics_https_port_ = 0;
 };

@@ -64,8 +64,6 @@ net::PeerOptions peer_options(const config::Config& config,
   peers.self = config.server_id;
   peers.instance = identity.instance;
   peers.secrets = {config.peer_secret, config.peer_secret_next};
-  peers.secret_file = config.peer_secret_file;
-  peers.next_secret_file = config.peer_secret_next_file;
   peers.tls = {.dials = config.dials_peers_by_tls,
                .accepts = config.dials_peers_by_tls || config.peer_port_takes_both,
                .accepts_plain = !config.dials_peers_by_tls || config.peer_port_takes_both,

@@ -13,6 +13,7 @@
 #include <system_error>
 
 #include "proto/base/local_socket.h"
+#include "server/app/check_files.h"
 #include "server/app/options.h"
 #include "server/config/changes.h"
 #include "server/config/last_members.h"
@@ -61,12 +62,11 @@ std::string port_text(uint16_t port) { return port == 0 ? "none" : std::to_strin
 
 }  // namespace
 
-Server::Server(config::Config config, ConfigReader::Read read_config, bool discard_damaged)
+Server::Server(config::Config config, std::function<config::LoadResult()> read_config,
+               bool discard_damaged)
     : config_(std::move(config)),
-      discard_damaged_(discard_damaged),
-      restart_check_(io_, config_.file, read_config),
-      config_reader_(io_, std::move(read_config),
-                     [this](const config::LoadResult& result) { take_config(result); }) {}
+      read_config_(std::move(read_config)),
+      discard_damaged_(discard_damaged) {}
 
 // A start that has failed goes on with a record that is there, and begins none.
 Server::~Server() {
@@ -98,13 +98,12 @@ Result<> Server::start() {
   }
   data.feature_level = config_.feature_level_max;
   TRY(load(data));
-  credentials_.connect({&*replica_, listener_.get(), &links_, &monitoring_});
+  credentials_.connect({&*replica_, listener_.get()});
   TRY(prepare_logins());
   credentials_.follow_client_list();
   TRY(links_.listen(data.identity));
   wire_components(std::move(data));
   serve();
-  credentials_.start();
   // Who is killed in its first moment has started all the same.
   record_.flush(kRecordMax);
   return {};
@@ -119,7 +118,7 @@ Result<> Server::listen() {
   }
   listener_ = std::make_unique<net::ClientListener>(io_, std::move(clients));
   TRY(listener_->listen());
-  return monitoring_.listen();
+  return monitoring_.listen(credentials_);
 }
 
 Result<> Server::load(recovery::OpenedData& data) {
@@ -171,6 +170,7 @@ Result<> Server::prepare_logins() {
               [this](replica::LoginAnswer answer) { loop_->login_answered(std::move(answer)); },
           .digest_users_read =
               [this](const state::DigestUsers& users) { credentials_.set_users_of_file(users); }});
+  credentials_.watch_logins(*logins_);
   return logins_->start();
 }
 
@@ -285,6 +285,7 @@ void Server::wire_components(recovery::OpenedData data) {
   dir_ = std::move(data.dir);
   loop_->end_turn();
   schedule_tick();
+  watch_config();
   await_signal();
 }
 
@@ -396,7 +397,6 @@ void Server::schedule_tick() {
   tick_timer_.async_wait([this](const asio::error_code& error) {
     if (error) return;
     loop_->tick();
-    if (logins_) logins_->tick(clock_.now().monotonic_ms());
     links_.tick(*replica_);
     const bool commits = replica_->serving() && !replica_->zab().outage_since_ms();
     recorder_->tick(clock_.now(), commits, system::thread_cpu_us());
@@ -405,8 +405,6 @@ void Server::schedule_tick() {
     note_listed();
     note_members();
     note_quorum(commits);
-    restart_check_.tick(clock_.now().monotonic_ms(), *housekeeper_);
-    administration_->set_restart_error(restart_check_.error());
     credentials_.tick(clock_.now().wall_ms);
     quota_warning_.tick(replica_->state(), clock_.now().monotonic_ms());
     const loop::ClientPortStats& port = listener_->port_stats();
@@ -460,6 +458,30 @@ void Server::note_members() {
   });
 }
 
+// Only SIGHUP applies the configuration. Whether the server could restart is checked periodically.
+void Server::watch_config() {
+  config_reloader_.add({.load = [this]() -> loop::Reloader::Apply {
+    return [this, result = read_config_()](bool) { take_config(result); };
+  }});
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(config_.file, ignored))
+    return;  // A pipe is read only once.
+  const auto check = [this]() -> loop::Reloader::Apply {
+    return [this, error = why_start_fails(read_config_())](bool) { set_restart_error(error); };
+  };
+  config_reloader_.add({.is_due = [] { return true; }, .load = check});
+}
+
+void Server::set_restart_error(const std::string& error) {
+  if (std::exchange(restart_error_, error) == error) return;
+  administration_->set_restart_error(restart_error_);
+  if (error.empty()) {
+    system::log_info("config", "the configuration and key files are usable again");
+  } else {
+    system::log_warn("config", "this server would not survive a restart", {{"why", error}});
+  }
+}
+
 void Server::await_signal() {
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) signals_.add(signal);
   signals_.async_wait([this](const asio::error_code& error, int signal) {
@@ -469,10 +491,8 @@ void Server::await_signal() {
       return;
     }
     system::log_info("config", "reloading the configuration, key and user files");
-    config_reader_.ask();
-    restart_check_.check_soon();
+    config_reloader_.reload_all();
     credentials_.reload();
-    if (logins_) logins_->refresh();
     await_signal();
   });
 }
@@ -545,7 +565,6 @@ void Server::finish() {
   system::stop_waiting_for_space();
   links_.stop();
   monitoring_.stop();
-  credentials_.stop();
   archiver_->stop();
   housekeeper_->stop();
   log_->stop();

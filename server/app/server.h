@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,13 +14,11 @@
 #include <asio/steady_timer.hpp>
 
 #include "proto/base/error.h"
-#include "server/app/config_reader.h"
 #include "server/app/credentials.h"
 #include "server/app/ensemble_log.h"
 #include "server/app/member_links.h"
 #include "server/app/monitoring.h"
 #include "server/app/readiness.h"
-#include "server/app/restart_check.h"
 #include "server/audit/audit_log.h"
 #include "server/config/config.h"
 #include "server/loop/archiver.h"
@@ -30,6 +29,7 @@
 #include "server/loop/log_adapter.h"
 #include "server/loop/login_adapter.h"
 #include "server/loop/memory_monitor.h"
+#include "server/loop/reloader.h"
 #include "server/loop/tree_adapter.h"
 #include "server/monitor/administration.h"
 #include "server/monitor/quota_warning.h"
@@ -48,7 +48,8 @@ namespace topod::server {
 class Server {
  public:
   // `read_config` reads the same configuration again; any thread may call it.
-  Server(config::Config config, ConfigReader::Read read_config, bool discard_damaged);
+  Server(config::Config config, std::function<config::LoadResult()> read_config,
+         bool discard_damaged);
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
@@ -73,8 +74,10 @@ class Server {
   void turn();
   void look_at_memory(int64_t now_ms);
   void schedule_tick();
+  void watch_config();
   void await_signal();
   void take_config(const config::LoadResult& result);
+  void set_restart_error(const std::string& error);
   void begin_stop(int signal);
   [[nodiscard]] bool stopped() const;
   [[nodiscard]] bool is_alone() const { return replica_->zab().membership().is_alone(); }
@@ -85,6 +88,7 @@ class Server {
   void log_summary(const recovery::OpenedData& data, const recovery::Replayed& replayed) const;
 
   config::Config config_;
+  std::function<config::LoadResult()> read_config_;
   bool discard_damaged_;
   asio::io_context io_{1};
   system::SystemClock clock_;
@@ -94,8 +98,10 @@ class Server {
   system::ServiceManager service_manager_ = system::ServiceManager::of_environment();
   uint64_t open_files_max_ = 0;
 
-  RestartCheck restart_check_;
-  ConfigReader config_reader_;
+  // Reading the configuration touches the data directory. It has its own thread, so that a hung
+  // data disk does not delay the reload of keys.
+  loop::Reloader config_reloader_{io_, "config-reloader"};
+  std::string restart_error_;
   Credentials credentials_{io_, config_};
   std::unique_ptr<net::ClientListener> listener_;
   std::optional<storage::DataDir> dir_;  // holds the lock
@@ -114,7 +120,7 @@ class Server {
   std::optional<monitor::SlowTurns> slow_turns_;
   std::optional<EnsembleLog> ensemble_log_;
   std::optional<Readiness> readiness_;  // from `run` on
-  MemberLinks links_{io_, config_, entropy_};
+  MemberLinks links_{io_, config_, entropy_, credentials_};
   std::unique_ptr<audit::AuditLog> audit_log_;
 
   asio::steady_timer tick_timer_{io_};

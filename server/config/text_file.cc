@@ -45,4 +45,10 @@ FileMark mark_of(const std::string& path) {
           .changed_ns = status.st_ctim.tv_sec * kNsPerS + status.st_ctim.tv_nsec};
 }
 
+FileMarks marks_of(std::initializer_list<std::string> paths) {
+  FileMarks marks;
+  for (const std::string& path : paths) marks[path] = mark_of(path);
+  return marks;
+}
+
 }  // namespace topod::config

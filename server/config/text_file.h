@@ -4,6 +4,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -42,5 +44,7 @@ struct FileMark {
 };
 // All zero: there is no such file.
 [[nodiscard]] FileMark mark_of(const std::string& path);
+using FileMarks = std::map<std::string, FileMark>;  // by path
+[[nodiscard]] FileMarks marks_of(std::initializer_list<std::string> paths);
 
 }  // namespace topod::config

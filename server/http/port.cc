@@ -20,7 +20,7 @@ using asio::ip::tcp;
 constexpr size_t kConnectionsMax = 64;
 // Out of descriptors or of room: some connection has to go before another one can be taken.
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
-constexpr auto kRefreshPeriod = std::chrono::seconds(10);
+constexpr auto kLogSummaryPeriod = std::chrono::seconds(10);
 
 // Probes of Kubernetes speak HTTPS and have neither a token nor a certificate.
 bool is_probe(std::string_view path) {
@@ -40,14 +40,14 @@ std::string text_of(const tcp::endpoint& endpoint) {
 Port::Port(tcp::acceptor acceptor, Service service, Tokens* tokens)
     : acceptor_(std::move(acceptor)),
       pause_(acceptor_.get_executor()),
-      refresh_timer_(acceptor_.get_executor()),
+      log_timer_(acceptor_.get_executor()),
       service_(std::move(service)),
       tokens_(tokens),
       workers_("http-handler", service_.threads) {}
 
 void Port::start() {
   accept();
-  refresh_later();
+  schedule_log_summary();
 }
 
 void Port::accept() {
@@ -90,28 +90,13 @@ void Port::closed(const Connection& connection) {
   std::erase_if(connections_, [&](const auto& each) { return each.get() == &connection; });
 }
 
-void Port::refresh_later() {
-  refresh_timer_.expires_after(kRefreshPeriod);
-  refresh_timer_.async_wait([this](const asio::error_code& error) {
+void Port::schedule_log_summary() {
+  log_timer_.expires_after(kLogSummaryPeriod);
+  log_timer_.async_wait([this](const asio::error_code& error) {
     if (error) return;
-    refresh();
-    refresh_later();
+    log_.tick(system::coarse_ms());
+    schedule_log_summary();
   });
-}
-
-void Port::refresh() {
-  log_.tick(system::coarse_ms());
-  // Each change is told once, and so is each error.
-  const auto tell = [](const Result<bool>& refreshed, const char* change) {
-    if (!refreshed) {
-      system::log_error("http", "reload failed; the previous keys and tokens stay in use",
-                        {{"why", refreshed.error().what}});
-    } else if (*refreshed) {
-      system::log_info("http", change);
-    }
-  };
-  if (service_.keys != nullptr) tell(service_.keys->refresh(), "loaded new keys and certificates");
-  if (tokens_ != nullptr) tell(tokens_->refresh(), "loaded new tokens");
 }
 
 tls::ContextPtr Port::tls_context() const {

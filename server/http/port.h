@@ -67,16 +67,14 @@ class Port {
   void accept();
   void accepted(asio::ip::tcp::socket socket);
   void accept_later();
-  // Follows the files of keys and tokens.
-  void refresh_later();
-  void refresh();
+  void schedule_log_summary();
   [[nodiscard]] bool has_room();
   [[nodiscard]] std::optional<Answer> refusal_of(const Connection& who, const Request& request);
 
   asio::ip::tcp::acceptor acceptor_;
   asio::ip::tcp::endpoint peer_;  // of the connection that is being accepted
   asio::steady_timer pause_;
-  asio::steady_timer refresh_timer_;
+  asio::steady_timer log_timer_;
   const Service service_;
   Tokens* const tokens_;
   system::RateLimitedLog log_{"http"};

@@ -6,7 +6,7 @@
 
 namespace topod::http {
 
-Server::Server(std::unique_ptr<Tokens> tokens) : tokens_(std::move(tokens)) {
+Server::Server(std::shared_ptr<Tokens> tokens) : tokens_(std::move(tokens)) {
   worker_.post([this] { io_.run(); });
 }
 

@@ -18,7 +18,7 @@ namespace topod::http {
 class Server {
  public:
   // `tokens`: null if nobody needs one.
-  explicit Server(std::unique_ptr<Tokens> tokens = nullptr);
+  explicit Server(std::shared_ptr<Tokens> tokens = nullptr);
   // Waits until no handler is running; who has no answer by then gets none.
   ~Server();
   Server(const Server&) = delete;
@@ -30,7 +30,7 @@ class Server {
   uint16_t serve(asio::ip::tcp::acceptor acceptor, Service service);
 
  private:
-  const std::unique_ptr<Tokens> tokens_;  // of the thread, as each port is
+  const std::shared_ptr<Tokens> tokens_;
   asio::io_context io_{1};
   asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
   std::vector<std::unique_ptr<Port>> ports_;

@@ -9,6 +9,7 @@
 #include "proto/base/check.h"
 #include "proto/base/codecs.h"
 #include "proto/base/text.h"
+#include "server/config/text_file.h"
 
 namespace topod::http {
 
@@ -29,18 +30,8 @@ std::string password_in(std::string_view base64) {
 
 Result<std::unique_ptr<Tokens>> Tokens::load(std::string path) {
   std::unique_ptr<Tokens> tokens(new Tokens(std::move(path)));
-  tokens->mark_ = config::mark_of(tokens->path_);
   TRY(tokens->read());
   return tokens;
-}
-
-Result<bool> Tokens::refresh() {
-  // Noted before the file is read: what changes meanwhile is another change.
-  const config::FileMark now = config::mark_of(path_);
-  if (now == mark_) return false;
-  mark_ = now;
-  TRY(read());
-  return true;
 }
 
 Result<> Tokens::read() {
@@ -54,6 +45,7 @@ Result<> Tokens::read() {
   for (const std::string_view line : split(*text, '\n')) {
     if (!trimmed(line).empty()) hashes.push_back(hash_of(trimmed(line)));
   }
+  const std::lock_guard lock(mutex_);
   hashes_ = std::move(hashes);
   return {};
 }
@@ -75,6 +67,7 @@ bool Tokens::accept(std::string_view authorization) const {
   // Hashes have one length, and nobody can approach one by trying.
   const Hash hash = hash_of(token);
   int found = 0;
+  const std::lock_guard lock(mutex_);
   for (const Hash& each : hashes_) {
     found |= static_cast<int>(CRYPTO_memcmp(each.data(), hash.data(), hash.size()) == 0);
   }

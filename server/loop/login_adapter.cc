@@ -13,8 +13,6 @@ namespace topod::loop {
 
 namespace {
 
-// Between two looks at the files.
-constexpr int64_t kRefreshMs = 10'000;
 // Whom Apache ZooKeeper lets pass everywhere, whatever `superUser` says.
 constexpr std::string_view kSuperUser = "super";
 
@@ -34,8 +32,7 @@ LoginAdapter::LoginAdapter(asio::io_context& io, const config::Config& config,
     : io_(io), config_(config), entropy_(entropy), events_(std::move(events)) {}
 
 Result<> LoginAdapter::start() {
-  marks_ = sasl::marks_of_credentials(config_);
-  use(TRY(sasl::read_credentials(config_)));
+  use(std::make_shared<const sasl::Credentials>(TRY(sasl::read_credentials(config_))));
   if (!credentials_->passwords.empty()) {
     system::log_warn("login",
                      "DIGEST-MD5 logins are enabled: this obsolete mechanism (RFC 6331) protects "
@@ -45,39 +42,9 @@ Result<> LoginAdapter::start() {
   return {};
 }
 
-void LoginAdapter::use(sasl::Credentials credentials) {
-  credentials_ = std::make_shared<const sasl::Credentials>(std::move(credentials));
+void LoginAdapter::use(std::shared_ptr<const sasl::Credentials> credentials) {
+  credentials_ = std::move(credentials);
   if (credentials_->digest_users) events_.digest_users_read(*credentials_->digest_users);
-}
-
-void LoginAdapter::tick(int64_t now_ms) {
-  if (now_ms - refreshed_ms_ < kRefreshMs) return;
-  refreshed_ms_ = now_ms;
-  refresh();
-}
-
-void LoginAdapter::refresh() {
-  worker_.post([this] {
-    // Noted before the files are read: what changes meanwhile is another change.
-    std::vector<config::FileMark> marks = sasl::marks_of_credentials(config_);
-    if (marks == marks_) return;
-    marks_ = std::move(marks);
-    auto read = sasl::read_credentials(config_);
-    if (!read) {
-      const std::string why = read.error().text();
-      if (std::exchange(told_trouble_, why) != why) {
-        system::log_error(
-            "login", "cannot load the changed login files; the previous credentials stay in use",
-            {{"why", why}});
-      }
-      marks_.clear();  // what mends it may not show in the marks
-      return;
-    }
-    told_trouble_.clear();
-    system::log_info("login", "reloaded the login files");
-    asio::post(io_,
-               [this, credentials = std::move(*read)]() mutable { use(std::move(credentials)); });
-  });
 }
 
 void LoginAdapter::step(replica::LoginStep step) {

@@ -1,11 +1,9 @@
-// Implements Logins: checks them on a thread of its own, for Kerberos reads and writes files, and
-// keeps up with the files that say who may log in. Loop thread only.
+// Checks SASL logins on a worker, because Kerberos reads and writes files. Loop thread only.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <unordered_map>
-#include <vector>
 
 #include <asio/io_context.hpp>
 
@@ -36,13 +34,10 @@ class LoginAdapter final : public Logins {
   void step(replica::LoginStep step) override;
   void forget(ConnectionId id) override { logins_.erase(id); }
 
-  // Reads the files again if they have changed. After an error, what they held before counts.
-  void refresh();
-  // The same from time to time; to be called at each tick. Monotonic time.
-  void tick(int64_t now_ms);
+  // Replaces the credentials for logins that begin from now on.
+  void use(std::shared_ptr<const sasl::Credentials> credentials);
 
  private:
-  void use(sasl::Credentials credentials);
   void answer(ConnectionId id, const tl::expected<sasl::LoginReply, std::string>& reply);
   [[nodiscard]] std::string new_nonce();
 
@@ -52,9 +47,6 @@ class LoginAdapter final : public Logins {
   const Events events_;
   std::shared_ptr<const sasl::Credentials> credentials_;
   std::unordered_map<ConnectionId, std::shared_ptr<sasl::Login>> logins_;  // that go on
-  int64_t refreshed_ms_ = 0;
-  std::vector<config::FileMark> marks_;  // after `start` the thread's
-  std::string told_trouble_;             // in the log; the thread's
   Worker worker_{"login"};
 };
 

@@ -10,6 +10,7 @@ loop_sources = files(
   'memory_monitor.cc',
   'network_backup.cc',
   'peer_channels.cc',
+  'reloader.cc',
   'snapshot_adapter.cc',
   'snapshot_receiver.cc',
   'snapshot_sender.cc',

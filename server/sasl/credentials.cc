@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/config/text_file.h"
 #include "server/sasl/jaas.h"
 
 namespace topod::sasl {
@@ -99,12 +100,6 @@ Result<Credentials> read_credentials(const config::Config& config) {
   if (!keys) return wrong(keytab_key, keytab, keys.error().what);
   credentials.kerberos = std::move(*keys);
   return credentials;
-}
-
-std::vector<config::FileMark> marks_of_credentials(const config::Config& config) {
-  using config::mark_of;
-  return {mark_of(config.digest_users_file), mark_of(config.jaas_file),
-          mark_of(config.sasl_password_file)};
 }
 
 }  // namespace topod::sasl

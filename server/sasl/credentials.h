@@ -4,11 +4,9 @@
 
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "proto/base/error.h"
 #include "server/config/config.h"
-#include "server/config/text_file.h"
 #include "server/sasl/digest_users.h"
 #include "server/sasl/kerberos.h"
 #include "server/sasl/passwords.h"
@@ -23,9 +21,5 @@ struct Credentials {
 
 // The error names the key, the file and the line, and nothing secret.
 [[nodiscard]] Result<Credentials> read_credentials(const config::Config& config);
-
-// Other marks than before: the files are to be read again. The keytab is not among them, for
-// Kerberos looks into it at each login.
-[[nodiscard]] std::vector<config::FileMark> marks_of_credentials(const config::Config& config);
 
 }  // namespace topod::sasl

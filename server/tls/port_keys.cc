@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "proto/base/text.h"
 #include "server/config/machine.h"
@@ -33,8 +34,10 @@ std::vector<std::string> with_names_of_machine(std::vector<std::string> names) {
 Result<std::unique_ptr<PortKeys>> PortKeys::load(const config::TlsOptions& options,
                                                  std::string prefix) {
   std::unique_ptr<PortKeys> keys(new PortKeys(options, std::move(prefix)));
-  keys->marks_ = keys->marks();
-  TRY(keys->read(std::time(nullptr)));
+  keys->initial_marks_ = config::marks_of({options.keys.path, options.keys.password_path,
+                                           options.trusted.path, options.trusted.password_path,
+                                           options.revocation_file, options.authority_file});
+  TRY(keys->read());
   return keys;
 }
 
@@ -49,24 +52,8 @@ Expiry PortKeys::expiry() const {
   return expiry_;
 }
 
-Result<bool> PortKeys::refresh(std::time_t now_s) {
-  // Noted before the files are read: what changes meanwhile is another change.
-  std::vector<config::FileMark> now = marks();
-  const bool is_due =
-      signed_s_ && (now_s >= *signed_s_ + kRenewalS || now_s < *signed_s_ - kClockStepS);
-  if (now == marks_ && !is_due) return false;
-  marks_ = std::move(now);
-  const Result<> loaded = read(now_s);
-  is_outdated_ = !loaded;
-  if (!loaded) return tl::unexpected(loaded.error());
-  return true;
-}
-
-std::vector<config::FileMark> PortKeys::marks() const {
-  using config::mark_of;
-  return {mark_of(options_.keys.path),       mark_of(options_.keys.password_path),
-          mark_of(options_.trusted.path),    mark_of(options_.trusted.password_path),
-          mark_of(options_.revocation_file), mark_of(options_.authority_file)};
+bool PortKeys::needs_renewal(std::time_t now_s) const {
+  return signed_s_ && (now_s >= *signed_s_ + kRenewalS || now_s < *signed_s_ - kClockStepS);
 }
 
 Error PortKeys::error_of(const std::string& key, const std::string& path,

@@ -1,15 +1,13 @@
-// The keys of one port and whom it trusts, kept up to date with the files they come from.
-// `refresh` is called from one thread at a time, everything else from any.
+// The TLS keys and the trust store of one port. One thread at a time may call `read` and
+// `needs_renewal`; any thread may call the rest.
 #pragma once
 
-#include <atomic>
 #include <ctime>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "proto/base/error.h"
 #include "server/config/text_file.h"
@@ -28,14 +26,13 @@ class PortKeys {
 
   // A reference of the caller's own: sessions that began with it go on with it.
   [[nodiscard]] ContextPtr context() const;
-  // Reads the files again if any of them is another one than before, also behind symbolic links, by
-  // which Kubernetes replaces secrets. True: new sessions have new keys. After an error the old
-  // ones stay in use. A certificate that the ensemble's CA has signed is renewed before it
-  // expires, and when the clock has been set back.
-  [[nodiscard]] Result<bool> refresh(std::time_t now_s = std::time(nullptr));
+  // Reads the files again, for new sessions. After an error the old keys stay in use.
+  [[nodiscard]] Result<> read(std::time_t now_s = std::time(nullptr));
+  // A certificate that this server issued to itself is old, or the clock has been set back.
+  [[nodiscard]] bool needs_renewal(std::time_t now_s = std::time(nullptr)) const;
+  // The marks that the files had just before `load` read them.
+  [[nodiscard]] const config::FileMarks& initial_marks() const { return initial_marks_; }
   [[nodiscard]] Expiry expiry() const;
-  // The files have changed and cannot be used, so the earlier keys are still in use.
-  [[nodiscard]] bool is_outdated() const { return is_outdated_; }
 
   // Where the ensemble's own CA is trusted: what of it is refused from now on.
   void withdraw(Withdrawn withdrawn);
@@ -49,8 +46,6 @@ class PortKeys {
  private:
   PortKeys(const config::TlsOptions& options, std::string prefix)
       : options_(options), prefix_(std::move(prefix)) {}
-  [[nodiscard]] std::vector<config::FileMark> marks() const;
-  [[nodiscard]] Result<> read(std::time_t now_s);
   [[nodiscard]] Result<std::optional<Authority>> read_authority() const;
   [[nodiscard]] Result<KeyStore> read_keys() const;
   static int verify(X509_STORE_CTX* check, void* self);
@@ -63,8 +58,7 @@ class PortKeys {
 
   config::TlsOptions options_;
   std::string prefix_;
-  std::vector<config::FileMark> marks_;
-  std::atomic<bool> is_outdated_ = false;
+  config::FileMarks initial_marks_;
   std::optional<std::time_t> signed_s_;  // when the CA signed this certificate, since 1970
   mutable std::mutex mutex_;             // of what follows
   ContextPtr context_;

@@ -49,7 +49,7 @@ PeerMesh::PeerMesh(asio::io_context& io, PeerOptions options, system::Entropy& e
       options_(std::move(options)),
       entropy_(entropy),
       sweep_timer_(io),
-      keys_(io, options_),
+      keys_(options_),
       pending_handshakes_(io, keys_),
       renewal_(rank_of(options_)) {
   ping_ms_ = std::clamp<int64_t>(options_.silence_max_ms / kPingsPerSilence, 1, kPeerPingMs);
@@ -129,7 +129,6 @@ std::vector<uint16_t> PeerMesh::ports() const {
 void PeerMesh::start(loop::PeerHandler& handler) {
   handler_ = &handler;
   const int64_t now = link_clock_ms();
-  keys_.start([this] { renewal_.begin(link_clock_ms()); });
   for (const auto& acceptor : acceptors_) {
     acceptor->start([this](tcp::socket socket, const tcp::endpoint& peer) {
       accepted(std::move(socket), text_of(peer));
@@ -146,7 +145,6 @@ void PeerMesh::stop() {
   stopped_ = true;
   for (const auto& acceptor : acceptors_) acceptor->stop();
   sweep_timer_.cancel();
-  keys_.stop();
   pending_handshakes_.close_all();
   for (const auto& member : members_) {
     stop_dialing(*member);

@@ -76,13 +76,9 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   void set_ensemble(EnsembleId ensemble, bool founded);
   // Whose link is the last to be made anew.
   void set_leader(std::optional<ServerId> leader) { leader_ = leader; }
-  // Looks now whether secrets, keys or certificates have changed.
-  void refresh_keys() { keys_.refresh(); }
-  // Those in force.
-  [[nodiscard]] const PeerSecrets& secrets() const { return keys_.secrets(); }
-  // When the first certificate ends that is shown to members, in seconds since 1970.
-  [[nodiscard]] std::optional<tls::Expiry> keys_expiry() const { return keys_.expiry(); }
-  [[nodiscard]] bool has_unusable_keys() const { return keys_.has_unusable_files(); }
+  [[nodiscard]] PeerKeys& keys() { return keys_; }
+  // Replaces, one at a time, the links whose certificate or secret is no longer accepted.
+  void renew_distrusted_links() { renewal_.begin(link_clock_ms()); }
   // The bound ports of the configured addresses, in their order.
   [[nodiscard]] std::vector<uint16_t> ports() const;
 

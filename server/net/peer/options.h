@@ -52,8 +52,6 @@ struct PeerOptions {
   // strangers.
   bool accepts_guests = false;
   PeerSecrets secrets;
-  std::string secret_file;  // read again when it changes; empty: never
-  std::string next_secret_file;
   PeerTls tls;
   // Answers who knocks with a token; none: all are sent away.
   std::function<void(PeerLink& link, std::string_view request)> door;

@@ -144,10 +144,10 @@ class TlsTest(unittest.TestCase):
         self.ensemble.start()
         writer = self.start_writer(self.ensemble.leader())
         for step in (lambda: trust(old, new), lambda: issue(new)):
-            self.reload(step, 'new keys of TLS are in force')
+            self.reload(step, 'loaded new TLS keys port=quorum')
             self.await_progress(writer)
         links = {member: self.links(member, 'true') for member in members}
-        self.reload(lambda: trust(new), 'new keys of TLS are in force')
+        self.reload(lambda: trust(new), 'loaded new TLS keys port=quorum')
         self.ensemble.await_that(
             lambda: all(self.links(member, 'true') >= links[member] + 2 for member in members),
             'each link has been made anew')

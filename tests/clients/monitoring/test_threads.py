@@ -10,8 +10,8 @@ from harness.ensemble import Ensemble
 from harness.server import LOOPBACK, free_ports
 from local_certificates import Authority
 
-EXPECTED = {'archiver', 'audit', 'housekeeper', 'http', 'http-handler',
-            'recorder', 'resolver', 'snapshot-recv', 'snapshot-send',
+EXPECTED = {'archiver', 'audit', 'config-reloader', 'housekeeper', 'http', 'http-handler',
+            'key-reloader', 'recorder', 'resolver', 'snapshot-recv', 'snapshot-send',
             'store', 'tls-handshake', 'wal-reader', 'wal-writer'}
 
 

@@ -30,7 +30,6 @@ class HttpTokensTest : public testing::Test {
 TEST_F(HttpTokensTest, ATokenIsTakenAsBearerOrAsAnybodysPassword) {
   const auto tokens = Tokens::load(path_);
   ASSERT_TRUE(tokens) << tokens.error().text();
-  EXPECT_EQ((*tokens)->size(), 2U);
   for (const char* right : {"Bearer first", "bearer  second", "Basic YW55Om5vYm9keTpmaXJzdA==",
                             "Basic cHJvbTpmaXJzdA==", "basic OnNlY29uZA=="}) {
     const bool is_password_with_colon = std::string(right).starts_with("Basic YW55");
@@ -46,9 +45,8 @@ TEST_F(HttpTokensTest, ATokenIsTakenAsBearerOrAsAnybodysPassword) {
 TEST_F(HttpTokensTest, AnotherFileHasOtherTokens) {
   const auto tokens = Tokens::load(path_);
   ASSERT_TRUE(tokens) << tokens.error().text();
-  EXPECT_FALSE((*tokens)->refresh().value());
   write("third");
-  EXPECT_TRUE((*tokens)->refresh().value());
+  EXPECT_TRUE((*tokens)->read());
   EXPECT_TRUE((*tokens)->accept("Bearer third"));
   EXPECT_FALSE((*tokens)->accept("Bearer first"));
 }
@@ -59,13 +57,11 @@ TEST_F(HttpTokensTest, AFileThatOthersCanReadIsRefusedAndTheOldTokensStay) {
   write("third");
   std::filesystem::permissions(path_, std::filesystem::perms::others_read,
                                std::filesystem::perm_options::add);
-  const auto refreshed = (*tokens)->refresh();
+  const auto refreshed = (*tokens)->read();
   ASSERT_FALSE(refreshed);
   EXPECT_THAT(refreshed.error().text(), HasSubstr("that others can read"));
   EXPECT_TRUE((*tokens)->accept("Bearer first"));
   EXPECT_FALSE((*tokens)->accept("Bearer third"));
-  // It is told once, not at every look.
-  EXPECT_FALSE((*tokens)->refresh().value());
   EXPECT_FALSE(Tokens::load(path_));
   EXPECT_THAT(Tokens::load(directory_ / "none").error().text(), HasSubstr("cannot be read"));
 }

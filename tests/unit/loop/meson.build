@@ -7,6 +7,7 @@ loop_tests = files(
   'loop_inbox_test.cc',
   'memory_budget_test.cc',
   'peer_channels_test.cc',
+  'reloader_test.cc',
   'snapshot_test.cc',
   'space_budget_test.cc',
 )

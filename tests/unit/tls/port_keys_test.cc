@@ -46,11 +46,10 @@ TEST_F(PortKeysTest, AnotherFileGivesOtherKeys) {
   const auto keys = PortKeys::load(options_, "ssl.");
   ASSERT_TRUE(keys) << keys.error().text();
   const ContextPtr before = (*keys)->context();
-  EXPECT_FALSE((*keys)->refresh().value());
   EXPECT_EQ((*keys)->context().get(), before.get());
 
   write("keys.pem", pem_of(make_certificate({.common_name = "new"}, &authority_)));
-  EXPECT_TRUE((*keys)->refresh().value());
+  EXPECT_TRUE((*keys)->read());
   EXPECT_NE((*keys)->context().get(), before.get());
 }
 
@@ -59,12 +58,10 @@ TEST_F(PortKeysTest, ABrokenFileLeavesTheOldKeysInUse) {
   ASSERT_TRUE(keys) << keys.error().text();
   const ContextPtr before = (*keys)->context();
   write("keys.pem", "half a fi");
-  const auto refreshed = (*keys)->refresh();
+  const auto refreshed = (*keys)->read();
   ASSERT_FALSE(refreshed);
   EXPECT_THAT(refreshed.error().text(), HasSubstr("ssl.keyStore.location: "));
   EXPECT_EQ((*keys)->context().get(), before.get());
-  // It is told once, not at every look.
-  EXPECT_FALSE((*keys)->refresh().value());
 }
 
 TEST_F(PortKeysTest, AFileThatOthersCouldReadIsTakenOnceTheyCannot) {
@@ -73,9 +70,9 @@ TEST_F(PortKeysTest, AFileThatOthersCouldReadIsTakenOnceTheyCannot) {
   using std::filesystem::perms;
   const auto mode = [&](perms wanted) { std::filesystem::permissions(options_.keys.path, wanted); };
   mode(perms::owner_read | perms::others_read);
-  EXPECT_FALSE((*keys)->refresh());
+  EXPECT_FALSE((*keys)->read());
   mode(perms::owner_read);
-  EXPECT_TRUE((*keys)->refresh().value());
+  EXPECT_TRUE((*keys)->read());
 }
 
 TEST_F(PortKeysTest, ThePasswordOfAFileWins) {
@@ -164,13 +161,15 @@ TEST_F(PortKeysTest, TheOwnCertificateFollowsStepsOfTheClock) {
   const auto keys = PortKeys::load(options_, "ssl.").value();
   const std::time_t now_s = std::time(nullptr);
   const std::time_t ahead_s = now_s + int64_t{400} * 86'400;
-  EXPECT_FALSE(keys->refresh(now_s).value());
-  EXPECT_TRUE(keys->refresh(ahead_s).value());
+  EXPECT_FALSE(keys->needs_renewal(now_s));
+  EXPECT_TRUE(keys->needs_renewal(ahead_s));
+  ASSERT_TRUE(keys->read(ahead_s));
   EXPECT_GT(keys->expiry().certificate_s, ahead_s);
   EXPECT_GT(keys->expiry().valid_from_s, now_s);
-  EXPECT_TRUE(keys->refresh(now_s).value());
+  EXPECT_TRUE(keys->needs_renewal(now_s));
+  ASSERT_TRUE(keys->read(now_s));
   EXPECT_LT(keys->expiry().valid_from_s, now_s);
-  EXPECT_FALSE(keys->refresh(now_s - 1).value());
+  EXPECT_FALSE(keys->needs_renewal(now_s - 1));
 }
 
 TEST_F(PortKeysTest, AFileWithoutARevocationListIsRefused) {

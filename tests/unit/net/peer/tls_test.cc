@@ -127,7 +127,7 @@ TEST_F(PeerTlsTest, CertificatesTellMembersWithoutASecret) {
   PeerNode& one = world_.start(std::move(first));
   PeerNode& two = world_.start(std::move(second));
   ASSERT_TRUE(run_until_linked(one, two));
-  EXPECT_GT(one.mesh.keys_expiry()->certificate_s, 0);
+  EXPECT_GT(one.mesh.keys().stores()->expiry().certificate_s, 0);
 }
 
 TEST_F(PeerTlsTest, ACertificateOfAnotherAuthorityIsRefusedAtBothEnds) {
@@ -231,19 +231,17 @@ TEST_F(PeerTlsTest, SomebodyInTheMiddleWithAValidCertificateAndNoSecretIsRefused
   EXPECT_EQ(one.told.connected + two.told.connected, 0);
 }
 
-TEST_F(PeerTlsTest, NewSecretsAreReadFromTheirFiles) {
+TEST_F(PeerTlsTest, NewSecretsApplyToNewLinks) {
   PeerOptions first = world_.options(1);
-  first.secret_file = write("secret", "another secret");
-  first.next_secret_file = write("next", first.secrets.own.reveal());
+  const PeerSecrets renewed{config::Secret("another secret"), first.secrets.own};
   first.secrets.own = config::Secret("an old one");
   PeerOptions second = world_.options(2);
-  second.next_secret_file = write("second's next", "another secret");
   second.secrets.next = config::Secret("another secret");
   PeerNode& one = world_.start(std::move(first));
   PeerNode& two = world_.start(std::move(second));
   ASSERT_TRUE(world_.run_until([&] { return two.mesh.refusals().count > 0; }));
   EXPECT_EQ(two.told.connected, 0);
-  one.mesh.refresh_keys();
+  EXPECT_FALSE(one.mesh.keys().set_secrets(renewed, false));
   EXPECT_TRUE(run_until_linked(one, two));
 }
 
@@ -259,21 +257,22 @@ TEST_F(PeerTlsTest, ALinkWhoseAuthorityIsNoLongerTrustedIsMadeAnewWithTheNewCert
   ASSERT_TRUE(run_until_linked(one, two));
 
   // New certificates alone disturb nobody.
-  const int64_t old_end_s = one.mesh.keys_expiry()->certificate_s;
+  const int64_t old_end_s = one.mesh.keys().stores()->expiry().certificate_s;
   for (const uint32_t server : {1u, 2u}) {
     static_cast<void>(with_stores(server, next, "IP:127.0.0.1", 7'200));
     write("server" + std::to_string(server) + ".trusted", both);
   }
-  for (PeerNode* node : {&one, &two}) node->mesh.refresh_keys();
-  ASSERT_TRUE(world_.run_until([&] {
-    return one.mesh.keys_expiry()->certificate_s > old_end_s &&
-           two.mesh.keys_expiry()->certificate_s > old_end_s;
-  }));
+  for (PeerNode* node : {&one, &two}) {
+    ASSERT_TRUE(node->mesh.keys().stores()->read());
+    node->mesh.renew_distrusted_links();
+    EXPECT_GT(node->mesh.keys().stores()->expiry().certificate_s, old_end_s);
+  }
   ASSERT_TRUE(world_.settle(one, two));
   EXPECT_EQ(one.told.disconnected, 0);
 
   write("server1.trusted", tls::pem_of(*next.certificate));
-  one.mesh.refresh_keys();
+  ASSERT_TRUE(one.mesh.keys().stores()->read());
+  one.mesh.renew_distrusted_links();
   ASSERT_TRUE(world_.run_until([&] { return one.told.disconnected == 1; }));
   EXPECT_THAT(stats_of(one.mesh.peers(), 2).last_error, HasSubstr("no longer holds"));
   ASSERT_TRUE(run_until_linked(one, two));
