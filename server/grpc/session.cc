@@ -434,7 +434,7 @@ int Session::send_answer(nghttp2_session* /*http*/, nghttp2_frame* /*frame*/, co
 void Session::end(int32_t stream, Call& call, EtcdStatus status) {
   if (call.json) return send_part(stream, call, call.json->end(status));
   // Its client has asked to be told so, and goes on with another member.
-  if (call.needs_leader && status.text == etcd::kLeaderChanged.status().text) {
+  if (call.needs_leader && status == etcd::kLeaderChanged.status()) {
     status = etcd::kNoLeader.status();
   }
   service_.finished(call.method, status.code);

@@ -55,6 +55,12 @@ class Session {
   [[nodiscard]] int64_t handshake_cpu_us() const { return handshake_cpu_us_; }
   // Why it failed, for the log.
   [[nodiscard]] const std::string& error() const { return error_; }
+  // It failed because the other end sent an alert.
+  [[nodiscard]] bool is_refused_by_peer() const { return ssl_reason_ >= SSL_AD_REASON_OFFSET; }
+  // It failed because the other end presented no certificate.
+  [[nodiscard]] bool lacks_certificate() const {
+    return ssl_reason_ == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE;
+  }
   // It failed because a certificate of the other end has a short key or an old signature.
   [[nodiscard]] bool has_refused_weakness() const;
   // Also one that was refused. Null: the other end has shown none.
@@ -84,6 +90,7 @@ class Session {
   std::string_view input_;  // during `receive`
   std::string output_;
   std::string error_;
+  int ssl_reason_ = 0;  // the SSL_R_ code of `error_`, if it has one
   CertificatePtr refused_;
   std::shared_ptr<const void> kept_;
   bool is_established_ = false;

@@ -30,9 +30,6 @@ constexpr size_t kReadMax = size_t{64} * 1024;
 constexpr size_t kReadBytes = size_t{4} * 1024;
 constexpr char kHandshakeRecord = 0x16;
 
-// OpenSSL's words for what the other end has sent.
-bool is_alert(const std::string& error) { return error.find(" alert ") != std::string::npos; }
-
 }  // namespace
 
 tcp::socket move_to(asio::io_context& io, tcp::socket socket) {
@@ -202,9 +199,9 @@ void ClientHandshake::refuse_session() {
            error + "; set ssl.weakCertificates=true to accept it temporarily");
   } else if (certificate != nullptr) {
     refuse(HandshakeFailure::kCertificate, error);
-  } else if (is_alert(error)) {
+  } else if (session_->is_refused_by_peer()) {
     refuse(HandshakeFailure::kRefusedByClient, error);
-  } else if (error.find("did not return a certificate") != std::string::npos) {
+  } else if (session_->lacks_certificate()) {
     refuse(HandshakeFailure::kNoCertificate, "the client presented no certificate");
   } else {
     refuse(HandshakeFailure::kProtocol, error);

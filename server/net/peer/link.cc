@@ -24,8 +24,7 @@ constexpr size_t kTlsHandshakeReadBytes = size_t{16} * 1024;
 
 // Who refuses whom, and the certificate that was refused here.
 std::string failure_of(const tls::Session& session) {
-  const bool is_refused_there = session.error().find(" alert ") != std::string::npos;
-  if (is_refused_there) return "TLS: it refuses this server: " + session.error();
+  if (session.is_refused_by_peer()) return "TLS: it refuses this server: " + session.error();
   const tls::CertificatePtr certificate = session.peer_certificate();
   std::optional<std::string> subject;
   if (certificate != nullptr) subject = tls::subject_id(X509_get_subject_name(certificate.get()));

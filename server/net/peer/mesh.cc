@@ -258,7 +258,7 @@ void PeerMesh::link_open(PeerLink& link) {
   Member& member = *find(link.peer().server);
   pending_handshakes_.remove(link, link_clock_ms());
   if (member.greeting == opened) member.greeting.reset();
-  lose(member, "replaced by a new link");
+  lose(member, "replaced by a new link", {"replaced", 1});
   report_lost(member);
   stop_dialing(member);
   opened->set_id(LinkId(++last_link_id_));
@@ -317,7 +317,7 @@ void PeerMesh::link_failed(PeerLink& link, std::string_view reason) {
 
 // Ends the member's link, if there is one, and schedules the next. `report_lost` tells the handler
 // later, because the caller may be the handler itself.
-void PeerMesh::lose(Member& member, std::string_view reason) {
+void PeerMesh::lose(Member& member, std::string_view reason, const system::LogField& code) {
   if (!member.link) return;
   const LinkPointer link = std::exchange(member.link, nullptr);
   link->close();
@@ -331,7 +331,7 @@ void PeerMesh::lose(Member& member, std::string_view reason) {
   member.lost = link->id();
   system::log(system::Event::kLinkLost, system::LogLevel::kInfo, "peer", "link lost",
               {{"peer", name_of(member.config.id)}, {"address", link->address()}, {"why", reason}},
-              {{"member", member.config.id.value()}});
+              {{"member", member.config.id.value()}, code});
   member.is_redialing = false;
   if (now - link->began_ms() < kPeerWorkedMs) {
     member.was_refused = true;
@@ -464,7 +464,8 @@ void PeerMesh::look_after(Member& member, int64_t now_ms) {
   }
   if (!member.link) return;
   if (now_ms - member.link->heard_ms() > options_.silence_max_ms) {
-    lose(member, "nothing was heard for " + std::to_string(options_.silence_max_ms) + " ms");
+    lose(member, "nothing was heard for " + std::to_string(options_.silence_max_ms) + " ms",
+         {"silentMs", options_.silence_max_ms});
     report_lost(member);
     return;
   }

@@ -45,6 +45,7 @@
 #include "server/net/peer/refusals.h"
 #include "server/net/peer/renewal.h"
 #include "server/system/entropy.h"
+#include "server/system/logging.h"
 
 namespace topod::net {
 
@@ -145,7 +146,8 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
   void note_probed(Member& member, const PeerLink& probe);
   void end_probe(Member& member);
   void note_refusal(const PeerLink& link, const Member* dialed, std::string_view reason);
-  void lose(Member& member, std::string_view reason);
+  // `code` states the reason for `topoctl doctor`. The flight recorder omits an empty one.
+  void lose(Member& member, std::string_view reason, const system::LogField& code = {"", ""});
   void report_lost(Member& member);
   // Periodically.
   void sweep();

@@ -1,11 +1,14 @@
 #include "server/net/peer/mesh.h"
 
+#include <map>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <asio/buffer.hpp>
 #include <asio/write.hpp>
 
+#include "server/system/logging.h"
 #include "tests/unit/net/peer/world.h"
 
 namespace topod::net {
@@ -464,7 +467,18 @@ TEST(PeerMesh, AMemberThatStandsStillKeepsItsLinkAgainstAnotherDirectoryWithItsI
   EXPECT_EQ(one.told.disconnected, 0);
 }
 
+struct LinkLossCodes : system::LogReader {
+  LinkLossCodes() { system::set_log_reader(this); }
+  ~LinkLossCodes() override { system::set_log_reader(nullptr); }
+  void logged(const system::LogLine& line) override {
+    if (line.event != system::Event::kLinkLost) return;
+    for (const system::LogField& code : line.codes) values[std::string(code.key)] = code.value;
+  }
+  std::map<std::string, std::string> values;
+};
+
 TEST(PeerMesh, NothingHeardForTooLongIsTheEndOfALink) {
+  LinkLossCodes codes;
   PeerWorld world(2);
   PeerOptions options = world.options(1);
   options.silence_max_ms = 200;
@@ -473,6 +487,7 @@ TEST(PeerMesh, NothingHeardForTooLongIsTheEndOfALink) {
   ASSERT_TRUE(two.link(world, one));
   ASSERT_TRUE(world.run_until([&] { return one.told.disconnected >= 1; }));
   EXPECT_THAT(stats_of(one.mesh.peers(), 2).last_error, HasSubstr("nothing was heard"));
+  EXPECT_EQ(codes.values["silentMs"], "200");
   EXPECT_TRUE(world.run_until([&] {
     two.own.io.poll();
     return two.node.told.disconnected >= 1 && linked(one, 1, two.node, 2);
