@@ -5,7 +5,6 @@ admin_sources = files(
   'environment.cc',
   'etcd_metrics.cc',
   'four_letter.cc',
-  'gzip.cc',
   'http_status.cc',
   'json_listings.cc',
   'long_text.cc',

@@ -12,16 +12,20 @@ using Metric = MntrMetric::Metric;
 
 class MntrList {
  public:
-  void gauge(std::string name, auto value) { add(std::move(name), value, Metric::kGauge); }
-  void counter(std::string name, auto value) { add(std::move(name), value, Metric::kCounter); }
-  void ours(std::string name, auto value) { add(std::move(name), value, Metric::kNone); }
+  void gauge(std::string name, const char* help, auto value) {
+    add(std::move(name), value, Metric::kGauge, help);
+  }
+  void counter(std::string name, const char* help, auto value) {
+    add(std::move(name), value, Metric::kCounter, help);
+  }
+  void ours(std::string name, auto value) { add(std::move(name), value, Metric::kNone, ""); }
 
   std::vector<MntrMetric> take() { return std::move(list_); }
 
  private:
-  void add(std::string name, auto value, Metric metric) {
+  void add(std::string name, auto value, Metric metric, const char* help) {
     using Shown = std::conditional_t<std::is_floating_point_v<decltype(value)>, double, int64_t>;
-    list_.push_back({std::move(name), static_cast<Shown>(value), metric});
+    list_.push_back({std::move(name), static_cast<Shown>(value), metric, help});
   }
 
   std::vector<MntrMetric> list_;
@@ -32,18 +36,21 @@ void add_leader(const LeaderStats& leader, uint64_t pending_syncs, MntrList& lis
     return std::count_if(leader.learners.begin(), leader.learners.end(), is_counted);
   };
   using Learner = LearnerStats;
-  list.gauge("leader_uptime", leader.uptime_ms);
-  list.gauge("learners", leader.learners.size());
+  list.gauge("leader_uptime", "Time since this server became the leader, in milliseconds.",
+             leader.uptime_ms);
+  list.gauge("learners", "Followers and observers connected to this leader.",
+             leader.learners.size());
   list.ours("followers", count([](const Learner& one) { return !one.observes; }));
-  list.gauge("synced_followers", count([](const Learner& one) {
-               return one.is_synchronised && !one.observes && one.votes;
-             }));
-  list.gauge("synced_non_voting_followers", count([](const Learner& one) {
-               return one.is_synchronised && !one.observes && !one.votes;
-             }));
-  list.gauge("synced_observers",
+  list.gauge(
+      "synced_followers", "Voting followers that are in sync with this leader.",
+      count([](const Learner& one) { return one.is_synchronised && !one.observes && one.votes; }));
+  list.gauge(
+      "synced_non_voting_followers", "Non-voting followers that are in sync with this leader.",
+      count([](const Learner& one) { return one.is_synchronised && !one.observes && !one.votes; }));
+  list.gauge("synced_observers", "Observers that are in sync with this leader.",
              count([](const Learner& one) { return one.is_synchronised && one.observes; }));
-  list.gauge("pending_syncs", pending_syncs);
+  list.gauge("pending_syncs", "Linearizable reads waiting for a quorum to confirm this leader.",
+             pending_syncs);
   for (const Learner& one : leader.learners) {
     const std::string id = std::to_string(one.server.value());
     list.ours("learner_lag_" + id, one.lag_transactions);
@@ -52,7 +59,7 @@ void add_leader(const LeaderStats& leader, uint64_t pending_syncs, MntrList& lis
 }
 
 void add_ensemble(const Stats& stats, MntrList& list) {
-  list.gauge("quorum_size", stats.quorum_size);
+  list.gauge("quorum_size", "Number of voting members in the ensemble.", stats.quorum_size);
   if (stats.role == Role::kStandalone) return;
   list.ours("election_count", stats.elections.count);
   list.ours("last_election_time", stats.elections.last_us / 1000);
@@ -60,7 +67,8 @@ void add_ensemble(const Stats& stats, MntrList& list) {
   list.ours("eviction_count", stats.elections.evictions);
   list.ours("write_outage_ms", stats.elections.outages.total_ms + current_outage_ms(stats));
   list.ours("current_write_outage_ms", current_outage_ms(stats));
-  list.counter("digest_mismatches_count", stats.digest_mismatches);
+  list.counter("digest_mismatches_count", "State digest mismatches detected between servers.",
+               stats.digest_mismatches);
   list.ours("state_zxid", stats.applied.value());
   // Fewer bits, so that the value is exact in JSON.
   list.ours("state_digest", stats.state_digest >> 16);
@@ -116,34 +124,47 @@ std::string written(const std::variant<int64_t, double, std::string>& value) {
 std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* machine) {
   MntrList list;
   const LatencyMs latency = in_ms(stats.clients.latency);
-  list.gauge("avg_latency", latency.average);
-  list.gauge("min_latency", latency.min);
-  list.gauge("max_latency", latency.max);
-  list.gauge("packets_received", stats.clients.received);
-  list.gauge("packets_sent", stats.clients.sent);
-  list.gauge("num_alive_connections", stats.connections);
-  list.gauge("outstanding_requests", stats.outstanding_requests);
-  list.gauge("znode_count", stats.znodes);
+  list.gauge("avg_latency", "Mean latency of client requests, in milliseconds.", latency.average);
+  list.gauge("min_latency", "Minimum latency of client requests, in milliseconds.", latency.min);
+  list.gauge("max_latency", "Maximum latency of client requests, in milliseconds.", latency.max);
+  list.gauge("packets_received", "Packets received from clients.", stats.clients.received);
+  list.gauge("packets_sent", "Packets sent to clients.", stats.clients.sent);
+  list.gauge("num_alive_connections", "Open client connections.", stats.connections);
+  list.gauge("outstanding_requests", "Client requests received and not yet answered.",
+             stats.outstanding_requests);
+  list.gauge("znode_count", "Number of znodes in the tree.", stats.znodes);
   if (stats.leading) {
     const zab::Leader::ProposalBytes& bytes = stats.leading->proposal_bytes;
-    list.gauge("last_proposal_size", bytes.last);
-    list.gauge("min_proposal_size", bytes.min);
-    list.gauge("max_proposal_size", bytes.max);
+    list.gauge("last_proposal_size", "Size of this leader's latest proposal, in bytes.",
+               bytes.last);
+    list.gauge("min_proposal_size", "Size of this leader's smallest proposal, in bytes.",
+               bytes.min);
+    list.gauge("max_proposal_size", "Size of this leader's largest proposal, in bytes.", bytes.max);
   }
-  list.gauge("watch_count", stats.watches);
-  list.gauge("ephemerals_count", stats.ephemerals);
-  list.gauge("approximate_data_size", stats.data_bytes);
-  list.gauge("max_file_descriptor_count", stats.open_files_max);
-  list.gauge("global_sessions", stats.sessions);
-  list.gauge("local_sessions", stats.local_sessions);
-  list.gauge("non_mtls_local_conn_count", 0);
-  list.gauge("non_mtls_remote_conn_count", stats.connections - stats.port.secure_connections);
-  list.gauge("outstanding_tls_handshake", stats.port.shaking_hands);
-  list.gauge("connection_drop_probability", 0.0);
-  list.gauge("last_client_response_size", stats.clients.last_reply_bytes);
-  list.gauge("max_client_response_size", stats.clients.max_reply_bytes);
-  list.gauge("min_client_response_size", stats.clients.min_reply_bytes);
-  list.gauge("auth_failed_count", stats.clients.auth_failures);
+  list.gauge("watch_count", "Watches registered by this server's clients.", stats.watches);
+  list.gauge("ephemerals_count", "Number of ephemeral znodes in the tree.", stats.ephemerals);
+  list.gauge("approximate_data_size", "Total size of znode names and data, in bytes.",
+             stats.data_bytes);
+  list.gauge("max_file_descriptor_count",
+             "Maximum number of file descriptors that the process may open.", stats.open_files_max);
+  list.gauge("global_sessions", "Open sessions in the whole ensemble.", stats.sessions);
+  list.gauge("local_sessions", "Open sessions that only this server knows.", stats.local_sessions);
+  list.gauge("non_mtls_local_conn_count",
+             "Local connections without TLS. Always 0: they are counted as remote.", 0);
+  list.gauge("non_mtls_remote_conn_count", "Open client connections without TLS.",
+             stats.connections - stats.port.secure_connections);
+  list.gauge("outstanding_tls_handshake", "TLS handshakes with clients that are in progress.",
+             stats.port.shaking_hands);
+  list.gauge("connection_drop_probability",
+             "Probability that connection throttling drops a client. Always 0.", 0.0);
+  list.gauge("last_client_response_size", "Size of the latest reply to a client, in bytes.",
+             stats.clients.last_reply_bytes);
+  list.gauge("max_client_response_size", "Size of the largest reply to a client, in bytes.",
+             stats.clients.max_reply_bytes);
+  list.gauge("min_client_response_size", "Size of the smallest reply to a client, in bytes.",
+             stats.clients.min_reply_bytes);
+  list.gauge("auth_failed_count", "Failed client authentication attempts.",
+             stats.clients.auth_failures);
   for (const CertificateStats& one : stats.certificates) {
     if (one.expiry.certificate_s == 0) continue;  // a peer port that has only a secret
     const int64_t now_s = stats.now.wall_ms / 1'000;
@@ -181,29 +202,47 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
   list.ours("memory_full", stats.memory.own != zab::MemorySpace::kEnough);
   // Also if the memory of another voter is full.
   list.ours("memory_refuses_writes", stats.memory.space != zab::MemorySpace::kEnough);
-  list.gauge("uptime", stats.uptime_ms);
+  list.gauge("uptime", "Time since this server started, in milliseconds.", stats.uptime_ms);
   add_ensemble(stats, list);
-  list.counter("connection_request_count", stats.port.accepted);
-  list.counter("connection_rejected", stats.port.rejected);
-  list.counter("connection_drop_count", stats.port.dropped);
-  list.counter("bytes_received_count", stats.port.bytes_received);
-  list.counter("response_bytes", stats.port.bytes_sent);
-  list.counter("large_requests_rejected", stats.port.bad_frames);
-  list.counter("sessionless_connections_expired", stats.port.sessionless_closed);
+  list.counter("connection_request_count", "Client connections accepted.", stats.port.accepted);
+  list.counter("connection_rejected", "Client connections refused because of a limit.",
+               stats.port.rejected);
+  list.counter("connection_drop_count", "Client connections that the client closed first.",
+               stats.port.dropped);
+  list.counter("bytes_received_count", "Bytes received from clients.", stats.port.bytes_received);
+  list.counter("response_bytes", "Bytes sent to clients.", stats.port.bytes_sent);
+  list.counter("large_requests_rejected",
+               "Client requests rejected for an invalid or excessive length.",
+               stats.port.bad_frames);
+  list.counter("sessionless_connections_expired",
+               "Client connections closed for not opening a session in time.",
+               stats.port.sessionless_closed);
   list.ours("slow_readers_closed", stats.port.slow_readers_closed);
   list.ours("soft_quota_exceeded", stats.soft_quota_excesses);
   list.ours("watches_refused", stats.watches_refused);
   list.ours("watch_events_sent", stats.clients.notifications);
-  list.counter("unrecoverable_error_count", 0);  // the process ends with the first
-  list.counter("stale_sessions_expired", stats.requests.sessions_expired);
-  list.counter("connection_revalidate_count", stats.requests.sessions_claimed);
-  list.counter("revalidate_count", stats.applying.sessions_claimed);
-  list.counter("looking_count", stats.elections.count);
-  list.counter("proposal_count", stats.broadcast.proposals);
-  list.counter("commit_count", stats.applying.applied);
-  list.counter("learner_commit_received_count", stats.broadcast.commits_received);
-  list.counter("diff_count", stats.broadcast.difference_syncs + stats.broadcast.truncating_syncs);
-  list.counter("snap_count", stats.broadcast.snapshot_syncs);
+  list.counter("unrecoverable_error_count",
+               "Unrecoverable errors. Always 0: the first one ends the process.", 0);
+  list.counter("stale_sessions_expired", "Sessions that expired while this server was the leader.",
+               stats.requests.sessions_expired);
+  list.counter("connection_revalidate_count",
+               "Requests of this server's clients to resume a session.",
+               stats.requests.sessions_claimed);
+  list.counter("revalidate_count", "Sessions that resumed on a follower of this leader.",
+               stats.applying.sessions_claimed);
+  list.counter("looking_count", "Leader elections that this server completed.",
+               stats.elections.count);
+  list.counter("proposal_count", "Transactions that this server proposed as leader.",
+               stats.broadcast.proposals);
+  list.counter("commit_count", "Committed transactions applied by this server.",
+               stats.applying.applied);
+  list.counter("learner_commit_received_count", "Commits that this server received from a leader.",
+               stats.broadcast.commits_received);
+  list.counter("diff_count",
+               "Follower synchronizations that this leader served from its transaction log.",
+               stats.broadcast.difference_syncs + stats.broadcast.truncating_syncs);
+  list.counter("snap_count", "Follower synchronizations that this leader served with a snapshot.",
+               stats.broadcast.snapshot_syncs);
   if (machine != nullptr) list.ours("open_file_descriptor_count", machine->open_files);
   return list.take();
 }
@@ -216,7 +255,7 @@ std::vector<MntrMetric> mntr_stats(std::string_view version, const Stats& stats,
   if (stats.role != Role::kStandalone) list.push_back({"peer_state", peer_state_of(stats)});
   for (MntrMetric& metric : server_stats(stats, &machine)) list.push_back(std::move(metric));
   for (const NamespaceQuota& quota : quotas) {
-    for (const auto& [name, value] : stats_of(quota)) {
+    for (const auto& [name, help, value] : stats_of(quota)) {
       list.push_back({quota.name + "_" + name, value});
     }
     if (quota.fullest_percent > 0) {
@@ -227,11 +266,15 @@ std::vector<MntrMetric> mntr_stats(std::string_view version, const Stats& stats,
   return list;
 }
 
-std::array<std::pair<const char*, int64_t>, 4> stats_of(const NamespaceQuota& quota) {
-  return {{{"quota_count_limit_per_namespace", quota.count_limit},
-           {"quota_bytes_limit_per_namespace", quota.bytes_limit},
-           {"quota_count_usage_per_namespace", quota.count_usage},
-           {"quota_bytes_usage_per_namespace", quota.bytes_usage}}};
+std::array<QuotaMetric, 4> stats_of(const NamespaceQuota& quota) {
+  return {{{"quota_count_limit_per_namespace", "Znode count quota, by top-level namespace.",
+            quota.count_limit},
+           {"quota_bytes_limit_per_namespace", "Byte quota, by top-level namespace.",
+            quota.bytes_limit},
+           {"quota_count_usage_per_namespace",
+            "Znodes counted against a quota, by top-level namespace.", quota.count_usage},
+           {"quota_bytes_usage_per_namespace",
+            "Bytes counted against a quota, by top-level namespace.", quota.bytes_usage}}};
 }
 
 std::vector<Summary> summaries_of(const Stats& stats) {
@@ -249,23 +292,36 @@ std::vector<Summary> summaries_of(const Stats& stats) {
   const auto& [created, deleted, changed, children] = stats.requests.watchers;
   const StartStats& start = stats.start;
   constexpr int64_t kMs = 1'000;
-  return {{"readlatency", reads, kMs, true},
-          {"updatelatency", updates, kMs, true},
-          {"proposal_latency", stats.broadcast.proposal_us, kMs, true},
-          {"quorum_ack_latency", stats.broadcast.proposal_us, kMs, true},
-          {"propagation_latency", stats.applying.propagation_us, kMs, true},
-          {"fsynctime", stats.flushes.duration_us, kMs},
-          {"snapshottime", stats.checkpoint_us, kMs},
-          {"election_time", stats.elections.durations_us, kMs},
-          {"sync_processor_batch_size", stats.flushes.records},
-          {"node_created_watch_count", created},
-          {"node_deleted_watch_count", deleted},
-          {"node_changed_watch_count", changed},
-          {"node_children_watch_count", children},
-          {.name = "dbinittime", .values = once(start.tree_ms + start.replay_ms), .lasts = true},
-          {.name = "startup_txns_loaded",
-           .values = once(static_cast<int64_t>(start.replayed)),
-           .lasts = true}};
+  return {
+      {"readlatency", "Latency of read requests, in milliseconds.", reads, kMs, true},
+      {"updatelatency", "Latency of write requests, in milliseconds.", updates, kMs, true},
+      {"proposal_latency", "Time from a proposal until a quorum has it on disk, in milliseconds.",
+       stats.broadcast.proposal_us, kMs, true},
+      {"quorum_ack_latency",
+       "Time from a proposal until a quorum acknowledges it, in milliseconds.",
+       stats.broadcast.proposal_us, kMs, true},
+      {"propagation_latency", "Time from a proposal until this server applies it, in milliseconds.",
+       stats.applying.propagation_us, kMs, true},
+      {"fsynctime", "Time to write and fsync a batch of the transaction log, in milliseconds.",
+       stats.flushes.duration_us, kMs},
+      {"snapshottime", "Time to write one checkpoint, in milliseconds.", stats.checkpoint_us, kMs},
+      {"election_time", "Duration of leader elections, in milliseconds.",
+       stats.elections.durations_us, kMs},
+      {"sync_processor_batch_size", "Records per fsync of the transaction log.",
+       stats.flushes.records},
+      {"node_created_watch_count", "Watches triggered per znode creation.", created},
+      {"node_deleted_watch_count", "Watches triggered per znode deletion.", deleted},
+      {"node_changed_watch_count", "Watches triggered per change of a znode's data.", changed},
+      {"node_children_watch_count", "Watches triggered per change of a znode's children.",
+       children},
+      {.name = "dbinittime",
+       .help = "Time to load the database and replay the log at startup, in milliseconds.",
+       .values = once(start.tree_ms + start.replay_ms),
+       .lasts = true},
+      {.name = "startup_txns_loaded",
+       .help = "Transactions replayed from the log at startup.",
+       .values = once(static_cast<int64_t>(start.replayed)),
+       .lasts = true}};
 }
 
 std::string mntr_text(const std::vector<MntrMetric>& list) {

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <variant>
 #include <vector>
 
@@ -22,6 +21,7 @@ struct MntrMetric {
   std::string name;                               // without "zk_"
   std::variant<int64_t, double, std::string> value;
   Metric metric = Metric::kNone;
+  const char* help = "";
 };
 // Those that are one number for the server; without `machine`, only what is known without it.
 [[nodiscard]] std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* machine);
@@ -30,12 +30,17 @@ struct MntrMetric {
                                                  const MachineStats& machine,
                                                  const std::vector<NamespaceQuota>& quotas);
 
-// Under their names, without that of the namespace.
-[[nodiscard]] std::array<std::pair<const char*, int64_t>, 4> stats_of(const NamespaceQuota& quota);
+struct QuotaMetric {
+  const char* name;  // without the namespace
+  const char* help;
+  int64_t value;
+};
+[[nodiscard]] std::array<QuotaMetric, 4> stats_of(const NamespaceQuota& quota);
 
 // What was measured since the start.
 struct Summary {
   std::string_view name;
+  const char* help;
   Histogram values;
   int64_t unit = 1;          // of what is shown, in the histogram's
   bool is_advanced = false;  // as ZooKeeper calls those that have all the percentiles

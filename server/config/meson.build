@@ -1,6 +1,5 @@
 config_sources = files(
   'changes.cc',
-  'ciphers.cc',
   'client_ports.cc',
   'command_line.cc',
   'config.cc',

@@ -8,5 +8,4 @@ grpc_sources = files(
   'methods.cc',
   'percent.cc',
   'session.cc',
-  'session_json.cc',
 )

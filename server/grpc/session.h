@@ -107,7 +107,7 @@ class Session final : public ClientSession {
   // Submits the headers of a response whose body is `call.unsent`.
   void respond(int32_t stream, Call& call, std::span<const nghttp2_nv> headers);
 
-  // session_json.cc
+  // Streams that are not gRPC.
   void begin_json(int32_t stream, Call& call, std::string_view target);
   void read_body(int32_t stream, Call& call, std::string_view bytes);
   void give_json(int32_t stream, Call& call, std::string_view body);

@@ -22,7 +22,6 @@ net_sources = files(
   'peer/keys.cc',
   'peer/link.cc',
   'peer/mesh.cc',
-  'peer/mesh_judging.cc',
   'peer/pending_handshakes.cc',
   'peer/refusals.cc',
   'peer/renewal.cc',

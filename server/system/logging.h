@@ -112,9 +112,6 @@ void log(Event event, LogLevel level, std::string_view part, std::string_view se
 void log_of_client(LogLevel level, std::string_view part, std::string_view sentence,
                    LogFields fields = {});
 
-inline void log_debug(std::string_view part, std::string_view sentence, LogFields fields = {}) {
-  log(LogLevel::kDebug, part, sentence, fields);
-}
 inline void log_info(std::string_view part, std::string_view sentence, LogFields fields = {}) {
   log(LogLevel::kInfo, part, sentence, fields);
 }

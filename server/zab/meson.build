@@ -7,7 +7,6 @@ zab_sources = files(
   'history.cc',
   'journal.cc',
   'leader.cc',
-  'leader_sending.cc',
   'member_entries.cc',
   'membership.cc',
   'reconfiguration.cc',

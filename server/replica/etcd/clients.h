@@ -228,7 +228,7 @@ class EtcdClients {
   template <class Response>
   void answer(const EtcdStream& stream, state::EtcdResult<Response> response);
 
-  // move_leader.cc
+  // MoveLeader, in clients.cc
   void move_leader(const EtcdStream& stream, uint64_t target);
   void answer_moves();
 

@@ -5,10 +5,40 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mutants.h"
+#include "proto/frame.h"
 #include "proto/limits.h"
+#include "server/replica/zk/long_requests.h"
+#include "server/state/path.h"
 #include "server/state/read.h"
 
 namespace topod::replica {
+
+namespace {
+
+// Requests that may change what those behind them are allowed to do, or end the connection. A
+// `reconfig` is answered some time after its evaluation, and answers keep their order.
+bool is_barrier(OpCode op) {
+  return op == OpCode::kReconfig || (!is_write(op) && !state::is_read(op) && op != OpCode::kSync);
+}
+
+void fill(entry::ClientWrite& write, const Connection& connection, OpCode op, std::string_view body,
+          const ReplicaConfig& config) {
+  write.set_session(connection.session.value());
+  write.set_connection(connection.id.value());
+  write.set_op(static_cast<int32_t>(op));
+  write.mutable_body()->assign(body);  // `set_body` would allocate a copy first
+  for (const state::AuthId& id : connection.ids) {
+    entry::AuthId* copy = write.add_auth_ids();
+    copy->set_scheme(id.scheme);
+    copy->set_id(id.id);
+  }
+  write.set_skip_acl(config.skip_acl || connection.is_super);
+  write.set_enforce_quota(config.enforce_quota);
+  write.set_ttl_enabled(config.ttl_nodes_enabled);
+  if (op == OpCode::kReconfig) write.set_reconfig_enabled(config.reconfig_enabled.value_or(false));
+}
+
+}  // namespace
 
 Clients::Clients(const ReplicaConfig& config, state::State& state, SessionTracker& tracker,
                  Forwarding& forwarding, Syncs& syncs, LeaderMoves& leader_moves)
@@ -310,6 +340,241 @@ void Clients::reset_connection_stats() {
     connection->stats = {};
     connection->stats.established_wall_ms = established_wall_ms;
   }
+}
+
+// ---- requests: each is answered at once, goes into the log, or waits ------------------------
+
+void Clients::request(Connection& connection, std::string_view bytes, Moment now) {
+  if (connection.close_requested) return;
+  JuteReader reader(bytes);
+  RequestHeader header;
+  header.read(reader);
+  if (!reader.ok()) {
+    replies_.close(connection, CloseReason::kMalformedRequest);
+    return;
+  }
+  if (connection.phase != Connection::Phase::kLive) {
+    wait(connection, header, bytes, now);
+    connection.has_barrier = true;
+    return;
+  }
+  activity_.touch(connection, now_);
+  const auto op = static_cast<OpCode>(header.op);
+  // Clients give up on a server that does not answer a ping, so it must not wait behind a write for
+  // the disk.
+  if (op == OpCode::kPing) {
+    handler_.execute(connection, header, reader.rest(), now.monotonic_us);
+    return;
+  }
+  const Route route = route_of(connection, op, reader.rest(), now.monotonic_us);
+  if (route == Route::kLog && !connection.has_barrier) {
+    PendingRequest& request = connection.enqueue(header.xid, op, bytes.size(), now, outstanding_);
+    request.is_barrier = connection.has_barrier = is_barrier(op);
+    forward(connection, request, reader.rest());
+    return;
+  }
+  if (route == Route::kAnswer &&
+      (connection.pending.empty() || (MUTANT(ReadsOvertakeWrites) && state::is_read(op)))) {
+    answer(connection, header, reader.rest(), now.monotonic_us);
+    return;
+  }
+  wait(connection, header, bytes, now);
+  PendingRequest& request = connection.pending.back();
+  if (connection.pending.size() == 1) {
+    connection.has_barrier = true;  // `advance` takes it away
+    advance(connection);
+    return;
+  }
+  // A sync asks the leader at once, though it is answered in its turn. Writes behind it wait: they
+  // could be committed before the leader is confirmed. And a write that cannot be logged now must
+  // not be overtaken by a later one that can.
+  connection.has_barrier |= request.is_barrier || is_write(op) ||
+                            (route == Route::kLeader && !confirm_sync(connection, request));
+}
+
+// What answers a request once its turn has come.
+Clients::Route Clients::route_of(const Connection& connection, OpCode op, std::string_view body,
+                                 int64_t arrived_us) const {
+  if (is_write(op)) {
+    if (op == OpCode::kReconfig && awaits_members(arrived_us) && !LeaderMoveRequest::parse(body)) {
+      return Route::kMembers;
+    }
+    if (handler_.may_forward(connection, op, body)) return Route::kLog;
+    return handler_.must_upgrade(connection, op, body) ? Route::kUpgrade : Route::kAnswer;
+  }
+  if (logins_.takes(op, body)) return Route::kLogin;
+  if (is_long_set_watches(op, body) && connection.may_ask(op)) return Route::kParts;
+  if (handler_.must_wait_for_turn(op, body)) return Route::kTurn;
+  if (handler_.is_read_in_pieces(connection, op, body)) return Route::kPieces;
+  const bool asks_leader =
+      op == OpCode::kSync && connection.may_ask(op) && !connection.is_read_only;
+  return asks_leader ? Route::kLeader : Route::kAnswer;
+}
+
+// A new ensemble serves some ticks before its members are in the state, and no change can build on
+// what is not there.
+bool Clients::awaits_members(int64_t since_us) const {
+  if (now_.monotonic_us - since_us > config_.failover_hold_ms * 1000) return false;
+  if (first_members_) return true;
+  return config_.feature_level >= state::kConfigurationLevel && !config_.members.empty() &&
+         state_.tree.data(state_.tree.find(state::kConfigPath))
+             .value_or(std::string_view{})
+             .empty();
+}
+
+// Asks the leader for confirmation, once per sync, after the sync has arrived: an earlier
+// confirmation would prove nothing about now.
+bool Clients::confirm_sync(Connection& connection, PendingRequest& request) {
+  if (request.sync_number == 0) {
+    request.sync_number = ++sync_number_;
+    request.sync_confirmed = syncs_.is_confirmed(state_.applied);
+    if (request.sync_confirmed) return true;
+    waiting_syncs_.emplace(request.sync_number, connection.id);
+    if (forwarding_.is_ready()) {
+      syncs_.ask(request.sync_number, touch_of(connection.session, connection.timeout_ms));
+    }
+  }
+  return request.sync_confirmed;
+}
+
+void Clients::wait(Connection& connection, const RequestHeader& header, std::string_view bytes,
+                   Moment now) {
+  PendingRequest& request = connection.enqueue(header.xid, static_cast<OpCode>(header.op),
+                                               bytes.size(), now, outstanding_);
+  request.frame = bytes;
+  request.is_barrier =
+      is_barrier(request.op) ||
+      handler_.is_held_by(connection, request.op, bytes.substr(kRequestHeaderBytes));
+  ++connection.waiting;
+}
+
+void Clients::forward(Connection& connection, PendingRequest& request, std::string_view body) {
+  entry_.Clear();
+  request.forward_number = forwarding_.number(entry_);
+  if (request.op == OpCode::kCloseSession) {
+    entry::CloseSession* close_session = entry_.mutable_close_session();
+    close_session->set_session(connection.session.value());
+    close_session->set_connection(connection.id.value());
+    connection.close_requested = true;
+  } else {
+    fill(*entry_.mutable_write(), connection, request.op, body, config_);
+  }
+  handler_.reserve().submitted(connection.id, forwarding_.memory_space());
+  forwarding_.submit(entry_, connection.id, now_);
+}
+
+// Answers can only be held back while no write behind them is in the log: once that is applied,
+// they would show its effects. So no write behind them may go there meanwhile.
+bool Clients::may_hold_answers(const Connection& connection) {
+  return connection.waiting == connection.pending.size();
+}
+
+// They are while the client has much to read.
+bool Clients::must_hold_answers(const Connection& connection) {
+  return connection.out.size() + connection.unsent_bytes > limits::kUnsentPauseBytes &&
+         may_hold_answers(connection) && !connection.is_read_only;
+}
+
+// Carries out what stands at the front of the queue until a request that waits for the log, or for
+// the client to read.
+void Clients::advance(Connection& connection) {
+  if (connection.holds_answers || connection.waits_for_turn) return;
+  while (!connection.pending.empty() && connection.phase == Connection::Phase::kLive) {
+    PendingRequest& front = connection.pending.front();
+    if (front.forward_number != 0) break;
+    if (must_hold_answers(connection)) {
+      connection.holds_answers = true;
+      connection.has_barrier = true;
+      return;
+    }
+    const std::string_view body = std::string_view(front.frame).substr(kRequestHeaderBytes);
+    const Route route = route_of(connection, front.op, body, front.arrived_us);
+    if (route == Route::kLog) {
+      --connection.waiting;
+      forward(connection, front, body);
+      break;
+    }
+    if (route == Route::kMembers) {
+      early_.push_back(connection.id);
+      break;
+    }
+    if (route == Route::kLogin) {
+      logins_.ask(connection, front);
+      break;
+    }
+    if (connection.out.own_size() > config_.max_unsent_bytes) {
+      replies_.close(connection, CloseReason::kTooMuchUnsent);
+      break;
+    }
+    if ((route == Route::kTurn && may_hold_answers(connection)) ||
+        (route == Route::kPieces && !read_piece(connection, front.op, body)) ||
+        (route == Route::kParts && !handler_.set_some_watches(connection, front))) {
+      wait_for_turn(connection);
+      return;
+    }
+    if (route == Route::kUpgrade) {
+      sessions_.upgrade(connection);
+      break;
+    }
+    if (route == Route::kLeader && !confirm_sync(connection, front)) break;
+    if (route != Route::kParts) {
+      answer(connection, {front.xid, static_cast<int32_t>(front.op)}, body, front.arrived_us);
+    }
+    connection.pop_pending(outstanding_);
+  }
+  if (connection.has_barrier) release_barrier(connection);
+}
+
+// The barrier is gone: forwards the writes that waited behind it, up to the next one.
+void Clients::release_barrier(Connection& connection) {
+  connection.has_barrier = false;
+  if (connection.phase != Connection::Phase::kLive) return;
+  for (PendingRequest& request : connection.pending) {
+    if (request.is_barrier || (request.sync_number != 0 && !request.sync_confirmed)) {
+      connection.has_barrier = true;
+      return;
+    }
+    if (request.forward_number != 0 || !is_write(request.op)) continue;
+    if (connection.close_requested) return;
+    const std::string_view body = std::string_view(request.frame).substr(kRequestHeaderBytes);
+    if (!handler_.may_forward(connection, request.op, body)) {
+      connection.has_barrier = true;
+      return;
+    }
+    --connection.waiting;
+    forward(connection, request, body);
+  }
+}
+
+// What stands behind the request waits, too: writes that were in the log would change its answer.
+void Clients::wait_for_turn(Connection& connection) {
+  connection.waits_for_turn = true;
+  connection.has_barrier = true;
+  queue_.push_back(connection.id);
+}
+
+// True: the reply is ready. One reply is made at a time, because its pieces take memory.
+bool Clients::read_piece(Connection& connection, OpCode op, std::string_view body) {
+  const Connection* const other = connections_.find(handler_.piece_reader());
+  if (other != nullptr && other != &connection && other->waits_for_turn) return false;
+  return handler_.read_piece(connection, op, body);
+}
+
+bool Clients::resume_long_requests(Moment now) {
+  if (queue_.empty()) handler_.forget_pieces();  // their connection may have closed
+  handler_.work().begin_turn();
+  const bool frees_watches = watches_.free_closed();
+  if (queue_.empty()) return frees_watches;
+  now_ = now;
+  while (!queue_.empty() && handler_.work().has_room()) {
+    Connection* connection = connections_.find(queue_.front());
+    queue_.pop_front();
+    if (connection == nullptr) continue;
+    connection->waits_for_turn = false;
+    advance(*connection);
+  }
+  // Otherwise it waits for clients to take their answers.
+  return frees_watches || (!queue_.empty() && handler_.work().answers_fit());
 }
 
 }  // namespace topod::replica

@@ -133,7 +133,7 @@ class Clients {
   void confirmed(Zxid zxid);
   void send_events(Zxid zxid, const state::Effects& effects);
 
-  // client_requests.cc
+  // Requests.
   void request(Connection& connection, std::string_view bytes, Moment now);
   enum class Route { kAnswer, kLog, kLogin, kParts, kPieces, kTurn, kUpgrade, kLeader, kMembers };
   void answer(Connection& connection, const RequestHeader& header, std::string_view body,

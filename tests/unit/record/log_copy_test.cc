@@ -39,7 +39,7 @@ TEST_F(LogCopyTest, AnEventHasItsIdAndNumbersAsSuchThoughNothingIsLogged) {
 }
 
 TEST_F(LogCopyTest, NothingOfSingleClientsIsCopied) {
-  system::log_debug("peer", "no link yet");
+  system::log(system::LogLevel::kDebug, "peer", "no link yet");
   system::log_of_client(LogLevel::kInfo, "audit", "operation=create");
   system::RateLimitedLog("client").log(0, LogLevel::kWarn, "closed connection");
   EXPECT_THAT(lines(), testing::IsEmpty());

@@ -41,11 +41,11 @@ TEST_F(Logging, ALineHasTimeLevelPartSentenceAndFields) {
 }
 
 TEST_F(Logging, LevelsBelowTheChosenOneAreNotWritten) {
-  log_debug("loop", "turn");
+  log(LogLevel::kDebug, "loop", "turn");
   EXPECT_EQ(text(), "");
   EXPECT_FALSE(is_logged(LogLevel::kDebug));
   start_logging(LogLevel::kDebug, &out_);
-  log_debug("loop", "turn");
+  log(LogLevel::kDebug, "loop", "turn");
   EXPECT_THAT(text(), HasSubstr("debug loop: turn\n"));
 }
 
