@@ -68,6 +68,7 @@ Parsed take_first_line(std::string_view line, Request& request, bool serves_post
     if (protocol.starts_with("HTTP/")) return refuse(505, "only HTTP/1.1 and 1.0 are served\n");
     return refuse(400, "expected a request of HTTP\n");
   }
+  request.keeps_connection = protocol == "HTTP/1.1";
   const std::string_view method = line.substr(0, target);
   request.is_head = method == "HEAD";
   request.is_post = serves_post && method == "POST";
@@ -83,7 +84,6 @@ bool names(std::string_view list, std::string_view wanted) {
 }
 
 struct Headers {
-  bool is_kept = false;
   bool is_ended = false;
   bool has_body = false;
   bool has_other_coding = false;  // than "chunked"
@@ -107,7 +107,7 @@ Parsed take_header(std::string_view line, Request& request, Headers& headers) {
   } else if (name == "accept-encoding") {
     request.accepts_gzip = request.accepts_gzip || accepts_gzip(value);
   } else if (name == "connection") {
-    headers.is_kept = headers.is_kept || names(value, "keep-alive");
+    request.keeps_connection |= names(value, "keep-alive");
     headers.is_ended = headers.is_ended || names(value, "close");
   } else if (name == "transfer-encoding") {
     headers.has_other_coding |= request.is_chunked || lower_case(value) != "chunked";
@@ -212,8 +212,7 @@ tl::expected<size_t, Refusal> parse_head(std::string_view bytes, Request& reques
     return refuse(400, "a chunked body cannot have a Content-Length\n");
   }
   // Only the body of a POST is read, so no request can follow another body.
-  request.keeps_connection =
-      headers.is_kept && !headers.is_ended && (request.is_post || !headers.has_body);
+  request.keeps_connection &= !headers.is_ended && (request.is_post || !headers.has_body);
   return at;
 }
 

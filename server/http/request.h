@@ -25,9 +25,7 @@ struct Request {
   std::string cookies = {};        // "name=value; name=value": secrets
   std::string body = {};           // of POST
   bool accepts_gzip = false;
-  // The client asks for the connection to be kept. Unless he does so by name it ends with the
-  // answer, although HTTP/1.1 could keep it: people and scripts that write a request by hand wait
-  // for the end.
+  // The default is true for HTTP/1.1 and false for HTTP/1.0. The Connection header overrides it.
   bool keeps_connection = false;
   // How the body of a POST is sent.
   size_t body_bytes = 0;

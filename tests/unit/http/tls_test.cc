@@ -25,7 +25,7 @@ using tls::make_certificate;
 constexpr const char* kToken = "Authorization: Bearer s3cret\r\n";
 
 std::string get(const std::string& path, const std::string& headers = {}) {
-  return "GET " + path + " HTTP/1.1\r\n" + headers + "\r\n";
+  return "GET " + path + " HTTP/1.1\r\nConnection: close\r\n" + headers + "\r\n";
 }
 
 class HttpTlsTest : public testing::Test {
