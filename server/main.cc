@@ -95,8 +95,10 @@ int serve(const CommandLine& line, topod::config::Config config) {
   };
   topod::server::Server server(std::move(config), read_again, line.discard_damaged);
   if (auto started = server.start(); !started) return fail(started.error());
-  if (line.port_file && !server.write_port_file(*line.port_file)) {
-    return fail({.what = "cannot write " + *line.port_file});
+  if (line.port_file) {
+    const auto written = server.write_port_file(*line.port_file);
+    if (!written)
+      return fail({.what = "cannot write " + *line.port_file + ": " + written.error().what});
   }
   return server.run();
 }

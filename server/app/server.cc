@@ -6,10 +6,8 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
-#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <system_error>
 
 #include "proto/base/local_socket.h"
@@ -323,19 +321,10 @@ void Server::log_summary(const recovery::OpenedData& data,
               {{"server", config_.server_id.value()}});
 }
 
-bool Server::write_port_file(const std::string& path) const {
-  // /dev/stdout and the like are written to, and not replaced by a file.
-  std::error_code error;
-  const auto kind = std::filesystem::symlink_status(path, error).type();
-  const bool is_replaced =
-      kind == std::filesystem::file_type::not_found || kind == std::filesystem::file_type::regular;
-  const std::string temporary = is_replaced ? path + ".tmp" : path;
-  {
-    std::ofstream out(temporary, std::ios::trunc);
-    out << (listener_->port() > 0 ? listener_->port() : listener_->secure_port()) << '\n';
-    if (!out.flush()) return false;
-  }
-  return !is_replaced || std::rename(temporary.c_str(), path.c_str()) == 0;
+Result<> Server::write_port_file(const std::string& path) const {
+  const uint16_t port = listener_->port() > 0 ? listener_->port() : listener_->secure_port();
+  return storage::write_whole_file(storage::posix_file_system(), path, std::to_string(port) + "\n",
+                                   {.use = storage::FileUse::kOutput});
 }
 
 // One turn: everything that is ready, for a limited time, then its consequences.

@@ -58,7 +58,7 @@ class Server {
   [[nodiscard]] Result<> start();
   // The bound client port in decimal, of a server with TLS alone the secure one; the file appears
   // whole or not at all.
-  [[nodiscard]] bool write_port_file(const std::string& path) const;
+  [[nodiscard]] Result<> write_port_file(const std::string& path) const;
   // Until a signal or a fatal error; the exit status.
   int run();
 
