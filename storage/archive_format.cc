@@ -23,25 +23,53 @@ constexpr int kGzipMemoryLevel = 8;
 constexpr size_t kCodecStepBytes = size_t{64} * 1024;
 // A block of a log is one piece, whose last record may have any allowed length.
 constexpr size_t kBlockBytesMax = limits::kMaxRecordBytes + 16 * kArchivePieceBytes;
+constexpr size_t kFormatBlockBytesMax = 256;
 
 template <class Value>
 std::string_view raw_bytes(const Value& value) {
   return {reinterpret_cast<const char*>(&value), sizeof value};
 }
 
-Result<std::string> read_whole_file(FileSystem& files, const std::string& path) {
-  const auto file = TRY(files.open(path, {}));
-  const uint64_t size = TRY(file->size());
-  std::string bytes(size, '\0');
-  const size_t count = TRY(file->read(0, std::as_writable_bytes(std::span(bytes))));
-  bytes.resize(count);
-  return bytes;
+Result<> verify_trailer(File& file, const std::string& path,
+                        const std::function<bool()>& is_cancelled) {
+  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> sha256(EVP_MD_CTX_new(),
+                                                                  EVP_MD_CTX_free);
+  if (!sha256 || EVP_DigestInit_ex(sha256.get(), EVP_sha256(), nullptr) != 1) {
+    return failure("there is not enough memory to verify " + path);
+  }
+  static_assert(kCodecStepBytes % kTrailerAlignBytes == 0);
+  std::string piece(kCodecStepBytes, '\0');
+  for (uint64_t offset = 0; !is_cancelled(); offset += piece.size()) {
+    const size_t count = TRY(file.read(offset, std::as_writable_bytes(std::span(piece))));
+    const size_t hashed = count - count % kTrailerAlignBytes;
+    EVP_DigestUpdate(sha256.get(), piece.data(), hashed);
+    if (count == piece.size()) continue;
+    std::array<unsigned char, kSha256Bytes> hash{};
+    EVP_DigestFinal_ex(sha256.get(), hash.data(), nullptr);
+    if (std::string_view(piece).substr(hashed, count - hashed) == raw_bytes(hash)) return {};
+    return damaged(path + " is corrupt: it is truncated, or its SHA-256 is wrong");
+  }
+  return failure("verifying " + path + " was interrupted");
 }
 
 Result<std::string> required_block(BlockReader& blocks) {
   const auto block = TRY(blocks.next());
   if (!block) return blocks.corrupt("its header is incomplete");
   return std::string(*block);
+}
+
+Result<LoadedBase> read_base(FileSystem& files, const std::string& path, LoadVisitor* visitor) {
+  LoadedBase base;
+  auto blocks = TRY(BlockReader::open(files, path, kBaseFormat));
+  const std::string time = TRY(required_block(blocks));
+  if (time.size() != sizeof base.time_ms) return blocks.corrupt("its time is malformed");
+  std::memcpy(&base.time_ms, time.data(), time.size());
+  StreamedTree tree;
+  tree.checkpoint = TRY(required_block(blocks));
+  tree.totals = TRY(required_block(blocks));
+  tree.next_piece = [&] { return blocks.next(); };
+  base.tree = TRY(load_streamed_tree(tree, path, visitor));
+  return base;
 }
 
 }  // namespace
@@ -115,8 +143,9 @@ struct BlockReader::Codec {
   ~Codec() { inflateEnd(&zlib); }
   z_stream zlib{};
   std::string path;
-  std::string file;
-  size_t consumed = 0;  // of `file`
+  std::unique_ptr<File> file;
+  uint64_t offset = 0;  // of the next read
+  std::array<std::byte, kCodecStepBytes> input{};
   bool has_ended = false;
   std::string block;
 };
@@ -130,22 +159,18 @@ Result<BlockReader> BlockReader::open(FileSystem& files, const std::string& path
   BlockReader reader;
   Codec& codec = *reader.codec_;
   codec.path = path;
-  codec.file = TRY(read_whole_file(files, path));
+  codec.file = TRY(files.open(path, {}));
   if (inflateInit2(&codec.zlib, kGzipWindowBits) != Z_OK) {
     return failure("there is not enough memory to read " + path);
   }
   const std::string_view kind = format.substr(0, format.rfind(' ') + 1);
-  const auto first = reader.next();
+  const auto first = reader.read_block(kFormatBlockBytesMax);
+  if (!first && first.error().kind != Error::kDamaged) return tl::unexpected(first.error());
   if (!first || !*first || !(*first)->starts_with(kind)) {
     return failure(Error::kForeign,
                    path + " is not a " + std::string(kind) + "file, or its beginning is corrupt");
   }
-  const size_t hashed = codec.file.size() - codec.file.size() % kTrailerAlignBytes;
-  std::array<unsigned char, kSha256Bytes> hash{};
-  EVP_Digest(codec.file.data(), hashed, hash.data(), nullptr, EVP_sha256(), nullptr);
-  if (std::string_view(codec.file).substr(hashed) != raw_bytes(hash)) {
-    return reader.corrupt("it is truncated, or its SHA-256 is wrong");
-  }
+  TRY(verify_trailer(*codec.file, path, [] { return false; }));
   if (**first != format) {
     return failure(Error::kNewerVersion,
                    path + " was written by a newer topod: use the topoctl of that version");
@@ -160,29 +185,33 @@ Result<> BlockReader::decompress(size_t bytes) {
   codec.block.clear();
   while (codec.block.size() < bytes && !codec.has_ended) {
     const size_t filled = codec.block.size();
-    const size_t offered = std::min(kCodecStepBytes, codec.file.size() - codec.consumed);
+    if (zlib.avail_in == 0) {
+      const size_t count = TRY(codec.file->read(codec.offset, codec.input));
+      codec.offset += count;
+      zlib.next_in = reinterpret_cast<Bytef*>(codec.input.data());
+      zlib.avail_in = static_cast<uInt>(count);
+    }
     codec.block.resize(std::min(bytes, filled + kCodecStepBytes));
-    zlib.next_in = reinterpret_cast<Bytef*>(codec.file.data() + codec.consumed);
-    zlib.avail_in = static_cast<uInt>(offered);
     zlib.next_out = reinterpret_cast<Bytef*>(codec.block.data() + filled);
     zlib.avail_out = static_cast<uInt>(codec.block.size() - filled);
     const int code = inflate(&zlib, Z_NO_FLUSH);
     if (code != Z_OK && code != Z_STREAM_END) return corrupt("it cannot be decompressed");
     codec.has_ended = code == Z_STREAM_END;
-    codec.consumed += offered - zlib.avail_in;
     codec.block.resize(codec.block.size() - zlib.avail_out);
   }
   return {};
 }
 
-Result<std::optional<std::string_view>> BlockReader::next() {
+Result<std::optional<std::string_view>> BlockReader::next() { return read_block(kBlockBytesMax); }
+
+Result<std::optional<std::string_view>> BlockReader::read_block(size_t bytes_max) {
   const std::string& block = codec_->block;
   uint32_t length = 0;
   TRY(decompress(sizeof length));
   if (block.empty()) return std::nullopt;
   if (block.size() < sizeof length) return corrupt("its last block is incomplete");
   std::memcpy(&length, block.data(), sizeof length);
-  if (length > kBlockBytesMax) return corrupt("a block is too long");
+  if (length > bytes_max) return corrupt("a block is too long");
   TRY(decompress(length));
   if (block.size() < length) return corrupt("its last block is incomplete");
   return std::string_view(block);
@@ -195,24 +224,7 @@ tl::unexpected<Error> BlockReader::corrupt(const std::string& why) const {
 Result<> verify_archive_file(FileSystem& files, const std::string& path,
                              const std::function<bool()>& is_cancelled) {
   const auto file = TRY(files.open(path, {}));
-  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> sha256(EVP_MD_CTX_new(),
-                                                                  EVP_MD_CTX_free);
-  if (!sha256 || EVP_DigestInit_ex(sha256.get(), EVP_sha256(), nullptr) != 1) {
-    return failure("there is not enough memory to verify " + path);
-  }
-  static_assert(kCodecStepBytes % kTrailerAlignBytes == 0);
-  std::string piece(kCodecStepBytes, '\0');
-  for (uint64_t offset = 0; !is_cancelled(); offset += piece.size()) {
-    const size_t count = TRY(file->read(offset, std::as_writable_bytes(std::span(piece))));
-    const size_t hashed = count - count % kTrailerAlignBytes;
-    EVP_DigestUpdate(sha256.get(), piece.data(), hashed);
-    if (count == piece.size()) continue;
-    std::array<unsigned char, kSha256Bytes> hash{};
-    EVP_DigestFinal_ex(sha256.get(), hash.data(), nullptr);
-    if (std::string_view(piece).substr(hashed, count - hashed) == raw_bytes(hash)) return {};
-    return damaged(path + " is corrupt: it is truncated, or its SHA-256 is wrong");
-  }
-  return failure("verifying " + path + " was interrupted");
+  return verify_trailer(*file, path, is_cancelled);
 }
 
 // ---- bases ---------------------------------------------------------------------------------
@@ -243,23 +255,11 @@ Result<Producer> base_producer(Snapshot snapshot, int64_t time_ms) {
 }
 
 Result<LoadedBase> load_base(FileSystem& files, const std::string& path, LoadVisitor& visitor) {
-  LoadedBase base;
-  StreamedTree tree;
-  {
-    auto blocks = TRY(BlockReader::open(files, path, kBaseFormat));
-    const std::string time = TRY(required_block(blocks));
-    if (time.size() != sizeof base.time_ms) return blocks.corrupt("its time is malformed");
-    std::memcpy(&base.time_ms, time.data(), time.size());
-    tree.checkpoint = TRY(required_block(blocks));
-    tree.totals = TRY(required_block(blocks));
-    while (true) {
-      const auto piece = TRY(blocks.next());
-      if (!piece) break;
-      tree.rows += *piece;
-    }
-  }
-  base.tree = TRY(load_streamed_tree(tree, path, visitor));
-  return base;
+  return read_base(files, path, &visitor);
+}
+
+Result<LoadedBase> verify_base(FileSystem& files, const std::string& path) {
+  return read_base(files, path, nullptr);
 }
 
 // ---- logs ----------------------------------------------------------------------------------

@@ -61,7 +61,7 @@ class BlockWriter {
 
 class BlockReader {
  public:
-  // Reads the file into memory and verifies its SHA-256, so no block of a corrupt file is returned.
+  // Checks the first block and then the SHA-256, so no block of a corrupt file is returned.
   // The error is kDamaged, kNewerVersion, kForeign (another kind of file), or that of the read.
   static Result<BlockReader> open(FileSystem& files, const std::string& path,
                                   std::string_view format);
@@ -75,6 +75,7 @@ class BlockReader {
  private:
   struct Codec;
   BlockReader();
+  Result<std::optional<std::string_view>> read_block(size_t bytes_max);
   Result<> decompress(size_t bytes);
   std::unique_ptr<Codec> codec_;
 };
@@ -94,6 +95,8 @@ struct LoadedBase {
 // Verifies everything that `load_tree` verifies. Errors as for BlockReader::open.
 [[nodiscard]] Result<LoadedBase> load_base(FileSystem& files, const std::string& path,
                                            LoadVisitor& visitor);
+// Verifies the SHA-256, the hash of each row and the totals, in constant memory.
+[[nodiscard]] Result<LoadedBase> verify_base(FileSystem& files, const std::string& path);
 
 // The record that ends a log with the state of this checkpoint.
 [[nodiscard]] RecordBatch closing_record(const CheckpointMeta& meta);

@@ -76,8 +76,8 @@ class StreamedTables final : public TableSource {
   explicit StreamedTables(const StreamedTree& tree) : tree_(tree) {}
 
   // Finds the first row of each table. False: the stream is malformed.
-  [[nodiscard]] bool index() {
-    StreamedRows rows(tree_.rows);
+  [[nodiscard]] bool index(std::string_view all_pieces) {
+    StreamedRows rows(all_pieces);
     for (size_t last = 0;;) {
       const StreamedRows here = rows;
       const auto row = rows.next();
@@ -113,6 +113,7 @@ class Scan {
       : source_(source), where_(std::move(where)), visitor_(visitor) {}
 
   Result<Loaded> run();
+  Result<Loaded> check_hashes(const StreamedTree& tree);
   Result<CheckpointMeta> read_checkpoint() {
     TRY(read_meta());
     return loaded_.meta;
@@ -369,6 +370,23 @@ Result<Loaded> Scan::run() {
   return loaded_;
 }
 
+Result<Loaded> Scan::check_hashes(const StreamedTree& tree) {
+  TRY(read_meta());
+  TRY(read_totals());
+  while (const auto piece = TRY(tree.next_piece())) {
+    StreamedRows rows(*piece);
+    while (const auto row = rows.next()) {
+      found_.hash_sum += stored_hash(row->value);
+      ++found_.rows[static_cast<size_t>(row->table)];
+    }
+    if (rows.malformed()) return damage("a row is malformed");
+  }
+  loaded_.nodes = found_.rows[static_cast<size_t>(Table::kNodes)];
+  loaded_.sessions = found_.rows[static_cast<size_t>(Table::kSessions)];
+  TRY(compare_totals());
+  return loaded_;
+}
+
 // Takes what is intact and goes on behind what is not. Chunks are looked up by their keys, so one
 // that is missing does no harm to others.
 class Salvage {
@@ -511,10 +529,14 @@ Result<Loaded> load_tree(const std::string& tree_dir, LoadVisitor& visitor) {
 }
 
 Result<Loaded> load_streamed_tree(const StreamedTree& tree, const std::string& where,
-                                  LoadVisitor& visitor) {
+                                  LoadVisitor* visitor) {
   StreamedTables source(tree);
-  if (!source.index()) return damaged(where + ": a row is malformed or out of order");
-  return Scan(source, where, visitor).run();
+  LoadVisitor nobody;
+  if (visitor == nullptr) return Scan(source, where, nobody).check_hashes(tree);
+  std::string rows;
+  while (const auto piece = TRY(tree.next_piece())) rows += *piece;
+  if (!source.index(rows)) return damaged(where + ": a row is malformed or out of order");
+  return Scan(source, where, *visitor).run();
 }
 
 Result<CheckpointMeta> salvage_tree(const std::string& tree_dir, SalvageVisitor& visitor) {

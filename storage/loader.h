@@ -7,6 +7,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 
 #include "proto/base/error.h"
@@ -41,15 +43,16 @@ struct Loaded {
 // kMissing: no tree there. kNewerVersion: of a newer topod. kDamaged: what and where.
 [[nodiscard]] Result<Loaded> load_tree(const std::string& tree_dir, LoadVisitor& visitor);
 
-// A tree in memory: the values of its two meta rows, and all pieces of its snapshot stream.
+// The values of a tree's two meta rows, and the pieces of its snapshot stream.
 struct StreamedTree {
   std::string checkpoint;
   std::string totals;
-  std::string rows;
+  std::function<Result<std::optional<std::string_view>>()> next_piece;  // nothing at the end
 };
-// The same checks and errors. `where` names the tree in them.
+// The same checks and errors. `where` names the tree in them. Without a visitor, only the hash of
+// each row and the totals are checked, which takes constant memory.
 [[nodiscard]] Result<Loaded> load_streamed_tree(const StreamedTree& tree, const std::string& where,
-                                                LoadVisitor& visitor);
+                                                LoadVisitor* visitor);
 
 // Receives what is left of a damaged tree: access control lists, sessions, members, then znodes in
 // order of their ids. What the functions of LoadVisitor return is ignored.

@@ -20,13 +20,21 @@ namespace {
 
 using Text = tl::expected<std::string, std::string>;
 
+// A bundle of all public CAs has about 200 KiB.
+constexpr size_t kKeyFileBytesMax = size_t{8} * 1024 * 1024;
+
 Text read_whole(const std::string& path) {
   std::error_code unknown;
   if (std::filesystem::is_directory(path, unknown)) {
     return tl::unexpected(path + " cannot be read: it is a directory");
   }
   std::ifstream file(path, std::ios::binary);
-  std::string bytes{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
+  std::string bytes;
+  for (std::istreambuf_iterator<char> next(file), end; next != end; ++next) {
+    if (bytes.size() == kKeyFileBytesMax)
+      return tl::unexpected(path + " is too large for a certificate or key");
+    bytes += *next;
+  }
   if (!file || bytes.empty()) {
     return tl::unexpected(path +
                           " cannot be read: " + (file ? "it is empty" : std::strerror(errno)));

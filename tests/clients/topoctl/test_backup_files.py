@@ -1,8 +1,14 @@
 """topoctl: backups that are one file, and the history that a server keeps on its disk."""
 
+import base64
+import json
+import os
 import pathlib
+import random
 import resource
 import shutil
+import signal
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -14,7 +20,7 @@ from harness.server import Topod, free_port, topod_binary
 from harness.wire import WireClient
 from local_certificates import Authority
 
-from .tool import run_tool
+from .tool import DEADLINE, memory_limit, run_tool, topoctl_binary
 
 MIB = 1 << 20
 
@@ -105,6 +111,16 @@ class BackupFiles(WithFolder):
                  'backup', self.file)
         self.check_restores()
 
+    def test_a_network_backup_is_larger_than_the_memory_that_it_takes(self):
+        for number in range(40):
+            put(self.server, f'/{number}', random.Random(number).randbytes(1_000_000))
+        made = run_tool('--servers', self.secure, '--tls-ca', self.ca, '--tls-cert',
+                        self.operator.both, 'backup', self.file, '-o', 'json',
+                        within=memory_limit(32))
+        self.assertEqual(made.err, '')
+        self.assertGreater(self.file.stat().st_size, 32 * MIB)
+        self.assertEqual(run_tool('restore', '--check', self.file, '-o', 'json').json, made.json)
+
     @unittest.skipUnless(shutil.which('etcdctl'), 'etcdctl is not installed')
     def test_by_etcdctl(self):
         etcdctl(f'https://{self.secure}', f'--cacert={self.ca}', f'--key={self.operator.key}',
@@ -117,6 +133,55 @@ class BackupFiles(WithFolder):
         self.assertIn('truncated', run_tool('restore', '--check', self.file, code=1).err)
         self.file.write_text('{}')
         self.assertIn('not a topod backup', run_tool('restore', '--check', self.file, code=2).err)
+
+
+class UnfinishedDownloads(WithFolder):
+    """A scripted server sends the first piece of a backup, in several chunks, and then stalls."""
+
+    def begin(self, timeout=DEADLINE, stderr=subprocess.PIPE):
+        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        listener.settimeout(DEADLINE)
+        self.tool = self.enterContext(subprocess.Popen(
+            [topoctl_binary(), '--servers', f'127.0.0.1:{listener.getsockname()[1]}',
+             '--request-timeout', str(timeout), 'backup', self.folder / 'b.topod'],
+            env={'HOME': '/nonexistent'}, stderr=stderr, text=True))
+        self.addCleanup(self.tool.kill)
+        with listener.accept()[0] as probe:
+            self.assertEqual(probe.recv(4), b'srvr')
+            probe.sendall(b'Mode: standalone\n')
+        self.connection = self.enterContext(listener.accept()[0])
+        self.assertIn(b'Connection: close', self.connection.recv(4096))
+        line = json.dumps({'result': {'blob': base64.b64encode(bytes(2048)).decode()}}).encode()
+        chunks = (b'%x\r\n%s\r\n' % (len(part), part) for part in (line[:99], line[99:], b'\n'))
+        self.connection.sendall(b'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n' +
+                                b''.join(chunks))
+
+    def finish(self, code):
+        said = self.tool.communicate(timeout=DEADLINE)[1]
+        self.assertEqual(self.tool.returncode, code, said)
+        self.assertEqual(list(self.folder.iterdir()), [])
+        return said
+
+    def test_silence_times_out(self):
+        self.begin(timeout=3)
+        self.assertIn('timed out', self.finish(3))
+
+    def test_a_truncated_transfer_leaves_no_file(self):
+        self.begin()
+        self.connection.close()
+        self.assertIn('cut off', self.finish(1))
+
+    def test_a_terminal_shows_progress_and_a_signal_removes_the_draft(self):
+        screen, terminal = os.openpty()
+        self.addCleanup(os.close, screen)
+        self.begin(stderr=terminal)
+        os.close(terminal)
+        shown = b''
+        while b'KiB received' not in shown:
+            shown += os.read(screen, 100)
+        self.assertEqual([path.stat().st_size for path in self.folder.iterdir()], [2048])
+        self.tool.terminate()
+        self.finish(-signal.SIGTERM)
 
 
 class WithoutQuorum(WithFolder):

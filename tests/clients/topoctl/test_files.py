@@ -1,11 +1,12 @@
 """How topoctl treats the files that a user names."""
 
+import gzip
 import json
 import os
 import pathlib
 import tempfile
 
-from .tool import ToolCase, make_path
+from .tool import ToolCase, make_path, memory_limit
 
 
 class Exports(ToolCase):
@@ -54,3 +55,33 @@ class Exports(ToolCase):
         self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
         self.assertEqual(self.tool('export', '/app', '/dev/stdout').json['root'], '/app')
         self.assertEqual(json.loads(self.tool('export', '/app', '/dev/fd/2').err)['root'], '/app')
+
+
+class LargeFiles(ToolCase):
+
+    def setUp(self):
+        super().setUp()
+        self.file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / 'large'
+
+    def test_the_wrong_kind_is_refused_without_being_read(self):
+        file, limited = self.file, memory_limit(256)
+        for start in (b'', b'{"level": "info"}\n', gzip.compress(b'another archive')):
+            file.write_bytes(start)
+            os.truncate(file, 2 << 30)
+            for command in (('restore', '--check', file), ('get', '/', '--from', file),
+                            ('restore', file, '--data-dir', file.parent / 'data'),
+                            ('import', file, '/a'), ('diff', f'file:{file}', '/'),
+                            ('doctor', '--record', file), ('top', '--record', file),
+                            ('ls', '/', '--auth-file', file), ('ls', '/', '--tls-ca', file)):
+                with self.subTest(start=start, command=command):
+                    self.assertIn(str(file), self.tool(*command, within=limited, code=2).err)
+        said = self.tool('put', '/a', '--file', file, within=limited, code=2)
+        self.assertIn('too large for a znode', said.err)
+
+    def test_an_export_is_read_as_an_editor_saves_it(self):
+        for name in 'abc':
+            make_path(self.client(), f'/large/{name}', b'x' * 500_000)
+        text = json.dumps(self.tool('export', '/large', '-').json, indent=8, sort_keys=True)
+        for encoding in ('utf-8', 'utf-8-sig', 'utf-16'):
+            self.file.write_text(text, encoding)
+            self.tool('diff', f'file:{self.file}', '/large')

@@ -34,6 +34,13 @@ def topoctl_binary():
     return beside if beside.exists() else usual
 
 
+def memory_limit(mebibytes):
+    """For `within`. A sanitizer's shadow memory exceeds any limit, so such a build gets none."""
+    if re.search(b'__[at]san_init', topoctl_binary().read_bytes()):
+        return ()
+    return ('prlimit', f'--data={mebibytes << 20}')
+
+
 def normal(text, servers=()):
     """Without what differs from run to run: addresses, times, zxids, sessions."""
     for index, server in enumerate(servers):

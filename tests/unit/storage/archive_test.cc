@@ -93,7 +93,9 @@ class ArchiveTest : public LogFixture {
   Result<> read(const HistoryFile& file) {
     if (!file.is_base) return read_log(file);
     TreeModel loaded;
+    const auto verified = verify_base(*history_, file.path);
     const auto base = TRY(load_base(*history_, file.path, loaded));
+    EXPECT_EQ(verified.value().tree.sessions, base.tree.sessions);
     EXPECT_EQ(base.tree.meta.zxid, file.through);
     EXPECT_EQ(base.time_ms, file.time_ms);
     return {};

@@ -34,6 +34,7 @@ class TlsEnd {
   void send(std::string_view plaintext);
   // What is to be sent over the network; the caller takes it.
   [[nodiscard]] std::string& output() { return session_.output(); }
+  [[nodiscard]] const tls::Session& session() const { return session_; }
   [[nodiscard]] bool has_failed() const { return !session_.error().empty(); }
   // The server has answered something, or has taken leave: so it accepts our certificate.
   [[nodiscard]] bool has_answered() const { return has_answered_; }

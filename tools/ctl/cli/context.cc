@@ -63,20 +63,28 @@ std::string usual_config_file() {
   return (base.empty() ? home() + "/.config" : base) + "/topoctl/config";
 }
 
-Result<std::string> read_file(const std::string& path) {
-  if (path == "-") {
-    return std::string(std::istreambuf_iterator<char>(std::cin), std::istreambuf_iterator<char>());
-  }
-  std::ifstream file(path, std::ios::binary);
-  if (!file || std::filesystem::is_directory(path)) {
+Result<std::string> read_file(const std::string& path, FileGuard guard) {
+  std::ifstream file;
+  if (path != "-") file.open(path, std::ios::binary);
+  if (!file || (file.is_open() && std::filesystem::is_directory(path))) {
     return failure(ExitCode::kNotFound, path + " cannot be read: " +
                                             (file ? "it is a directory" : std::strerror(errno)));
   }
-  return std::string(std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>());
+  std::string bytes;
+  for (std::istreambuf_iterator<char> next(file.is_open() ? file : std::cin), end; next != end;
+       ++next) {
+    if (bytes.size() == guard.bytes &&
+        (guard.accepts_start == nullptr || !guard.accepts_start(bytes))) {
+      return failure(ExitCode::kUsage,
+                     (file.is_open() ? path : "standard input") + " " + guard.refusal);
+    }
+    bytes += *next;
+  }
+  return bytes;
 }
 
-Result<std::string> read_option_file(const std::string& path) {
-  auto text = read_file(path);
+Result<std::string> read_option_file(const std::string& path, FileGuard guard) {
+  auto text = read_file(path, guard);
   if (!text) text.error().code = ExitCode::kUsage;
   return text;
 }

@@ -142,10 +142,19 @@ class Context {
 // Of topoctl itself.
 [[nodiscard]] std::string usual_config_file();
 
+// Keeps a large file of the wrong kind out of memory: a file of more than `bytes` is refused,
+// unless `accepts_start` accepts that many of its first bytes.
+struct FileGuard {
+  const char* refusal = "is too large for this option";  // follows the file's name
+  bool (*accepts_start)(std::string_view) = nullptr;
+  size_t bytes = size_t{1024} * 1024;
+};
+
 // Files that the user names: "-" is standard input or output.
-[[nodiscard]] Result<std::string> read_file(const std::string& path);
+[[nodiscard]] Result<std::string> read_file(const std::string& path,
+                                            FileGuard guard = {.bytes = SIZE_MAX});
 // One that an option names: if it cannot be read, the option is wrong.
-[[nodiscard]] Result<std::string> read_option_file(const std::string& path);
+[[nodiscard]] Result<std::string> read_option_file(const std::string& path, FileGuard guard = {});
 [[nodiscard]] bool is_standard_output(const std::string& path);
 // Writes as storage::FileUse::kOutput describes. The caller handles standard output.
 [[nodiscard]] Result<void> write_file(const std::string& path, std::string_view bytes);

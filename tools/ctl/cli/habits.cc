@@ -147,13 +147,14 @@ const Habit* habit_of(std::string_view typed) {
   return found == std::end(kHabits) ? nullptr : found;
 }
 
+// A suggestion begins with the punctuation that joins it to the complaint.
 std::string did_you_mean(std::string_view meant) {
-  return std::string("did you mean `") + (meant.starts_with('-') ? "" : "topoctl ") +
+  return std::string("; did you mean `") + (meant.starts_with('-') ? "" : "topoctl ") +
          std::string(meant) + "`?";
 }
 
 std::string suggestion_for(const Habit& habit) {
-  const std::string question = habit.meant.empty() ? "" : did_you_mean(habit.meant);
+  const std::string question = habit.meant.empty() ? "." : did_you_mean(habit.meant);
   return habit.difference.empty() ? question : with_word(question, habit.difference);
 }
 
@@ -220,7 +221,7 @@ class Translator {
       }
     }
     if (complaint_.empty() && alias_ != nullptr && operands_ < alias_->operands_min) {
-      return failure(ExitCode::kUsage, std::string(alias_->typed) + " needs a path and a value; " +
+      return failure(ExitCode::kUsage, std::string(alias_->typed) + " needs a path and a value" +
                                            suggestion_for(*alias_));
     }
     return Translation{std::move(words_), complaint_};
@@ -359,9 +360,7 @@ class Translator {
 
   [[nodiscard]] std::string unknown(const std::string& what, const std::string& suggestion) const {
     const std::string help = "see `" + with_word("topoctl", with_word(command_, "--help")) + "`";
-    const bool is_sentence = !suggestion.empty() && !suggestion.starts_with("did you mean");
-    return "there is no " + what + (is_sentence ? ". " : "; ") +
-           (suggestion.empty() ? help : suggestion);
+    return "there is no " + what + (suggestion.empty() ? "; " + help : suggestion);
   }
 
   [[nodiscard]] const CLI::Option* option_named(const std::string& name) const {

@@ -96,11 +96,12 @@ bool has_usual_plain_port(const config::Config& server) {
 enum class UsualPort { kClosed, kPlain, kOther };
 
 UsualPort probe_usual_port() {
-  const auto answer = client::four_letter_word({"127.0.0.1"}, "srvr", kLocalProbeTimeout);
+  const auto answer = client::four_letter_command({"127.0.0.1"}, "srvr", kLocalProbeTimeout);
   if (answer) return answer->empty() ? UsualPort::kOther : UsualPort::kPlain;
-  if (answer.error().find(": connect: ") != std::string::npos) return UsualPort::kClosed;
+  if (answer.error().kind == client::ConnectionError::kConnect) return UsualPort::kClosed;
   // A server that hangs may well speak plain text.
-  return answer.error().find("TLS") == std::string::npos ? UsualPort::kPlain : UsualPort::kOther;
+  return answer.error().kind != client::ConnectionError::kNeedsTls ? UsualPort::kPlain
+                                                                   : UsualPort::kOther;
 }
 
 tl::unexpected<Failure> not_permitted(const std::string& path) {

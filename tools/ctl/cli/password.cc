@@ -95,7 +95,7 @@ Result<std::vector<std::string>> typed_passwords(const std::vector<std::string>&
 
 Result<std::string> typed_unseen(const std::string& what) {
   if (isatty(STDIN_FILENO) != 1) {
-    const auto text = TRY(read_file("-"));
+    const auto text = TRY(read_option_file("-"));
     return std::string(trimmed(text));
   }
   const File terminal(std::fopen("/dev/tty", "r+"));

@@ -300,8 +300,9 @@ void declare_rm(CLI::App& app, RmOptions& options) {
       ->excludes(recursive);
 }
 
-Failure with_advice(Failure why) {
-  if (why.what.ends_with("the znode has children")) why.what += ": use -r to remove them too";
+Failure with_advice(const client::Error& error) {
+  Failure why(error);
+  if (error.is(ErrorCode::kNotEmpty)) why.what += ": use -r to remove them too";
   return why;
 }
 
@@ -367,7 +368,7 @@ Result<int> run_rm(Context& context, const RmOptions& options) {
                              {{"path", options.path}, {"done", "removed"}, {"znodes", count}});
     return kDone;
   }
-  if (auto done = znodes->remove(options.path, options.version); !done) {
+  if (auto done = znodes->client().remove(options.path, options.version); !done) {
     return tl::unexpected(with_advice(done.error()));
   }
   context.out().print_done(options.path + " removed",

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "proto/base/encoding.h"
+#include "proto/limits.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
@@ -82,7 +83,10 @@ void declare_put(CLI::App& app, PutOptions& options) {
 
 Result<std::string> new_data(const Context& context, const PutOptions& options) {
   std::string bytes = options.value.value_or("");
-  if (!options.file.empty()) bytes = TRY(read_option_file(options.file));
+  if (!options.file.empty()) {
+    bytes = TRY(read_option_file(
+        options.file, {.refusal = "is too large for a znode", .bytes = limits::kMaxRecordBytes}));
+  }
   const bool is_record = options.json || !options.type.empty();
   const auto type =
       options.type.empty() ? record_type_of(options.path) : record_type_named(options.type);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "tools/ctl/cli/moments.h"
@@ -31,10 +32,14 @@ bool tells_role(const Event& event) {
 // A server notices a silent leader late. These events say how long ago the silence began.
 int64_t true_start_of(const Event& event) { return event.at_ms - event.number("sinceMs"); }
 
-// How long the link had been silent when it was closed: "nothing was heard for 15000 ms".
-int64_t silence_before_ms(const Event& loss) {
+// How long the link had been silent, if it was closed or replaced for that reason.
+std::optional<int64_t> silence_before_ms(const Event& loss) {
+  if (loss.number("silentMs") > 0) return std::min(loss.number("silentMs"), kDayMs);
+  if (loss.number("replaced") != 0) return 0;
+  // Records of version 0.1.0 have only the sentence.
   const std::vector<std::string> words = split(loss.word("why"), ' ');
-  if (words.size() != 6 || words[0] != "nothing") return 0;
+  if (words[0] == "replaced") return 0;
+  if (words.size() != 6 || words[0] != "nothing") return std::nullopt;
   return std::clamp<int64_t>(parse_number(words[4]).value_or(0), 0, kDayMs);
 }
 
@@ -288,7 +293,8 @@ class Absences : RecordedFindings {
 
   void add_silent(const Record& record, const std::string& why) {
     const Event* loss = last_loss_of(records_, record.server);
-    const int64_t from_ms = loss == nullptr ? 0 : loss->at_ms - silence_before_ms(*loss);
+    const int64_t from_ms =
+        loss == nullptr ? 0 : loss->at_ms - silence_before_ms(*loss).value_or(0);
     add_past("server.silent", record, from_ms, end_ms_, {{"why", why}}).is_over = false;
   }
 
@@ -373,8 +379,7 @@ class Absences : RecordedFindings {
         link.made_ms = event.at_ms;
         continue;
       }
-      const std::string why = event.word("why");
-      const bool fell_silent = why.starts_with("nothing was heard") || why.starts_with("replaced");
+      const bool fell_silent = silence_before_ms(event).has_value();
       const int64_t before_ms = std::exchange(link.silenced_ms, fell_silent ? event.at_ms : 0);
       const int64_t lasted_ms = event.at_ms - link.made_ms;
       if (!fell_silent || link.made_ms - before_ms > kRelinkedWithinMs ||

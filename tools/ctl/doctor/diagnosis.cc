@@ -46,7 +46,7 @@ const char* key_of_unasked(const MemberReport& report) {
   if (report.needs_tls) return "server.unasked/tls";
   if (report.link != MemberReport::Link::kUp) return "server.unasked";
   // The kernel accepts connections for a process that hangs.
-  const bool is_blocked = !report.is_guess && report.unreachable.starts_with("connect: ");
+  const bool is_blocked = !report.is_guess && report.is_closed;
   return is_blocked ? "server.unasked/port" : "server.unasked/linked";
 }
 

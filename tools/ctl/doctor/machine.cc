@@ -54,21 +54,23 @@ std::string end_of_journal(const std::string& unit) {
   return text;
 }
 
-// Returns an empty string if the log ends with something else. The flight recorder may add a line
-// of its own when it cannot save the failure.
+// Returns the field `why` if the log ends with an error of the component "start". The flight
+// recorder may add a line of its own when it cannot save the failure.
 std::string start_error_in(std::string_view log) {
-  constexpr std::string_view kFailed = "topod failed to start why=";
+  constexpr std::string_view kField = " why=";
   log = trimmed(log);
   std::string_view line = log.substr(log.rfind('\n') + 1);
-  if (line.find("record: cannot write") != std::string_view::npos) {
+  if (line.find(" info  record: ") != std::string_view::npos) {
     log = trimmed(log.substr(0, log.size() - line.size()));
     line = log.substr(log.rfind('\n') + 1);
   }
-  const size_t found = line.find(kFailed);
+  const size_t found = line.find(kField, line.find(" error start: "));
   if (found == std::string_view::npos) return "";
   std::string why;
-  std::istringstream(std::string(line.substr(found + kFailed.size()))) >> std::quoted(why);
-  return why;
+  std::istringstream fields(std::string(line.substr(found + kField.size())));
+  fields >> std::quoted(why);
+  // The errors that a starting server survives have more fields.
+  return fields.peek() == EOF ? why : "";
 }
 
 // A server that cannot write to its data directory leaves its reason only in the log.
@@ -144,9 +146,9 @@ bool answers_at_own_address(const MemberReport& report, const Asking& asking) {
 void examine_machine(const LocalServer& local, const Asking& asking, MemberReport& report) {
   const config::Config& settings = *local.settings;
   if (!local.config_error.empty()) report.restart_error = local.config_error;
-  if (!report.runs && report.unreachable.starts_with("connect: ")) {
+  if (report.is_closed) {
     examine_log(settings, report.machine);
-  } else if (report.unreachable == "timed out") {
+  } else if (report.is_timed_out) {
     examine_process(socket_of(settings), report.machine);
   }
   const state::ConfiguredMember* self = config::find_self(settings);

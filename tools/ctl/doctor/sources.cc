@@ -15,14 +15,18 @@ namespace topod::ctl::past {
 
 namespace {
 
+constexpr FileGuard kRecordGuard = {
+    "has no flight recorder data: give a file written by `topoctl record`, or a dataDir",
+    [](std::string_view start) { return !read_records(start).empty(); }};
+
 Result<std::string> text_at(const std::string& path) {
   std::error_code ignored;
-  if (!std::filesystem::is_directory(path, ignored)) return read_option_file(path);
+  if (!std::filesystem::is_directory(path, ignored)) return read_option_file(path, kRecordGuard);
   std::string text;
   for (const char* name : {"record.old", "record"}) {
     const std::string file = std::filesystem::path(path) / name;
     if (!std::filesystem::exists(file, ignored) && !ignored) continue;
-    text += TRY(read_option_file(file)) + "\n";
+    text += TRY(read_option_file(file, kRecordGuard)) + "\n";
   }
   return text;
 }
@@ -52,7 +56,7 @@ std::string ask_one(const MemberReport& member, int64_t since_ms, const Asking& 
     return line_of(asked) + *answer + (answer->ends_with('\n') ? "" : "\n");
   }
   // Who does not know the word ends the connection, in one way or another, and at once.
-  if (answer && answer->find("not in the whitelist") != std::string::npos) {
+  if (answer && is_whitelist_refusal(*answer)) {
     asked.untold = "past is not in its 4lw.commands.whitelist";
   } else if (asked.received_ms - asked.sent_ms >= asking.timeout_ms) {
     asked.untold = "timed out";
@@ -79,11 +83,7 @@ Result<std::vector<Record>> load_records(const std::vector<std::string>& paths) 
   for (const std::string& path : paths) {
     const std::string text = TRY(text_at(path));
     std::vector<Record> read = read_records(text);
-    if (read.empty()) {
-      return failure(ExitCode::kUsage, path +
-                                           " has no flight recorder data: give a file written by "
-                                           "`topoctl record`, or a dataDir");
-    }
+    if (read.empty()) return failure(ExitCode::kUsage, path + " " + kRecordGuard.refusal);
     for (Record& record : read) {
       // The disk of one that was silent tells what it could not.
       const auto silent = std::find_if(records.begin(), records.end(), [&](const Record& known) {

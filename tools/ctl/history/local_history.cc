@@ -15,6 +15,7 @@
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/members/member.h"
 
 namespace topod::ctl {
 
@@ -63,13 +64,11 @@ Result<std::string> data_dir_of_servers(Context& context) {
 
 // `conf` names the database, which is inside the data directory.
 bool names_data_dir(const std::string& conf, const std::string& data_dir) {
-  constexpr std::string_view kKey = "dataDir=";
-  return std::ranges::any_of(split(conf, '\n'), [&](const std::string& line) {
-    std::error_code ignored;
-    return line.starts_with(kKey) &&
-           std::filesystem::equivalent(storage::parent_of(line.substr(kKey.size())), data_dir,
-                                       ignored);
-  });
+  MemberReport report;
+  read_conf(conf, report);
+  std::error_code ignored;
+  return report.conf.contains("dataDir") &&
+         std::filesystem::equivalent(storage::parent_of(report.conf["dataDir"]), data_dir, ignored);
 }
 
 // Returns false if this is not the server of the data directory, or it is down or has no quorum.
@@ -79,8 +78,7 @@ bool ask_server(const client::Address& address, client::Options options, History
     return client::four_letter_word(address, word, timeout, options.tls.get()).value_or("");
   };
   const std::string status = ask("srvr");
-  const auto says = [&](std::string_view text) { return status.find(text) != std::string::npos; };
-  if (status.empty() || says("not currently serving") || says("Mode: read-only")) return false;
+  if (status.empty() || srvr_lacks_quorum(status)) return false;
   const bool is_inside =
       storage::parent_of(address.host) == storage::absolute_path(source.data_dir);
   if (!is_inside && !names_data_dir(ask("conf"), source.data_dir)) return false;

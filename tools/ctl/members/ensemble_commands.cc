@@ -192,7 +192,7 @@ using Inquiry = std::function<tl::expected<std::string, std::string>(const std::
 // Why this is no answer to the word; empty: it is one. Servers close the connection at a word that
 // they do not know, and at all words where they speak TLS. To `hash` a new one has no answer yet.
 std::string why_refused(const std::string& word, const std::string& answer, const Inquiry& ask) {
-  if (answer.find(" is not executed because it is not in the whitelist") != std::string::npos) {
+  if (is_whitelist_refusal(answer)) {
     return word + " is not in its 4lw.commands.whitelist";
   }
   if (!answer.empty()) return "";

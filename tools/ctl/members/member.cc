@@ -133,14 +133,15 @@ MemberReport ask(const client::Address& server, const Asking& asking) {
   report.address = server.text();
   if (server.is_local()) report.socket = report.address;
   const auto began = steady_clock::now();
-  const auto srvr =
-      client::four_letter_word(server, "srvr", timeout, asking.tls, &report.is_refused);
+  const auto srvr = client::four_letter_command(server, "srvr", timeout, asking.tls);
   report.answer_ms = std::chrono::duration<double, std::milli>(steady_clock::now() - began).count();
   if (!srvr) {
-    const std::string prefix = report.address + ": ";
-    report.unreachable =
-        srvr.error().starts_with(prefix) ? srvr.error().substr(prefix.size()) : srvr.error();
-    report.needs_tls = asking.tls == nullptr && report.unreachable.find("TLS") != std::string::npos;
+    const client::ConnectionError& error = srvr.error();
+    report.unreachable = error.text();
+    report.is_closed = error.kind == client::ConnectionError::kConnect;
+    report.is_timed_out = error.kind == client::ConnectionError::kTimedOut;
+    report.is_refused = error.kind == client::ConnectionError::kCertificate;
+    report.needs_tls = error.kind == client::ConnectionError::kNeedsTls;
     return report;
   }
   if (srvr->empty()) {
@@ -345,7 +346,7 @@ bool MemberReport::has_leader() const {
 bool MemberReport::is_unknown() const {
   if (answers() || is_waiting || link == Link::kDown) return false;
   // A member with its id that the others are connected to runs on another machine.
-  if (is_local && unreachable.starts_with("connect: ")) return false;
+  if (is_local && is_closed) return false;
   return runs || is_guess || is_refused || needs_tls || link == Link::kUp;
 }
 
@@ -376,6 +377,21 @@ std::string name_of(const MemberReport& report) {
   return "server " + std::to_string(*report.id) + " (" + report.address + ")";
 }
 
+bool is_whitelist_refusal(std::string_view answer) {
+  return answer.substr(0, answer.find('\n'))
+             .find(" is not executed because it is not in the whitelist") != answer.npos;
+}
+
+bool is_not_serving(std::string_view answer) {
+  return answer.starts_with("This ZooKeeper instance is not currently serving");
+}
+
+bool srvr_lacks_quorum(std::string_view answer) {
+  MemberReport report;
+  read_srvr(answer, report);
+  return report.is_waiting || report.mode == "read-only";
+}
+
 bool read_srvr(std::string_view text, MemberReport& report) {
   constexpr std::string_view kVersion = "Zookeeper version: ";
   bool has_mode = false;
@@ -387,7 +403,7 @@ bool read_srvr(std::string_view text, MemberReport& report) {
       has_mode = true;
     } else if (line.starts_with("Zxid: ")) {
       report.zxid = Zxid(parse_number(line.substr(6)).value_or(0));
-    } else if (line.find("not currently serving") != std::string::npos) {
+    } else if (is_not_serving(line)) {
       report.is_waiting = true;
     } else {
       read_status_line(line, report);

@@ -65,6 +65,8 @@ struct MemberReport {
   bool is_guess = false;      // nobody publishes its address: silence there says nothing of it
   bool is_refused = false;    // it or we do not accept the other's certificate
   bool needs_tls = false;     // topoctl has no certificate, and the port seems to require one
+  bool is_closed = false;     // no connection to it could be made
+  bool is_timed_out = false;  // it did not answer in time
   bool is_local = false;      // it is the server of this machine
   Link link = Link::kUntold;  // only of one that is silent
   double answer_ms = 0;       // until the whole answer to srvr was there
@@ -136,6 +138,10 @@ struct MemberReport {
 bool read_srvr(std::string_view text, MemberReport& report);
 bool read_mntr(std::string_view text, MemberReport& report);
 bool read_conf(std::string_view text, MemberReport& report);
+// These recognize ZooKeeper's fixed answers.
+[[nodiscard]] bool is_whitelist_refusal(std::string_view answer);
+[[nodiscard]] bool is_not_serving(std::string_view answer);
+[[nodiscard]] bool srvr_lacks_quorum(std::string_view answer);
 
 // Where to ask a member that another one names, `teller`: at its published address, or else on its
 // host at the port where the clients of `teller` connect.

@@ -94,7 +94,7 @@ class Ensemble {
     const auto text = client::four_letter_word(address->front(), "cons",
                                                std::chrono::milliseconds(timeout_ms_), tls_.get());
     if (!text) return failure(ExitCode::kUnreachable, text.error());
-    if (text->starts_with("cons is not")) {
+    if (is_whitelist_refusal(*text)) {
       return failure(ExitCode::kFailed, "cons is not in its 4lw.commands.whitelist");
     }
     return connections_in(*text);
@@ -191,7 +191,7 @@ Result<int> code_of(const View& view, const TopOptions& options) {
   const auto& all = view.servers;
   if (std::ranges::any_of(all, [](const Server& one) { return one.time.has_value(); }))
     return kDone;
-  if (std::ranges::any_of(all, [](const Server& one) { return one.why == "no record"; })) {
+  if (std::ranges::any_of(all, &Server::is_unrecorded)) {
     return failure(ExitCode::kNotFound,
                    "nothing is recorded for that time. Servers return the last few days; use "
                    "--record with a dataDir for the last few weeks");

@@ -20,11 +20,11 @@ Result<std::string> listing_of(const MemberReport& member, const std::string& wo
   auto text = client::four_letter_word(address->front(), word,
                                        std::chrono::milliseconds(asking.timeout_ms), asking.tls);
   if (!text) return failure(ExitCode::kUnreachable, text.error());
-  if (text->starts_with(word + " is not executed")) {
+  if (is_whitelist_refusal(*text)) {
     return failure(ExitCode::kFailed, word + " is disabled. Add it to 4lw.commands.whitelist in " +
                                           "that server's configuration, and reload the server");
   }
-  if (text->empty() || text->starts_with("This ZooKeeper instance is not")) {
+  if (text->empty() || is_not_serving(*text)) {
     return failure(ExitCode::kUnreachable, "the server has just stopped serving");
   }
   return std::move(*text);

@@ -288,7 +288,8 @@ std::vector<Server> servers_at(const std::string& cell, const std::vector<past::
   std::vector<Server> all;
   for (const past::Record& record : records) {
     Server& server = all.emplace_back(Server{cell, record.server, record.address});
-    server.why = record.is_told || record.silent.empty() ? "no record" : "silent";
+    server.is_unrecorded = record.is_told || record.silent.empty();
+    server.why = server.is_unrecorded ? "no record" : "silent";
     for (const past::Minute& minute : record.minutes) {
       const int64_t end_ms = minute.to_ms + (&minute == &record.minutes.back() ? kUntoldMs : 0);
       if (minute.from_ms - kLateMs <= at_ms && at_ms <= end_ms) server.time = minute;

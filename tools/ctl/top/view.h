@@ -43,6 +43,7 @@ struct Server {
   std::optional<past::Minute> time = {};
   std::string why = {};  // there is none, in a word or two
   bool is_estimated = false;
+  bool is_unrecorded = false;  // it was not silent, so a missing `time` is a gap in its record
 };
 
 // Each with its minute of that moment.

@@ -206,8 +206,12 @@ topod::Result<> pack_tree(const std::string& tree_dir, const std::string& file, 
   const auto store = TRY(storage::Store::open(tree_dir, {.map_bytes = storage::kToolMapBytes}));
   auto snapshot = TRY(store.snapshot());
   const storage::Producer produce = TRY(storage::base_producer(std::move(snapshot), time_ms));
-  return storage::write_whole_file(storage::posix_file_system(), file, produce,
-                                   {storage::FileUse::kUser});
+  // The next backup removes whatever an interruption leaves in the tree's directory.
+  const std::string packed = tree_dir + "/packed";
+  storage::FileSystem& files = storage::posix_file_system();
+  TRY(storage::write_whole_file(files, packed, produce));
+  TRY(files.rename(packed, file));
+  return files.sync_dir(storage::parent_of(file));
 }
 
 // Writes a tree into the directory that it is given, and verifies it.
@@ -252,7 +256,8 @@ Result<Manifest> check_backup_directory(const std::string& backup) {
   if (!fs::exists(backup, error) && !error) {
     return failure(ExitCode::kNotFound, "there is no backup " + backup);
   }
-  const auto text = TRY(read_file((fs::path(backup) / kBackupManifest).string()));
+  const auto text = TRY(read_file((fs::path(backup) / kBackupManifest).string(),
+                                  {"is not the manifest of a backup"}));
   const Json written = Json::parse(text, nullptr, false);
   if (!written.is_object() || !written.contains("format") || written["format"] != kBackupFormat) {
     return failure(ExitCode::kUsage, backup + " is not a backup");
@@ -302,6 +307,11 @@ Result<Manifest> check_backup(const std::string& backup) {
   const auto base = storage::load_base(storage::posix_file_system(), backup, hashes_only);
   if (!base) return backup_file_failure(backup, base.error());
   return manifest_of(base->tree.meta, base->tree.sessions, backup, base->time_ms);
+}
+
+Result<Manifest> check_backup_hashes(const std::string& file) {
+  const auto base = TRY(storage::verify_base(storage::posix_file_system(), file));
+  return manifest_of(base.tree.meta, base.tree.sessions, file, base.time_ms);
 }
 
 Result<LoadedBackup> open_backup(const std::string& backup) {

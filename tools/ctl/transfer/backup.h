@@ -60,12 +60,14 @@ struct LocalBackup {
 
 // Verifies the file, every row, the counts and, for a directory, the manifest.
 [[nodiscard]] Result<Manifest> check_backup(const std::string& backup);
+// Verifies the hashes and counts of a backup file, in constant memory.
+[[nodiscard]] Result<Manifest> check_backup_hashes(const std::string& file);
 
 struct LoadedBackup {
   Manifest manifest;
   recovery::StoredTree tree;
 };
-// The same, and the whole tree in memory.
+// Verifies like `check_backup`, and loads the whole tree.
 [[nodiscard]] Result<LoadedBackup> open_backup(const std::string& backup);
 [[nodiscard]] Result<recovery::StoredTree> load_backup(const std::string& backup);
 

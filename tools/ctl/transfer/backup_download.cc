@@ -1,63 +1,120 @@
 #include "tools/ctl/transfer/backup_download.h"
 
+#include <unistd.h>
+
+#include <atomic>
 #include <chrono>
+#include <csignal>
+#include <cstdio>
 #include <filesystem>
-#include <utility>
 
 #include "proto/base/codecs.h"
-#include "proto/limits.h"
-#include "storage/archive_format.h"
+#include "storage/atomic_file.h"
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/members/member.h"
 #include "tools/ctl/transfer/gateway.h"
 
 namespace topod::ctl {
 
 namespace {
 
-Result<std::string> fetch_backup(Context& context, const client::Address& server) {
+// This applies without --request-timeout. A server writes a checkpoint before it sends anything.
+constexpr int64_t kDownloadIdleMs = 60'000;
+constexpr auto kProgressInterval = std::chrono::milliseconds(200);
+
+// Writes a backup as it arrives, and shows the progress on a terminal.
+class Download {
+ public:
+  explicit Download(const std::string& path)
+      : path_(path), file_(storage::posix_file_system(), path, {storage::FileUse::kUser}) {}
+  ~Download() {
+    draft_to_remove_ = nullptr;
+    if (bytes_ > 0) show("");
+  }
+
+  Result<void> append(std::string_view piece) {
+    if (piece.empty()) return {};
+    const auto written =
+        (bytes_ == 0 ? begin() : topod::Result<>()).and_then([&] { return file_.append(piece); });
+    has_disk_error_ = !written;
+    TRY(written);
+    bytes_ += piece.size();
+    if (const auto now = std::chrono::steady_clock::now(); now >= next_progress_) {
+      show(size_text(bytes_) + " received");
+      next_progress_ = now + kProgressInterval;
+    }
+    return {};
+  }
+
+  Result<Manifest> finish() {
+    show(size_text(bytes_) + " received, verifying");
+    auto manifest = check_backup_hashes(file_.draft());
+    if (!manifest) {
+      return failure(ExitCode::kFailed,
+                     "the transfer was cut off or corrupted: repeat the backup (" +
+                         manifest.error().what + ")");
+    }
+    draft_to_remove_ = nullptr;
+    TRY(file_.commit());
+    return manifest;
+  }
+
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  [[nodiscard]] bool has_disk_error() const { return has_disk_error_; }
+
+ private:
+  topod::Result<> begin() {
+    TRY(storage::make_dirs(storage::posix_file_system(), storage::parent_of(path_)));
+    TRY(file_.append(""));
+    draft_to_remove_ = file_.draft().c_str();
+    for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
+      if (std::signal(number, on_signal) == SIG_IGN) std::signal(number, SIG_IGN);
+    }
+    return {};
+  }
+
+  static void on_signal(int number) {
+    if (const char* draft = draft_to_remove_) ::unlink(draft);
+    std::signal(number, SIG_DFL);
+    std::raise(number);
+  }
+
+  static void show(const std::string& line) {
+    if (isatty(STDERR_FILENO) == 1) std::fprintf(stderr, "\r%-40s\r", line.c_str());
+  }
+
+  static inline std::atomic<const char*> draft_to_remove_ = nullptr;
+  const std::string path_;
+  storage::AtomicFile file_;
+  uint64_t bytes_ = 0;
+  bool has_disk_error_ = false;
+  std::chrono::steady_clock::time_point next_progress_;
+};
+
+Result<void> fetch_backup(Context& context, const client::Address& server, Download& download) {
   const auto tls = TRY(context.tls());
   // The transfer may take minutes, so a shorter request first shows that the server is reachable.
   // It also reveals an older topod without a quorum, which would send its stale data.
   const auto status = client::four_letter_word(
       server, "srvr", std::chrono::milliseconds(context.timeout_ms()), tls.get());
   if (!status) return failure(ExitCode::kUnreachable, status.error());
-  if (status->find("not currently serving") != std::string::npos ||
-      status->find("Mode: read-only") != std::string::npos) {
+  if (srvr_lacks_quorum(*status)) {
     return failure(ExitCode::kUnreachable,
                    server.text() +
                        " has no quorum (to salvage its data, run `topoctl backup` on its machine)");
   }
-  std::string file;
   const auto append = [&](const Json& message) {
-    file += from_base64(text_at_pointer(message, "/result/blob")).value_or("");
+    return download.append(from_base64(text_at_pointer(message, "/result/blob")).value_or(""));
   };
-  TRY(call_gateway({server, tls.get(), limits::kSnapshotMaxMs}, "maintenance/snapshot",
-                   Json::object(), append));
-  if (!file.empty()) return file;
+  const int64_t idle_ms =
+      context.options().is_timeout_explicit ? context.timeout_ms() : kDownloadIdleMs;
+  TRY(call_gateway({server, tls.get(), idle_ms}, "maintenance/snapshot", Json::object(), append));
+  if (download.bytes() > 0) return {};
   return failure(ExitCode::kFailed,
                  server.text() +
                      " sent no backup: it may be an older topod, not serve etcd's API, or " +
                      "need TLS. On a member itself, use `topoctl backup` without --servers");
-}
-
-Result<Manifest> store_download(std::string file, const std::string& path) {
-  storage::FileSystem& files = storage::posix_file_system();
-  const std::string unverified = path + ".new-download";
-  TRY(storage::make_dirs(files, storage::parent_of(path)));
-  TRY(storage::write_whole_file(files, unverified, [&](std::string& bytes) -> topod::Result<bool> {
-    bytes = std::exchange(file, {});
-    return false;
-  }));
-  auto manifest = check_backup(unverified);
-  if (!manifest) {
-    static_cast<void>(files.remove(unverified));
-    return failure(ExitCode::kFailed, "the transfer was cut off or corrupted: repeat the backup (" +
-                                          manifest.error().what + ")");
-  }
-  TRY(files.rename(unverified, path));
-  TRY(files.sync_dir(storage::parent_of(path)));
-  return manifest;
 }
 
 }  // namespace
@@ -72,11 +129,13 @@ Result<Manifest> download_backup(Context& context, const std::string& servers,
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
   Failure all{ExitCode::kUnreachable, ""};
   for (const client::Address& server : *addresses) {
-    auto file = fetch_backup(context, server);
-    if (file) return store_download(std::move(*file), path);
-    if (file.error().code == ExitCode::kUsage) return tl::unexpected(file.error());
-    if (file.error().code != ExitCode::kUnreachable) all.code = file.error().code;
-    all.what += (all.what.empty() ? "" : "; ") + file.error().what;
+    Download download(path);
+    const auto fetched = fetch_backup(context, server, download);
+    if (fetched) return download.finish();
+    const Failure& why = fetched.error();
+    if (why.code == ExitCode::kUsage || download.has_disk_error()) return tl::unexpected(why);
+    if (why.code != ExitCode::kUnreachable) all.code = why.code;
+    all.what += (all.what.empty() ? "" : "; ") + why.what;
   }
   return tl::unexpected(all);
 }

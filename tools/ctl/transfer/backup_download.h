@@ -9,8 +9,8 @@
 
 namespace topod::ctl {
 
-// Asks the servers ("host:port,...") in turn. The file is held in memory, and gets its name once it
-// is verified. `path` must not exist.
+// Asks the servers ("host:port,...") in turn. The file is written as it arrives, and gets its name
+// once it is verified. `path` must not exist.
 [[nodiscard]] Result<Manifest> download_backup(Context& context, const std::string& servers,
                                                const std::string& path);
 

@@ -136,6 +136,15 @@ Result<Exported> parse(const Json& json, const std::string& name, const std::str
   return exported;
 }
 
+// In an export of topoctl or etcdctl, only a few short fields precede the list. The filter drops
+// white space, a byte-order mark and the zeros of UTF-16.
+bool starts_like_export(std::string_view start) {
+  std::string text(start);
+  std::erase_if(text, [](unsigned char c) { return c <= ' ' || c > '~'; });
+  return text.starts_with('{') && (text.find(R"("znodes":[)") != std::string::npos ||
+                                   text.find(R"("kvs":[)") != std::string::npos);
+}
+
 // Of a folder that is no export before its manifest is there.
 Result<void> write_part(const fs::path& path, std::string_view bytes) {
   std::ofstream file(path, std::ios::binary | std::ios::trunc);
@@ -302,8 +311,10 @@ Result<Exported> read_export(const std::string& path) {
   std::error_code error;  // reading says why
   const bool is_directory = path != "-" && fs::is_directory(path, error);
   const std::string file = is_directory ? (fs::path(path) / kExportManifest).string() : path;
-  const auto bytes = TRY(read_file(file));
-  const auto json = TRY(written_json(bytes, file));
+  auto bytes = TRY(
+      read_file(file, {"is not a topoctl export, a topod backup file or the JSON output of etcdctl",
+                       starts_like_export}));
+  const auto json = TRY(written_json(std::move(bytes), file));
   if (is_etcd_export(json)) return from_etcd_export(json, file);
   return parse(json, file, is_directory ? path : "");
 }

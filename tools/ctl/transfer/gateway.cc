@@ -2,15 +2,52 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
+#include <cstdlib>
+#include <cstring>
 
 #include "server/state/etcd/names.h"
-#include "tools/client/four_letter.h"
+#include "tools/client/blocking_connection.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 
 namespace {
+
+// The limit for the head of a response and for each message. A piece of a backup has about 100 KiB.
+constexpr size_t kGatewayLineBytesMax = size_t{2} * 1024 * 1024;
+
+// Splits an HTTP response that ends with its connection into the head and the decoded body.
+struct GatewayResponse {
+  std::string input;
+  std::string head;
+  std::string body;
+  size_t chunk_left = 0;
+
+  // Consumes as much of `input` as possible.
+  void decode() {
+    if (head.empty()) {
+      const size_t end = input.find("\r\n\r\n");
+      if (end == std::string::npos) return;
+      head = input.substr(0, end + 4);
+      input.erase(0, head.size());
+      if (strcasestr(head.c_str(), "\nTransfer-Encoding: chunked") == nullptr)
+        chunk_left = SIZE_MAX;
+    }
+    while (true) {
+      const size_t count = std::min(chunk_left, input.size());
+      body.append(input, 0, count);
+      input.erase(0, count);
+      chunk_left -= count;
+      const size_t end = input.find('\n');
+      if (end == std::string::npos) return;
+      // The empty line after each chunk counts as a size of zero.
+      chunk_left = std::strtoull(input.substr(0, end).c_str(), nullptr, 16);
+      input.erase(0, end + 1);
+    }
+  }
+};
 
 ExitCode code_of_http_error(const std::string& response) {
   if (response.starts_with("HTTP/1.1 403") || response.starts_with("HTTP/1.1 401")) {
@@ -27,8 +64,11 @@ Result<Json> call_any_gateway(const Znodes& znodes, int64_t timeout_ms, std::str
   Failure why{ExitCode::kFailed, "the servers do not serve etcd's API"};
   for (const client::Address& address : *addresses) {
     Json answer;
-    const auto called = call_gateway({address, znodes.tls(), timeout_ms}, route, request,
-                                     [&](const Json& message) { answer = message; });
+    const auto called =
+        call_gateway({address, znodes.tls(), timeout_ms}, route, request, [&](const Json& message) {
+          answer = message;
+          return Result<void>();
+        });
     if (answer.contains("header")) return answer;
     if (!called) why = called.error();
   }
@@ -38,25 +78,36 @@ Result<Json> call_any_gateway(const Znodes& znodes, int64_t timeout_ms, std::str
 }  // namespace
 
 Result<void> call_gateway(const GatewayServer& server, std::string_view route, const Json& request,
-                          const std::function<void(const Json&)>& take) {
+                          const std::function<Result<void>(const Json&)>& take) {
   const std::string body = request.dump();
   const std::string post = fmt::format(
       "POST /v3/{} HTTP/1.1\r\nHost: topod\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{}",
       route, body.size(), body);
-  const auto response = client::four_letter_word(
-      server.address, post, std::chrono::milliseconds(server.timeout_ms), server.tls);
-  if (!response) return failure(ExitCode::kUnreachable, response.error());
-  // The server sends each message as a line in a chunk of its own, so the lines that do not begin
-  // with a brace are HTTP's.
-  for (const std::string& line : split(*response, '\n')) {
-    if (!line.starts_with('{')) continue;
-    const Json message = Json::parse(line, nullptr, false);
-    const std::string why =
-        text_at_pointer(message, "/error/message") + text_at_pointer(message, "/message");
-    if (!why.empty()) {
-      return failure(code_of_http_error(*response), server.address.text() + ": " + why);
+  const std::string where = server.address.text() + ": ";
+  const auto unreachable = [&](const client::ConnectionError& error) {
+    return Failure(ExitCode::kUnreachable, where + error.text());
+  };
+  client::BlockingConnection connection(std::chrono::milliseconds{server.idle_timeout_ms});
+  TRY(connection.connect(server.address, server.tls).map_error(unreachable));
+  connection.send(post);
+  GatewayResponse response;
+  for (bool is_open = true; is_open;) {
+    is_open = TRY(connection.receive(response.input).map_error(unreachable));
+    response.decode();
+    if (!is_open) response.body += '\n';
+    for (size_t end = 0; (end = response.body.find('\n')) != std::string::npos;) {
+      const Json message = Json::parse(response.body.substr(0, end), nullptr, false);
+      response.body.erase(0, end + 1);
+      const std::string why =
+          text_at_pointer(message, "/error/message") + text_at_pointer(message, "/message");
+      if (!why.empty()) return failure(code_of_http_error(response.head), where + why);
+      if (message.is_object()) TRY(take(message));
     }
-    take(message);
+    if (response.input.size() + response.body.size() > kGatewayLineBytesMax) {
+      return failure(ExitCode::kFailed, where + "the response has a line of over " +
+                                            size_text(kGatewayLineBytesMax) +
+                                            ". Is this a topod server?");
+    }
   }
   return {};
 }

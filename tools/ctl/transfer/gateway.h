@@ -17,14 +17,14 @@ namespace topod::ctl {
 struct GatewayServer {
   client::Address address;
   const client::Tls* tls = nullptr;
-  int64_t timeout_ms = 0;
+  int64_t idle_timeout_ms = 0;
 };
 
-// Posts to /v3/ROUTE, and passes on each message of the response. A server without the gateway
-// sends none.
+// Posts to /v3/ROUTE, and passes on each message of the response as it arrives. A server without
+// the gateway sends none.
 [[nodiscard]] Result<void> call_gateway(const GatewayServer& server, std::string_view route,
                                         const Json& request,
-                                        const std::function<void(const Json&)>& take);
+                                        const std::function<Result<void>(const Json&)>& take);
 
 // The string at this JSON pointer; empty if there is none.
 [[nodiscard]] std::string text_at_pointer(const Json& json, const char* pointer);

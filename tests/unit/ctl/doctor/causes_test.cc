@@ -301,11 +301,12 @@ TEST(Causes, AFailedStartLastsUntilTheServerRunsAgain) {
 }
 
 TEST(Causes, ALinkIsUnstableIfItFallsSilentAgainSoonAfterItsHandshake) {
-  const auto with = [](int losses) {
+  const auto with = [](int losses, const Json& reason) {
     std::string events;
     for (int64_t ago = losses; ago > 0; --ago) {
       Json event = {{"t", kJudgedMs - ago * 16'000}, {"member", 2}, {"text", "a"}};
-      event.update({{"event", "link.lost"}, {"why", "nothing was heard for 15000 ms"}});
+      event["event"] = "link.lost";
+      event.update(reason);
       events += event.dump() + "\n";
       event.update({{"event", "link.made"}, {"t", kJudgedMs - ago * 16'000 + 100}});
       events += event.dump() + "\n";
@@ -313,8 +314,11 @@ TEST(Causes, ALinkIsUnstableIfItFallsSilentAgainSoonAfterItsHandshake) {
     return troubles(as_of_now(judged(
         3, [](int64_t) { return Json::object(); }, events)));
   };
-  EXPECT_THAT(with(1), IsEmpty());
-  EXPECT_THAT(with(2), ElementsAre("link.unstable"));
+  EXPECT_THAT(with(1, {{"silentMs", 15'000}}), IsEmpty());
+  EXPECT_THAT(with(2, {{"silentMs", 15'000}}), ElementsAre("link.unstable"));
+  EXPECT_THAT(with(2, {{"why", "nothing was heard for 15000 ms"}}), ElementsAre("link.unstable"));
+  EXPECT_THAT(with(2, {{"replaced", 1}}), ElementsAre("link.unstable"));
+  EXPECT_THAT(with(2, {{"why", "closed"}}), IsEmpty());
 }
 
 }  // namespace

@@ -338,8 +338,10 @@ TEST(Doctor, TellsAClosedPortFromAServerThatHangs) {
   auto reports = healthy();
   reports[2].link = MemberReport::Link::kUp;
   reports[2].unreachable = "connect: timed out";
+  reports[2].is_closed = true;
   EXPECT_THAT(advice(reports), Contains(HasSubstr("firewalls")));
   reports[2].unreachable = "timed out";
+  reports[2].is_closed = false;
   EXPECT_THAT(advice(reports), Not(Contains(HasSubstr("firewalls"))));
 }
 
