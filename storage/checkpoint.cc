@@ -70,7 +70,6 @@ void Checkpoint::remove_session(SessionId id) { remove(sessions_, id); }
 void Checkpoint::put_member(const MemberRow& row) {
   put(members_, row.id, [&](std::string& image) { encode(row, image); });
 }
-void Checkpoint::remove_member(ServerId id) { remove(members_, id); }
 
 size_t Checkpoint::entries() const {
   return nodes_.size() + acls_.size() + sessions_.size() + members_.size();

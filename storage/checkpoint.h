@@ -33,7 +33,6 @@ class Checkpoint {
   void put_session(const SessionRow& row);
   void remove_session(SessionId id);
   void put_member(const MemberRow& row);
-  void remove_member(ServerId id);
 
   // What has changed since takes the place of what is here.
   void add(Checkpoint later);

@@ -1,7 +1,6 @@
 #include "storage/verify.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <optional>
 #include <unordered_set>
 #include <utility>
@@ -9,19 +8,12 @@
 #include "storage/archive.h"
 #include "storage/data_dir.h"
 #include "storage/loader.h"
+#include "storage/log_format.h"
 #include "storage/log_recovery.h"
 
 namespace topod::storage {
 
 namespace {
-
-std::string hex(uint64_t value) {
-  char text[19];
-  std::snprintf(text, sizeof text, "0x%llx", static_cast<unsigned long long>(value));
-  return text;
-}
-
-std::string hex(Zxid zxid) { return hex(static_cast<uint64_t>(zxid.value())); }
 
 std::string counted(uint64_t number, const std::string& what) {
   return std::to_string(number) + " " + what + (number == 1 ? "" : "s");
@@ -131,8 +123,8 @@ void Examination::examine_tree(uint64_t generation) {
   const Result<Loaded> loaded = load_tree(dir_.tree_path(generation), shape);
   if (!loaded) return say_failure(subject, loaded.error());
   const CheckpointMeta& meta = loaded->meta;
-  say(subject, "checkpoint at zxid " + hex(meta.zxid) + ", digest " + hex(meta.digest_low) +
-                   ", ensemble " + hex(meta.ensemble.value()) + ": " +
+  say(subject, "checkpoint at zxid " + to_hex(meta.zxid) + ", digest " + to_hex(meta.digest_low) +
+                   ", ensemble " + to_hex(meta.ensemble.value()) + ": " +
                    counted(loaded->nodes, "znode") + ", " + counted(loaded->acls, "acl") + ", " +
                    counted(loaded->sessions, "session") + ", " +
                    counted(loaded->members, "member") + ", " + counted(loaded->bytes, "byte") +
@@ -141,7 +133,7 @@ void Examination::examine_tree(uint64_t generation) {
   if (dir_.is_identified() && meta.server != identity.server) {
     report_.intact = false;
     say(subject, "DAMAGED: belongs to server " + std::to_string(meta.server.value()) +
-                     " of ensemble " + hex(meta.ensemble.value()));
+                     " of ensemble " + to_hex(meta.ensemble.value()));
   }
   checkpoint_ = meta;
 }
@@ -165,7 +157,7 @@ void Examination::examine_log() {
                    std::to_string(scan->begin.segment) + ": " +
                    counted(scan->transactions, "transaction") + " in " +
                    std::to_string(scan->batches) + " batches, last zxid " +
-                   hex(scan->contents.last_zxid()));
+                   to_hex(scan->contents.last_zxid()));
   }
   if (scan->damage) {
     report_.intact = false;
@@ -177,8 +169,8 @@ void Examination::examine_log() {
   }
   if (checkpoint_ && scan->contents.last_zxid() < checkpoint_->zxid) {
     report_.intact = false;
-    say("log", "DAMAGED: it ends at zxid " + hex(scan->contents.last_zxid()) +
-                   ", before the checkpoint at " + hex(checkpoint_->zxid));
+    say("log", "DAMAGED: it ends at zxid " + to_hex(scan->contents.last_zxid()) +
+                   ", before the checkpoint at " + to_hex(checkpoint_->zxid));
   }
 }
 

@@ -55,13 +55,6 @@ class Table(unittest.TestCase):
         said = re.findall(rf'\b(?:add(?!_option|_flag)\w*|finding_of)\(\s*{KEY}', text)
         self.assertEqual(set(said) - set(table()), set())
 
-    def test_each_problem_and_warning_has_an_impact(self):
-        troubles = re.findall(rf'\{{{KEY}, k(?:Problem|Warning),',
-                              (CTL / 'doctor/causes.cc').read_text())
-        impacts = re.findall(rf'\{{{KEY},', (CTL / 'doctor/impacts.cc').read_text())
-        self.assertEqual(sorted(impacts), sorted({key.split('/')[0] for key in troubles}),
-                         'tools/ctl/doctor/impacts.cc needs one row for each of these ids')
-
     def test_the_runbook_of_each_alert_is_a_heading_of_the_installed_manual(self):
         page = 'conf/docs/troubleshooting.md'
         headings = re.findall(r'^#+ (.+)$', (REPOSITORY / page).read_text(), re.MULTILINE)

@@ -173,7 +173,7 @@ class Session {
   void on(Call& call);
   void on(const Close& close);
 
-  // session.cc: connection and life
+  // The connection and the life cycle
   void keep_time();
   void keep_connection();
   void ask_for_life();
@@ -199,7 +199,7 @@ class Session {
   [[nodiscard]] int64_t wake_ms() const;
   [[nodiscard]] bool awaits_answer() const { return !sent_.empty() || !is_let_in_; }
 
-  // session_calls.cc: requests and answers
+  // Requests and responses
   void send_frame(int32_t xid, OpCode op, std::string_view body);
   void go_on_with_login(std::string_view token);
   void take_login(ErrorCode error, std::string_view body);

@@ -10,13 +10,13 @@
 
 #include "proto/base/codecs.h"
 #include "proto/base/escape.h"
+#include "proto/base/text.h"
 #include "tools/client/core/queue.h"
 
 namespace topod::ctl {
 
 [[nodiscard]] bool equal_ignoring_case(std::string_view a, std::string_view b);
 [[nodiscard]] std::vector<std::string> split(std::string_view text, char separator);
-[[nodiscard]] std::string_view trimmed(std::string_view text);
 
 // Offsets, hex and characters, sixteen bytes a line.
 [[nodiscard]] std::string hex_dump(std::string_view bytes);

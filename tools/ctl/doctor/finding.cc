@@ -4,7 +4,6 @@
 
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/doctor/impacts.h"
 
 namespace topod::ctl {
 
@@ -27,6 +26,10 @@ std::string when_of(const Finding& finding) {
   if (!finding.is_over) return "since " + from;
   if (finding.to_ms - finding.from_ms < 1'000) return from;
   return from + " to " + moment_text(finding.to_ms, finding.from_ms);
+}
+
+std::string_view impact_of(const Finding& finding) {
+  return finding.is_over || finding.severity >= Finding::Severity::kNote ? "" : finding.impact;
 }
 
 std::string what_and_when(const Finding& finding) {

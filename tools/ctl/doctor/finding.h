@@ -22,7 +22,8 @@ struct Finding {
   std::string unreadable_cell = {};
 
   // The rest is doctor's: what programs ask for, as sentences change.
-  std::string_view key = {};          // of its row in past/causes.cc
+  std::string_view key = {};          // of its row in doctor/causes.cc
+  std::string_view impact = {};       // shown while it is a problem or a warning
   Json numbers = Json::object();      // what its sentence is made of
   std::vector<int64_t> servers = {};  // the members that it is about
   std::string client = {};

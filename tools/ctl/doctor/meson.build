@@ -6,7 +6,6 @@ ctl_sources += files(
   'diagnosis.cc',
   'failures.cc',
   'finding.cc',
-  'impacts.cc',
   'judgement.cc',
   'machine.cc',
   'members_compared.cc',

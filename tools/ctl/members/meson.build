@@ -2,7 +2,6 @@ ctl_sources += files(
   'agreed_members.cc',
   'change.cc',
   'connections.cc',
-  'founder_file.cc',
   'losses.cc',
   'maintenance.cc',
   'member.cc',

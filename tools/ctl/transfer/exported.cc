@@ -298,10 +298,6 @@ Result<void> ExportWriter::finish(const Subtree& subtree, std::string_view time,
   return stream_file(target_.is_directory ? path / kExportManifest : path, write_document);
 }
 
-Result<Exported> from_json(const Json& json, const std::string& name) {
-  return parse(json, name, "");
-}
-
 Result<Exported> read_export(const std::string& path) {
   TRY(refuse_etcd_data(path));
   if (is_backup(path)) {

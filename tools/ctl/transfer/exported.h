@@ -100,7 +100,6 @@ class ExportWriter {
   size_t size_ = 0;
 };
 
-[[nodiscard]] Result<Exported> from_json(const Json& json, const std::string& name);
 [[nodiscard]] Result<Exported> read_export(const std::string& path);
 
 // "a/b:c" -> "a%2fb%3ac": safe as the name of a file, whatever a znode is called.

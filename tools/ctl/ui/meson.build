@@ -29,7 +29,6 @@ ctl_sources += files(
   'incidents.cc',
   'member_poller.cc',
   'messages.cc',
-  'past_questions.cc',
   'questions.cc',
   'site.cc',
   'stats.cc',

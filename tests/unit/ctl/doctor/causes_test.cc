@@ -300,6 +300,13 @@ TEST(Causes, AFailedStartLastsUntilTheServerRunsAgain) {
   EXPECT_THAT(troubles(now(failed + R"({"t":975000,"event":"start","text":"c"})")), IsEmpty());
 }
 
+TEST(Causes, EachProblemAndWarningHasAnImpact) {
+  for (const Cause& cause : all_causes()) {
+    if (cause.severity >= Finding::Severity::kNote) continue;
+    EXPECT_NE(impact_of_id(cause.key.substr(0, cause.key.find('/'))), "") << cause.key;
+  }
+}
+
 TEST(Causes, ALinkIsUnstableIfItFallsSilentAgainSoonAfterItsHandshake) {
   const auto with = [](int losses, const Json& reason) {
     std::string events;

@@ -5,8 +5,10 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <string>
 
+#include "tests/unit/storage/temporary_folder.h"
 #include "tools/ctl/data/value.h"
 #include "tools/ctl/vitess/message.h"
 
@@ -46,6 +48,16 @@ std::string exported_text(bool decode) {
   return text;
 }
 
+// Errors name the file "f", without its directory.
+Result<Exported> read_export_text(const std::string& text) {
+  const storage::TemporaryFolder folder;
+  const std::string path = folder / "f";
+  std::ofstream(path) << text;
+  auto result = read_export(path);
+  if (!result) result.error().what.erase(0, path.size() - 1);
+  return result;
+}
+
 void expect_same(const Exported& a, const Exported& b) {
   EXPECT_EQ(a.root, b.root);
   EXPECT_EQ(a.zxid, b.zxid);
@@ -60,7 +72,7 @@ void expect_same(const Exported& a, const Exported& b) {
 
 TEST(Export, IsReadAsItWasWritten) {
   for (const bool decode : {false, true}) {
-    const auto again = ctl::from_json(Json::parse(exported_text(decode)), "f");
+    const auto again = read_export_text(exported_text(decode));
     ASSERT_TRUE(again) << again.error().what;
     expect_same(sample_subtree(), *again);
   }
@@ -79,7 +91,7 @@ TEST(Export, ShowsRecordsDecodedIfThatIsWished) {
 
 TEST(Export, ThatMakesNoSenseIsRefusedWithItsZnode) {
   const auto refused = [](const char* text) {
-    const auto result = ctl::from_json(Json::parse(text), "f");
+    const auto result = read_export_text(text);
     return result ? "" : result.error().what;
   };
   EXPECT_EQ(refused("{}"), "f: not a topoctl export");
