@@ -9,7 +9,7 @@
 namespace topod::record_fuzz {
 
 void test_input(const uint8_t* data, size_t size) {
-  using namespace topod::ctl::past;
+  using namespace topod::ctl::doctor;
   const auto records = read_records({reinterpret_cast<const char*>(data), size});
   for (const Record& record : records) {
     for (const Minute& minute : record.minutes) {

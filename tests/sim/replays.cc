@@ -1,7 +1,7 @@
 #include "tests/sim/replays.h"
 
 #include "proto/base/check.h"
-#include "tools/ctl/history/replay.h"
+#include "tools/ctl/archive/replay.h"
 
 namespace topod::sim {
 

@@ -9,8 +9,8 @@
 
 #include "server/join/token.h"
 #include "storage/lmdb.h"
+#include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command_line.h"
-#include "tools/ctl/locks/child_process.h"
 
 namespace {
 

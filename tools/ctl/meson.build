@@ -1,6 +1,7 @@
 # The files that include CLI11 are in command_sources, so that it is compiled only once.
 ctl_sources = []
 command_sources = []
+subdir('archive')
 subdir('cli')
 subdir('data')
 subdir('doctor')
@@ -8,6 +9,7 @@ subdir('history')
 subdir('locks')
 subdir('members')
 subdir('mirror')
+subdir('nodes')
 subdir('setup')
 subdir('top')
 subdir('transfer')

@@ -15,9 +15,9 @@
 
 #include "storage/atomic_file.h"
 #include "tools/ctl/cli/logins.h"
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/no_session.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/members/member.h"
+#include "tools/ctl/cli/member.h"
 
 namespace topod::ctl {
 

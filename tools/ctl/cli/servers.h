@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/members/member.h"
+#include "tools/ctl/cli/member.h"
 
 namespace topod::ctl {
 

@@ -8,7 +8,7 @@
 #include "tools/ctl/cli/password.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/lockout.h"
-#include "tools/ctl/data/value.h"
+#include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/exported.h"
 #include "tools/ctl/transfer/source.h"
 

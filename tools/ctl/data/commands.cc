@@ -2,16 +2,16 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/json_stream.h"
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
 #include "tools/ctl/data/editor.h"
 #include "tools/ctl/data/removal.h"
-#include "tools/ctl/data/value.h"
-#include "tools/ctl/history/past.h"
-#include "tools/ctl/vitess/message.h"
+#include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
 

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/written_text.h"
-#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "tools/ctl/data/value.h"
+#include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
 

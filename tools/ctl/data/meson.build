@@ -1,11 +1,7 @@
 ctl_sources += files(
   'editor.cc',
-  'inheritance.cc',
   'lockout.cc',
   'removal.cc',
-  'sequence.cc',
-  'snapshot.cc',
-  'value.cc',
 )
 command_sources += files(
   'acl_commands.cc',

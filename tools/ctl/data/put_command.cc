@@ -6,12 +6,12 @@
 #include "proto/limits.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/written_text.h"
-#include "tools/ctl/data/inheritance.h"
 #include "tools/ctl/data/lockout.h"
-#include "tools/ctl/data/value.h"
-#include "tools/ctl/vitess/message.h"
+#include "tools/ctl/nodes/inheritance.h"
+#include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
 

@@ -6,10 +6,10 @@
 
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/json_stream.h"
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
-#include "tools/ctl/data/value.h"
-#include "tools/ctl/vitess/message.h"
+#include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
 

@@ -3,11 +3,11 @@
 #include <chrono>
 #include <optional>
 
+#include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/interruption.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/value.h"
-#include "tools/ctl/locks/child_process.h"
+#include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
 

@@ -6,12 +6,12 @@
 #include <optional>
 #include <set>
 
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/finders.h"
-#include "tools/ctl/members/member.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 namespace {
 
@@ -528,4 +528,4 @@ std::vector<Finding> find_absences(const std::vector<Record>& records) {
   return Absences(records).run();
 }
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

@@ -5,7 +5,7 @@
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/finders.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 namespace {
 
@@ -288,4 +288,4 @@ std::vector<Finding> find_changed_secrets(const std::vector<Record>& records) {
   return findings;
 }
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "proto/base/check.h"
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/members/member.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 namespace {
 
@@ -683,4 +683,4 @@ Finding& Findings::add(std::string_view key, const MemberReport& member, Json nu
   return finding;
 }
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

@@ -7,13 +7,13 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/doctor/finding.h"
+#include "tools/ctl/cli/finding.h"
 
 namespace topod::ctl {
 struct MemberReport;
 }
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 struct Cause {
   // The id, and behind a slash which of its wordings this is.
@@ -46,4 +46,4 @@ class Findings {
   std::vector<Finding> findings_;
 };
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

@@ -6,7 +6,7 @@
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/doctor/finders.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 namespace {
 
@@ -288,4 +288,4 @@ std::vector<Finding> find_clients(const std::vector<Record>& records) {
   return Clients(records).run();
 }
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

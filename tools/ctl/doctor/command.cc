@@ -16,7 +16,6 @@
 #include "tools/ctl/doctor/machine.h"
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/members/maintenance.h"
-#include "tools/ctl/setup/commands.h"
 
 namespace topod::ctl {
 
@@ -132,7 +131,7 @@ std::vector<Finding> retired_authorities(const std::vector<MemberReport>& report
   std::vector<Finding> findings;
   for (const MemberReport& report : reports) {
     if (report.number("tls_retired_cas").value_or(0) == 0) continue;
-    findings.push_back(past::finding_of("ca.retired", name_of(report)));
+    findings.push_back(doctor::finding_of("ca.retired", name_of(report)));
     if (report.id) findings.back().servers = {*report.id};
   }
   return findings;
@@ -164,7 +163,7 @@ void explain_by_config(const Context& context, const DoctorOptions& options,
     if (finding.key != "server.stopped/still") continue;
     if (finding.servers != std::vector<int64_t>{settings.server_id.value()}) continue;
     Finding cause =
-        past::finding_of("start.failed/config", finding.where, {{"why", (*local)->config_error}});
+        doctor::finding_of("start.failed/config", finding.where, {{"why", (*local)->config_error}});
     cause.servers = finding.servers;
     cause.with.push_back(std::move(finding));
     finding = std::move(cause);
@@ -189,9 +188,9 @@ Result<int> judge_files(Context& context, const DoctorOptions& options) {
   if (!context.options().cell.empty()) {
     return failure(ExitCode::kUsage, "--record works offline, so --cell has no effect: remove it");
   }
-  const auto records = TRY(past::load_records(options.records));
-  const Span span = TRY(parse_span(options.when, past::end_of(records)));
-  std::vector<Finding> findings = past::judge(records, {}, span, false);
+  const auto records = TRY(doctor::load_records(options.records));
+  const Span span = TRY(parse_span(options.when, doctor::end_of(records)));
+  std::vector<Finding> findings = doctor::judge(records, {}, span, false);
   explain_by_config(context, options, findings);
   return tell(context, options, std::move(findings));
 }
@@ -209,8 +208,8 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   const bool is_of_now =
       is_unreachable || (options.when.at.empty() && options.when.between.empty());
   // Before the measurements, which can take long: both tell of the same moment.
-  const auto records = past::read_records(
-      past::ask_past(reports, span.from_ms - past::kComparedWithMs, servers.asking));
+  const auto records = doctor::read_records(
+      doctor::ask_past(reports, span.from_ms - doctor::kComparedWithMs, servers.asking));
   if (is_of_now) {
     span.to_ms = wall_ms();
     measure(reports, servers);
@@ -223,10 +222,10 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   const std::vector<Finding> of_rekey = retired_authorities(reports);
   const std::vector<Finding> of_superuser = ask_as_superuser(context, local, reports);
   std::vector<Finding> findings =
-      past::judge(records, std::move(reports), span, context.options().cell.empty());
+      doctor::judge(records, std::move(reports), span, context.options().cell.empty());
   findings.insert(findings.end(), of_rekey.begin(), of_rekey.end());
   findings.insert(findings.end(), of_superuser.begin(), of_superuser.end());
-  if (!options.when.is_given()) findings = past::as_of_now(std::move(findings));
+  if (!options.when.is_given()) findings = doctor::as_of_now(std::move(findings));
   const bool has_problem =
       std::ranges::count(findings, Finding::Severity::kProblem, &Finding::severity) > 0;
   int code = tell(context, options, std::move(findings));
@@ -255,9 +254,9 @@ Result<int> run_record(Context& context, const RecordOptions& options) {
   if (!options.since.empty()) since_ms = TRY(parse_moment(options.since, wall_ms()));
   const auto servers = TRY(find_servers(context));
   const auto reports = ask_members(servers.addresses, servers.asking);
-  const std::string text = past::ask_past(reports, since_ms, servers.asking);
+  const std::string text = doctor::ask_past(reports, since_ms, servers.asking);
   bool is_told = false;
-  for (const past::Record& record : past::read_records(text)) {
+  for (const doctor::Record& record : doctor::read_records(text)) {
     is_told = is_told || record.is_told;
     if (record.is_told) continue;
     const std::string why = record.silent + record.untold;

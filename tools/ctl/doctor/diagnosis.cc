@@ -50,7 +50,7 @@ const char* key_of_unasked(const MemberReport& report) {
   return is_blocked ? "server.unasked/port" : "server.unasked/linked";
 }
 
-class Diagnosis : past::Findings {
+class Diagnosis : doctor::Findings {
  public:
   Diagnosis(const std::vector<MemberReport>& reports, bool is_global)
       : reports_(reports), is_global_(is_global) {

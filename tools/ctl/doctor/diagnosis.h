@@ -1,13 +1,13 @@
 // How things stand: from what the members of one ensemble say now to all that is wrong, each thing
-// for itself. past/judgement.h adds their records, and tells it once. Pure.
+// for itself. judgement.h adds their records, and tells it once. Pure.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
-#include "tools/ctl/doctor/finding.h"
-#include "tools/ctl/members/member.h"
+#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/cli/member.h"
 
 namespace topod::ctl {
 

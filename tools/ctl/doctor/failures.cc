@@ -5,7 +5,7 @@
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/doctor/finders.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 namespace {
 
@@ -155,4 +155,4 @@ class Failures : RecordedFindings {
 
 std::vector<Finding> find_failures(const Record& record) { return Failures(record).run(); }
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

@@ -11,7 +11,7 @@
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/records.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 // Who ran, who was linked with whom, who led.
 [[nodiscard]] std::vector<Finding> find_absences(const std::vector<Record>& records);
@@ -50,4 +50,4 @@ class RecordedFindings : protected Findings {
   }
 };
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

@@ -9,7 +9,7 @@
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/finders.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 namespace {
 
@@ -301,4 +301,4 @@ std::vector<Finding> as_of_now(std::vector<Finding> findings) {
   return findings;
 }
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

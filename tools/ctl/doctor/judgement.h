@@ -4,12 +4,12 @@
 
 #include <vector>
 
+#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/moments.h"
-#include "tools/ctl/doctor/finding.h"
 #include "tools/ctl/doctor/records.h"
-#include "tools/ctl/members/member.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 // So far before a span the records should begin: a client is compared with what it was then.
 inline constexpr int64_t kComparedWithMs = kDayMs;
@@ -24,4 +24,4 @@ inline constexpr int64_t kComparedWithMs = kDayMs;
 // when the member that it has restarted is back.
 [[nodiscard]] std::vector<Finding> as_of_now(std::vector<Finding> findings);
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

@@ -173,8 +173,8 @@ std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local
   members.reserve(report.configured.size());
   for (const ConfiguredMember& member : report.configured) members.push_back(member.id);
   if (const auto behind = members_holding_up_rekey(steps->bytes(), members); !behind.empty()) {
-    Finding finding = past::finding_of("rekey.unfinished", kEnsemble,
-                                       {{"behind", fmt::format("{}", fmt::join(behind, ", "))}});
+    Finding finding = doctor::finding_of("rekey.unfinished", kEnsemble,
+                                         {{"behind", fmt::format("{}", fmt::join(behind, ", "))}});
     finding.servers.assign(behind.begin(), behind.end());
     finding.from_ms = steps->stat.mtime_ms;
     return {finding};
@@ -189,9 +189,25 @@ std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local
   const auto old = std::ranges::count_if(list.clients, [&](const auto& client) {
     return client.second.until_s != 0 && client.second.authority != ca;
   });
-  Finding finding = past::finding_of("rekey.unfinished/trusted", kEnsemble, {{"clients", old}});
+  Finding finding = doctor::finding_of("rekey.unfinished/trusted", kEnsemble, {{"clients", old}});
   finding.from_ms = steps->stat.mtime_ms;
   return {finding};
+}
+
+std::vector<Finding> ending_clients(Context& context) {
+  std::vector<Finding> findings;
+  auto options = context.session_options();
+  if (!options) return findings;
+  // A server without a quorum has been told of already.
+  options->call_timeout_ms = std::min(options->call_timeout_ms, kSuperReadTimeoutMs);
+  const auto node = client::Client::connect(*options).and_then(
+      [](const auto& session) { return session->get(join::kClientsPath); });
+  for (const auto& [name, client] : join::ClientList::parse(node ? node->bytes() : "").clients) {
+    if (!client.ends_soon(wall_ms() / 1'000)) continue;
+    findings.push_back(doctor::finding_of("certificate.ends/client", "client " + name,
+                                          {{"until", time_text(client.until_s)}, {"name", name}}));
+  }
+  return findings;
 }
 
 }  // namespace topod::ctl

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/doctor/finding.h"
-#include "tools/ctl/members/member.h"
+#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/cli/member.h"
 
 namespace topod::ctl {
 
@@ -17,5 +17,8 @@ void examine_machine(const LocalServer& local, const Asking& asking, MemberRepor
 // A rekey that waits for members, or whose old CA is still trusted.
 [[nodiscard]] std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local,
                                                     const MemberReport& report);
+
+// Reports the clients whose certificates expire soon.
+[[nodiscard]] std::vector<Finding> ending_clients(Context& context);
 
 }  // namespace topod::ctl

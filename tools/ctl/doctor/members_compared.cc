@@ -69,7 +69,7 @@ std::string how_to_follow_file(const MemberReport& report) {
   return commands.empty() ? "" : "if the file is right: " + commands;
 }
 
-class DataComparison : past::Findings {
+class DataComparison : doctor::Findings {
  public:
   std::vector<Finding> run(const std::vector<MemberReport>& reports) {
     std::multimap<int64_t, const MemberReport*, std::greater<>> by_znodes;
@@ -89,7 +89,7 @@ class DataComparison : past::Findings {
   }
 };
 
-class Comparison : past::Findings {
+class Comparison : doctor::Findings {
  public:
   Comparison(const std::vector<MemberReport>& reports,
              const std::vector<ConfiguredMember>& configured)
@@ -231,8 +231,8 @@ class Comparison : past::Findings {
         continue;
       }
       if (ages_s[0] <= 2 * every_s) return;
-      overdue = past::finding_of("backup.old", name_of(report),
-                                 {{"ageMs", ages_s[0] * 1'000}, {"everyMs", every_s * 1'000}});
+      overdue = doctor::finding_of("backup.old", name_of(report),
+                                   {{"ageMs", ages_s[0] * 1'000}, {"everyMs", every_s * 1'000}});
       if (report.id) overdue->servers = {*report.id};
     }
     if (overdue) findings_.push_back(std::move(*overdue));

@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "tools/ctl/doctor/finding.h"
-#include "tools/ctl/members/member.h"
+#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/cli/member.h"
 
 namespace topod::ctl {
 

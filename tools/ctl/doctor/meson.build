@@ -5,7 +5,6 @@ ctl_sources += files(
   'clients.cc',
   'diagnosis.cc',
   'failures.cc',
-  'finding.cc',
   'judgement.cc',
   'machine.cc',
   'members_compared.cc',

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <utility>
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 namespace {
 
@@ -275,4 +275,4 @@ int64_t end_of(const std::vector<Record>& records) {
   return end_ms;
 }
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

@@ -13,7 +13,7 @@
 
 #include "tools/ctl/cli/json.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 // Of how many, and bounds of a histogram by powers of two: at most twice the truth.
 struct Durations {
@@ -156,4 +156,4 @@ struct Asked {
 // The moment up to which they tell.
 [[nodiscard]] int64_t end_of(const std::vector<Record>& records);
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

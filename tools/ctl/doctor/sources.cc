@@ -11,7 +11,7 @@
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/text.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 namespace {
 
@@ -101,4 +101,4 @@ Result<std::vector<Record>> load_records(const std::vector<std::string>& paths) 
   return records;
 }
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

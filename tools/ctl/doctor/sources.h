@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/result.h"
 #include "tools/ctl/doctor/records.h"
-#include "tools/ctl/members/member.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 
 // What they have recorded since that moment of our clock, as `topoctl record` prints it and
 // `read_records` reads it: a record for each, in their order. They are asked all at once; those
@@ -20,4 +20,4 @@ namespace topod::ctl::past {
 // Each is a file of `topoctl record`, a server's file `record`, or its dataDir.
 [[nodiscard]] Result<std::vector<Record>> load_records(const std::vector<std::string>& paths);
 
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

@@ -4,7 +4,7 @@
 
 #include "server/state/path.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/value.h"
+#include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/compare.h"
 
 namespace topod::ctl {

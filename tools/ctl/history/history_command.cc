@@ -1,11 +1,11 @@
 // topoctl history: who changed a znode, when, and how.
 #include <fmt/format.h>
 
+#include "tools/ctl/archive/local_history.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/json_stream.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/history/changes.h"
-#include "tools/ctl/history/local_history.h"
 #include "tools/ctl/transfer/compare.h"
 
 namespace topod::ctl {

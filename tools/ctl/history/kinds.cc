@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "tools/ctl/history/local_history.h"
+#include "tools/ctl/archive/local_history.h"
 #include "tools/ctl/transfer/gateway.h"
 #include "tools/ctl/transfer/importer.h"
 

@@ -7,13 +7,13 @@
 #include <tuple>
 
 #include "server/state/path.h"
+#include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/value.h"
 #include "tools/ctl/history/kinds.h"
-#include "tools/ctl/history/past.h"
 #include "tools/ctl/locks/queues.h"
+#include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/gateway.h"
 #include "tools/ctl/transfer/importer.h"
 

@@ -8,12 +8,12 @@
 
 #include "tools/client/four_letter.h"
 #include "tools/client/lock.h"
+#include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/inheritance.h"
-#include "tools/ctl/locks/child_process.h"
 #include "tools/ctl/locks/queues.h"
-#include "tools/ctl/members/member.h"
+#include "tools/ctl/nodes/inheritance.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {

@@ -1,5 +1,4 @@
 ctl_sources += files(
-  'child_process.cc',
   'queues.cc',
 )
 command_sources += files(

@@ -5,8 +5,8 @@
 
 #include "tools/client/core/queue.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/value.h"
 #include "tools/ctl/members/connections.h"
+#include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
 

@@ -11,9 +11,9 @@
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/members/member.h"
 
 namespace topod::ctl {
 

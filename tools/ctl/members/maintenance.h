@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/servers.h"
-#include "tools/ctl/members/member.h"
 
 namespace topod::ctl {
 

@@ -4,7 +4,6 @@ ctl_sources += files(
   'connections.cc',
   'losses.cc',
   'maintenance.cc',
-  'member.cc',
   'newcomers.cc',
   'roles.cc',
   'standby.cc',

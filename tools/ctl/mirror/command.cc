@@ -9,12 +9,12 @@
 
 #include <fmt/format.h>
 
+#include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/inheritance.h"
-#include "tools/ctl/locks/child_process.h"
 #include "tools/ctl/mirror/mirror.h"
 #include "tools/ctl/mirror/side.h"
+#include "tools/ctl/nodes/inheritance.h"
 
 namespace topod::ctl {
 

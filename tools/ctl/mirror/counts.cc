@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "tools/ctl/data/sequence.h"
+#include "tools/ctl/nodes/sequence.h"
 
 namespace topod::ctl {
 

@@ -6,7 +6,7 @@
 
 #include "tools/ctl/cli/request_length.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/value.h"
+#include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {

@@ -17,7 +17,6 @@
 #include "server/tls/secrets.h"
 #include "storage/file.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/setup/client_flags.h"
 #include "tools/ctl/setup/commands.h"
@@ -405,22 +404,6 @@ Result<int> run_client(Context& context, const ClientOptions& options) {
 }
 
 }  // namespace
-
-std::vector<Finding> ending_clients(Context& context) {
-  std::vector<Finding> findings;
-  auto options = context.session_options();
-  if (!options) return findings;
-  // A server without a quorum has been told of already.
-  options->call_timeout_ms = std::min(options->call_timeout_ms, 2'000);
-  const auto node = client::Client::connect(*options).and_then(
-      [](const auto& session) { return session->get(join::kClientsPath); });
-  for (const auto& [name, client] : join::ClientList::parse(node ? node->bytes() : "").clients) {
-    if (!client.ends_soon(wall_ms() / 1'000)) continue;
-    findings.push_back(past::finding_of("certificate.ends/client", "client " + name,
-                                        {{"until", time_text(client.until_s)}, {"name", name}}));
-  }
-  return findings;
-}
 
 Command client_command() {
   return {

@@ -8,7 +8,6 @@
 
 #include "server/state/configuration.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/doctor/finding.h"
 #include "tools/ctl/setup/new_server.h"
 #include "tools/ctl/setup/running_server.h"
 
@@ -57,8 +56,5 @@ struct Invited {
 // Notes an invitation and says its line; the same for programs.
 [[nodiscard]] Result<Json> invite(Context& context, const RunningServer& server,
                                   const Invited& who);
-
-// For the doctor on a member: clients whose certificates end soon.
-[[nodiscard]] std::vector<Finding> ending_clients(Context& context);
 
 }  // namespace topod::ctl

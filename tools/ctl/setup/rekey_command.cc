@@ -9,9 +9,9 @@
 
 #include "server/join/client_list.h"
 #include "tools/ctl/cli/consent.h"
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
-#include "tools/ctl/members/member.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/join_client.h"
 #include "tools/ctl/setup/rekeying.h"

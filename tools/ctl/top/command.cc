@@ -83,9 +83,9 @@ class Ensemble {
     return reports;
   }
 
-  [[nodiscard]] std::vector<past::Record> records(const std::vector<MemberReport>& reports,
-                                                  int64_t since_ms) const {
-    return past::read_records(past::ask_past(reports, since_ms, asking()));
+  [[nodiscard]] std::vector<doctor::Record> records(const std::vector<MemberReport>& reports,
+                                                    int64_t since_ms) const {
+    return doctor::read_records(doctor::ask_past(reports, since_ms, asking()));
   }
 
   [[nodiscard]] Result<std::vector<Connection>> connections(const MemberReport& report) const {
@@ -104,12 +104,12 @@ class Ensemble {
   // second round.
   [[nodiscard]] std::vector<Server> now() {
     const std::vector<MemberReport> reports = members();
-    const std::vector<past::Record> told = records(reports, wall_ms());
+    const std::vector<doctor::Record> told = records(reports, wall_ms());
     std::vector<Server> all;
     std::map<std::string, Sample> before = std::exchange(samples_, {});
     for (const MemberReport& report : reports) {
       Server& server = all.emplace_back(Server{cell_, report.id.value_or(0), report.address});
-      const auto record = std::ranges::find(told, report.address, &past::Record::address);
+      const auto record = std::ranges::find(told, report.address, &doctor::Record::address);
       if (record != told.end() && record->look) {
         server.time = record->look;
         if (server.id == 0) server.id = record->server;
@@ -202,8 +202,8 @@ Result<int> code_of(const View& view, const TopOptions& options) {
 Result<int> show_past(Context& context, Output& out, const TopOptions& options, View view) {
   view.is_past = true;
   if (!options.records.empty()) {
-    auto records = TRY(past::load_records(options.records));
-    const int64_t end_ms = past::end_of(records);
+    auto records = TRY(doctor::load_records(options.records));
+    const int64_t end_ms = doctor::end_of(records);
     int64_t at_ms = end_ms;
     if (!options.at.empty()) at_ms = TRY(parse_moment(options.at, end_ms));
     std::erase_if(records,

@@ -23,20 +23,20 @@ int64_t growth(const Sample& before, const Sample& now, const std::string& key) 
   return count_of(metric(now) - metric(before));
 }
 
-past::Durations durations(const Sample& before, const Sample& now, const std::string& name) {
+doctor::Durations durations(const Sample& before, const Sample& now, const std::string& name) {
   const int64_t count = growth(before, now, "cnt_" + name);
   if (count == 0) return {};
   return {.count = count, .p99_ms = (growth(before, now, "sum_" + name) + count - 1) / count};
 }
 
-std::vector<past::ClientUse> clients_between(const Sample& before, const Sample& now) {
+std::vector<doctor::ClientUse> clients_between(const Sample& before, const Sample& now) {
   std::map<std::string, int64_t> received;
   for (const Connection& one : before.connections) received[one.peer + one.session] = one.received;
-  std::map<std::string, past::ClientUse> by_address;
+  std::map<std::string, doctor::ClientUse> by_address;
   std::map<std::string, int64_t> busiest;
   for (const Connection& one : now.connections) {
     if (one.session.empty()) continue;
-    past::ClientUse& use = by_address[one.address];
+    doctor::ClientUse& use = by_address[one.address];
     const auto known = received.find(one.peer + one.session);
     const bool is_new = known == received.end();
     const int64_t requests = std::max<int64_t>(one.received - (is_new ? 0 : known->second), 0);
@@ -49,7 +49,7 @@ std::vector<past::ClientUse> clients_between(const Sample& before, const Sample&
       use.mostly = one.last_op;
     }
   }
-  std::vector<past::ClientUse> clients;
+  std::vector<doctor::ClientUse> clients;
   clients.reserve(by_address.size());
   for (auto& [address, use] : by_address) clients.push_back(std::move(use));
   return clients;
@@ -57,9 +57,9 @@ std::vector<past::ClientUse> clients_between(const Sample& before, const Sample&
 
 }  // namespace
 
-past::Minute estimate(const Sample& before, const Sample& now) {
+doctor::Minute estimate(const Sample& before, const Sample& now) {
   const auto number = [&](const char* key) { return now.report.number(key).value_or(0); };
-  past::Minute minute;
+  doctor::Minute minute;
   minute.from_ms = before.at_ms;
   minute.to_ms = now.at_ms;
   minute.role = now.report.is_waiting ? "looking" : now.report.mode;

@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <vector>
 
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/doctor/records.h"
 #include "tools/ctl/members/connections.h"
-#include "tools/ctl/members/member.h"
 
 namespace topod::ctl::top {
 
@@ -18,6 +18,6 @@ struct Sample {
   std::vector<Connection> connections = {};
 };
 // Latencies are means.
-[[nodiscard]] past::Minute estimate(const Sample& before, const Sample& now);
+[[nodiscard]] doctor::Minute estimate(const Sample& before, const Sample& now);
 
 }  // namespace topod::ctl::top

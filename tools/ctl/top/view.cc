@@ -34,7 +34,7 @@ std::vector<Client> clients_of(const View& view) {
   std::map<std::string, Client> by_name;
   for (const Server& server : view.servers) {
     if (!server.time) continue;
-    for (const past::ClientUse& use : server.time->clients) {
+    for (const doctor::ClientUse& use : server.time->clients) {
       Client& client = by_name.try_emplace(use.who, Client{use.who}).first->second;
       for (size_t at = 0; at < kMeasures.size(); ++at) {
         const double seconds = kMeasures[at].is_rate ? server.time->seconds() : 1;
@@ -80,7 +80,7 @@ struct Row {
 
   void add(const Server& server) {
     if (!server.time) return;
-    const past::Minute& time = *server.time;
+    const doctor::Minute& time = *server.time;
     is_known = true;
     requests += static_cast<double>(time.requests) / time.seconds();
     writes += static_cast<double>(time.writes.count) / time.seconds();
@@ -148,7 +148,7 @@ std::vector<std::pair<double, std::string>> paths_of(const View& view) {
   for (const Server& server : view.servers) {
     if (!server.time) continue;
     all += static_cast<double>(server.time->requests);
-    for (const past::PathUse& use : server.time->paths) {
+    for (const doctor::PathUse& use : server.time->paths) {
       requests[use.path] += static_cast<double>(use.requests);
       named += static_cast<double>(use.requests);
     }
@@ -279,18 +279,18 @@ std::optional<size_t> measure_named(std::string_view word) {
   return std::nullopt;
 }
 
-std::vector<Server> servers_at(const std::string& cell, const std::vector<past::Record>& records,
+std::vector<Server> servers_at(const std::string& cell, const std::vector<doctor::Record>& records,
                                int64_t at_ms) {
   // A minute begins with the first tick after that of the clock, and the last look is not yet in
   // it.
   constexpr int64_t kLateMs = 1'000;
   constexpr int64_t kUntoldMs = 10'000;
   std::vector<Server> all;
-  for (const past::Record& record : records) {
+  for (const doctor::Record& record : records) {
     Server& server = all.emplace_back(Server{cell, record.server, record.address});
     server.is_unrecorded = record.is_told || record.silent.empty();
     server.why = server.is_unrecorded ? "no record" : "silent";
-    for (const past::Minute& minute : record.minutes) {
+    for (const doctor::Minute& minute : record.minutes) {
       const int64_t end_ms = minute.to_ms + (&minute == &record.minutes.back() ? kUntoldMs : 0);
       if (minute.from_ms - kLateMs <= at_ms && at_ms <= end_ms) server.time = minute;
     }

@@ -19,19 +19,19 @@ struct Measure {
   std::string_view name;  // on the command line
   std::string_view heading;
   std::string_view json_key;
-  int64_t past::ClientUse::*metric;
+  int64_t doctor::ClientUse::*metric;
   bool is_rate;
 };
 inline constexpr std::array<Measure, 9> kMeasures = {{
-    {'r', "requests", "REQ/s", "requestsPerSecond", &past::ClientUse::requests, true},
-    {'k', "bytes", "BYTES/s", "bytesPerSecond", &past::ClientUse::bytes, true},
-    {'s', "sessions", "SESS", "sessions", &past::ClientUse::sessions, false},
-    {'n', "new", "NEW/s", "newPerSecond", &past::ClientUse::begun, true},
-    {'l', "left", "LEFT/s", "leftPerSecond", &past::ClientUse::left, true},
-    {'f', "refused", "REFUSED", "refused", &past::ClientUse::refused, false},
-    {'w', "watches", "WATCH", "watches", &past::ClientUse::watches, false},
-    {'z', "znodes", "ZNODES", "znodes", &past::ClientUse::znodes, false},
-    {'o', "locks", "LOCKS", "locks", &past::ClientUse::locks, false},
+    {'r', "requests", "REQ/s", "requestsPerSecond", &doctor::ClientUse::requests, true},
+    {'k', "bytes", "BYTES/s", "bytesPerSecond", &doctor::ClientUse::bytes, true},
+    {'s', "sessions", "SESS", "sessions", &doctor::ClientUse::sessions, false},
+    {'n', "new", "NEW/s", "newPerSecond", &doctor::ClientUse::begun, true},
+    {'l', "left", "LEFT/s", "leftPerSecond", &doctor::ClientUse::left, true},
+    {'f', "refused", "REFUSED", "refused", &doctor::ClientUse::refused, false},
+    {'w', "watches", "WATCH", "watches", &doctor::ClientUse::watches, false},
+    {'z', "znodes", "ZNODES", "znodes", &doctor::ClientUse::znodes, false},
+    {'o', "locks", "LOCKS", "locks", &doctor::ClientUse::locks, false},
 }};
 // The place of the one that has this name or key.
 [[nodiscard]] std::optional<size_t> measure_named(std::string_view word);
@@ -40,7 +40,7 @@ struct Server {
   std::string cell;  // of its ensemble
   int64_t id = 0;    // 0: not known
   std::string address;
-  std::optional<past::Minute> time = {};
+  std::optional<doctor::Minute> time = {};
   std::string why = {};  // there is none, in a word or two
   bool is_estimated = false;
   bool is_unrecorded = false;  // it was not silent, so a missing `time` is a gap in its record
@@ -48,7 +48,7 @@ struct Server {
 
 // Each with its minute of that moment.
 [[nodiscard]] std::vector<Server> servers_at(const std::string& cell,
-                                             const std::vector<past::Record>& records,
+                                             const std::vector<doctor::Record>& records,
                                              int64_t at_ms);
 
 struct View {

@@ -3,10 +3,10 @@
 
 #include "proto/base/address.h"
 #include "server/state/server_lines.h"
+#include "tools/ctl/archive/backup.h"
+#include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/history/past.h"
-#include "tools/ctl/transfer/backup.h"
 #include "tools/ctl/transfer/backup_download.h"
 #include "tools/ctl/transfer/from_zookeeper.h"
 #include "tools/ctl/transfer/restore.h"

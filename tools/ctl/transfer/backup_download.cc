@@ -11,8 +11,8 @@
 #include "proto/base/codecs.h"
 #include "storage/atomic_file.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/members/member.h"
 #include "tools/ctl/transfer/gateway.h"
 
 namespace topod::ctl {

@@ -3,9 +3,9 @@
 
 #include <string>
 
+#include "tools/ctl/archive/backup.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/transfer/backup.h"
 
 namespace topod::ctl {
 

@@ -3,13 +3,13 @@
 #include <optional>
 #include <utility>
 
+#include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
-#include "tools/ctl/data/inheritance.h"
-#include "tools/ctl/data/sequence.h"
-#include "tools/ctl/data/value.h"
-#include "tools/ctl/history/past.h"
+#include "tools/ctl/nodes/inheritance.h"
+#include "tools/ctl/nodes/sequence.h"
+#include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/compare.h"
 #include "tools/ctl/transfer/gateway.h"
 #include "tools/ctl/transfer/importer.h"

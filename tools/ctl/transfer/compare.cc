@@ -4,7 +4,7 @@
 #include <span>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/value.h"
+#include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
 

@@ -11,11 +11,11 @@
 #include <utility>
 
 #include "proto/jute.h"
+#include "tools/ctl/archive/backup.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/written_text.h"
-#include "tools/ctl/data/value.h"
-#include "tools/ctl/transfer/backup.h"
+#include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/etcd_export.h"
 
 namespace topod::ctl {

@@ -18,7 +18,7 @@
 #include "tools/ctl/cli/json.h"
 #include "tools/ctl/cli/json_stream.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/data/snapshot.h"
+#include "tools/ctl/nodes/snapshot.h"
 #include "tools/ctl/transfer/spool.h"
 
 namespace topod::ctl {

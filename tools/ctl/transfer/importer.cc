@@ -5,8 +5,8 @@
 #include <set>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/sequence.h"
-#include "tools/ctl/data/value.h"
+#include "tools/ctl/nodes/sequence.h"
+#include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/compare.h"
 
 namespace topod::ctl {

@@ -1,5 +1,4 @@
 ctl_sources += files(
-  'backup.cc',
   'backup_download.cc',
   'compare.cc',
   'etcd_export.cc',

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/archive/backup.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/json.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/transfer/backup.h"
 #include "tools/ctl/transfer/new_data_dir.h"
 
 namespace topod::ctl {

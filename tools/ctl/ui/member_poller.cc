@@ -56,28 +56,28 @@ MemberPoller::Round MemberPoller::last() const {
 
 MemberPoller::Records MemberPoller::ask_records(const std::vector<MemberReport>& reports) {
   const auto ask = [&](int64_t since_ms) {
-    return past::read_records(past::ask_past(reports, since_ms, {kAnswerMs, tls_.get()}));
+    return doctor::read_records(doctor::ask_past(reports, since_ms, {kAnswerMs, tls_.get()}));
   };
   const int64_t now_ms = wall_ms();
   const int64_t hour_ms = now_ms - Stats::kHourMs;
   if (now_ms - day_before_asked_ms_ >= kDayAgainMs) {
     day_before_asked_ms_ = now_ms;
-    const int64_t since_ms = hour_ms - past::kComparedWithMs;
+    const int64_t since_ms = hour_ms - doctor::kComparedWithMs;
     day_before_ = ask(since_ms);
-    for (past::Record& day : day_before_) {
+    for (doctor::Record& day : day_before_) {
       const int64_t until_ms = std::min(
           std::max(since_ms, day.since_ms) + Stats::kHourMs + kDayAgainMs, hour_ms - kMinuteMs);
-      std::erase_if(day.minutes, [&](const past::Minute& one) { return one.to_ms > until_ms; });
-      std::erase_if(day.events, [&](const past::Event& one) { return one.at_ms > until_ms; });
+      std::erase_if(day.minutes, [&](const doctor::Minute& one) { return one.to_ms > until_ms; });
+      std::erase_if(day.events, [&](const doctor::Event& one) { return one.at_ms > until_ms; });
     }
   }
   Records records = ask(hour_ms);
-  for (past::Record& record : records) {
-    const auto day = std::ranges::find(day_before_, record.address, &past::Record::address);
+  for (doctor::Record& record : records) {
+    const auto day = std::ranges::find(day_before_, record.address, &doctor::Record::address);
     if (day == day_before_.end() || !record.is_told) continue;
     record.minutes.insert(record.minutes.begin(), day->minutes.begin(), day->minutes.end());
     // Any other might be of something whose end lies in the gap.
-    const auto birth = std::ranges::find(day->events, "start", &past::Event::name);
+    const auto birth = std::ranges::find(day->events, "start", &doctor::Event::name);
     if (birth != day->events.end()) record.events.insert(record.events.begin(), *birth);
   }
   return records;

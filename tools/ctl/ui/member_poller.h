@@ -12,8 +12,8 @@
 #include <thread>
 #include <vector>
 
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/locks/queues.h"
-#include "tools/ctl/members/member.h"
 #include "tools/ctl/ui/stats.h"
 
 namespace topod::ctl::ui {
@@ -30,7 +30,7 @@ class MemberPoller {
   // Asks the thread to stop without waiting, so that several pollers can stop together.
   void end() { is_ended_ = true; }
 
-  using Records = std::vector<past::Record>;
+  using Records = std::vector<doctor::Record>;
   struct Round {
     uint64_t number = 0;  // 0: there was none yet
     int64_t at_ms = 0;    // since 1970

@@ -4,12 +4,12 @@
 #include <utility>
 #include <vector>
 
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/value.h"
 #include "tools/ctl/doctor/judgement.h"
 #include "tools/ctl/doctor/sources.h"
+#include "tools/ctl/nodes/value.h"
 #include "tools/ctl/top/view.h"
-#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl::ui {
 
@@ -171,9 +171,9 @@ Result<int64_t> moment_in(const std::string& text) {
   return failure(ExitCode::kUsage, "expected a past time, in milliseconds since 1970");
 }
 
-Json causes_json(const std::vector<past::Record>& records, Span span, bool is_global) {
+Json causes_json(const std::vector<doctor::Record>& records, Span span, bool is_global) {
   Json causes = Json::array();
-  for (const Finding& finding : past::judge(records, {}, span, is_global)) {
+  for (const Finding& finding : doctor::judge(records, {}, span, is_global)) {
     // The page tells where the record begins in its own way.
     if (finding.from_ms == 0 || finding.id() == "record.short") continue;
     Json& cause = causes.emplace_back(to_json(finding));
@@ -182,7 +182,7 @@ Json causes_json(const std::vector<past::Record>& records, Span span, bool is_gl
   std::stable_sort(causes.begin(), causes.end(),
                    [](const Json& one, const Json& other) { return one["from"] < other["from"]; });
   Json since;
-  for (const past::Record& record : records) {
+  for (const doctor::Record& record : records) {
     if (record.is_told && (since.is_null() || record.since_ms < since)) since = record.since_ms;
   }
   return {{"causes", std::move(causes)}, {"since", std::move(since)}};
@@ -201,12 +201,12 @@ Result<std::string> answer_of_past(std::string_view question, std::string_view q
   const auto round = watch.members(ensemble);
   if (!round) return failure(ExitCode::kNotFound, "there is no ensemble " + ensemble);
   const auto ask = [&](int64_t since_ms) {
-    return past::ask_past(round->reports, since_ms, {kLongAnswerMs, round->tls.get()});
+    return doctor::ask_past(round->reports, since_ms, {kLongAnswerMs, round->tls.get()});
   };
   if (question == "record") return ask(0);
   if (question == "top") {
     const int64_t at_ms = TRY(moment_in(value("at")));
-    const auto records = past::read_records(ask(at_ms - kMinuteMs));
+    const auto records = doctor::read_records(ask(at_ms - kMinuteMs));
     return json_text(
         to_json(top::View{.servers = top::servers_at("", records, at_ms),
                           .sorted_by = top::measure_named(value("sort")).value_or(0)}));
@@ -217,7 +217,7 @@ Result<std::string> answer_of_past(std::string_view question, std::string_view q
     return json_text(causes_json(*round->records, hour, is_global));
   }
   const int64_t from_ms = TRY(moment_in(value("day")));
-  const auto records = past::read_records(ask(from_ms - past::kComparedWithMs));
+  const auto records = doctor::read_records(ask(from_ms - doctor::kComparedWithMs));
   Json day = causes_json(records, {from_ms, std::min(from_ms + kDayMs, wall_ms())}, is_global);
   day["figures"] = Stats::of_day(records, from_ms);
   return json_text(day);

@@ -53,8 +53,8 @@ Stats::Point Stats::point_of(const MemberReport& before, const MemberReport& now
           per_second(growth(before, now, "watch_events_sent"), passed_ms)};
 }
 
-Stats::Point Stats::point_of(const past::Minute& time) {
-  const auto p99 = [](const past::Durations& durations) {
+Stats::Point Stats::point_of(const doctor::Minute& time) {
+  const auto p99 = [](const doctor::Durations& durations) {
     return durations.count > 0 ? Value(static_cast<double>(durations.p99_ms)) : std::nullopt;
   };
   const auto events = time.json.find("watchEvents");
@@ -68,10 +68,10 @@ Stats::Point Stats::point_of(const past::Minute& time) {
 }
 
 // Each point is the minute in which the middle of its step lies.
-Stats::Member Stats::member_of(const past::Record& record, int64_t from_ms, int64_t step_ms,
+Stats::Member Stats::member_of(const doctor::Record& record, int64_t from_ms, int64_t step_ms,
                                size_t points) {
   Member member{std::deque<Point>(points), true};
-  for (const past::Minute& minute : record.minutes) {
+  for (const doctor::Minute& minute : record.minutes) {
     const int64_t first = std::max<int64_t>((minute.from_ms - from_ms + step_ms / 2) / step_ms, 0);
     for (auto at = static_cast<size_t>(first); at < points; ++at) {
       if (from_ms + static_cast<int64_t>(at) * step_ms + step_ms / 2 > minute.to_ms) break;
@@ -81,13 +81,13 @@ Stats::Member Stats::member_of(const past::Record& record, int64_t from_ms, int6
   return member;
 }
 
-bool Stats::take(const std::vector<MemberReport>& reports, const std::vector<past::Record>& records,
-                 int64_t now_ms) {
+bool Stats::take(const std::vector<MemberReport>& reports,
+                 const std::vector<doctor::Record>& records, int64_t now_ms) {
   bool is_other = false;
   std::map<int64_t, MemberReport> now;
   std::map<int64_t, Point> points;
   for (const MemberReport& report : reports) {
-    const auto record = std::ranges::find(records, report.address, &past::Record::address);
+    const auto record = std::ranges::find(records, report.address, &doctor::Record::address);
     const bool has_record = record != records.end() && record->is_told;
     if (!report.id && !has_record) continue;
     const int64_t id = has_record ? record->server : *report.id;
@@ -142,9 +142,9 @@ Json Stats::history(const std::string& ensemble) const {
   return message;
 }
 
-Json Stats::of_day(const std::vector<past::Record>& records, int64_t from_ms) {
+Json Stats::of_day(const std::vector<doctor::Record>& records, int64_t from_ms) {
   Members members;
-  for (const past::Record& record : records) {
+  for (const doctor::Record& record : records) {
     if (!record.is_told) continue;
     members[record.server] = member_of(record, from_ms, kMinuteMs, kDayMs / kMinuteMs);
   }

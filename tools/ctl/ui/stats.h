@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/doctor/records.h"
-#include "tools/ctl/members/member.h"
 
 namespace topod::ctl::ui {
 
@@ -24,14 +24,14 @@ class Stats {
 
   // To be called each `kStepMs`. True: who has the hour before needs all of it anew, since there is
   // another member, or one tells its latencies otherwise.
-  bool take(const std::vector<MemberReport>& reports, const std::vector<past::Record>& records,
+  bool take(const std::vector<MemberReport>& reports, const std::vector<doctor::Record>& records,
             int64_t now_ms);
   // For who comes anew: the whole hour.
   [[nodiscard]] Json history(const std::string& ensemble) const;
   // For who has the hour before: the last point.
   [[nodiscard]] Json last(const std::string& ensemble) const;
   // As `history`, a point a minute.
-  [[nodiscard]] static Json of_day(const std::vector<past::Record>& records, int64_t from_ms);
+  [[nodiscard]] static Json of_day(const std::vector<doctor::Record>& records, int64_t from_ms);
 
  private:
   using Value = std::optional<double>;  // nothing: nobody has told
@@ -48,8 +48,8 @@ class Stats {
 
   [[nodiscard]] static Point point_of(const MemberReport& before, const MemberReport& now,
                                       int64_t passed_ms);
-  [[nodiscard]] static Point point_of(const past::Minute& time);
-  [[nodiscard]] static Member member_of(const past::Record& record, int64_t from_ms,
+  [[nodiscard]] static Point point_of(const doctor::Minute& time);
+  [[nodiscard]] static Member member_of(const doctor::Record& record, int64_t from_ms,
                                         int64_t step_ms, size_t points);
   [[nodiscard]] static Json json_of(const Members& members, int64_t from_ms, int64_t step_ms);
 

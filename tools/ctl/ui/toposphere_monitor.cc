@@ -260,7 +260,7 @@ bool ToposphereMonitor::look_at_members(Ensemble& one) {
   const bool was_silent = one.judged.members.silent_since_ms() != 0;
   one.judged.members.take(round.reports, round.at_ms);
   if (was_silent != (one.judged.members.silent_since_ms() != 0)) must_check_ = true;
-  one.judged.findings = past::as_of_now(past::judge(
+  one.judged.findings = doctor::as_of_now(doctor::judge(
       *round.records, round.reports, {round.at_ms - kRecentMs, round.at_ms}, one.name == kGlobal));
   one.queues.places = std::move(round.places);
   if (one.judged.same_as.empty()) {

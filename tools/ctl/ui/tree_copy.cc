@@ -5,9 +5,9 @@
 #include <set>
 #include <utility>
 
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
-#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl::ui {
 

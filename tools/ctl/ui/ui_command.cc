@@ -12,8 +12,8 @@
 #include <thread>
 #include <utility>
 
+#include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/locks/child_process.h"
 #include "tools/ctl/ui/board.h"
 #include "tools/ctl/ui/questions.h"
 #include "tools/ctl/ui/site.h"

@@ -2,10 +2,10 @@
 #include <chrono>
 
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/inheritance.h"
+#include "tools/ctl/nodes/inheritance.h"
 #include "tools/ctl/vitess/cell_members.h"
-#include "tools/ctl/vitess/message.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {

@@ -6,7 +6,7 @@
 
 #include "server/state/configuration.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/doctor/finding.h"
+#include "tools/ctl/cli/finding.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {

@@ -1,7 +1,5 @@
 ctl_sources += files(
   'cell_members.cc',
-  'message.cc',
-  'message_json.cc',
   'topology.cc',
   'topology_check.cc',
 )

@@ -6,8 +6,8 @@
 #include <array>
 #include <span>
 
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/znodes.h"
-#include "tools/ctl/doctor/finding.h"
-#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

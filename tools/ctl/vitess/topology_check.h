@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "tools/ctl/doctor/finding.h"
+#include "tools/ctl/cli/finding.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {

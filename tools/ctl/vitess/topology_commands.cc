@@ -2,9 +2,9 @@
 #include <cctype>
 
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/vitess/cell_members.h"
-#include "tools/ctl/vitess/message.h"
 #include "tools/ctl/vitess/topology.h"
 #include "tools/ctl/vitess/topology_check.h"
 

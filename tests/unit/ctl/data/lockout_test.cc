@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "tools/ctl/data/value.h"
+#include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
 namespace {

@@ -31,7 +31,7 @@ TEST(Doctor, NotesThatNoBackupWasTaken) {
   auto reports = healthy();
   for (MemberReport& report : reports) report.conf.erase("backups");
   EXPECT_THAT(told_once(reports), testing::ElementsAre("backup.none 0"));
-  EXPECT_FALSE(any_trouble(past::judge({}, reports, {1, 2}, true)));
+  EXPECT_FALSE(any_trouble(doctor::judge({}, reports, {1, 2}, true)));
   reports[2].conf["backups"] = "1800000000";
   EXPECT_THAT(told_once(reports), IsEmpty());
 }

@@ -10,7 +10,7 @@
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/judgement.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 namespace {
 
 using testing::ElementsAre;
@@ -329,4 +329,4 @@ TEST(Causes, ALinkIsUnstableIfItFallsSilentAgainSoonAfterItsHandshake) {
 }
 
 }  // namespace
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

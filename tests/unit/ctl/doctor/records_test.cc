@@ -8,7 +8,7 @@
 
 #include "tools/ctl/cli/moments.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 namespace {
 
 TEST(Records, AnAnswerHasMinutesEventsAndTheLook) {
@@ -73,4 +73,4 @@ TEST(Records, CutAndForeignLinesAreSkippedAndWrongValuesAreNone) {
 }
 
 }  // namespace
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

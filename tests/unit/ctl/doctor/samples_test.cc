@@ -10,7 +10,7 @@
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/judgement.h"
 
-namespace topod::ctl::past {
+namespace topod::ctl::doctor {
 namespace {
 
 std::vector<std::string> names_of(const std::vector<Record>& records) {
@@ -60,4 +60,4 @@ TEST(Samples, EachGivesItsCausesAlsoWithOneClockAhead) {
 }
 
 }  // namespace
-}  // namespace topod::ctl::past
+}  // namespace topod::ctl::doctor

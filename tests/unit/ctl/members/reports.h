@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/doctor/judgement.h"
-#include "tools/ctl/members/member.h"
 
 namespace topod::ctl {
 
@@ -36,7 +36,7 @@ inline std::vector<MemberReport> healthy() {
 // Causes by their ids, each with the number of what follows from it.
 inline std::vector<std::string> told_once(const std::vector<MemberReport>& reports) {
   std::vector<std::string> ids;
-  for (const Finding& finding : past::judge({}, reports, {1, 2}, true)) {
+  for (const Finding& finding : doctor::judge({}, reports, {1, 2}, true)) {
     if (finding.severity == Finding::Severity::kGood) continue;
     ids.push_back(std::string(finding.id()) + " " + std::to_string(finding.with.size()));
   }

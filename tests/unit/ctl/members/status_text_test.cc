@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "server/admin/text.h"
-#include "tools/ctl/members/member.h"
+#include "tools/ctl/cli/member.h"
 
 namespace topod::ctl {
 namespace {

@@ -7,8 +7,8 @@
 namespace topod::ctl::top {
 namespace {
 
-Server with_clients(int64_t seconds, std::vector<past::ClientUse> clients) {
-  Server server{"zone1", 1, "h:2181", past::Minute{}};
+Server with_clients(int64_t seconds, std::vector<doctor::ClientUse> clients) {
+  Server server{"zone1", 1, "h:2181", doctor::Minute{}};
   server.time->to_ms = seconds * 1'000;
   server.time->clients = std::move(clients);
   return server;
@@ -30,7 +30,7 @@ TEST(Top, AClientIsAddedOverTheMembersEachByItsOwnTime) {
 }
 
 TEST(Top, AFullHourMeansTheMinuteThatBeginsThen) {
-  past::Record record;
+  doctor::Record record;
   record.is_told = true;
   for (const int64_t minute : {0, 1, 5}) {
     record.minutes.emplace_back().from_ms = minute * 60'000 + 80;

@@ -9,8 +9,8 @@
 #include <string>
 
 #include "tests/unit/storage/temporary_folder.h"
-#include "tools/ctl/data/value.h"
-#include "tools/ctl/vitess/message.h"
+#include "tools/ctl/cli/message.h"
+#include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
 namespace {

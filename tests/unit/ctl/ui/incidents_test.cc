@@ -47,7 +47,7 @@ JudgedEnsemble judged(const std::string& name, const std::set<uint32_t>& silent)
   JudgedEnsemble one{.name = name, .members = {}, .findings = {}};
   one.members.take(reports(name, {}), kNowMs - 60'000);
   one.members.take(reports(name, silent), kNowMs);
-  one.findings = past::judge({}, reports(name, silent), {kNowMs, kNowMs}, name == "global");
+  one.findings = doctor::judge({}, reports(name, silent), {kNowMs, kNowMs}, name == "global");
   return one;
 }
 

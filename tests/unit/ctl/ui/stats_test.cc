@@ -40,16 +40,16 @@ TEST(Stats, AServerThatWasStartedAnewHasAGapAndNoNegativeRate) {
 }
 
 // Two minutes with one between them in which it was down, and a look.
-std::vector<past::Record> recorded(int64_t from_ms) {
+std::vector<doctor::Record> recorded(int64_t from_ms) {
   const auto time = [&](int64_t minute, int64_t seconds, int64_t per_second) {
-    past::Minute one;
+    doctor::Minute one;
     one.from_ms = from_ms + minute * 60'000 + 50;
     one.to_ms = one.from_ms + seconds * 1'000;
     one.requests = per_second * seconds;
     one.writes = {.count = 1, .p99_ms = 4, .max_ms = 9};
     return one;
   };
-  past::Record record;
+  doctor::Record record;
   record.server = 1;
   record.is_told = true;
   record.minutes = {time(0, 60, 10), time(2, 60, 30)};

@@ -1,5 +1,5 @@
 // What Vitess wrote, decoded and encoded again; what it may write one day.
-#include "tools/ctl/vitess/message.h"
+#include "tools/ctl/cli/message.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/history/local_history.h"
+#include "tools/ctl/archive/local_history.h"
 
 #include <algorithm>
 #include <chrono>
@@ -13,9 +13,9 @@
 #include "storage/backup.h"
 #include "storage/loader.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/members/member.h"
 
 namespace topod::ctl {
 

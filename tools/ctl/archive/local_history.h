@@ -3,9 +3,9 @@
 
 #include <string>
 
+#include "tools/ctl/archive/replay.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/history/replay.h"
 
 namespace topod::ctl {
 

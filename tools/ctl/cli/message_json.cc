@@ -1,4 +1,4 @@
-#include "tools/ctl/vitess/message_json.h"
+#include "tools/ctl/cli/message_json.h"
 
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/io/coded_stream.h>

@@ -1,4 +1,4 @@
-#include "tools/ctl/data/snapshot.h"
+#include "tools/ctl/nodes/snapshot.h"
 
 #include <optional>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "tools/ctl/data/value.h"
+#include "tools/ctl/nodes/value.h"
 
 #include <algorithm>
 #include <array>
@@ -6,8 +6,8 @@
 
 #include "proto/base/subjects.h"
 #include "server/state/acl.h"
+#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/vitess/message.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/data/sequence.h"
+#include "tools/ctl/nodes/sequence.h"
 
 #include <algorithm>
 

@@ -6,9 +6,9 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/ctl/archive/local_history.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/result.h"
-#include "tools/ctl/history/local_history.h"
 
 namespace topod::ctl {
 

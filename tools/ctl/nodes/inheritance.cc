@@ -1,9 +1,9 @@
-#include "tools/ctl/data/inheritance.h"
+#include "tools/ctl/nodes/inheritance.h"
 
 #include <utility>
 
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/data/value.h"
+#include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
 

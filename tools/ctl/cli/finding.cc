@@ -1,4 +1,4 @@
-#include "tools/ctl/doctor/finding.h"
+#include "tools/ctl/cli/finding.h"
 
 #include <algorithm>
 

@@ -12,7 +12,7 @@
 
 #include "proto/entry.pb.h"
 #include "server/recovery/stored_tree.h"
-#include "tools/ctl/history/live_log.h"
+#include "tools/ctl/archive/live_log.h"
 
 namespace topod::ctl {
 

@@ -1,12 +1,12 @@
-#include "tools/ctl/vitess/message.h"
+#include "tools/ctl/cli/message.h"
 
 #include <algorithm>
 #include <array>
 #include <memory>
 
 #include "proto/topodata.pb.h"
+#include "tools/ctl/cli/message_json.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/vitess/message_json.h"
 
 namespace topod::ctl {
 

@@ -1,12 +1,12 @@
-#include "tools/ctl/history/past.h"
+#include "tools/ctl/archive/past.h"
 
 #include <utility>
 
 #include "server/state/read.h"
+#include "tools/ctl/archive/backup.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/transfer/backup.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/history/replay.h"
+#include "tools/ctl/archive/replay.h"
 
 #include <algorithm>
 #include <utility>

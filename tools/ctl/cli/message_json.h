@@ -1,4 +1,4 @@
-// Any protobuf message as JSON and back, by reflection, as tools/ctl/vitess/message.h describes it.
+// Any protobuf message as JSON and back, by reflection, as tools/ctl/cli/message.h describes it.
 // Apart from protobuf's own mapping because that one drops unknown fields. Pure functions.
 #pragma once
 
@@ -8,7 +8,7 @@
 #include <google/protobuf/message.h>
 #include <tl/expected.hpp>
 
-#include "tools/ctl/vitess/message.h"
+#include "tools/ctl/cli/message.h"
 
 namespace topod::ctl {
 

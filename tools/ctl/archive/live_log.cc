@@ -1,4 +1,4 @@
-#include "tools/ctl/history/live_log.h"
+#include "tools/ctl/archive/live_log.h"
 
 #include <algorithm>
 #include <vector>

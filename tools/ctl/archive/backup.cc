@@ -1,4 +1,4 @@
-#include "tools/ctl/transfer/backup.h"
+#include "tools/ctl/archive/backup.h"
 
 #include <fmt/format.h>
 #include <openssl/evp.h>

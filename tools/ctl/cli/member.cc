@@ -1,4 +1,4 @@
-#include "tools/ctl/members/member.h"
+#include "tools/ctl/cli/member.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,4 +1,4 @@
-#include "tools/ctl/locks/child_process.h"
+#include "tools/ctl/cli/child_process.h"
 
 #include <fcntl.h>
 #include <sys/prctl.h>

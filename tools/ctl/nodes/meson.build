@@ -1,0 +1,1 @@
+ctl_sources += files('inheritance.cc', 'sequence.cc', 'snapshot.cc', 'value.cc')
