@@ -150,14 +150,12 @@ Session::Status Session::fail(int result) {
   const int reason = SSL_get_error(ssl_.get(), result);
   if (reason == SSL_ERROR_WANT_READ || reason == SSL_ERROR_WANT_WRITE) return Status::kOpen;
   if (reason == SSL_ERROR_ZERO_RETURN) return Status::kClosed;
-  const long verified = SSL_get_verify_result(ssl_.get());
-  const bool is_of_interest = SSL_get_verify_mode(ssl_.get()) != SSL_VERIFY_NONE;
   const unsigned long code = ERR_peek_last_error();
   // The codes that all of OpenSSL's libraries share lie above those of the alerts.
   if (ERR_GET_LIB(code) == ERR_LIB_SSL && !ERR_COMMON_ERROR(code))
     ssl_reason_ = ERR_GET_REASON(code);
   error_ = take_error();
-  if (verified != X509_V_OK && is_of_interest) error_ = X509_verify_cert_error_string(verified);
+  if (verify_error() != X509_V_OK) error_ = X509_verify_cert_error_string(verify_error());
   return Status::kFailed;
 }
 

@@ -57,6 +57,13 @@ class Session {
   [[nodiscard]] const std::string& error() const { return error_; }
   // It failed because the other end sent an alert.
   [[nodiscard]] bool is_refused_by_peer() const { return ssl_reason_ >= SSL_AD_REASON_OFFSET; }
+  // The SSL_AD_ code of that alert; negative if there was none.
+  [[nodiscard]] int alert() const { return ssl_reason_ - SSL_AD_REASON_OFFSET; }
+  // The X509_V_ code of the other end's certificate; X509_V_OK if this end does not verify it.
+  [[nodiscard]] long verify_error() const {
+    return SSL_get_verify_mode(ssl_.get()) == SSL_VERIFY_NONE ? X509_V_OK
+                                                              : SSL_get_verify_result(ssl_.get());
+  }
   // It failed because the other end presented no certificate.
   [[nodiscard]] bool lacks_certificate() const {
     return ssl_reason_ == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE;

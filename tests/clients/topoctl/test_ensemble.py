@@ -377,7 +377,8 @@ class Backups(ToolCase):
         flushed.unlink(missing_ok=True)
         self.tool(*arguments, env=slow_disk_variables('') | {'FLUSHED': str(flushed)})
         names = re.sub(r'\.\d+\.new$', '.new', flushed.read_text(), flags=re.MULTILINE)
-        return [os.path.relpath(line, self.folder) for line in names.splitlines()]
+        return [os.path.relpath(line, self.folder) for line in names.splitlines()
+                if pathlib.Path(line).is_relative_to(self.folder)]
 
     def test_what_is_announced_as_written_outlasts_a_crash_of_the_machine(self):
         make_path(self.client(), '/kept/well', b'x')

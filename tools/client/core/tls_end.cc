@@ -1,6 +1,5 @@
 #include "tools/client/core/tls_end.h"
 
-#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509_vfy.h>
 
@@ -27,43 +26,30 @@ constexpr std::array kRefusals = {
     Refusal{SSL_AD_ACCESS_DENIED, "; its log says why"},
 };
 
-// A session tells its error in OpenSSL's words, which change with its versions.
-bool is_alert(const std::string& error, int alert) {
-  const char* words = ERR_reason_error_string(
-      ERR_PACK(ERR_LIB_SSL, 0, SSL_AD_REASON_OFFSET + static_cast<unsigned long>(alert)));
-  return words != nullptr && error == words;
-}
-
-bool is_verdict(const std::string& error, long verdict) {
-  return error == X509_verify_cert_error_string(verdict);
-}
-
-bool is_of_unknown_ca(const std::string& error) {
-  return is_verdict(error, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY) ||
-         is_verdict(error, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT) ||
-         is_verdict(error, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE) ||
-         is_verdict(error, X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT) ||
-         is_verdict(error, X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN) ||
-         is_verdict(error, X509_V_ERR_CERT_SIGNATURE_FAILURE);
+bool is_of_unknown_ca(long error) {
+  return error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+         error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT ||
+         error == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE ||
+         error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
+         error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+         error == X509_V_ERR_CERT_SIGNATURE_FAILURE;
 }
 
 // Why we do not accept the server's certificate; empty: that is not it.
-std::string objection(const std::string& error, const TlsEnd::Facts& facts) {
+std::string objection(long error, const TlsEnd::Facts& facts) {
   const std::string subject = "the server's certificate ";
   if (is_of_unknown_ca(error)) {
     return subject + "is not signed by any CA in " + facts.trusted + ": give the CA that signed it";
   }
-  if (is_verdict(error, X509_V_ERR_HOSTNAME_MISMATCH) ||
-      is_verdict(error, X509_V_ERR_IP_ADDRESS_MISMATCH)) {
+  if (error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
     return subject + "is not valid for " + facts.host +
            ": connect to a name or address that it lists";
   }
-  if (is_verdict(error, X509_V_ERR_CERT_HAS_EXPIRED))
-    return subject + "has expired: renew it on the server";
-  if (is_verdict(error, X509_V_ERR_CERT_NOT_YET_VALID)) {
+  if (error == X509_V_ERR_CERT_HAS_EXPIRED) return subject + "has expired: renew it on the server";
+  if (error == X509_V_ERR_CERT_NOT_YET_VALID) {
     return subject + "is not valid yet: compare the clocks";
   }
-  if (is_verdict(error, X509_V_ERR_INVALID_PURPOSE))
+  if (error == X509_V_ERR_INVALID_PURPOSE)
     return subject + "is not for servers: it needs another one";
   return {};
 }
@@ -116,14 +102,15 @@ TlsEnd::Ending TlsEnd::ending() const {
 
 TlsEnd::Ending TlsEnd::failed() const {
   const std::string& error = session_.error();
-  if (std::string why = objection(error, facts_); !why.empty()) return {std::move(why), true};
+  if (std::string why = objection(session_.verify_error(), facts_); !why.empty())
+    return {std::move(why), true};
   for (const Refusal& refusal : kRefusals) {
-    if (!is_alert(error, refusal.alert)) continue;
+    if (session_.alert() != refusal.alert) continue;
     if (!facts_.has_certificate) return {kWantsCertificate, true};
     return {std::string("the server rejected the client certificate") + refusal.why, true};
   }
   // So TLS 1.2 says it.
-  if (is_alert(error, SSL_AD_HANDSHAKE_FAILURE) && !facts_.has_certificate) {
+  if (session_.alert() == SSL_AD_HANDSHAKE_FAILURE && !facts_.has_certificate) {
     return {kWantsCertificate, true};
   }
   if (session_.is_established()) return {"TLS: " + error};
