@@ -290,10 +290,12 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
   if (listener_.etcd().downloads().has_stalled(id_, now_ms)) {
     return "the client stopped reading its backup";
   }
+  if (session_->calls() > 0) answering_ms_ = now_ms;
   if (now_ms - heard_ms_ < kSilentMs) return std::nullopt;
   if (pinged_ms_ < 0) {
     if (!session_->ping()) {
-      return session_->calls() > 0 ? std::nullopt : std::optional<std::string>("");
+      // The end of a long response may still be unsent when its call is over.
+      return now_ms - answering_ms_ < kSilentMs ? std::nullopt : std::optional<std::string>("");
     }
     pinged_ms_ = now_ms;
     send_in_turn();

@@ -84,6 +84,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   std::string url_;
   std::vector<state::AuthId> ids_;
   std::set<int32_t> syncing_downloads_;  // streams that wait for the leader
+  int64_t answering_ms_ = 0;             // when a call was last seen in progress
   bool is_introduced_ = false;
   bool is_tool_ = false;  // it has scraped or downloaded
   bool is_full_ = false;  // the loop knows that the client takes no answers
