@@ -68,7 +68,7 @@ Parsed take_first_line(std::string_view line, Request& request, bool serves_post
     if (protocol.starts_with("HTTP/")) return refuse(505, "only HTTP/1.1 and 1.0 are served\n");
     return refuse(400, "expected a request of HTTP\n");
   }
-  request.keeps_connection = protocol == "HTTP/1.1";
+  request.is_version_1_1 = protocol == "HTTP/1.1";
   const std::string_view method = line.substr(0, target);
   request.is_head = method == "HEAD";
   request.is_post = serves_post && method == "POST";
@@ -106,6 +106,8 @@ Parsed take_header(std::string_view line, Request& request, Headers& headers) {
     request.cookies = value;
   } else if (name == "accept-encoding") {
     request.accepts_gzip = request.accepts_gzip || accepts_gzip(value);
+  } else if (name == "user-agent") {
+    request.keeps_connection |= request.is_version_1_1;
   } else if (name == "connection") {
     request.keeps_connection |= names(value, "keep-alive");
     headers.is_ended = headers.is_ended || names(value, "close");

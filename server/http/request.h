@@ -25,7 +25,9 @@ struct Request {
   std::string cookies = {};        // "name=value; name=value": secrets
   std::string body = {};           // of POST
   bool accepts_gzip = false;
-  // The default is true for HTTP/1.1 and false for HTTP/1.0. The Connection header overrides it.
+  bool is_version_1_1 = false;
+  // The Connection header decides. The default is true for HTTP/1.1 with a User-Agent. A request
+  // without one is usually written by hand, in a script that reads until the connection closes.
   bool keeps_connection = false;
   // How the body of a POST is sent.
   size_t body_bytes = 0;

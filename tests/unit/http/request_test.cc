@@ -135,10 +135,11 @@ TEST(HttpRequest, AWholeAddressIsItsPath) {
   EXPECT_EQ(refusal_of("GET ftp://zk1/healthz HTTP/1.1\r\n\r\n"), 400);
 }
 
-TEST(HttpRequest, OnlyHttp11IsPersistentByDefault) {
-  EXPECT_TRUE(with_header("Host: x").keeps_connection);
+TEST(HttpRequest, OnlyHttp11WithAUserAgentIsPersistentByDefault) {
+  EXPECT_TRUE(with_header("User-Agent: curl").keeps_connection);
+  EXPECT_FALSE(with_header("Host: x").keeps_connection);
   EXPECT_FALSE(with_header("Connection: close").keeps_connection);
-  EXPECT_FALSE(parsed("GET / HTTP/1.0\r\n\r\n").keeps_connection);
+  EXPECT_FALSE(parsed("GET / HTTP/1.0\r\nUser-Agent: curl\r\n\r\n").keeps_connection);
   EXPECT_TRUE(parsed("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n").keeps_connection);
   EXPECT_TRUE(with_header("Connection: upgrade, keep-alive").keeps_connection);
   EXPECT_FALSE(with_header("Connection: keep-alive, close").keeps_connection);

@@ -25,7 +25,7 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
 
-constexpr std::string_view kAsk = "GET / HTTP/1.1\r\nConnection: close\r\n\r\n";
+constexpr std::string_view kAsk = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
 
 Answer echo(const Request& request) { return {.body = "path " + request.path + "\n"}; }
 
@@ -86,10 +86,10 @@ class HttpServerTest : public testing::Test {
 };
 
 TEST_F(HttpServerTest, AnswersGetWithABodyAndHeadWithout) {
-  const std::string got = exchange("GET /a/b HTTP/1.1\r\nConnection: close\r\n\r\n");
+  const std::string got = exchange("GET /a/b HTTP/1.1\r\nHost: x\r\n\r\n");
   EXPECT_THAT(got, StartsWith("HTTP/1.1 200 OK\r\n"));
   EXPECT_THAT(got, HasSubstr("\r\n\r\npath /a/b\n"));
-  const std::string head = exchange("HEAD / HTTP/1.1\r\nConnection: close\r\n\r\n");
+  const std::string head = exchange("HEAD / HTTP/1.1\r\nHost: x\r\n\r\n");
   EXPECT_THAT(head, HasSubstr("Content-Length: 7"));
   EXPECT_THAT(head, Not(HasSubstr("path /")));
 }
@@ -152,7 +152,7 @@ TEST_F(HttpServerTest, AConnectionThatIsKeptAnswersInTheOrderOfItsRequests) {
   Client client(port_);
   std::string many;
   for (int i = 0; i < 50; ++i) {
-    many += "GET /" + std::to_string(i) + " HTTP/1.1\r\n\r\n";
+    many += "GET /" + std::to_string(i) + " HTTP/1.1\r\nConnection: keep-alive\r\n\r\n";
   }
   client.send(many);
   for (int i = 0; i < 50; ++i) {
@@ -179,7 +179,7 @@ TEST_F(HttpServerTest, AnAnswerMayGoOnUntilThereIsNothingMore) {
   const uint16_t port =
       serve(server_, {.handler = [&](const Request&) { return Answer{.more = more}; }});
   Client client(port);
-  client.send("GET / HTTP/1.1\r\n\r\n");
+  client.send("GET / HTTP/1.1\r\nConnection: keep-alive\r\n\r\n");
   const std::string got = client.rest();
   EXPECT_THAT(got, HasSubstr("\r\nConnection: close\r\n"));
   EXPECT_THAT(got, Not(HasSubstr("Content-Length")));
@@ -260,7 +260,7 @@ TEST(HttpServerEnd, WaitsForNobodyWhoHasNotAsked) {
   Client half(port);
   half.send("GET / HT");
   Client kept(port);
-  kept.send("GET / HTTP/1.1\r\n\r\n");
+  kept.send("GET / HTTP/1.1\r\nConnection: keep-alive\r\n\r\n");
   kept.until("path /\n");
   server.reset();
   EXPECT_EQ(half.rest(), "");
