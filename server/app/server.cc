@@ -28,6 +28,7 @@
 #include "server/state/etcd/requests.h"
 #include "server/system/bus_errors.h"
 #include "server/system/clock.h"
+#include "server/system/crash_trace.h"
 #include "server/system/logging.h"
 #include "storage/atomic_file.h"
 #include "storage/backup.h"
@@ -53,7 +54,7 @@ constexpr auto kRecordMax = milliseconds(1'000);
 [[noreturn]] void die(const char* part, const std::string& why) {
   system::log(system::Event::kFatal, system::LogLevel::kError, part, "fatal error, exiting",
               {{"why", why}});
-  std::abort();
+  system::abort_without_trace();
 }
 
 std::string port_text(uint16_t port) { return port == 0 ? "none" : std::to_string(port); }

@@ -9,6 +9,7 @@
 #include "server/config/memory_cap.h"
 #include "server/loop/snapshot_sender.h"
 #include "server/recovery/stored_tree.h"
+#include "server/system/crash_trace.h"
 #include "server/system/logging.h"
 #include "storage/data_dir.h"
 
@@ -44,7 +45,7 @@ state::State load_installed_tree(const std::string& path) {
   system::log(system::Event::kFatal, system::LogLevel::kError, "snapshot",
               "the received tree cannot be loaded, so the process ends",
               {{"why", tree.error().what}});
-  std::abort();
+  system::abort_without_trace();
 }
 }  // namespace
 

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <csignal>
+#include <cstdlib>
 #include <string_view>
 
 namespace topod::system {
@@ -39,6 +40,11 @@ void trace_crashes() {
     action.sa_flags = static_cast<int>(SA_RESETHAND);
     sigaction(signal, &action, nullptr);
   }
+}
+
+void abort_without_trace() {
+  std::signal(SIGABRT, SIG_DFL);
+  std::abort();
 }
 
 }  // namespace topod::system

@@ -7,5 +7,7 @@ namespace topod::system {
 // From now on, a fatal signal writes the stack of its thread to standard error before it ends the
 // process. A sanitizer keeps the signals that it handles.
 void trace_crashes();
+// Aborts after an error that has been logged and is no bug, such as a failed fsync.
+[[noreturn]] void abort_without_trace();
 
 }  // namespace topod::system

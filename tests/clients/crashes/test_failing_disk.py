@@ -32,6 +32,7 @@ class FailingDiskTest(unittest.TestCase):
 
     def assert_ended_by_its_disk(self, server):
         self.assertEqual(await_end(server), -signal.SIGABRT)
+        self.assertNotIn('stack trace', server.log_text())
         self.assertRegex(server.log_text(),
                          'error log: fatal error, exiting why="(write|sync) '
                          f'{re.escape(str(server.data_dir))}{LOG}[^:]*: Input/output error"\n')

@@ -19,7 +19,6 @@ def crash(binary):
     with Topod(binary=binary) as server:
         os.kill(server.pid, signal.SIGABRT)
         await_that(lambda: not server.is_alive(), 'the server ends')
-        server.kill()
         return re.findall(r'topod\(\+(0x[0-9a-f]+)\)', server.log_text())
 
 
