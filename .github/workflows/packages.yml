@@ -17,6 +17,14 @@ jobs:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$PWD"
+      - name: Refuse a tag that differs from the version
+        if: github.ref_type == 'tag'
+        run: |
+          version=$(sed -n "s/^  version : '\(.*\)',$/\1/p" meson.build)
+          if [ "${GITHUB_REF_NAME#v}" != "$version" ]; then
+            echo "The tag is $GITHUB_REF_NAME, but meson.build has $version. Use the tag v$version." >&2
+            exit 1
+          fi
       - run: .ci/run
       - if: github.ref_type == 'tag'
         run: tools/check --extended

@@ -80,7 +80,7 @@ spec:
                 capabilities: {drop: [ALL]}
               resources: &little {requests: {cpu: 10m, memory: 64Mi}}
             - name: clean
-              image: topod:0.1.0
+              image: topod
               command: [rm, -rf, /backups/new]
               volumeMounts: &mounts [{name: backups, mountPath: /backups}]
               securityContext: *least
@@ -94,7 +94,7 @@ spec:
               resources: *little
           containers:
             - name: keep
-              image: topod:0.1.0
+              image: topod
               command: [topod-keep-backup]
               args: [/backups, "14"]
               volumeMounts: *mounts

@@ -23,6 +23,6 @@ configMapGenerator:
 
 images:
   - name: topod
-    newTag: 0.1.0
+    newTag: 0.2.0
     # Where ../Containerfile was pushed to.
     #newName: registry.example.com/topod

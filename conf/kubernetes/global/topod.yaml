@@ -83,7 +83,7 @@ spec:
       initContainers:
         # Which member this is: pod topod-global-0 is server.1.
         - name: identity
-          image: topod:0.1.0
+          image: topod
           command: [sh, -euc]
           args:
             - |
@@ -112,7 +112,7 @@ spec:
           resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}
       containers:
         - name: topod
-          image: topod:0.1.0
+          image: topod
           command: [topod]
           args: [--config, /run/topod/topod.cfg]
           volumeMounts: *mounts

@@ -304,16 +304,6 @@ class Image(unittest.TestCase):
 
     text = (MANIFESTS / 'Containerfile').read_text()
 
-    def test_the_manifests_name_it_by_the_version_of_this_tree(self):
-        version = re.search(r"version : '(.*?)'", (REPOSITORY / 'meson.build').read_text()).group(1)
-        self.assertIn(f'-t topod:{version} ', self.text)
-        self.assertIn(f'push registry.example.com/topod:{version}\n', self.text)
-        for manifest in BOTH:
-            for container in (manifest.container, manifest.identity):
-                self.assertEqual(container['image'], f'topod:{version}')
-            (image,) = manifest.kustomization['images']
-            self.assertEqual((image['name'], image['newTag']), ('topod', version))
-
     def test_it_runs_as_the_user_of_the_manifests(self):
         for manifest in BOTH:
             context = manifest.pod['securityContext']

@@ -13,10 +13,9 @@ import unittest
 from .server import REPOSITORY
 
 # What is released: its data, its programs' names and its members must get on with all that follow.
-RELEASED = 'e28a8b9'
-RELEASED_SECOND = '0ce911c'
-RELEASED_THIRD = '6e325094'
-RELEASED_LAST = 'ad9cbd7a'
+RELEASES = {'0.1.1': 'e28a8b9', '0.1.2': '0ce911c', '0.1.3': '6e325094', '0.1.4': 'ad9cbd7a'}
+RELEASED = RELEASES['0.1.1']
+VERSION = re.search(r"\bversion : '(.*?)'", (REPOSITORY / 'meson.build').read_text()).group(1)
 TOPOD, TOPOCTL = 'server/topod', 'tools/ctl/topoctl'
 # What each version of a format is called in the sources.
 FORMATS = {'storage/data_dir.h': 'kDirectoryFormatVersion',

@@ -110,16 +110,16 @@ class RollingUpgrade(unittest.TestCase):
 
 
 class RollingUpgradeFromTheSecondRelease(RollingUpgrade):
-    commit = earlier.RELEASED_SECOND
+    commit = earlier.RELEASES['0.1.2']
     config = {'featureLevelMax': 3}
 
 
 class RollingUpgradeFromTheThirdRelease(RollingUpgrade):
-    commit = earlier.RELEASED_THIRD
+    commit = earlier.RELEASES['0.1.3']
 
 
 class RollingUpgradeFromTheLastRelease(RollingUpgrade):
-    commit = earlier.RELEASED_LAST
+    commit = list(earlier.RELEASES.values())[-1]
 
 
 class GrowthAfterUpgrade(unittest.TestCase):
