@@ -1,5 +1,5 @@
 # How Prometheus finds topod: to be merged into prometheus.yml, with topod_alerts.yml beside it.
-# This file is for members with metricsProvider.httpPort=7000. For a cluster made by topoctl init,
+# This file is for members with metricsProvider.httpPort=7000. For an ensemble made by topoctl init,
 # `topoctl client prometheus --read-only` prints the scrape_configs.
 global:
   scrape_interval: 10s

@@ -278,7 +278,7 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: The configuration file of {{ $labels.instance }} lists other members than the cluster has.
+          summary: The configuration file of {{ $labels.instance }} lists other members than the ensemble has.
           action: Update its server.N entries to match topoctl member list.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilediffers
 

@@ -390,7 +390,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
             exp_annotations:
-              summary: The configuration file of a lists other members than the cluster has.
+              summary: The configuration file of a lists other members than the ensemble has.
               action: Update its server.N entries to match topoctl member list.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilediffers
 
