@@ -29,8 +29,9 @@ jobs:
           - asan asan_clients
           - tsan tsan_clients
     runs-on: ubuntu-24.04
-    # Tests create network namespaces and mount file systems.
-    container: {image: 'debian:12', options: --privileged}
+    # Tests create network namespaces and mount file systems. Detached servers need an init
+    # process to reap them, and the simulator keeps its databases in /dev/shm.
+    container: {image: 'debian:12', options: --privileged --init --shm-size=2g}
     timeout-minutes: 350
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git

@@ -10,8 +10,9 @@ permissions: {contents: read}
 jobs:
   check:
     runs-on: ubuntu-24.04
-    # Tests create network namespaces and mount file systems.
-    container: {image: 'debian:12', options: --privileged}
+    # Tests create network namespaces and mount file systems. Detached servers need an init
+    # process to reap them, and the simulator keeps its databases in /dev/shm.
+    container: {image: 'debian:12', options: --privileged --init --shm-size=2g}
     timeout-minutes: 180
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
@@ -44,6 +45,7 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       # Under a name that stays: so the newest one has an address of its own.
       - run: cp "$(tools/package)" "topod-debian${{ matrix.debian }}-$(dpkg --print-architecture).deb"
+      - run: cp build/release/topod-dbgsym_*.deb "topod-dbgsym-debian${{ matrix.debian }}-$(dpkg --print-architecture).deb"
       - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.machine }}-debian-${{ matrix.debian }}

@@ -33,6 +33,48 @@ test('clang-tidy', tidy, args : ['--clang', '--quick'], kwargs : alone, env : pl
 test('clang-analyzer', tidy, args : '--clang', kwargs : alone, env : plain_malloc,
   suite : ['clang_tidy', 'full'])
 
+# The stage smoke: end-to-end tests of every feature that README.md names. They run beside other
+# tests, so each must be cheap, and must pass under any load. The stages wire, transcripts,
+# differential and libraries cover the ZooKeeper protocol, its limits, and real clients with locks.
+features = {
+  'quick start, status and doctor' : ['deploy.test_quick_start', 'incidents.test_table'],
+  'topoctl put and get' : ['topoctl.test_data.Data'],
+  'Vitess records' : ['topoctl.test_topology.Topology.test_lists_what_there_is'],
+  'etcd API, and live migration from etcd' : ['etcd.test_etcdctl'],
+  'killed leader' : ['ensemble.test_leader_kill'],
+  'silent leader, and two failures of five' : ['ensemble.test_tolerance'],
+  'silent cell' : ['ensemble.test_dark_cell'],
+  'init and join' : [
+    'joining.test_joining.Joining.test_three_commands_make_three_voters_while_a_client_writes'],
+  'replacing a server' : [
+    'joining.test_joining.Joining.test_a_lost_server_is_replaced_and_another_one_leaves'],
+  'mutual TLS and identities' : ['tls.test_clients.Kazoo', 'identity.test_certificates.Enforced'],
+  'zoo.cfg' : [
+    'deploy.test_configurations.Samples.test_every_ensemble_is_accepted_on_each_of_its_machines'],
+  'live migration from ZooKeeper' : ['topoctl.test_mirror.UnderLoad'],
+  'durable writes' : ['crashes.test_kill.KillTest'],
+  'linearizable writes' : [
+    'ensemble.test_registers.RegisterTest.test_registers_are_linearizable_over_kills_and_pauses'],
+  'history of both protocols' : [
+    'topoctl.test_history.Reading.test_writes_of_both_protocols_are_listed_with_their_diffs'],
+  'revert' : [
+    'topoctl.test_history.Reverting.test_data_acls_and_kinds_return_and_newer_znodes_stay_without_delete'],
+  'backup and restore' : [
+    'topoctl.test_backup_files.BackupFiles.test_over_the_network',
+    'deploy.test_backups.Kubernetes.test_the_restore_procedure_of_the_manual'],
+  'memory limit' : ['memory.test_cap.OneServer.test_large_znodes'],
+  'monitoring' : ['monitoring.test_https.HttpsTest.test_prometheus_scrapes_with_a_certificate'],
+  'web UI' : [
+    'ui.test_site.Site.test_search_finds_names_and_decoded_values',
+    'ui.test_site.Site.test_advice_can_be_pasted'],
+  'benchmarks' : [
+    'topoctl.test_topobench.Topobench.test_its_own_root_is_made_anew_each_time_and_deleted_at_last'],
+  'Kubernetes manifests' : ['deploy.test_kubernetes.Rendered'],
+  'Debian package' : [
+    'deploy.test_package.Package.test_it_is_installed_serves_and_goes_without_the_data'],
+  'data and names of every release' : ['released'],
+}
+
 # Client suites. `run` has the arguments of run.py, and defaults to the name. `shards` splits a long
 # suite into tests that run in parallel. `is_alone` is for suites that depend on their own timing.
 sanitized = ['asan_clients', 'tsan_clients']
@@ -49,15 +91,6 @@ client_suites = {
     'c_client.test_c_client.CClient.test_watches',
     'locks.test_exclusion.Exclusion.test_a_lock_with_kazoos_names_and_kazoos_lock_exclude_each_other',
     'etcd.test_etcdctl.Etcdctl.test_lock',
-  ]},
-  'smoke' : {'suites' : ['smoke', 'quick'], 'run' : [
-    'ensemble.test_leader_kill',
-    'crashes.test_kill.KillTest',
-    'etcd.test_etcdctl',
-    'tls.test_clients.Kazoo',
-    'joining.test_joining.Joining.test_three_commands_make_three_voters_while_a_client_writes',
-    'topoctl.test_data.Data',
-    'released.test_names',
   ]},
   'ensemble' : {'suites' : ['ensemble', 'extended', sanitized], 'shards' : 3},
   'wire_via_all' : {'suites' : ['ensemble', 'extended'], 'run' : 'wire', 'env' : {'VIA' : 'all'}},
@@ -80,6 +113,10 @@ client_suites = {
                                '--without', quick_incidents[1], '--without', quick_incidents[2]]},
   'upgrade' : {'suites' : ['upgrade', 'full'], 'timeout' : 3600},
 }
+foreach feature, tests : features
+  client_suites += {feature : {'suites' : ['smoke', 'quick'], 'run' : tests,
+                               'depends' : [client_archive, generated_documents]}}
+endforeach
 foreach name : real_clients
   client_suites += {name : {'suites' : ['clients', 'extended', sanitized]}}
 endforeach

@@ -6,6 +6,7 @@ beside the unit tests.
 import argparse
 import collections
 import dataclasses
+import fnmatch
 import json
 import os
 import pathlib
@@ -17,6 +18,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STAMPS = ROOT / 'build/check/passed.json'
 SHARED_STAMPS = ROOT / '.ci/passed.json'
+EXPECTED_SKIPS = ROOT / 'tests/stages/expected_skips.txt'
 # Most client suites wait more than they compute, so more of them run than there are cores.
 EXTRA_PROCESSES = 3
 
@@ -37,8 +39,9 @@ BUILDS = {'asan': 'address', 'asan_clients': 'asan', 'tsan': 'tsan', 'tsan_clien
 
 # The lines by which TAP and GoogleTest report one test case.
 OUTCOMES = {'passed': r'ok (?!.* # SKIP)|\[       OK \]',
-            'failed': r'not ok |\[  FAILED  \].* \(\d+ ms\)$',
-            'skipped': r'ok .* # SKIP|\[  SKIPPED \].* \(\d+ ms\)$'}
+            'failed': r'not ok |\[  FAILED  \].* \(\d+ ms\)$'}
+SKIPS = (r'^ok \d+ (?P<name>.*) # SKIP(?P<reason>.*)',
+         r'(?:: Skipped\n(?P<reason>(?:.*\n)*?))?\[  SKIPPED \] (?P<name>.*) \(\d+ ms\)$')
 
 
 @dataclasses.dataclass(frozen=True)
@@ -65,14 +68,33 @@ def plan_full(stage: str) -> Run:
     return dataclasses.replace(run, is_full_size=run.build in ('release', 'fuzz'))
 
 
-def count_cases(result: str, output: str) -> collections.Counter[str]:
-    """Counts the cases of one Meson test. A program that reports no cases counts as one."""
+def find_skips(output: str) -> list[str]:
+    return [f'{skip["name"]}: {" ".join((skip["reason"] or "").split())}'
+            for pattern in SKIPS for skip in re.finditer(pattern, output, re.MULTILINE)]
+
+
+def is_expected(skip: str) -> bool:
+    return any(fnmatch.fnmatchcase(skip, line) for line in EXPECTED_SKIPS.read_text().splitlines())
+
+
+def count_cases(name: str, result: str, output: str) -> collections.Counter[str]:
+    """Counts the cases of one Meson test, and prints the skipped ones.
+
+    A program that reports no cases counts as one.
+    """
     counts = collections.Counter({outcome: len(re.findall(f'^(?:{line})', output, re.MULTILINE))
                                   for outcome, line in OUTCOMES.items()})
+    skips = find_skips(output)
+    if result == 'SKIP' and not skips:
+        skips = [f'{name}: {output.strip()}']
+    for skip in skips:
+        cause = 'by design' if is_expected(skip) else 'on this machine'
+        print(f'skipped {cause}: {skip}', flush=True)
+        counts[cause] += 1
     if result not in ('OK', 'SKIP'):
         counts['failed'] = max(counts['failed'], 1)
     elif not counts.total():
-        counts['passed' if result == 'OK' else 'skipped'] = 1
+        counts['passed'] = 1
     return counts
 
 
@@ -92,7 +114,7 @@ def execute(run: Run) -> collections.Counter[str]:
     for path in log.parent.glob(f'check-{setup}.json'):
         for line in path.read_text().splitlines():
             test = json.loads(line)
-            counts += count_cases(test['result'], test['stdout'])
+            counts += count_cases(test['name'], test['result'], test['stdout'])
         path.rename(log)
     if not counts['failed'] and (status or not counts.total()):
         counts['failed'] = 1
@@ -151,8 +173,11 @@ def execute_full(stages: list[str]) -> collections.Counter[str]:
             print(f'{stage}: not run, because it has already passed for this tree', flush=True)
             continue
         counts = execute(plan_full(stage))
+        if counts['on this machine']:
+            print(f'{stage}: no stamp, because tests were skipped on this machine. Provide what '
+                  'they need (usually root), and run the stage again.', flush=True)
         # If the tree has changed meanwhile, the stage may have tested either version.
-        if tree and not counts['failed'] and tree_hash() == tree and stage in TIERS['full']:
+        elif tree and not counts['failed'] and tree_hash() == tree and stage in TIERS['full']:
             store_stamps(STAMPS, load_stamps(STAMPS) | {f'{stage} {tree}'})
         total += counts
     print_stages_left()
@@ -193,7 +218,8 @@ def main() -> int:
     stages = [stage for name in names for stage in TIERS.get(name, [name])]
     total = (execute_full(stages) if options.full else
              sum(map(execute, plan(stages)), collections.Counter()))
-    print(f'{total["skipped"]} skipped; {(time.monotonic() - began) / 60:.1f} minutes')
+    print(f'{total["by design"]} skipped by design, {total["on this machine"]} on this machine; '
+          f'{(time.monotonic() - began) / 60:.1f} minutes')
     print(f'{total["passed"]} passed, {total["failed"]} failed')
     return 1 if total['failed'] else 0
 

@@ -1,5 +1,6 @@
 """Backups as they are taken every night: by systemd's timer and by Kubernetes' CronJob."""
 
+import json
 import pathlib
 import re
 import shutil
@@ -15,6 +16,8 @@ from harness.ensemble import Ensemble
 from harness.server import REPOSITORY, Topod, topod_binary
 from harness.wire import WireClient
 from topoctl.tool import topoctl_binary
+
+from .test_kubernetes import CELL
 
 CONF = REPOSITORY / 'conf'
 KEEP = CONF / 'backup' / 'topod-keep-backup'
@@ -186,7 +189,8 @@ class Kubernetes(Case):
         """Each pod is a directory, in which `kubectl exec` runs its command."""
         page = (CONF / 'docs/backup-restore.md').read_text().split('### On Kubernetes')[1]
         script = ''.join(re.findall('```sh\n(.*?)```', page, re.DOTALL)[:2])
-        kubectl = 'kubectl() { if [ $3 = exec ]; then (cd $5; shift 6; "$@"); else echo $3; fi; }'
+        kubectl = ('kubectl() { shift 2; if [ $1 = exec ]; then (cd $3; shift 4; "$@"); '
+                   'else echo $1; printf "%s\\t" "$@" >> asked; printf "\\0" >> asked; fi; }')
         script = f'cd {self.folder}\n{kubectl}\n' + script.replace('/var/lib/topod', '.')
         ensemble = Ensemble()
         for index, member in enumerate(ensemble.members):
@@ -222,3 +226,23 @@ class Kubernetes(Case):
         values, zxids = zip(restore('$NEWEST'), restore('empty.topod', 2), restore('night.topod'))
         self.assertEqual(values, (b'noon', b'noon', b'night'))
         self.assertEqual(list(zxids), sorted(zxids))
+        calls = (self.folder / 'asked').read_text().split('\t\0')[:-1]
+        self.check_names([call.split('\t') for call in calls])
+
+    def check_names(self, asked):
+        name = CELL.stateful_set['metadata']['name']
+        self.assertEqual(CELL.setting('dataDir'), '/var/lib/topod/data')
+        for words in asked:
+            if words[0] in ('scale', 'patch', 'rollout'):
+                self.assertIn(name, words)
+            if words[0] == 'wait':
+                key, value = words[-1].split('=')
+                self.assertEqual(CELL.labels[key], value)
+        patch = next(json.loads(words[-1]) for words in asked if words[0] == 'patch')
+        self.assertEqual(patch['spec']['replicas'], CELL.spec['replicas'])
+        (container,) = patch['spec']['template']['spec']['containers']
+        self.assertEqual(container['name'], CELL.container['name'])
+        # A probe would end what does not answer.
+        probes = {key for key in CELL.container if key.endswith('Probe')}
+        self.assertEqual({key for key in container if container[key] is None}, probes)
+        self.assertEqual(asked[-1], ['apply', '-k', CELL.folder.name])

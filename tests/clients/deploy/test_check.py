@@ -21,10 +21,19 @@ add_test_setup('full')
 sh = find_program('sh')
 test('tap', sh, args : ['-c', 'eval "$SOURCE"'], protocol : 'tap', suite : 'source',
   workdir : meson.project_source_root())
+test('program', sh, args : ['-c', 'eval "$SOURCE"'], suite : 'unit')
 test('plain', sh, args : ['-c', 'true'], suite : 'sim')
 test('large', sh, args : ['-c', 'true'], suite : ['sim', 'full_size'])
 """
-TWO_PASS = "printf '1..3\\nok 1 a\\nok 2 b\\nok 3 c # SKIP no root\\n'"
+TWO_PASS = "printf '1..3\\nok 1 a\\nok 2 b\\nok 3 c # SKIP a sanitizer\\n'"
+GTEST_SKIPS = """echo '[ RUN      ] Port.Six
+../port_test.cc:7: Skipped
+no IPv6
+
+[  SKIPPED ] Port.Six (0 ms)
+[       OK ] Port.Four (1 ms)
+[  SKIPPED ] 1 test, listed below:
+[  SKIPPED ] Port.Six'"""
 
 
 def git(clone, *words):
@@ -48,8 +57,10 @@ class SmallProject(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.here = self.folder / 'here'
         (self.here / 'tools/lib').mkdir(parents=True)
+        (self.here / 'tests/stages').mkdir(parents=True)
         (self.here / 'meson.build').write_text(PROJECT)
-        for name in ('.gitignore', 'tools/lib/check.py', 'tools/build'):
+        for name in ('.gitignore', 'tools/lib/check.py', 'tools/build',
+                     'tests/stages/expected_skips.txt'):
             shutil.copy(REPOSITORY / name, self.here / name)
         git(self.here, 'init')
         commit(self.here)
@@ -118,6 +129,19 @@ class Stamps(SmallProject):
     def test_a_stage_that_fails_gets_no_stamp(self):
         self.assertEqual(check(self.here, '--full', 'source', source='false').returncode, 1)
         self.assertIn('source', self.left(self.here))
+
+    def test_a_skip_is_listed_and_only_an_expected_one_gets_a_stamp(self):
+        for stage, source, line in (
+                ('unit', GTEST_SKIPS, 'on this machine: Port.Six: no IPv6'),
+                ('unit', 'echo no disk; exit 77', 'on this machine: .*program: no disk'),
+                ('source', TWO_PASS.replace('a sanitizer', 'root'), 'on this machine: c: root'),
+                ('source', TWO_PASS, 'by design: c: a sanitizer')):
+            with self.subTest(line):
+                done = check(self.here, '--full', stage, source=source)
+                self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+                self.assertRegex(done.stdout, f'\nskipped {line}\n')
+                self.assertEqual(done.stdout.count('\nskipped '), 1)
+                self.assertEqual(stage in self.left(self.here), source != TWO_PASS)
 
     def test_a_stage_during_which_the_tree_changed_gets_no_stamp(self):
         done = check(self.here, '--full', 'source', source=f'touch main.cc; {TWO_PASS}')

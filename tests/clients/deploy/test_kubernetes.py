@@ -4,6 +4,7 @@ There is no cluster here: what a kubelet would do with a pod is done by hand, an
 asked of real processes on the ports that the manifest names.
 """
 
+import json
 import os
 import pathlib
 import re
@@ -14,6 +15,7 @@ import unittest
 
 import yaml
 
+from harness.earlier import VERSION
 from harness.server import REPOSITORY
 
 from .check import check, members
@@ -285,7 +287,20 @@ class Kustomized(unittest.TestCase):
                 config.write('logLevel=debug\n')
             self.assertNotEqual(self.pod_template(copy), before)
 
+    def test_an_overlay_can_name_the_registry_and_the_tag(self):
+        shutil.copytree(CELL.folder, self.folder / 'cell')
+        for image, expected in (({'newName': 'example.com/topod'}, f'example.com/topod:{VERSION}'),
+                                ({'newTag': 'mine'}, 'topod:mine')):
+            (self.folder / 'kustomization.yaml').write_text(
+                yaml.safe_dump({'bases': ['cell'], 'images': [{'name': 'topod', **image}]}))
+            pod = self.pod_template(self.folder)['spec']
+            self.assertEqual({each['image'] for each in pod['containers'] + pod['initContainers']},
+                             {expected})
+
     def test_registry_and_zone_can_be_named(self):
+        version = json.loads(subprocess.check_output(['kubectl', 'version', '--client', '-ojson']))
+        if version['clientVersion']['minor'] == '20':
+            self.skipTest('inline patches need kubectl 1.21')
         copy = self.folder / 'cell'
         shutil.copytree(CELL.folder, copy)
         path = copy / 'kustomization.yaml'

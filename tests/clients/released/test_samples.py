@@ -1,4 +1,4 @@
-"""Data that servers of earlier commits wrote are opened whole: samples/ has some of each format.
+"""Data that servers of earlier commits wrote are opened whole: samples/ has some of each release.
 
 `write_sample.py COMMIT` writes another, which is tested as the others are.
 """
@@ -6,13 +6,14 @@
 import json
 import pathlib
 import re
+import shutil
 import tarfile
 import tempfile
 import unittest
 
 from deploy.check import check
 from harness.codes import Flags
-from harness.earlier import formats
+from harness.earlier import RELEASES, formats
 from harness.ensemble import Ensemble
 from harness.server import Topod
 from harness.wire import WireClient
@@ -26,6 +27,9 @@ UNUSED = re.compile(r'^#(?=[\w.]+=)(?!(?!peerSecretFile)\S+=/etc/)'
                     r'(?!dynamicConfigFile|secureClientPort|metricsProvider\.httpsPort)',
                     re.MULTILINE)
 SAMPLES = sorted((pathlib.Path(__file__).parent / 'samples').iterdir())
+FIRST_WITH_HISTORY = '0.1.4'
+# Lists deleted keys for etcd's watches, including those that a restore deletes.
+DELETED_KEYS = '/zookeeper/deleted/0'
 
 
 class Samples(unittest.TestCase):
@@ -56,7 +60,11 @@ class Samples(unittest.TestCase):
                  if path.endswith('/etcd/locks')}
         parents = {path.rpartition('/')[0] for path in gone | mark}
         self.assertEqual(set(found), expected['znodes'].keys() - gone | mark)
-        for path in found.keys() - mark:
+        if DELETED_KEYS in found:
+            with WireClient(server) as client:
+                client.auth('digest', f'super:{PASSWORD}'.encode())
+                self.assertIn(b'/stored/etcd/leased', client.get_data(DELETED_KEYS)[0])
+        for path in found.keys() - mark - {DELETED_KEYS}:
             of_children = ('cversion', 'num_children', 'pzxid') if path in parents else ()
             znode = expected['znodes'][path]
             stat = znode['stat'] | {key: found[path]['stat'][key] for key in of_children}
@@ -101,6 +109,21 @@ class Samples(unittest.TestCase):
                     run_tool('--auth-file', credentials, 'diff', f'file:{folder}/export.json',
                              f'{server.address}/stored')
 
+    def test_a_history_is_replayed_and_a_backup_file_restored(self):
+        for commit in list(RELEASES.values())[list(RELEASES).index(FIRST_WITH_HISTORY):]:
+            with self.subTest(commit):
+                folder, expected = self.unpack(SAMPLES[0].with_name(commit), 'single')
+                restored = folder / 'restored'
+                run_tool('restore', folder / 'backup.topod', '--data-dir', restored)
+                # The restored directory has no old WAL, so only the history has this value.
+                shutil.copytree(folder / '1/history', restored / 'history')
+                created = hex(expected['znodes']['/stored/text']['stat']['czxid'])
+                for data in (folder / '1', restored):
+                    past = run_tool('get', '/stored/text', '--at', created, '--data-dir', data)
+                    self.assertEqual(past.out.strip(), 'first')
+                with Topod(data_dir=restored, config=dict(UNHURRIED_CONFIG)) as server:
+                    self.check_restored(server, expected)
+
     def test_a_configuration_with_every_key_is_accepted(self):
         for sample in SAMPLES:
             with self.subTest(sample.name):
@@ -123,6 +146,10 @@ class Samples(unittest.TestCase):
                 for member in ensemble.members:
                     self.assertEqual(member.figures()['digest_mismatches_count'], '0')
                     self.assertEqual(list(member.data_dir.glob('damaged-*')), [])
+
+    def test_there_is_a_sample_of_every_release(self):
+        self.assertEqual(set(RELEASES.values()) - {sample.name for sample in SAMPLES}, set(),
+                         'tests/clients/released/write_sample.py COMMIT adds one')
 
     def test_there_is_a_sample_of_what_is_written_today(self):
         """A format that is released without one could be broken unnoticed."""

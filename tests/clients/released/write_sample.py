@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Writes the sample data of a commit: `write_sample.py COMMIT`, for each new format once.
+"""Writes the sample data of a commit: `write_sample.py COMMIT`, for each release and new format.
 
 Into samples/COMMIT come the data directories of a single server and of three members, killed with
 entries of the log behind the last checkpoint, a backup and an export of the single one, and what
@@ -22,6 +22,7 @@ sys.path.insert(0, str(HERE.parent))
 
 from etcd.serving import await_writes, etcdctl  # noqa: E402 (the path must be set first)
 from harness import earlier, records  # noqa: E402
+from harness.awaiting import await_that  # noqa: E402
 from harness.codes import Flags, Perms  # noqa: E402
 from harness.ensemble import Ensemble  # noqa: E402
 from harness.records import Acl  # noqa: E402
@@ -164,6 +165,9 @@ def save(programs, server, folder):
     subprocess.run([*topoctl, 'backup', '--data-dir', server.data_dir, folder / 'backup'],
                    check=True)
     credentials.unlink()
+    if (server.data_dir / 'history').exists():
+        subprocess.run([topoctl[0], 'backup', '--data-dir', server.data_dir,
+                        folder / 'backup.topod'], check=True)
 
 
 def write_single(programs, folder):
@@ -175,6 +179,8 @@ def write_single(programs, folder):
         server.stop()
         server.config |= NO_CHECKPOINTS
         server.start()
+        if (history := server.data_dir / 'history').exists():
+            await_that(lambda: any(history.glob('log-*[0-9]')), 'the first writes are archived')
         change(server, '/stored')
         sessions = [stored, write(server, '/logged')]
         znodes = all_znodes(server)
@@ -245,8 +251,12 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('commit', metavar='COMMIT')
-    commit = parser.parse_args().commit
-    source, programs = earlier.build(commit)
+    parser.add_argument('--built', metavar='DIR', type=pathlib.Path,
+                        help='a source tree of that commit that is already built')
+    options = parser.parse_args()
+    commit = options.commit
+    source = options.built or earlier.build(commit)[0]
+    programs = source / 'build/release'
     sample = HERE / 'samples' / commit
     sample.mkdir(parents=True, exist_ok=True)
     shutil.copy(source / 'conf/topod.cfg', sample)

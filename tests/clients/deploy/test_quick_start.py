@@ -1,0 +1,72 @@
+"""The commands of the README's quick start, on free ports and in a temporary directory."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from harness.awaiting import DEADLINE_S, await_that
+from harness.server import LOOPBACK, REPOSITORY, topod_binary
+from topoctl.tool import run_tool
+
+
+def commands_with(text):
+    blocks = re.findall(r'```sh\n(.*?)```', (REPOSITORY / 'README.md').read_text(), re.DOTALL)
+    block, = [block for block in blocks if text in block]
+    return block
+
+
+class QuickStart(unittest.TestCase):
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def output(self, *command, **variables):
+        environment = {'PATH': os.environ['PATH'], 'HOME': str(self.folder), **variables}
+        done = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True,
+                              text=True, timeout=DEADLINE_S, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def serve(self):
+        """Runs tools/serve on the build under test, which must not be rebuilt while tests run."""
+        tools, port = self.folder / 'tools', self.folder / 'port'
+        tools.mkdir()
+        shutil.copy(REPOSITORY / 'tools/serve', tools)
+        for name in ('setup', 'build'):
+            (tools / name).symlink_to('/bin/true')
+        (self.folder / 'build').mkdir()
+        (self.folder / 'build/release').symlink_to(topod_binary().parents[1])
+        server = self.enterContext(subprocess.Popen(
+            [tools / 'serve', '--client-address', LOOPBACK, '--client-port', '0',
+             '--port-file', port]))
+        self.addCleanup(server.kill)
+        await_that(lambda: port.exists() or server.poll() is not None, 'the server starts')
+        return f'{LOOPBACK}:{int(port.read_text())}'
+
+    def test_one_server_with_topoctl_and_kazoo(self):
+        address = self.serve()
+        printed = self.output('sh', '-ec', commands_with('topoctl put'), TOPOCTL_SERVERS=address)
+        self.assertEqual(printed.split()[-1], 'world')
+        script = commands_with('127.0.0.1:2181').replace('127.0.0.1:2181', address)
+        self.assertEqual(self.output('sh', '-ec', script), "b'from kazoo'\n")
+        self.assertTrue((self.folder / 'data/identity').exists())
+
+    def test_doctor_reports_the_killed_member_of_a_cell(self):
+        def cell(*words):
+            self.output(REPOSITORY / 'tools/cell', *words, '--dir', self.folder / 'cell')
+
+        def topoctl(command, code=None):
+            config = str(self.folder / 'cell/topoctl.conf')
+            return run_tool(command, env={'TOPOCTL_CONFIG': config}, code=code).out
+
+        self.addCleanup(cell, 'down')
+        cell('up', '--binary', topod_binary())
+        await_that(lambda: topoctl('status').count('follower') == 2, 'two members follow')
+        cell('kill', '3')
+        # The report differs during an election.
+        report = re.compile(r'server 3 .*is down.*one more voter failure loses quorum', re.DOTALL)
+        await_that(lambda: report.search(topoctl('doctor', code=7)), lambda: topoctl('doctor'))
