@@ -8,8 +8,10 @@ namespace topod::config {
 [[gnu::weak]] std::string_view commit() { return {}; }
 
 std::string_view topod_version() {
+  // Without Git, Meson puts the release in place of the commit.
+  const bool has_commit = !commit().empty() && commit() != TOPOD_VERSION;
   static const std::string version =
-      TOPOD_VERSION + (commit().empty() ? "" : "-" + std::string(commit()));
+      TOPOD_VERSION + (has_commit ? "-" + std::string(commit()) : "");
   return version;
 }
 

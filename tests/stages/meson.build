@@ -61,9 +61,13 @@ features = {
     'topoctl.test_history.Reverting.test_data_acls_and_kinds_return_and_newer_znodes_stay_without_delete'],
   'backup and restore' : [
     'topoctl.test_backup_files.BackupFiles.test_over_the_network',
+    'topoctl.test_backup_files.BackupFiles.test_a_network_backup_is_larger_than_the_memory_that_it_takes',
     'deploy.test_backups.Kubernetes.test_the_restore_procedure_of_the_manual'],
   'memory limit' : ['memory.test_cap.OneServer.test_large_znodes'],
   'monitoring' : ['monitoring.test_https.HttpsTest.test_prometheus_scrapes_with_a_certificate'],
+  'reloading, and named threads' : ['monitoring.test_reload', 'monitoring.test_threads'],
+  'files that topoctl reads and writes' : ['topoctl.test_files'],
+  'hardening and stack traces' : ['crashes.test_stack_trace'],
   'web UI' : [
     'ui.test_site.Site.test_search_finds_names_and_decoded_values',
     'ui.test_site.Site.test_advice_can_be_pasted'],

@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
+from crashes.test_stack_trace import crash, output_of
 from harness.server import REPOSITORY, topod_binary
 
 BUILD = topod_binary().parents[1]
@@ -121,6 +122,16 @@ class Package(unittest.TestCase):
         self.assertEqual(called, {'tools/check', 'tools/package'})
         for program in called:
             self.assertTrue(os.access(REPOSITORY / program, os.X_OK), program)
+
+    def test_the_debug_package_symbolizes_the_stripped_binary(self):
+        symbols, = self.package.parent.glob('topod-dbgsym_*.deb')
+        with tempfile.TemporaryDirectory(prefix='package-') as root:
+            for package in self.package, symbols:
+                output_of('dpkg-deb', '--extract', package, root)
+            binary = pathlib.Path(root, 'usr/bin/topod')
+            build_id = re.search(r'Build ID: (..)(\w+)', output_of('readelf', '--notes', binary))
+            debug = f'{root}/usr/lib/debug/.build-id/{build_id[1]}/{build_id[2]}.debug'
+            self.assertIn('server/main.cc:', output_of('addr2line', '-ie', debug, *crash(binary)))
 
     def test_its_scripts_are_those_of_a_shell(self):
         for name in ('postinst', 'prerm', 'postrm'):
