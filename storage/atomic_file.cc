@@ -3,6 +3,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <charconv>
+#include <csignal>
 #include <span>
 
 namespace topod::storage {
@@ -11,6 +13,22 @@ namespace {
 constexpr size_t kSmallFileBytes = 4'096;
 // One large fsync would hold up those of the WAL on the same disk.
 constexpr size_t kUnsyncedBytesMax = size_t{2} * 1024 * 1024;
+// A draft's name begins with so much of the file's name, which leaves room for its suffix.
+constexpr size_t kDraftStemBytesMax = 200;
+
+// Removes the drafts PREFIX + PID + kDraftSuffix of processes that were killed.
+void remove_abandoned_drafts(FileSystem& files, const std::string& prefix) {
+  const std::string stem = prefix.substr(prefix.rfind('/') + 1);
+  for (const std::string& name :
+       files.list(parent_of(prefix)).value_or(std::vector<std::string>())) {
+    if (!name.starts_with(stem)) continue;
+    pid_t pid = 0;
+    const char* rest = std::from_chars(&name[stem.size()], &name[name.size()], pid).ptr;
+    if (rest == kDraftSuffix && pid > 0 && ::kill(pid, 0) != 0 && errno == ESRCH) {
+      static_cast<void>(files.remove(prefix + name.substr(stem.size())));
+    }
+  }
+}
 
 // Only root can keep another user as the owner. If the group cannot be kept either, its permissions
 // do not pass to another group. Some file systems have neither owners nor modes.
@@ -37,9 +55,12 @@ AtomicFile::~AtomicFile() {
 
 Result<> AtomicFile::create_draft(mode_t mode) {
   const bool is_data = options_.use == FileUse::kData;
+  const std::string prefix = path_.substr(0, path_.rfind('/') + 1 + kDraftStemBytesMax) + ".topod-";
+  // An export writes many files into one directory, and must not list it for each.
+  if (options_.use == FileUse::kUser) remove_abandoned_drafts(files_, prefix);
   for (int64_t number = ::getpid();; ++number) {
     const std::string name =
-        path_ + (is_data ? "" : "." + std::to_string(number)) + std::string(kDraftSuffix);
+        (is_data ? path_ : prefix + std::to_string(number)) + std::string(kDraftSuffix);
     const bool exists = TRY(files_.exists(name));
     if (exists && !is_data) continue;
     if (exists) TRY(files_.remove(name));

@@ -169,7 +169,16 @@ class UnfinishedDownloads(WithFolder):
     def test_a_truncated_transfer_leaves_no_file(self):
         self.begin()
         self.connection.close()
-        self.assertIn('cut off', self.finish(1))
+        self.assertRegex(self.finish(1), r'127.0.0.1:\d+: the transfer was cut off')
+
+    def test_the_next_download_removes_the_draft_of_a_killed_one(self):
+        self.begin()
+        await_that(lambda: list(self.folder.iterdir()), 'the draft exists')
+        self.tool.kill()
+        self.tool.wait()
+        self.begin()
+        self.connection.close()
+        self.finish(1)
 
     def test_a_terminal_shows_progress_and_a_signal_removes_the_draft(self):
         screen, terminal = os.openpty()

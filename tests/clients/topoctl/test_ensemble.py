@@ -376,7 +376,7 @@ class Backups(ToolCase):
         flushed = self.folder / 'flushed'
         flushed.unlink(missing_ok=True)
         self.tool(*arguments, env=slow_disk_variables('') | {'FLUSHED': str(flushed)})
-        names = re.sub(r'\.\d+\.new$', '.new', flushed.read_text(), flags=re.MULTILINE)
+        names = re.sub(r'\.topod-\d+\.new$', '.new', flushed.read_text(), flags=re.MULTILINE)
         return [os.path.relpath(line, self.folder) for line in names.splitlines()
                 if pathlib.Path(line).is_relative_to(self.folder)]
 

@@ -38,6 +38,11 @@ class Exports(ToolCase):
         self.assertEqual(other.read_text(), 'old')
         self.assertCountEqual(self.folder.iterdir(), [self.file, other])
 
+    def test_a_file_may_have_the_longest_name(self):
+        file = self.folder / ('x' * 255)
+        self.tool('export', '/app', file)
+        self.assertIn('secret', file.read_text())
+
     def test_a_failed_write_changes_nothing(self):
         limited = ('env', '--ignore-signal=XFSZ', 'prlimit', '--fsize=100')
         said = self.tool('export', '/app', self.file, within=limited, code=1)

@@ -47,16 +47,17 @@ class Download {
     return {};
   }
 
-  Result<Manifest> finish() {
+  Result<Manifest> finish(const client::Address& server) {
     show(size_text(bytes_) + " received, verifying");
     auto manifest = check_backup_hashes(file_.draft());
     if (!manifest) {
       return failure(ExitCode::kFailed,
-                     "the transfer was cut off or corrupted: repeat the backup (" +
-                         manifest.error().what + ")");
+                     server.text() + ": the transfer was cut off or corrupted: repeat the backup");
     }
     draft_to_remove_ = nullptr;
-    TRY(file_.commit());
+    const auto committed = file_.commit();
+    has_disk_error_ = !committed;
+    TRY(committed);
     return manifest;
   }
 
@@ -130,8 +131,9 @@ Result<Manifest> download_backup(Context& context, const std::string& servers,
   Failure all{ExitCode::kUnreachable, ""};
   for (const client::Address& server : *addresses) {
     Download download(path);
-    const auto fetched = fetch_backup(context, server, download);
-    if (fetched) return download.finish();
+    auto fetched =
+        fetch_backup(context, server, download).and_then([&] { return download.finish(server); });
+    if (fetched) return fetched;
     const Failure& why = fetched.error();
     if (why.code == ExitCode::kUsage || download.has_disk_error()) return tl::unexpected(why);
     if (why.code != ExitCode::kUnreachable) all.code = why.code;
