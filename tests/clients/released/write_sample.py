@@ -191,7 +191,9 @@ def write_single(programs, folder):
 
 def write_ensemble(programs, folder):
     binary = programs / earlier.TOPOD
-    config = UNHURRIED_CONFIG
+    # A new ensemble of 0.1.2 stays at level 1 unless it is told otherwise.
+    level = earlier.formats(binary.parents[3])['kFeatureLevel']
+    config = UNHURRIED_CONFIG | ({'featureLevelMax': level} if level >= ETCD_LEVEL else {})
     with Ensemble(3, config=config, binary=binary) as ensemble:
         if serves_etcd(ensemble[1]):
             await_writes(ensemble.members)
