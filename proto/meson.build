@@ -11,7 +11,7 @@ foreach name : ['entry', 'etcd', 'peer', 'topodata']
     implicit_include_directories : false,
     include_directories : root_include,
     dependencies : protobuf_dep,
-    override_options : ['werror=false', 'warning_level=0'],
+    override_options : ['werror=false', 'warning_level=0'] + (name == 'topodata' ? cold_options : []),
     cpp_args : ['-w', layout_args])
   set_variable(name + '_dep', declare_dependency(
     link_with : generated_lib,
