@@ -4,13 +4,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
-#include <iterator>
 #include <utility>
 
 #include "storage/atomic_file.h"
@@ -71,14 +71,19 @@ Result<std::string> read_file(const std::string& path, FileGuard guard) {
                                             (file ? "it is a directory" : std::strerror(errno)));
   }
   std::string bytes;
-  for (std::istreambuf_iterator<char> next(file.is_open() ? file : std::cin), end; next != end;
-       ++next) {
-    if (bytes.size() == guard.bytes &&
-        (guard.accepts_start == nullptr || !guard.accepts_start(bytes))) {
+  std::istream& input = file.is_open() ? file : std::cin;
+  std::array<char, BUFSIZ> piece{};
+  while (input.read(piece.data(), piece.size()).gcount() > 0) {
+    const bool is_accepted = bytes.size() > guard.bytes;
+    bytes.append(piece.data(), static_cast<size_t>(input.gcount()));
+    if (is_accepted || bytes.size() <= guard.bytes) continue;
+    if (guard.accepts_start == nullptr || !guard.accepts_start({bytes.data(), guard.bytes})) {
       return failure(ExitCode::kUsage,
                      (file.is_open() ? path : "standard input") + " " + guard.refusal);
     }
-    bytes += *next;
+  }
+  if (input.bad()) {
+    return failure(ExitCode::kFailed, path + " cannot be read: " + std::strerror(errno));
   }
   return bytes;
 }
