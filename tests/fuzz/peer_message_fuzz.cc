@@ -19,6 +19,7 @@
 namespace topod::replica::peer_message_fuzz {
 
 constexpr LinkId kLink(1);
+constexpr int kIdleTicksMax = 3;
 
 struct IdleNetwork final : loop::PeerNet, system::Clock {
   void send(LinkId, std::string_view) override {}
@@ -49,6 +50,9 @@ class Forger {
     return from != subject_;
   }
 
+  // Called at each tick. A run ends soon after its last frame, because ticks take most of its time.
+  bool is_finished() { return subject_ != 0 && input_.empty() && ++idle_ticks_ > kIdleTicksMax; }
+
  private:
   size_t take_byte() {
     const std::string_view byte = take(1);
@@ -76,6 +80,7 @@ class Forger {
   loop::PeerChannels channels_{network_};
   size_t honest_messages_ = 0;
   int subject_ = 0;
+  int idle_ticks_ = 0;
 };
 
 void test_input(const uint8_t* data, size_t size) {
@@ -86,18 +91,21 @@ void test_input(const uint8_t* data, size_t size) {
   ensemble.set_filter(
       [&](int from, int to, auto& message) { return forger.pass(from, to, message); });
   ensemble.start_all();
-  if (!ensemble.await([&] { return ensemble.leader() != 0; }, 500)) return;
+  if (!ensemble.await([&] { return ensemble.leader() != 0 || forger.is_finished(); }, 500)) return;
   const int leader = ensemble.leader();
+  if (leader == 0) return;
+  const auto finishes_within = [&](int64_t ms) {
+    return ensemble.await([&] { return forger.is_finished(); }, ms);
+  };
   EnsembleDriver::Client& client = ensemble.connect(leader % 3 + 1);
-  ensemble.advance(100);
-  if (!client.connected || client.closed) return;
+  if (finishes_within(10) || !client.connected || client.closed) return;
   ensemble.create(client, 1, "/a");
   ensemble.sync(client, 2);
-  ensemble.advance(100);
+  if (finishes_within(50)) return;
   ensemble.isolate(leader);
-  ensemble.advance(300);
+  if (finishes_within(100)) return;
   ensemble.rejoin(leader);
-  ensemble.advance(300);
+  finishes_within(100);
 }
 
 const fuzz::Target kTarget("peer_message_fuzz", test_input);
