@@ -1,6 +1,6 @@
 """The binaries are hardened, and the log of a crash leads to functions and lines."""
 
-import os
+import ctypes
 import re
 import signal
 import subprocess
@@ -17,7 +17,8 @@ def output_of(*command):
 def crash(binary):
     """Returns the offsets within the binary that the stack trace of a crash names."""
     with Topod(binary=binary) as server:
-        os.kill(server.pid, signal.SIGABRT)
+        # kill() would pick another thread while the main one blocks signals to start a thread.
+        ctypes.CDLL(None).tgkill(server.pid, server.pid, signal.SIGABRT)
         await_that(lambda: not server.is_alive(), 'the server ends')
         return re.findall(r'topod\(\+(0x[0-9a-f]+)\)', server.log_text())
 
