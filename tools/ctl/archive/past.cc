@@ -20,7 +20,9 @@ Result<Past> read_past(Context& context, const PastOptions& options) {
   }
   const HistoryPoint point = TRY(point_of_option("--at", options.at));
   const HistorySource source = TRY(open_history(context, options.data_dir));
-  return replay_to(source, point);
+  // A conversion of the whole result would leak an empty tree in tl::expected 1.0.
+  Past past = TRY(replay_to(source, point));
+  return past;
 }
 
 }  // namespace

@@ -12,7 +12,9 @@ namespace {
 
 Result<Past> replay_to_present(Context& context, const std::string& data_dir) {
   const HistorySource source = TRY(open_history(context, data_dir));
-  return replay_to(source, {source.log.applied});
+  // A conversion of the whole result would leak an empty tree in tl::expected 1.0.
+  Past present = TRY(replay_to(source, {source.log.applied}));
+  return present;
 }
 
 // Returns nothing unless the tree has this very version of the znode.
