@@ -461,13 +461,16 @@ class Interruptions(unittest.TestCase):
                            server.data_dir, '-o', 'json', code=code).json
         return [one['lines'][-1] if 'lines' in one else one['operation'] for one in changes]
 
-    def fill_segment(self, server, client):
-        """Writes until the server has archived everything before this call."""
+    def fill_segment(self, server, client, is_empty=False):
+        """Writes until the server has archived everything before this call.
+
+        If the segment is empty, this also waits until the whole segment is archived.
+        """
         begun = write(client, '/filler', b'')
-        segment = max(segments(server)).stat().st_size
-        for _ in range(segment // MIB + 2):
-            client.set_data('/filler', bytes(MIB - 1000))
-        await_that(lambda: any(int(path.name.split('-')[2], 16) >= begun
+        count = max(segments(server)).stat().st_size // MIB
+        zxids = [client.set_data('/filler', bytes(MIB - 1000)).mzxid for _ in range(count + 2)]
+        wanted = zxids[count - 1] if is_empty else begun
+        await_that(lambda: any(int(path.name.split('-')[2], 16) >= wanted
                                for path in history_files(server, 'log')), 'the log is archived')
 
     def test_recycled_segments_corrupt_files_and_gaps(self):
@@ -477,7 +480,8 @@ class Interruptions(unittest.TestCase):
         with WireClient(server, timeout_ms=600_000) as client:
             client.create('/key', b'first')
             first = client.stat('/key').mzxid
-            # The first archived log ends in the second segment.
+            # The first segment may be archived in two files, and must not be recycled between them.
+            self.fill_segment(server, client, is_empty=True)
             for _ in range(8):
                 if int(min(segments(server)).stem, 16) <= 2:
                     self.fill_segment(server, client)
