@@ -267,10 +267,13 @@ class OneServerTest(unittest.TestCase):
         await_log(self.server, 'the history is paused')
         self.assertTrue(has_history('base') and has_history('log'))
         with WireClient(self.server) as client:
-            for number in range(WRITES_MAX):
-                if client.exchange(records.create(f'/{number}', DATA)).err:
-                    break
-        await_that(lambda: not has_history('base'), 'the history is removed')
+            # A checkpoint may free space before the archiver sees the full disk, so writes go on.
+            def has_yielded():
+                for _ in range(WRITES_MAX):
+                    if client.exchange(records.create(f'/{client.stat("/").cversion}', DATA)).err:
+                        break
+                return not has_history('base')
+            await_that(has_yielded, 'the history is removed')
 
     def ready(self):
         try:

@@ -36,6 +36,8 @@ class PeerRecorder final : public loop::PeerHandler {
  public:
   void peer_connected(LinkId link, const loop::PeerIdentity& peer) override;
   bool peer_frame(LinkId link, std::string_view bytes) override;
+  // These tests do not fragment long messages, so a slow transfer would otherwise count as silence.
+  bool peer_partial_frame(LinkId) override { return true; }
   void peer_disconnected(LinkId link) override;
   [[nodiscard]] bool has_admitted(ServerId, const InstanceId&) const override { return false; }
 
