@@ -42,9 +42,10 @@ app_lib = static_library('app', record_sources, admin_sources, app_sources,
   dependencies : server_needs)
 server_dep = declare_dependency(link_with : [serving_lib, app_lib], dependencies : server_needs)
 
-# The linker keeps the first copy of an inline function, so the hot code comes first.
+# The linker keeps the first copy of an inline function, so the hot code comes first. main.cc is
+# the very first, and provides functions such as std::string::append to all the rest.
 topod = executable('topod', 'main.cc',
-  kwargs : cold_code,
+  kwargs : hot_code,
   dependencies : server_dep,
   link_whole : [core_lib, serving_lib, storage_lib, commit],
   install : true)

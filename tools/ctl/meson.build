@@ -22,8 +22,12 @@ ctl_lib = static_library('ctl', zookeeper_sources, ctl_sources,
   dependencies : ctl_needs)
 ctl_dep = declare_dependency(link_with : ctl_lib, dependencies : ctl_needs)
 
-topoctl = executable('topoctl', command_sources, 'main.cc',
+commands_lib = static_library('commands', command_sources, 'main.cc',
   kwargs : cold_code,
-  dependencies : [ctl_dep, cli11_dep],
-  link_whole : commit,
+  dependencies : [ctl_needs, cli11_dep])
+
+# The linker keeps the first copy of an inline function, so the hot code comes first.
+topoctl = executable('topoctl',
+  dependencies : ctl_dep,
+  link_whole : [core_lib, storage_lib, client_lib, commands_lib, commit],
   install : true)
