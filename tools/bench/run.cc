@@ -28,6 +28,8 @@ namespace topod::bench {
 namespace {
 
 constexpr Nanoseconds kOpenPatience = 60 * kSecond;
+// A TLS handshake with a slow curve can take 10 ms of CPU time.
+constexpr Nanoseconds kOpenTimeoutPerConnection = 20 * kMillisecond;
 constexpr Nanoseconds kDrainPatienceMin = 10 * kSecond;
 constexpr Nanoseconds kClosePatience = 10 * kSecond;
 constexpr unsigned long kTimerSlackNanoseconds = 5'000;
@@ -90,7 +92,9 @@ class Worker {
   bool open() {
     prctl(PR_SET_TIMERSLACK, kTimerSlackNanoseconds);
     driver_->open();
-    return turn_until([this] { return driver_->is_open(); }, monotonic_now() + kOpenPatience);
+    const Nanoseconds timeout =
+        kOpenPatience + share_.options.connections * kOpenTimeoutPerConnection;
+    return turn_until([this] { return driver_->is_open(); }, monotonic_now() + timeout);
   }
 
   void run(const Schedule& schedule) {
