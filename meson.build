@@ -44,7 +44,7 @@ add_project_arguments(
 root_include = include_directories('.')
 # With implicit include directories, proto/limits.h would replace <limits.h>.
 hot_code = {'include_directories' : root_include, 'implicit_include_directories' : false}
-# Code outside the path of a request gets only the cheap optimizations, which halves its compile time.
+# Code outside the path of a request gets only the cheap optimizations, to shorten the build.
 cold_options = get_option('optimization') in ['1', '2'] ? ['optimization=g'] : []
 cold_code = hot_code + {'override_options' : cold_options}
 
