@@ -94,28 +94,12 @@ const char* refusal_of(replica::CloseReason reason) {
 }
 
 void add_refusals(const MetricsView& view, MetricFamilies& families) {
-  const Stats& stats = view.stats;
   families.family("topod_refusals_total", MetricType::Counter,
                   "Connections, sessions, watches and peers that were refused, by reason.");
-  const auto add = [&](const std::string& reason, uint64_t count) {
-    families.add(number(count), {{"reason", reason}});
-  };
-  const auto& closed = stats.requests.closed;
-  for (size_t i = 0; i < closed.size(); ++i) {
-    const char* reason = refusal_of(static_cast<replica::CloseReason>(i));
-    if (reason != nullptr) add(reason, closed[i]);
-  }
-  for (const char* limit : {"maxCnxns", "maxClientCnxns"}) {
-    if (!view.rejections.contains(limit)) add(limit, 0);
-  }
-  for (const auto& [limit, count] : view.rejections) add(limit, count);
-  add("bad_frame", stats.port.bad_frames);
-  add("no_session_in_time", stats.port.sessionless_closed);
-  add("slow_reader", stats.port.slow_readers_closed);
-  add("too_many_watches", stats.watches_refused);
-  add("write_without_disk_space", stats.requests.writes_without_room);
-  add("write_without_memory", stats.requests.writes_without_memory);
-  add("peer", stats.refused_peers.count);
+  std::map<std::string, uint64_t> counts = refusal_counts(view.stats);
+  counts.insert(view.rejections.begin(), view.rejections.end());
+  for (const char* limit : {"maxCnxns", "maxClientCnxns"}) counts.try_emplace(limit);
+  for (const auto& [reason, count] : counts) families.add(number(count), {{"reason", reason}});
 }
 
 void add_clients(const Stats& stats, MetricFamilies& families) {
@@ -201,6 +185,23 @@ void add_locks_now(const std::vector<LockMetrics>& locks, MetricFamilies& famili
 
 }  // namespace
 
+std::map<std::string, uint64_t> refusal_counts(const Stats& stats) {
+  std::map<std::string, uint64_t> counts = {
+      {"bad_frame", stats.port.bad_frames},
+      {"no_session_in_time", stats.port.sessionless_closed},
+      {"slow_reader", stats.port.slow_readers_closed},
+      {"too_many_watches", stats.watches_refused},
+      {"write_without_disk_space", stats.requests.writes_without_room},
+      {"write_without_memory", stats.requests.writes_without_memory},
+      {"peer", stats.refused_peers.count}};
+  const auto& closed = stats.requests.closed;
+  for (size_t i = 0; i < closed.size(); ++i) {
+    const char* reason = refusal_of(static_cast<replica::CloseReason>(i));
+    if (reason != nullptr) counts[reason] = closed[i];
+  }
+  return counts;
+}
+
 void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
   const Stats& stats = view.stats;
   families.gauge("topod_uptime_seconds", "Time since this server started.",
@@ -209,6 +210,12 @@ void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
                  "1 if the configuration, secret or key files cannot be loaded as they are now, "
                  "otherwise 0.",
                  stats.would_fail_to_restart ? 1 : 0);
+  families.family("topod_cluster_info", MetricType::Gauge,
+                  "The id of this server's ensemble, and its name if it belongs to a deployment, "
+                  "in the labels. The value is always 1.");
+  families.add(1, {{"ensemble_id", ensemble_id_of(stats)},
+                   {"cluster_name", stats.cluster.full_name()},
+                   {"cluster_id", stats.cluster.id}});
   add_operations(stats.requests, families);
   add_errors(view, families);
   add_refusals(view, families);

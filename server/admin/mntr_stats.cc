@@ -170,8 +170,10 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
     const int64_t now_s = stats.now.wall_ms / 1'000;
     list.ours("tls_certificate_expiry_seconds_" + one.port, one.expiry.certificate_s - now_s);
     if (one.rotation) {
+      list.ours("tls_old_cas", one.rotation->old_cas);
       list.ours("tls_retired_cas", one.rotation->retired_cas);
       list.ours("tls_old_ca_connections", one.rotation->old_ca_connections);
+      list.ours("tls_revocations_checksum", one.revocation_sum);
     }
     if (one.expiry.list_s == 0) continue;
     list.ours("tls_revocation_list_expiry_seconds_" + one.port, one.expiry.list_s - now_s);
@@ -253,6 +255,14 @@ std::vector<MntrMetric> mntr_stats(std::string_view version, const Stats& stats,
   std::vector<MntrMetric> list = {{"version", std::string(version)},
                                   {"server_state", std::string(mode_of(stats))}};
   if (stats.role != Role::kStandalone) list.push_back({"peer_state", peer_state_of(stats)});
+  if (stats.ensemble != EnsembleId()) list.push_back({"ensemble_id", ensemble_id_of(stats)});
+  if (!stats.cluster.empty()) {
+    list.push_back({"cluster_name", stats.cluster.full_name()});
+    list.push_back({"cluster_id", stats.cluster.id});
+  }
+  for (const CertificateStats& one : stats.certificates) {
+    if (one.rotation) list.push_back({"tls_ca", one.rotation->ca});
+  }
   for (MntrMetric& metric : server_stats(stats, &machine)) list.push_back(std::move(metric));
   for (const NamespaceQuota& quota : quotas) {
     for (const auto& [name, help, value] : stats_of(quota)) {

@@ -6,9 +6,11 @@
 #include <iterator>
 #include <set>
 
+#include "proto/base/escape.h"
 #include "server/admin/listings.h"
 #include "server/admin/members_in_file.h"
 #include "server/admin/text.h"
+#include "server/config/changes.h"
 #include "server/config/config_node.h"
 
 namespace topod::admin {
@@ -120,6 +122,10 @@ std::string_view name_of(Role role) {
     case Role::kObserver: return "observer";
   }
   return "unknown";
+}
+
+std::string ensemble_id_of(const Stats& stats) {
+  return stats.ensemble == EnsembleId() ? "" : fmt::format("0x{:016x}", stats.ensemble.value());
 }
 
 std::string_view mode_of(const Stats& stats) {
@@ -279,6 +285,9 @@ std::string conf_text(const Settings& settings, const DirectorySizes& sizes) {
   if (!sizes.backups.empty()) text += "backups=" + sizes.backups + "\n";
   if (!settings.restart_error.empty()) text += "restartError=" + settings.restart_error + "\n";
   if (!config.begins_empty) text += "beginsEmpty=false\n";
+  for (const auto& [name, value] : config::shared_settings(config)) {
+    text += "setting." + name + "=" + escaped(value) + "\n";
+  }
   if (!settings.agreed.members.empty()) {
     append_agreed(text, settings);
   } else if (has_others) {

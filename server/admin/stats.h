@@ -21,6 +21,7 @@
 #include "server/loop/memory_monitor.h"
 #include "server/loop/peer_stats.h"
 #include "server/replica/replica.h"
+#include "server/state/cluster_identity.h"
 #include "server/tls/expiry.h"
 
 namespace topod::admin {
@@ -64,6 +65,7 @@ struct CertificateStats {
   // When the certificates from `topoctl client` expire, by client, in seconds since 1970. Shared,
   // because stats are copied often. Null on other ports than the client port.
   std::shared_ptr<const std::map<std::string, int64_t>> client_expiry_s = {};
+  int64_t revocation_sum = 0;  // see join::ClientList
 };
 
 struct Stats {
@@ -76,6 +78,8 @@ struct Stats {
 
   // ---- the ensemble --------------------------------------------------------------------------
   ServerId server;
+  EnsembleId ensemble;             // 0: this server has not joined one yet
+  state::ClusterIdentity cluster;  // empty outside a deployment
   Role role = Role::kStandalone;
   bool observes = false;      // as the configuration says
   std::string_view phase;     // "election", "discovery", "synchronization", "broadcast"
@@ -138,6 +142,12 @@ struct Stats {
   std::optional<loop::StoredCheckpoint> last_checkpoint;  // of this run
   loop::HistoryStats history;
 };
+
+// As the server log prints it; empty if the server has none yet.
+[[nodiscard]] std::string ensemble_id_of(const Stats& stats);
+// The counters of refused connections, sessions, watches, writes and peers, by reason. Limits on
+// the number of connections are not included.
+[[nodiscard]] std::map<std::string, uint64_t> refusal_counts(const Stats& stats);
 
 // This server leads an established quorum.
 [[nodiscard]] inline bool leads(const Stats& stats) { return stats.leader == stats.server.value(); }

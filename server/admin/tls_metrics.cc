@@ -40,6 +40,18 @@ void add_client_certificates(const Stats& stats, int64_t now_s, MetricFamilies& 
   }
 }
 
+void add_revocation_sum(const Stats& stats, MetricFamilies& families) {
+  if (stats.cluster.empty()) return;
+  families.family("topod_client_revocations_checksum", MetricType::Gauge,
+                  "Sum of the times of all client revocations. It is equal in all ensembles of a "
+                  "deployment, and lower in one that has missed a revocation.");
+  for (const CertificateStats& one : stats.certificates) {
+    if (!one.rotation) continue;
+    families.add(static_cast<double>(one.revocation_sum),
+                 {{"deployment_name", stats.cluster.deployment}});
+  }
+}
+
 void add_revocation_lists(const Stats& stats, MetricFamilies& families) {
   const auto add = [&](const char* name, const char* help, const auto& seconds) {
     families.family(name, MetricType::Gauge, help);
@@ -72,6 +84,7 @@ void add_tls_metrics(const Stats& stats, MetricFamilies& families) {
   }
   add_authorities(stats, now_s, families);
   add_client_certificates(stats, now_s, families);
+  add_revocation_sum(stats, families);
   add_revocation_lists(stats, families);
   families.family("topod_tls_files_unusable", MetricType::Gauge,
                   "1 if a port's TLS files changed but cannot be loaded, so the old keys stay in "

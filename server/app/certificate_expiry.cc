@@ -94,7 +94,7 @@ void CertificateExpiry::set_outdated(std::string_view port, bool is_outdated) {
 }
 
 void CertificateExpiry::set_rotation(std::string_view port, std::optional<tls::Rotation> rotation) {
-  stats_[place_of(port)].rotation = rotation;
+  stats_[place_of(port)].rotation = std::move(rotation);
 }
 
 void CertificateExpiry::set_clients(const join::ClientList& list) {
@@ -105,6 +105,7 @@ void CertificateExpiry::set_clients(const join::ClientList& list) {
     if (client.until_s != 0) expiry_s->emplace(name, client.until_s);
   }
   port->client_expiry_s = std::move(expiry_s);
+  port->revocation_sum = list.revocation_sum();
 }
 
 }  // namespace topod::server

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/state/cluster_identity.h"
 #include "server/system/logging.h"
 
 namespace topod::server {
@@ -13,7 +14,9 @@ bool ClientAccess::follow(const state::State& state) {
   const state::NodeSlot slot = state.tree.find(join::kClientsPath);
   const bool is_there = slot != state::kNoNode;
   const Zxid written = is_there ? state.tree.fields(slot).mzxid : Zxid();
-  if (std::exchange(written_, written) == written) return false;
+  const bool is_named = state.tree.find(state::kClusterPath) != state::kNoNode;
+  const bool has_opted = std::exchange(is_in_deployment_, is_named) != is_named;
+  if (std::exchange(written_, written) == written) return has_opted;
   list_ = join::ClientList::parse(is_there ? state.tree.data(slot).value_or("") : "");
   return true;
 }

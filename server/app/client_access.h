@@ -16,7 +16,7 @@ class ClientAccess {
  public:
   explicit ClientAccess(const config::Config& config) : config_(config) {}
 
-  // Whether the list is another one than at the last call.
+  // Returns whether the list or `is_in_deployment` has changed since the last call.
   [[nodiscard]] bool follow(const state::State& state);
   // Of the file that `digestUsersFile` names.
   void set_users_of_file(state::DigestUsers users) { users_of_file_ = std::move(users); }
@@ -24,6 +24,7 @@ class ClientAccess {
   void tick(int64_t now_s);
 
   [[nodiscard]] const join::ClientList& list() const { return list_; }
+  [[nodiscard]] bool is_in_deployment() const { return is_in_deployment_; }
   [[nodiscard]] tls::Withdrawn withdrawn() const { return list_.withdrawn(); }
   // Who may log in by digest. Nothing: whoever says so.
   [[nodiscard]] std::optional<state::DigestUsers> digest_users() const;
@@ -33,6 +34,7 @@ class ClientAccess {
   std::optional<Zxid> applied_;  // when the list was looked at
   std::optional<Zxid> written_;  // the list that is known
   join::ClientList list_;
+  bool is_in_deployment_ = false;
   std::optional<state::DigestUsers> users_of_file_;
   int64_t warning_due_s_ = 0;
 };

@@ -39,7 +39,7 @@ Result<Credentials::Keys> Credentials::load_keys(const std::string& port,
 Result<Credentials::Keys> Credentials::load_client_keys() {
   config::TlsOptions tls = config_.client_tls;
   tls.with_http2 = true;
-  return load_keys(kClientPortName, tls, "ssl.", [this] { users_.listener->check_certificates(); });
+  return load_keys(kClientPortName, tls, "ssl.", [this] { follow_client_keys(); });
 }
 
 void Credentials::watch_keys(const std::string& port, const Keys& keys,
@@ -146,8 +146,19 @@ void Credentials::use_peer_secrets(net::PeerMesh& mesh, const net::PeerSecrets& 
 void Credentials::follow_client_list() {
   if (!access_.follow(users_.replica->state())) return;
   if (auto users = access_.digest_users()) users_.replica->set_digest_users(std::move(*users));
-  for (const auto& [name, port] : ports_) port.keys->withdraw(access_.withdrawn());
+  for (const auto& [name, port] : ports_) {
+    port.keys->withdraw(access_.withdrawn());
+    port.keys->set_in_deployment(access_.is_in_deployment());
+  }
   expiry_.set_clients(access_.list());
+  follow_client_keys();
+}
+
+// topoctl reads the state of a rotation right after it has changed the CA or the client list.
+void Credentials::follow_client_keys() {
+  if (const auto port = ports_.find(kClientPortName); port != ports_.end()) {
+    expiry_.set_rotation(kClientPortName, port->second.keys->rotation());
+  }
   users_.listener->check_certificates();
 }
 

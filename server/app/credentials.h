@@ -68,6 +68,7 @@ class Credentials {
   };
 
   void watch_keys(const std::string& port, const Keys& keys, const std::function<void()>& renewed);
+  void follow_client_keys();
   void use_peer_secrets(net::PeerMesh& mesh, const net::PeerSecrets& secrets, bool is_rekeying);
 
   const config::Config& config_;

@@ -56,7 +56,10 @@ std::string JoinService::answer(const Call& call) const {
     return encode(response, key, call.session);
   }
   response = accept_join(*request, call);
-  if (response.verdict == JoinResponse::Verdict::kAccepted) {
+  if (!response.new_cell.empty()) {
+    system::log_info("join", "sent the CA to the first server of a new cell",
+                     {{"to", call.address}});
+  } else if (response.verdict == JoinResponse::Verdict::kAccepted) {
     system::log_info("join", "accepted a join request",
                      {{"from", call.address}, {"server", response.server}});
   } else {
@@ -97,12 +100,13 @@ JoinResponse JoinService::accept_join(const join::JoinRequest& request, const Ca
 
   JoinResponse response = use_invitation(request, call.address);
   if (response.verdict != JoinResponse::Verdict::kAccepted) return response;
-  response.secret = call.secret;
   response.authority = config::Secret(std::move(authority));
-  response.settings = config::Secret(std::move(settings));
-  response.trust_store = std::move(trust_store);
   response.client_port = config_.client_port;
   response.secure_client_port = config_.secure_client_port;
+  if (request.creates_cell) return response;
+  response.secret = call.secret;
+  response.settings = config::Secret(std::move(settings));
+  response.trust_store = std::move(trust_store);
   return response;
 }
 

@@ -30,7 +30,7 @@ net::ClientOptions client_options(const config::Config& config, uint64_t open_fi
   options.etcd =
       address_of_port(config.client_port < 0 ? config.secure_client_address : config.client_address,
                       config.etcd_port);
-  if (config.value_hashes.contains("jute.maxbuffer")) {
+  if (config.values.contains("jute.maxbuffer")) {
     options.max_etcd_request_bytes = static_cast<size_t>(config.max_frame_bytes);
   }
   options.takes_tls_on_plain_port = config.client_port_takes_tls;

@@ -363,7 +363,7 @@ void Server::look_at_memory(int64_t now_ms) {
   loop::LoopLimits window = loop_limits(config_);
   const size_t fitting_bytes = checkpoint_bytes / kCheckpointBytesPerRequestByte;
   if (fitting_bytes < window.max_outstanding_bytes &&
-      !config_.value_hashes.contains("maxOutstandingBytes")) {
+      !config_.values.contains("maxOutstandingBytes")) {
     window.max_outstanding_bytes = fitting_bytes;
   }
   loop_->set_limits(window);

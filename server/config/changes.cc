@@ -5,6 +5,8 @@
 #include <set>
 #include <string_view>
 
+#include "server/config/config_keys.h"
+
 namespace topod::config {
 namespace {
 
@@ -34,7 +36,35 @@ constexpr LiveKey kLiveKeys[] = {
     {"nio.sessionlessCnxnTimeout", take_field<&Config::sessionless_timeout_ms>},
 };
 
+// Paths, ports, addresses, and what is sized for one machine's disk or memory.
+constexpr std::string_view kPerMachineEndings[] = {
+    "Dir", "File", "Path", "location", "Keytab", "Port", "PortAddress", "Host", "Bytes"};
+constexpr std::string_view kPerMachineKeys[] = {
+    "serverId",    "advertisedClientAddress", "admin.serverAddress", "certificateNames",
+    "logLevel",    "quorumListenOnAllIPs",    "datadir.autocreate",  "beginsEmpty",
+    "historyDays", "maxUnsentBytesTotal"};
+
+bool is_shared(std::string_view name) {
+  const auto ends_name = [&](std::string_view ending) { return name.ends_with(ending); };
+  return !is_secret_key(name) && name.find("superUser") == std::string_view::npos &&
+         std::ranges::none_of(kPerMachineEndings, ends_name) &&
+         std::ranges::count(kPerMachineKeys, name) == 0;
+}
+
 }  // namespace
+
+std::map<std::string, std::string> shared_settings(const Config& config) {
+  const Config defaults;
+  std::map<std::string, std::string> settings;
+  for (const auto& [name, value] : config.values) {
+    const AppliedKey* key = find_applied_key(name);
+    if (key == nullptr || !is_shared(name)) continue;
+    Config changed = defaults;
+    key->apply(value.reveal(), changed);
+    if (changed != defaults) settings[name] = value.reveal();
+  }
+  return settings;
+}
 
 std::string listed(const std::vector<std::string>& keys) {
   std::string text;
@@ -44,14 +74,14 @@ std::string listed(const std::vector<std::string>& keys) {
 
 Changes take_changes(Config& running, const Config& read) {
   std::set<std::string> names;
-  for (const auto& [name, hash] : running.value_hashes) names.insert(name);
-  for (const auto& [name, hash] : read.value_hashes) names.insert(name);
+  for (const auto& [name, value] : running.values) names.insert(name);
+  for (const auto& [name, value] : read.values) names.insert(name);
   Changes changes;
   for (const std::string& name : names) {
-    const auto before = running.value_hashes.find(name);
-    const auto now = read.value_hashes.find(name);
-    const bool is_there = now != read.value_hashes.end();
-    if (is_there && before != running.value_hashes.end() && before->second == now->second) continue;
+    const auto before = running.values.find(name);
+    const auto now = read.values.find(name);
+    const bool is_there = now != read.values.end();
+    if (is_there && before != running.values.end() && before->second == now->second) continue;
     const auto* live = std::find_if(std::begin(kLiveKeys), std::end(kLiveKeys),
                                     [&](const LiveKey& key) { return key.name == name; });
     if (live == std::end(kLiveKeys)) {
@@ -61,9 +91,9 @@ Changes take_changes(Config& running, const Config& read) {
     live->take(running, read);
     changes.taken.push_back(name);
     if (is_there) {
-      running.value_hashes[name] = now->second;
+      running.values[name] = now->second;
     } else {
-      running.value_hashes.erase(name);
+      running.values.erase(name);
     }
   }
   return changes;

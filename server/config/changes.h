@@ -1,7 +1,8 @@
-// What becomes of a configuration that is read again while the server runs: some keys can change,
-// the others wait for a restart. Pure.
+// Compares configurations: the running one with a reloaded one, in which only some settings can
+// take effect without a restart, and those of different members. Pure.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -20,5 +21,9 @@ struct Changes {
 
 // Puts into `running` what may change there.
 [[nodiscard]] Changes take_changes(Config& running, const Config& read);
+
+// The settings that should be equal on all members, and do not have their default value. Secrets,
+// the names of superusers and what depends on the machine are left out.
+[[nodiscard]] std::map<std::string, std::string> shared_settings(const Config& config);
 
 }  // namespace topod::config

@@ -69,7 +69,7 @@ std::vector<Fault> settle_client_ports(Config& config, const Overrides& override
   const bool has_tls = has_secure_port || config.client_port_takes_tls;
   if (!has_tls || config.client_tls.has_keys()) return faults;
   const char* key = has_secure_port ? "secureClientPort" : "client.portUnification";
-  if (config.client_port >= 0 && !config.value_hashes.contains("ssl.keyStore.location")) {
+  if (config.client_port >= 0 && !config.values.contains("ssl.keyStore.location")) {
     // As before TLS was served.
     config.secure_client_port = -1;
     config.client_port_takes_tls = false;

@@ -147,7 +147,7 @@ void Loader::read_properties(std::string_view text, const std::string& file) {
 void Loader::take(const Property& property, const std::string& file) {
   const std::string_view name = without_prefix(property.key);
   if (state::MembershipReader::owns(name) || find_applied_key(name) != nullptr) {
-    config_.value_hashes[std::string(name)] = std::hash<std::string_view>()(property.value);
+    config_.values[std::string(name)] = Secret(property.value);
   }
   if (state::MembershipReader::owns(name)) {
     if (!state::MembershipReader::id_in(name)) {

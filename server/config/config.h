@@ -63,12 +63,14 @@ struct ConnectionLimits {
   size_t max_unsent_bytes = limits::kUnsentCloseBytes;
   size_t max_unsent_bytes_total = limits::kUnsentCloseTotalBytes;
   int64_t sessionless_timeout_ms = limits::kSessionlessTimeoutMs;
+  bool operator==(const ConnectionLimits&) const = default;
 };
 
 // The memory that the process may use (memory_cap.h).
 struct MemoryCap {
   uint64_t bytes = 0;            // 0: there is no cap
   std::string_view source = {};  // a literal that names where the cap comes from
+  bool operator==(const MemoryCap&) const = default;
 };
 
 struct Config : ConnectionLimits {
@@ -202,9 +204,10 @@ struct Config : ConnectionLimits {
   // /zookeeper/config changes them, for others it is as if nobody could.
   std::optional<bool> reconfig_enabled;
 
-  // Of each key that is set and has an effect: whether it is another one when the file is read
-  // again. A value itself may be secret.
-  std::map<std::string, size_t> value_hashes;
+  // The text of each setting that is in force. Some of them are secret.
+  std::map<std::string, Secret> values;
+
+  bool operator==(const Config&) const = default;
 };
 
 // This server's own line; null: a single server without server lines.

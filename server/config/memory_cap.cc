@@ -102,7 +102,7 @@ size_t fit_to_memory(const Config& config, size_t bytes, size_t parts) {
 
 void fit_limits_to_memory(Config& config) {
   const auto fit = [&](const char* key, size_t& limit, size_t bytes, size_t parts) {
-    if (!config.value_hashes.contains(key)) limit = fit_to_memory(config, bytes, parts);
+    if (!config.values.contains(key)) limit = fit_to_memory(config, bytes, parts);
   };
   fit("maxOutstandingBytes", config.max_outstanding_bytes, limits::kMaxOutstandingBytes,
       kOutstandingParts);

@@ -109,7 +109,7 @@ std::vector<Fault> settle_tls(Config& config) {
     const bool is_of_members = family.prefix == kMembers;
     TlsOptions& tls = config.*family.port;
     settle_tls_port(tls, prefix, is_of_members, faults);
-    if (!tls.revocation_file.empty() && !config.value_hashes.contains(prefix + "crl")) {
+    if (!tls.revocation_file.empty() && !config.values.contains(prefix + "crl")) {
       faults.push_back(
           {prefix + "crlFile", "is ignored without " + prefix + "crl=true", false, true});
     }

@@ -15,6 +15,7 @@ struct StoreFile {
   std::string path;
   Secret password;
   std::string password_path;  // of a file that has the password; it wins over `password`
+  bool operator==(const StoreFile&) const = default;
 };
 
 // Whether the other end must show a certificate.
@@ -45,6 +46,7 @@ struct TlsOptions {
   int32_t first_bytes_max_ms = 5'000;  // a connection that has said nothing by then is closed
 
   [[nodiscard]] bool has_keys() const { return !keys.path.empty() || !authority_file.empty(); }
+  bool operator==(const TlsOptions&) const = default;
 };
 
 }  // namespace topod::config

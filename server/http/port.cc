@@ -104,7 +104,7 @@ tls::ContextPtr Port::tls_context() const {
 }
 
 bool Port::trusts(const tls::Session& session) const {
-  return service_.keys->objection(*session.peer_certificate()) == X509_V_OK &&
+  return service_.keys->objection(*session.peer_certificate(), session.peer_chain()) == X509_V_OK &&
          session.distrust(*tls_context()).empty();
 }
 

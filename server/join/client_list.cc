@@ -48,6 +48,25 @@ std::string ClientList::text() const {
   return sole_authority.empty() ? lines : lines + "authority " + sole_authority + "\n";
 }
 
+void ClientList::merge_revocations(const ClientList& other) {
+  for (const auto& [name, theirs] : other.clients) {
+    if (theirs.revoked_s <= 0) continue;
+    ListedClient& client = clients[name];
+    if (client.revoked_s >= theirs.revoked_s) continue;
+    client.revoked_s = theirs.revoked_s;
+    client.digest.clear();  // The list does not say when a password was issued.
+    if (client.made_s > client.revoked_s) continue;
+    client.until_s = 0;
+    client.authority.clear();
+  }
+}
+
+int64_t ClientList::revocation_sum() const {
+  uint64_t sum = 0;
+  for (const auto& [name, client] : clients) sum += static_cast<uint64_t>(client.revoked_s);
+  return static_cast<int64_t>(sum);
+}
+
 tls::Withdrawn ClientList::withdrawn() const {
   tls::Withdrawn result{.sole_authority = sole_authority};
   for (const auto& [name, client] : clients) {

@@ -10,9 +10,9 @@
 // its password, and the CA that has signed. The last line names a CA whose predecessors no longer
 // count.
 //
-// Restricted access is written as a second client, because 6e325094 drops lines and fields that it
-// does not know when it rewrites the list. That line applies only while its time is that of the
-// last certificate: a later one was issued by such a version, and is not restricted.
+// Any access but read-write is written as a second client, because 6e325094 drops lines and fields
+// that it does not know when it rewrites the list. That line applies only while its time is that of
+// the last certificate: a later one was issued by such a version, and is read-write.
 #pragma once
 
 #include <cstdint>
@@ -51,6 +51,13 @@ struct ClientList {
   // Without lines that make no sense.
   [[nodiscard]] static ClientList parse(std::string_view text);
   [[nodiscard]] std::string text() const;
+
+  // Takes over each revocation of `other` that is later than the one known here, and drops the
+  // credentials that it revokes. Nothing else is copied: the name of a CA that this ensemble does
+  // not know would readmit its retired CAs.
+  void merge_revocations(const ClientList& other);
+  // The sum of all revocation times. It is lower in an ensemble that has missed a revocation.
+  [[nodiscard]] int64_t revocation_sum() const;
 
   [[nodiscard]] tls::Withdrawn withdrawn() const;
   [[nodiscard]] state::DigestUsers digest_users() const;

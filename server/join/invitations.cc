@@ -22,8 +22,15 @@ Invitations Invitations::parse(std::string_view text, int64_t now_ms) {
     if (kind == "last") words >> all.last_server;
     Invitation one;
     int64_t replaces = -1;
-    words >> one.id >> one.until_ms >> one.machines >> replaces;
-    if (kind != "invitation" || !words || one.until_ms <= now_ms) continue;
+    words >> one.id >> one.until_ms;
+    if (kind == "cell") {
+      words >> one.new_cell;
+      one.new_cell = from_base64(one.new_cell).value_or("");
+    } else {
+      words >> one.machines >> replaces;
+    }
+    const bool is_known = kind == "invitation" || !one.new_cell.empty();
+    if (!is_known || !words || one.until_ms <= now_ms) continue;
     if (replaces >= 0) one.replaces = static_cast<uint32_t>(replaces);
     for (std::string address; words >> address;) one.used_by.push_back(address);
     all.open.push_back(std::move(one));
@@ -34,6 +41,11 @@ Invitations Invitations::parse(std::string_view text, int64_t now_ms) {
 std::string Invitations::text() const {
   std::string lines = fmt::format("last {}\n", last_server);
   for (const Invitation& one : open) {
+    if (!one.new_cell.empty()) {
+      lines += fmt::format("cell {} {} {} {}\n", one.id, one.until_ms, to_base64(one.new_cell),
+                           fmt::join(one.used_by, " "));
+      continue;
+    }
     lines += fmt::format("invitation {} {} {} {} {}\n", one.id, one.until_ms, one.machines,
                          one.replaces ? int64_t{*one.replaces} : -1, fmt::join(one.used_by, " "));
   }
@@ -51,13 +63,22 @@ JoinResponse Invitations::use(const JoinRequest& request, const std::string& add
     return {kNotInvited,
             fmt::format("this token was used by {}{}", fmt::join(found->used_by, ", "), kAnother)};
   }
+  if (request.creates_cell == found->new_cell.empty()) {
+    return {kAskOtherwise, request.creates_cell
+                               ? "this token adds a member: use it with topoctl join"
+                               : "this token creates a cell: use it with topoctl init --global"};
+  }
+  if (request.creates_cell) {
+    found->used_by.push_back(address);
+    return {.new_cell = found->new_cell};
+  }
   uint32_t last = last_server;
   for (const uint32_t member : members) last = std::max(last, member);
   if (!request.server && last == std::numeric_limits<uint32_t>::max()) {
     return {kAskOtherwise, "no higher server id is available: choose one with --number"};
   }
   const uint32_t server = request.server.value_or(last + 1);
-  if (std::ranges::find(members, server) != members.end()) {
+  if (server != found->replaces && std::ranges::find(members, server) != members.end()) {
     return {kAskOtherwise,
             fmt::format("server {} is already a member: choose another --number", server)};
   }

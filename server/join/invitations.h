@@ -3,9 +3,14 @@
 //
 //   last 3
 //   invitation 8f3a01c2d4 1798000000000 2 -1 192.0.2.2
+//   cell 17c09be4a1 1798000000000 eyJuYW1lIjoi...
 //
-// The greatest number that a server was given; then for each invitation its token's id, its end,
-// for how many machines it is, whom they replace, and who has used it.
+// The first line has the highest server id so far. An invitation has its token's id, its expiry,
+// the number of machines, the server that they replace, and the addresses that have used it.
+//
+// An invitation to create a cell is for one machine, and has a description of the cell in base64.
+// It has its own keyword, so that an older server refuses the token instead of sending the peer
+// secret.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +31,7 @@ struct Invitation {
   uint32_t machines = 1;
   std::optional<uint32_t> replaces = {};
   std::vector<std::string> used_by = {};
+  std::string new_cell = {};  // only topoctl reads it; empty in an invitation to join
 };
 
 struct Invitations {

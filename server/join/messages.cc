@@ -47,6 +47,7 @@ std::string encode(const JoinRequest& request, const config::Secret& key,
   out.write_bool(request.is_rekey);
   write_number(out, request.server);
   out.write_bool(request.has_key_store);
+  if (request.creates_cell) out.write_bool(true);
   return with_proof(body, kOfNewcomer, key, session);
 }
 
@@ -54,6 +55,7 @@ std::optional<JoinRequest> decode_join_request(std::string_view bytes) {
   JuteReader in(without_proof(bytes));
   if (in.read_byte() != kJoinRequestType) return std::nullopt;
   JoinRequest request{read_text(in), in.read_bool(), read_number(in), in.read_bool()};
+  request.creates_cell = !in.rest().empty() && in.read_bool();
   return in.ok() ? std::optional(std::move(request)) : std::nullopt;
 }
 
@@ -76,6 +78,7 @@ std::string encode(const JoinResponse& response, const config::Secret& key,
   out.write_buffer(response.trust_store);
   out.write_int(response.client_port);
   out.write_int(response.secure_client_port);
+  if (!response.new_cell.empty()) out.write_buffer(response.new_cell);
   return with_proof(body, kOfMember, key, session);
 }
 
@@ -94,6 +97,7 @@ std::optional<JoinResponse> decode_join_response(std::string_view bytes, const c
                         .trust_store = read_text(in),
                         .client_port = in.read_int(),
                         .secure_client_port = in.read_int()};
+  if (!in.rest().empty()) response.new_cell = read_text(in);
   return in.ok() ? std::optional(std::move(response)) : std::nullopt;
 }
 

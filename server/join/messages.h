@@ -26,6 +26,7 @@ struct JoinRequest {
   bool is_rekey = false;                // a member asks for the new secrets
   std::optional<uint32_t> server = {};  // the requested server id
   bool has_key_store = false;           // it brings a certificate of its own
+  bool creates_cell = false;            // it asks for the CA alone, and does not become a member
 };
 
 struct JoinResponse {
@@ -43,6 +44,9 @@ struct JoinResponse {
   std::string trust_store = {};  // its file of other CAs; empty: there is none
   int32_t client_port = -1;      // of the member; -1: it has none
   int32_t secure_client_port = -1;
+  // Invitation::new_cell. Such a response has the CA, the members and the ports, but neither the
+  // peer secret nor the settings.
+  std::string new_cell = {};
 };
 
 // `session`: the channel binding of TLS.

@@ -65,6 +65,28 @@ std::map<std::string, uint64_t, std::less<>> refusals_of(const Reading& reading)
   return all;
 }
 
+// Refused and delayed requests, except those that `refusals_of` or the peer events record.
+std::map<std::string, uint64_t> limited_requests(const Stats& stats) {
+  std::map<std::string, uint64_t> counts = admin::refusal_counts(stats);
+  counts.erase("authentication_failed");
+  counts.erase("peer");
+  counts["rate_limit"] = stats.port.delayed_requests;
+  counts["quota"] =
+      stats.requests
+          .errors_by_code[static_cast<size_t>(-static_cast<int32_t>(ErrorCode::kQuotaExceeded))];
+  for (const auto& [call, count] : stats.port.etcd.calls) {
+    if (call.second == "ResourceExhausted") counts["etcd_resource_exhausted"] += count;
+  }
+  return counts;
+}
+
+template <class Counts>
+void put_growth(Json& line, const char* key, Counts before, const Counts& now) {
+  for (const auto& [reason, count] : now) {
+    if (count > before[reason]) line[key][reason] = count - before[reason];
+  }
+}
+
 void put_ensemble(Json& line, const Stats& stats) {
   line["server"] = stats.server.value();
   line["role"] = name_of(stats.role);
@@ -136,10 +158,8 @@ Json json_of(const Reading& before, const Period& period, const Reading& now, si
   put_requests(line, before.stats, period.client_usage, now.stats);
   put_disk(line, before.stats, now);
   put_numbers(line, before.stats, period.client_usage, now.stats);
-  auto refused_before = refusals_of(before);
-  for (const auto& [why, count] : refusals_of(now)) {
-    if (count > refused_before[why]) line["refused"][why] = count - refused_before[why];
-  }
+  put_growth(line, "refused", refusals_of(before), refusals_of(now));
+  put_growth(line, "limited", limited_requests(before.stats), limited_requests(now.stats));
   put(line, "busy", std::min<int64_t>(100 * period.busy_us / lasts_us, 100));
   put(line, "turnMs", whole_ms(period.longest_turn_us));
   period.client_usage.write(clients, line);

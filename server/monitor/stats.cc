@@ -123,6 +123,8 @@ admin::Stats Administration::stats() const {
       .start = facts_.start,
 
       .server = config_.server_id,
+      .ensemble = zab.membership().ensemble(),
+      .cluster = state::ClusterIdentity::of(state),
       .role = role_of(zab, config_.server_id),
       .observes = is_observer(zab, config_.server_id),
       .phase = phase_of(zab),

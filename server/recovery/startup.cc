@@ -51,7 +51,7 @@ storage::LogOptions log_options_of(const config::Config& config, const StartOpti
     options.segment_bytes = limits::kSegmentBytes;
   }
   if (start.segment_bytes > 0) options.segment_bytes = start.segment_bytes;
-  if (!config.value_hashes.contains("logRetainBytes")) options.rest_bytes = kLogRestBytes;
+  if (!config.values.contains("logRetainBytes")) options.rest_bytes = kLogRestBytes;
   return options;
 }
 

@@ -3,6 +3,7 @@ state_sources = files(
   'authentication.cc',
   'blob_arena.cc',
   'child_index.cc',
+  'cluster_identity.cc',
   'configuration.cc',
   'digest.cc',
   'evaluate.cc',

@@ -36,6 +36,7 @@ struct ConfiguredMember {
   uint32_t weight = 1;                    // 0: never votes
   std::optional<uint32_t> group;          // set for every participant or for none
   std::string cell;                       // failure domain, empty: not said
+  bool operator==(const ConfiguredMember&) const = default;
 };
 
 // Room for ids that are made of an IPv4 address.

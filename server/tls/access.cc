@@ -35,7 +35,7 @@ std::optional<Access> restriction_in(X509_EXTENSION* extension) {
   const ASN1_OCTET_STRING* data = X509_EXTENSION_get_data(extension);
   const std::string_view value(reinterpret_cast<const char*>(ASN1_STRING_get0_data(data)),
                                static_cast<size_t>(ASN1_STRING_length(data)));
-  for (const Access access : {Access::kReadOnly, Access::kBackup}) {
+  for (const Access access : {Access::kReadOnly, Access::kBackup, Access::kAdmin}) {
     if (value == extension_value(access)) return access;
   }
   return std::nullopt;
@@ -47,13 +47,15 @@ std::string_view access_name(Access access) {
   switch (access) {
     case Access::kReadWrite: return "read-write";
     case Access::kBackup: return "backup";
+    case Access::kAdmin: return "admin";
     case Access::kReadOnly: break;
   }
   return "read-only";
 }
 
 std::optional<Access> parse_access(std::string_view name) {
-  for (const Access access : {Access::kReadWrite, Access::kReadOnly, Access::kBackup}) {
+  for (const Access access :
+       {Access::kReadWrite, Access::kReadOnly, Access::kBackup, Access::kAdmin}) {
     if (name == access_name(access)) return access;
   }
   return std::nullopt;

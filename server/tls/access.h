@@ -14,9 +14,14 @@ enum class Access : uint8_t {
   kReadWrite,  // as ACLs permit; the certificate has no extension
   kReadOnly,   // reads and watches as ACLs permit, and never writes
   kBackup,     // the same, and may download a backup
+  kAdmin,      // the superuser in an ensemble of a deployment, and kReadWrite in any other
 };
 
-// "read-write", "read-only" or "backup": the option of `topoctl client`, and the extension's value.
+[[nodiscard]] constexpr bool is_restricted(Access access) {
+  return access == Access::kReadOnly || access == Access::kBackup;
+}
+
+// "read-only" and so on: the option of `topoctl client`, and the extension's value.
 [[nodiscard]] std::string_view access_name(Access access);
 [[nodiscard]] std::optional<Access> parse_access(std::string_view name);
 

@@ -290,14 +290,23 @@ tl::expected<KeyStore, std::string> Authority::sign_client(const std::string& na
   return made;
 }
 
-int Authority::objection(X509& certificate, const Withdrawn& withdrawn) const {
+int Authority::objection(X509& certificate, const Withdrawn& withdrawn,
+                         const STACK_OF(X509) * chain) const {
   // Only the signature counts: a thief of a retired CA can write any issuer and any date.
   if (expiry_s(withdrawn.sole_authority)) {
     const TrustStore current = without_retired(withdrawn.sole_authority).trusted();
-    const auto has_signed = [&](const auto& one) { return is_signed_by(certificate, *one); };
-    if (std::ranges::none_of(current.certificates, has_signed)) {
-      return X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
+    const auto is_current = [&](X509& candidate) {
+      return std::ranges::any_of(current.certificates,
+                                 [&](const auto& one) { return is_signed_by(candidate, *one); });
+    };
+    bool is_accepted = is_current(certificate);
+    // The cross-certificate of a successor comes first, after the client's own at most.
+    for (int i = 0; !is_accepted && i < std::min(sk_X509_num(chain), 2); ++i) {
+      X509* issuer = sk_X509_value(chain, i);
+      is_accepted =
+          X509_check_ca(issuer) == 1 && is_signed_by(certificate, *issuer) && is_current(*issuer);
     }
+    if (!is_accepted) return X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
   }
   const auto revoked =
       withdrawn.made_until_s.find(common_name(X509_get_subject_name(&certificate)));

@@ -45,7 +45,10 @@ class Authority {
       const std::string& name, int days, std::time_t made_s = std::time(nullptr),
       Access access = Access::kReadWrite) const;
   // Why a certificate that `trusted` lets pass does not count, as OpenSSL's number; or X509_V_OK.
-  [[nodiscard]] int objection(X509& certificate, const Withdrawn& withdrawn) const;
+  // `chain` is what the client sent with it. If given, a CA in it that an unretired CA has signed
+  // counts as unretired, too.
+  [[nodiscard]] int objection(X509& certificate, const Withdrawn& withdrawn,
+                              const STACK_OF(X509) * chain = nullptr) const;
 
   // A new CA that is self-signed, and cross-signed by this one. Clients that trust this CA or any
   // of its predecessors accept the new CA's certificates, so they can get new files one by one.

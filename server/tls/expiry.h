@@ -29,6 +29,8 @@ struct Expiry {
 
 // What `topoctl rekey` has left to do at a port that trusts the ensemble's own CA.
 struct Rotation {
+  std::string ca;                 // the name of the current CA
+  size_t old_cas = 0;             // still trusted
   size_t retired_cas = 0;         // refused since `--finish`, but still in the file
   size_t old_ca_connections = 0;  // open, with a certificate of an earlier CA
 };

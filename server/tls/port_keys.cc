@@ -190,12 +190,18 @@ void PortKeys::withdraw(Withdrawn withdrawn) {
   withdrawn_ = std::make_shared<Withdrawn>(std::move(withdrawn));
 }
 
-int PortKeys::objection(X509& certificate) const {
+bool PortKeys::honours_admins() const {
+  const std::lock_guard lock(mutex_);
+  return is_in_deployment_ && trusted_authority_ != nullptr;
+}
+
+int PortKeys::objection(X509& certificate, const STACK_OF(X509) * chain) const {
   std::unique_lock lock(mutex_);
   const auto authority = trusted_authority_;
   const auto withdrawn = withdrawn_;
   lock.unlock();
-  return authority ? authority->objection(certificate, *withdrawn) : X509_V_OK;
+  if (!authority) return X509_V_OK;
+  return authority->objection(certificate, *withdrawn, is_in_deployment_ ? chain : nullptr);
 }
 
 std::shared_ptr<const void> PortKeys::count_connection(const X509& certificate) const {
@@ -210,9 +216,8 @@ std::optional<Rotation> PortKeys::rotation() const {
   const std::lock_guard lock(mutex_);
   if (!trusted_authority_) return std::nullopt;
   const Authority& authority = *trusted_authority_;
-  Rotation rotation{.retired_cas =
-                        authority.predecessors() -
-                        authority.without_retired(withdrawn_->sole_authority).predecessors()};
+  const size_t old_cas = authority.without_retired(withdrawn_->sole_authority).predecessors();
+  Rotation rotation{authority.name(), old_cas, authority.predecessors() - old_cas};
   for (const auto& [issuer, references] : connections_) {
     if (issuer == authority.name()) continue;
     rotation.old_ca_connections += static_cast<size_t>(references.use_count() - 1);
@@ -223,7 +228,8 @@ std::optional<Rotation> PortKeys::rotation() const {
 // Within the handshake, so that the client is told why.
 int PortKeys::verify(X509_STORE_CTX* check, void* self) {
   if (X509_verify_cert(check) != 1) return 0;
-  const int why = static_cast<const PortKeys*>(self)->objection(*X509_STORE_CTX_get0_cert(check));
+  const int why = static_cast<const PortKeys*>(self)->objection(
+      *X509_STORE_CTX_get0_cert(check), X509_STORE_CTX_get0_untrusted(check));
   if (why == X509_V_OK) return 1;
   X509_STORE_CTX_set_error(check, why);
   return X509_STORE_CTX_get_verify_cb(check)(0, check);

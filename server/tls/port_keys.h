@@ -2,6 +2,7 @@
 // `needs_renewal`; any thread may call the rest.
 #pragma once
 
+#include <atomic>
 #include <ctime>
 #include <map>
 #include <memory>
@@ -36,8 +37,12 @@ class PortKeys {
 
   // Where the ensemble's own CA is trusted: what of it is refused from now on.
   void withdraw(Withdrawn withdrawn);
+  // An ensemble of a deployment honours admin certificates. It also accepts certificates from the
+  // successor of its CA, which the global ensemble gets first.
+  void set_in_deployment(bool is_in_deployment) { is_in_deployment_ = is_in_deployment; }
+  [[nodiscard]] bool honours_admins() const;
   // As Authority::objection.
-  [[nodiscard]] int objection(X509& certificate) const;
+  [[nodiscard]] int objection(X509& certificate, const STACK_OF(X509) * chain) const;
   // A connection with this certificate counts in `rotation` as long as the result is kept.
   [[nodiscard]] std::shared_ptr<const void> count_connection(const X509& certificate) const;
   // Nothing: the port does not trust the ensemble's own CA.
@@ -60,7 +65,8 @@ class PortKeys {
   std::string prefix_;
   config::FileMarks initial_marks_;
   std::optional<std::time_t> signed_s_;  // when the CA signed this certificate, since 1970
-  mutable std::mutex mutex_;             // of what follows
+  std::atomic<bool> is_in_deployment_ = false;
+  mutable std::mutex mutex_;  // of what follows
   ContextPtr context_;
   Expiry expiry_;
   // Shared, so that signatures are verified without holding the mutex.

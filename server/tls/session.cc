@@ -206,6 +206,8 @@ CertificatePtr Session::peer_certificate() const {
   return CertificatePtr(SSL_get1_peer_certificate(ssl_.get()));
 }
 
+const STACK_OF(X509) * Session::peer_chain() const { return SSL_get_peer_cert_chain(ssl_.get()); }
+
 std::string Session::distrust(SSL_CTX& context) const {
   const CertificatePtr certificate = peer_certificate();
   if (certificate == nullptr) return {};

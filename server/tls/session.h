@@ -72,6 +72,8 @@ class Session {
   [[nodiscard]] bool has_refused_weakness() const;
   // Also one that was refused. Null: the other end has shown none.
   [[nodiscard]] CertificatePtr peer_certificate() const;
+  // The certificates that came with it; may be null.
+  [[nodiscard]] const STACK_OF(X509) * peer_chain() const;
   // Why this context would refuse that certificate if it came today; empty: it would not. To be
   // asked after a change of whom to trust.
   [[nodiscard]] std::string distrust(SSL_CTX& context) const;

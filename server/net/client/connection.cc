@@ -33,7 +33,7 @@ constexpr int32_t kGoConnectBytes = 44;
 bool is_forbidden_word(std::string_view word, const ClientWire& wire) {
   if (word != "srst" && word != "crst" && word != "stmk") return false;
   const tls::CertificatePtr certificate = wire.certificate();
-  return certificate != nullptr && tls::access_of(*certificate) != tls::Access::kReadWrite;
+  return certificate != nullptr && tls::is_restricted(tls::access_of(*certificate));
 }
 }  // namespace
 

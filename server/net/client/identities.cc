@@ -41,15 +41,17 @@ void add_san_ids(const X509& certificate, std::vector<state::AuthId>& ids) {
 
 std::vector<state::AuthId> identities_of(const X509& certificate, const ClientTls& tls) {
   std::vector<state::AuthId> ids;
+  const tls::Access access = tls::access_of(certificate);
   if (const auto subject = tls::subject_id(X509_get_subject_name(&certificate))) {
     ids.push_back({std::string(kScheme), *subject});
     const std::vector<std::string>& supers = tls.super_subjects;
-    if (std::find(supers.begin(), supers.end(), *subject) != supers.end()) {
+    const bool is_admin = access == tls::Access::kAdmin && tls.keys && tls.keys->honours_admins();
+    if (is_admin || std::find(supers.begin(), supers.end(), *subject) != supers.end()) {
       ids.push_back({std::string(state::kSchemeSuper), ""});
     }
   }
   if (tls.with_san_ids) add_san_ids(certificate, ids);
-  if (const tls::Access access = tls::access_of(certificate); access != tls::Access::kReadWrite) {
+  if (tls::is_restricted(access)) {
     ids.push_back({std::string(state::kSchemeRestricted), std::string(tls::access_name(access))});
   }
   return ids;

@@ -11,9 +11,9 @@
 
 namespace topod::net {
 
-// Its ids of the scheme x509, and `super` if the configuration says so; none of these if its
-// subject is empty or has text that is not valid. A read-only or backup certificate adds a
-// `restricted` id.
+// The certificate's ids of the scheme x509, and `super` for a configured subject or an admin
+// certificate that the ensemble honours. An empty or invalid subject gives none of these. A
+// read-only or backup certificate adds a `restricted` id.
 [[nodiscard]] std::vector<state::AuthId> identities_of(const X509& certificate,
                                                        const ClientTls& tls);
 

@@ -25,7 +25,7 @@ constexpr size_t kKeptOutputBytes = 2 * 1024;
 std::string ClientWire::distrust(const tls::PortKeys& keys) const {
   const tls::CertificatePtr shown = certificate();
   if (shown == nullptr) return {};
-  const int objection = keys.objection(*shown);
+  const int objection = keys.objection(*shown, session_->peer_chain());
   return objection == X509_V_OK ? session_->distrust(*keys.context())
                                 : X509_verify_cert_error_string(objection);
 }

@@ -20,6 +20,31 @@ TEST(Token, EachMemberFindsItsKeyAndNoOtherEnsembleDoes) {
   EXPECT_NE(read.key, new_token(Secret("ours")).key);
 }
 
+TEST(ClientList, MergingTakesOnlyLaterRevocations) {
+  ClientList cell = ClientList::parse(
+      "client old 10 99 0 old:hash ca\nclient renewed 30 99 0 - ca\nclient later 10 0 40 pass:hash "
+      "\n");
+  const ClientList global = ClientList::parse(
+      "client old 0 0 20 -\nclient renewed 0 0 20 -\nclient later 0 0 20 -\n"
+      "client valid 10 99 0 valid:hash ca\nauthority unknown\n");
+  cell.merge_revocations(global);
+  EXPECT_EQ(
+      cell.text(),
+      "client later 10 0 40 pass:hash \nclient old 10 0 20 - \nclient renewed 30 99 20 - ca\n");
+  EXPECT_EQ(cell.revocation_sum(), 80);
+}
+
+TEST(Invitations, ACellTokenIsHiddenFromOlderServersAndGivesNoServerId) {
+  Invitations all{3, {{.id = "6162", .until_ms = 9, .new_cell = "a plan"}}};
+  EXPECT_EQ(all.text().find("invitation"), std::string::npos);
+  all = Invitations::parse(all.text(), 0);
+  EXPECT_EQ(all.use({.token_id = "ab"}, "a", {1}).verdict, kAskOtherwise);
+  const JoinRequest request{.token_id = "ab", .creates_cell = true};
+  EXPECT_EQ(all.use(request, "a", {1}).new_cell, "a plan");
+  EXPECT_EQ(all.last_server, 3U);
+  EXPECT_EQ(Invitations::parse(all.text(), 0).use(request, "b", {1}).verdict, kNotInvited);
+}
+
 TEST(Token, EveryWrongCharacterIsNoticed) {
   const std::string text = text_of(token_of("12345", Secret("ours")));
   ASSERT_EQ(text.size(), 44U);

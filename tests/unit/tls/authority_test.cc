@@ -97,6 +97,30 @@ TEST(Authority, IsReplacedWhileBothCount) {
   EXPECT_NE(refusal(last_server, last.trusted(), new_client, first.trusted()), "");
 }
 
+TEST(Authority, AcceptsTheSuccessorOfItsCaButNotOfARetiredOne) {
+  const Authority retired = Authority::make();
+  const Authority current = retired.successor();
+  const auto objection = [&](const KeyStore& client, const CertificatePtr& issuer) {
+    STACK_OF(X509)* chain = sk_X509_new_null();
+    sk_X509_push(chain, issuer.get());
+    const int result =
+        current.objection(*client.certificate, {.sole_authority = current.name()}, chain);
+    sk_X509_free(chain);
+    return result;
+  };
+  const KeyStore next = current.successor().sign_client("app", 1).value();
+  EXPECT_EQ(objection(next, next.chain.front()), X509_V_OK);
+  EXPECT_NE(current.objection(*next.certificate, {.sole_authority = current.name()}), X509_V_OK);
+  const KeyStore forged = retired.successor().sign_client("app", 1).value();
+  EXPECT_NE(objection(forged, forged.chain.front()), X509_V_OK);
+  EXPECT_NE(objection(forged, next.chain.front()), X509_V_OK);
+
+  // The key of an ordinary client must not sign certificates.
+  const KeyStore client = current.sign_client("app", 1).value();
+  ASSERT_GT(X509_sign(forged.certificate.get(), client.key.get(), nullptr), 0);
+  EXPECT_NE(objection(forged, client.certificate), X509_V_OK);
+}
+
 TEST(Authority, ObjectsToWhatWasWithdrawn) {
   const Authority first = Authority::make();
   const Authority second = first.successor();
