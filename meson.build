@@ -128,16 +128,17 @@ alias_target('installed', topod, topoctl, topobench, client_archive, generated_d
 # Samples to start from, also where the manual has them, and the units that run it.
 samples = get_option('datadir') / 'topod'
 install_data('conf/topod.cfg', install_dir : samples)
-foreach folder : ['cells', 'grafana', 'kubernetes', 'prometheus', 'systemd']
+foreach folder : ['ansible', 'cells', 'grafana', 'kubernetes', 'prometheus', 'systemd']
   install_subdir('conf' / folder, install_dir : samples)
 endforeach
-foreach sample : ['topod.cfg', 'cells', 'grafana', 'kubernetes', 'prometheus', 'systemd']
+foreach sample : ['topod.cfg', 'ansible', 'cells', 'grafana', 'kubernetes', 'prometheus', 'systemd']
   install_symlink(sample,
     install_dir : documents / 'conf',
     pointing_to : '../../../topod' / sample)
 endforeach
 install_data('conf/systemd/topod.service', 'conf/systemd/topod@.service',
   'conf/systemd/topod-backup@.service', 'conf/systemd/topod-backup@.timer',
+  'conf/systemd/topod-sync@.service', 'conf/systemd/topod-sync@.timer',
   'conf/systemd/topod-disks.target',
   install_dir : 'lib/systemd/system')
 foreach mounts : ['var-lib-topod-', 'var-lib-topod\\x2dlog-']

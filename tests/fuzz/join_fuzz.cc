@@ -1,4 +1,4 @@
-// What a stranger says at the port of members, what a person pastes, and the two znodes of topoctl.
+// What a stranger says at the port of members, what a person pastes, and the znodes of topoctl.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -9,6 +9,7 @@
 #include "server/join/messages.h"
 #include "server/join/token.h"
 #include "tests/fuzz/target.h"
+#include "tools/ctl/cli/deployment.h"
 
 namespace topod::join_fuzz {
 
@@ -26,6 +27,13 @@ void test_input(const uint8_t* bytes, size_t size) {
   const ClientList clients = ClientList::parse(input);
   CHECK(ClientList::parse(clients.text()).text() == clients.text());
   for (const auto& [name, client] : clients.clients) static_cast<void>(client.ends_soon(0));
+  ClientList merged;
+  merged.merge_revocations(clients);
+  static_cast<void>(merged.revocation_sum());
+  const auto identity = state::ClusterIdentity::parse(input);
+  CHECK(state::ClusterIdentity::parse(identity.text()) == identity);
+  const ctl::Registry registry = ctl::parse_registry(input);
+  CHECK(ctl::parse_registry(ctl::registry_text(registry)) == registry);
 }
 
 const fuzz::Target kTarget("join_fuzz", test_input);

@@ -1,6 +1,7 @@
 ctl_tests = files(
   'setup_test.cc',
   'cli/config_file_test.cc',
+  'cli/deployment_test.cc',
   'cli/moments_test.cc',
   'cli/output_test.cc',
   'cli/text_test.cc',

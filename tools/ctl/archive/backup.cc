@@ -61,7 +61,8 @@ Result<std::string> sha256_of(const std::string& path) {
 }
 
 Result<Manifest> manifest_of(const storage::CheckpointMeta& meta, uint64_t sessions,
-                             const std::string& file, int64_t time_ms) {
+                             const std::string& file, int64_t time_ms,
+                             state::ClusterIdentity cluster) {
   auto sha256 = TRY(sha256_of(file));
   std::error_code ignored;
   return Manifest{.zxid = meta.zxid,
@@ -71,13 +72,23 @@ Result<Manifest> manifest_of(const storage::CheckpointMeta& meta, uint64_t sessi
                   .file_bytes = fs::file_size(file, ignored),
                   .digest = fmt::format("{:016x}{:016x}", meta.digest_high, meta.digest_low),
                   .sha256 = std::move(sha256),
-                  .time = time_text(time_ms / 1'000)};
+                  .time = time_text(time_ms / 1'000),
+                  .cluster = std::move(cluster)};
 }
 
-topod::Result<storage::Loaded> verify_tree(const std::string& tree_dir) {
-  storage::LoadVisitor hashes_only;
-  return storage::load_tree(tree_dir, hashes_only);
-}
+// Finds the identity of the cluster among the rows, which come after their parents.
+struct ClusterFinder : storage::LoadVisitor {
+  bool node(const storage::NodeRow& row, std::string& /*why*/) override {
+    if (depth == path.size() || row.parent != parent || row.name != path[depth]) return true;
+    parent = row.id;
+    if (++depth == path.size()) cluster = state::ClusterIdentity::parse(row.data);
+    return true;
+  }
+  std::vector<std::string> path = split(state::kClusterPath, '/');  // the root's name is empty
+  size_t depth = 0;
+  NodeId parent;
+  state::ClusterIdentity cluster;
+};
 
 bool is_plain_file(const std::string& path) {
   std::error_code error;
@@ -119,21 +130,22 @@ Error explain_failed_copy(Error error, const std::string& tree) {
 struct DatedTree {
   storage::Loaded tree;
   int64_t time_ms = 0;
+  state::ClusterIdentity cluster;
 };
 
 topod::Result<DatedTree> verify_and_date(const std::string& tree_dir, int64_t now_ms,
                                          bool may_be_stale) {
-  struct LastChange final : storage::LoadVisitor {
-    bool node(const storage::NodeRow& row, std::string& /*why*/) override {
+  struct LastChange final : ClusterFinder {
+    bool node(const storage::NodeRow& row, std::string& why) override {
       if (row.mtime_ms <= limit_ms) time_ms = std::max(time_ms, row.mtime_ms);
-      return true;
+      return ClusterFinder::node(row, why);
     }
     int64_t limit_ms = 0;
     int64_t time_ms = 0;
   } last;
   last.limit_ms = now_ms;
   const auto tree = TRY(storage::load_tree(tree_dir, last));
-  return DatedTree{tree, may_be_stale && last.time_ms > 0 ? last.time_ms : now_ms};
+  return DatedTree{tree, may_be_stale && last.time_ms > 0 ? last.time_ms : now_ms, last.cluster};
 }
 
 bool await_quorum(const std::string& data_dir) {
@@ -179,6 +191,10 @@ Json to_json(const Manifest& manifest) {
   json["fileBytes"] = manifest.file_bytes;
   json["digest"] = manifest.digest;
   json["sha256"] = manifest.sha256;
+  if (!manifest.cluster.empty()) {
+    json["cluster"] = manifest.cluster.full_name();
+    json["clusterId"] = manifest.cluster.id;
+  }
   return json;
 }
 
@@ -232,14 +248,14 @@ Result<Manifest> assemble_backup(const BackupTarget& target, const TreeMaker& ma
     if (made.error().kind != Error::kHangs) fs::remove_all(unfinished, error);
     return tl::unexpected(made.error());
   }
-  const auto& [tree, time_ms] = *made;
+  const auto& [tree, time_ms, cluster] = *made;
   if (target.is_file) {
     const auto packed = pack_tree(tree_of(unfinished), out, time_ms);
     fs::remove_all(unfinished, error);
     TRY(packed);
-    return manifest_of(tree.meta, tree.sessions, out, time_ms);
+    return manifest_of(tree.meta, tree.sessions, out, time_ms, cluster);
   }
-  auto manifest = TRY(manifest_of(tree.meta, tree.sessions, file_of(unfinished), time_ms));
+  auto manifest = TRY(manifest_of(tree.meta, tree.sessions, file_of(unfinished), time_ms, cluster));
   const std::string text = json_text(to_json(manifest)) + "\n";
   TRY(write_file((fs::path(unfinished) / kBackupManifest).string(), text));
   TRY(files.rename(unfinished, out));
@@ -262,8 +278,10 @@ Result<Manifest> check_backup_directory(const std::string& backup) {
   if (!written.is_object() || !written.contains("format") || written["format"] != kBackupFormat) {
     return failure(ExitCode::kUsage, backup + " is not a backup");
   }
-  const auto loaded = TRY(verify_tree(tree_of(backup)));
-  auto found = TRY(manifest_of(loaded.meta, loaded.sessions, file_of(backup), wall_ms()));
+  ClusterFinder finder;
+  const auto loaded = TRY(storage::load_tree(tree_of(backup), finder));
+  auto found =
+      TRY(manifest_of(loaded.meta, loaded.sessions, file_of(backup), wall_ms(), finder.cluster));
   Json now = to_json(found);
   for (const char* key : {"sha256", "zxid", "znodes", "sessions", "dataBytes", "digest"}) {
     if (!written.contains(key) || written[key] != now[key]) {
@@ -303,15 +321,15 @@ Result<Manifest> write_backup(const recovery::StoredTree& tree, int64_t time_ms,
 Result<Manifest> check_backup(const std::string& backup) {
   TRY(refuse_etcd_data(backup));
   if (!is_plain_file(backup)) return check_backup_directory(backup);
-  storage::LoadVisitor hashes_only;
-  const auto base = storage::load_base(storage::posix_file_system(), backup, hashes_only);
+  ClusterFinder finder;
+  const auto base = storage::load_base(storage::posix_file_system(), backup, finder);
   if (!base) return backup_file_failure(backup, base.error());
-  return manifest_of(base->tree.meta, base->tree.sessions, backup, base->time_ms);
+  return manifest_of(base->tree.meta, base->tree.sessions, backup, base->time_ms, finder.cluster);
 }
 
 Result<Manifest> check_backup_hashes(const std::string& file) {
   const auto base = TRY(storage::verify_base(storage::posix_file_system(), file));
-  return manifest_of(base.tree.meta, base.tree.sessions, file, base.time_ms);
+  return manifest_of(base.tree.meta, base.tree.sessions, file, base.time_ms, {});
 }
 
 Result<LoadedBackup> open_backup(const std::string& backup) {
@@ -324,7 +342,8 @@ Result<LoadedBackup> open_backup(const std::string& backup) {
   int64_t time_ms = 0;
   auto tree = recovery::load_base_tree(backup, storage::posix_file_system(), &time_ms);
   if (!tree) return backup_file_failure(backup, tree.error());
-  auto manifest = TRY(manifest_of(tree->meta, tree->state.sessions.size(), backup, time_ms));
+  auto manifest = TRY(manifest_of(tree->meta, tree->state.sessions.size(), backup, time_ms,
+                                  state::ClusterIdentity::of(tree->state)));
   return LoadedBackup{std::move(manifest), std::move(*tree)};
 }
 

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "server/recovery/stored_tree.h"
+#include "server/state/cluster_identity.h"
 #include "tools/ctl/cli/json.h"
 #include "tools/ctl/cli/result.h"
 
@@ -27,6 +28,7 @@ struct Manifest {
   std::string digest;  // of the state, as the word `hash` has its lower half
   std::string sha256;  // of the file
   std::string time;
+  state::ClusterIdentity cluster = {};  // empty outside a deployment
 };
 [[nodiscard]] Json to_json(const Manifest& manifest);
 
@@ -60,7 +62,7 @@ struct LocalBackup {
 
 // Verifies the file, every row, the counts and, for a directory, the manifest.
 [[nodiscard]] Result<Manifest> check_backup(const std::string& backup);
-// Verifies the hashes and counts of a backup file, in constant memory.
+// Verifies the hashes and counts of a backup file, in constant memory. Leaves `cluster` empty.
 [[nodiscard]] Result<Manifest> check_backup_hashes(const std::string& file);
 
 struct LoadedBackup {

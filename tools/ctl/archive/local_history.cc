@@ -39,7 +39,8 @@ std::vector<client::Address> local_addresses(Context& context) {
   auto addresses = client::parse_addresses(context.addresses().value_or(""))
                        .value_or(std::vector<client::Address>());
   std::erase_if(addresses, [&](const client::Address& address) {
-    const bool is_configured = local && local->address == address.text();
+    const bool is_configured =
+        local && (local->address == address.text() || local->is_among(address.text()));
     return !address.is_local() && !is_loopback(address.host) && !is_configured;
   });
   return addresses;

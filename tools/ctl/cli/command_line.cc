@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <iterator>
 #include <map>
@@ -48,10 +47,10 @@ constexpr const char* kFooter =
 
 // They ask the global topology, or no server at all. What describes a toposphere (--servers, --root
 // and the like) may stand before every command, as in an alias; --cell says what is asked.
-constexpr std::array<std::string_view, 19> kWithoutCell = {
-    "cells",    "cell add", "cell update", "cell delete", "keyspaces", "shards",     "show",
-    "validate", "ui",       "backup",      "restore",     "help",      "completion", "init",
-    "join",     "invite",   "client",      "leave",       "rekey"};
+constexpr std::string_view kWithoutCell[] = {
+    "cells",      "cell add", "cell update", "cell delete", "keyspaces",    "shards",  "show",
+    "validate",   "ui",       "cells adopt", "cells sync",  "save-context", "restore", "help",
+    "completion", "init",     "join",        "invite",      "client",       "leave",   "rekey"};
 
 // Their only path is the operand "path", which a chroot is put in front of.
 constexpr std::string_view kWithChroot[] = {"ls",      "tree",    "get",     "stat",    "put",
@@ -285,6 +284,8 @@ Result<int> CommandLine::run_parsed(const Bound& bound) {
   if (!target.chroot.empty() && !options_.cell.empty()) {
     return failure(ExitCode::kUsage, "--cell does not support a chroot in --servers: use --root");
   }
+  context.prefer_local_server(bound.name.starts_with("member ") || bound.name == "leader move" ||
+                              bound.name == "cells sync");
   TRY(apply_chroot(target.chroot, *bound.app, bound.name));
   if (target.needs_tls) {
     const auto tls = TRY(context.tls());

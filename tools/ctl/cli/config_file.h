@@ -32,7 +32,8 @@ struct Sphere {
   std::string servers;
   std::string root;  // of the global topology
   std::string auth_file;
-  client::TlsFiles tls;  // without a CA: plain text
+  client::TlsFiles tls;         // without a CA: plain text
+  bool honours_admins = false;  // not from the file: it is a registered cell
 };
 
 struct ConfigFile {

@@ -28,15 +28,8 @@ std::string environment(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-// Where a shell has ~, also for what systemd starts, without HOME.
-std::string home() {
-  const std::string named = environment("HOME");
-  const passwd* user = named.empty() ? getpwuid(geteuid()) : nullptr;
-  return user == nullptr ? named : user->pw_dir;
-}
-
 std::string with_home(const std::string& path) {
-  return path.starts_with("~/") ? home() + path.substr(1) : path;
+  return path.starts_with("~/") ? home_directory() + path.substr(1) : path;
 }
 
 // A server may ask for no certificates, and then it does not know whose ours is. One that cannot
@@ -58,9 +51,15 @@ std::function<std::unique_ptr<client::Login>(const std::string&)> login_of(const
 
 }  // namespace
 
+std::string home_directory() {
+  const std::string named = environment("HOME");
+  const passwd* user = named.empty() ? getpwuid(geteuid()) : nullptr;
+  return user == nullptr ? named : user->pw_dir;
+}
+
 std::string usual_config_file() {
   const std::string base = environment("XDG_CONFIG_HOME");
-  return (base.empty() ? home() + "/.config" : base) + "/topoctl/config";
+  return (base.empty() ? home_directory() + "/.config" : base) + "/topoctl/config";
 }
 
 Result<std::string> read_file(const std::string& path, FileGuard guard) {
@@ -130,6 +129,10 @@ Result<const ConfigFile*> Context::config() {
 }
 
 Result<Sphere> Context::sphere() {
+  if (uses_local_server_) {
+    return Sphere{
+        "", TRY(usual_servers()), options_.root.empty() ? kDefaultRoot : options_.root, "", {}};
+  }
   const auto file = TRY(config());
   const std::string servers =
       options_.servers.empty() ? environment("TOPOCTL_SERVERS") : options_.servers;
@@ -152,11 +155,38 @@ Result<Sphere> Context::sphere() {
   return sphere;
 }
 
+void Context::use_local_server(std::string topod_config) {
+  options_.topod_config = std::move(topod_config);
+  options_.tls = {};
+  options_.auth_file.clear();
+  uses_local_server_ = true;
+}
+
+void Context::prefer_local_server(bool needs_superuser) {
+  if (options_.topod_config.empty() && !needs_superuser) return;
+  const bool names_servers =
+      !(options_.servers + options_.sphere + options_.cell + environment("TOPOCTL_SERVERS") +
+        environment("TOPOCTL_CONTEXT") + environment("TOPOCTL_SPHERE"))
+           .empty();
+  if (names_servers || has_credentials()) return;
+  const ConfigFile* file = config().value_or(nullptr);
+  if (file == nullptr || file->default_sphere.empty()) return;
+  const Sphere& usual = file->spheres.at(file->default_sphere);
+  const auto local = find_local_server(options_.topod_config).value_or(std::nullopt);
+  if (!local || !client::Address{local->address}.is_local()) return;
+  if (options_.topod_config.empty() && !local->is_among(usual.servers)) return;
+  if (options_.root.empty()) options_.root = usual.root;
+  use_local_server(local->settings->file);
+}
+
+// A user who gives credentials wants to be taken for their owner, and not for the superuser.
+bool Context::has_credentials() const {
+  return !options_.tls.ca.empty() || !options_.auth_file.empty() ||
+         !environment("TOPOCTL_AUTH_FILE").empty();
+}
+
 Result<std::string> Context::usual_servers() {
-  // Who says who he is wants to be taken for that one, and not for super.
-  const bool has_credentials = !options_.tls.ca.empty() || !options_.auth_file.empty() ||
-                               !environment("TOPOCTL_AUTH_FILE").empty();
-  if (!has_sought_local_ && !has_credentials) {
+  if (!has_sought_local_ && (uses_local_server_ || !has_credentials())) {
     local_ = TRY(find_local_server(options_.topod_config));
     if (local_ && !local_->config_error.empty() && warns_of_config_error_) {
       warn("the server of this machine cannot start with its configuration: " +
@@ -175,6 +205,8 @@ const LocalServer* Context::local_server() {
 Result<Sphere> Context::sphere_of_cell(const std::string& name) {
   auto chosen = sphere();
   if (!chosen) return chosen;
+  chosen->honours_admins = deployment_ && deployment_->cells.contains(name);
+  if (!config_) return chosen;
   const auto own = config_->spheres.find(chosen->name + "/" + name);
   if (own == config_->spheres.end()) return chosen;
   chosen->auth_file = own->second.auth_file;
@@ -196,7 +228,8 @@ Result<std::vector<Credentials>> Context::credentials(const std::string& usual_a
   return parsed;
 }
 
-Result<std::shared_ptr<client::Tls>> Context::tls(const client::TlsFiles& usual_files) {
+Result<std::shared_ptr<client::Tls>> Context::tls(const Sphere& sphere) {
+  const client::TlsFiles& usual_files = sphere.tls;
   const client::TlsFiles& named = options_.tls;
   const bool has_own = !named.certificate.empty() || !named.key.empty();
   const client::TlsFiles& own = has_own ? named : usual_files;
@@ -204,7 +237,9 @@ Result<std::shared_ptr<client::Tls>> Context::tls(const client::TlsFiles& usual_
                                   .certificate = with_home(own.certificate),
                                   .key = with_home(own.key)};
   if (files.ca.empty() && files.certificate.empty() && files.key.empty()) {
-    return local_ ? local_->tls : nullptr;
+    if (!local_ || !sphere.honours_admins) return local_ ? local_->tls : nullptr;
+    if (!admin_tls_) admin_tls_ = tls_of(*local_->settings, tls::Access::kAdmin);
+    return admin_tls_;
   }
   if (files.ca.empty()) {
     return failure(ExitCode::kUsage,
@@ -220,7 +255,7 @@ Result<std::shared_ptr<client::Tls>> Context::tls(const client::TlsFiles& usual_
 
 Result<std::shared_ptr<client::Tls>> Context::tls() {
   const auto chosen = TRY(options_.cell.empty() ? sphere() : sphere_of_cell(options_.cell));
-  return tls(chosen.tls);
+  return tls(chosen);
 }
 
 Result<std::unique_ptr<client::Client>> Context::open_session(client::Options options) const {
@@ -248,7 +283,7 @@ Result<client::Options> Context::options_for(const std::string& addresses,
   TRY(sphere);
   const auto known = TRY(credentials(sphere->auth_file));
   client::Options options;
-  options.tls = TRY(tls(sphere->tls));
+  options.tls = TRY(tls(*sphere));
   options.servers = addresses;
   options.call_timeout_ms = static_cast<int32_t>(timeout_ms());
   for (const Credentials& one : known) {
@@ -290,7 +325,8 @@ Result<std::string> Context::root() { return TRY(sphere()).root; }
 
 Result<std::string> Context::chosen_root() {
   if (options_.cell.empty()) return root();
-  return without_slash(TRY(cell_address(options_.cell)).root);
+  const CellAddress address = TRY(cell_address(options_.cell));
+  return address.root.map(without_slash);
 }
 
 Result<std::string> Context::global_addresses() { return TRY(sphere()).servers; }
@@ -306,10 +342,25 @@ Result<Znodes*> Context::global() {
 }
 
 Result<Context::CellAddress> Context::cell_address(const std::string& name) {
+  const auto no_root = failure(
+      ExitCode::kNotFound, "the root path of cell " + name +
+                               " is unknown, because its CellInfo is missing or cannot be read");
+  if (cell_servers_ && name == options_.cell) return CellAddress{*cell_servers_, no_root};
   const auto at = TRY(root());
-  const auto znodes = TRY(global());
+  const Deployment& known = *TRY(deployment());
+  const auto registered = known.cells.find(name);
   const std::string path = join_path(join_path(join_path(at, "cells"), name), "CellInfo");
-  const auto node = TRY(znodes->get_if_there(path));
+  std::optional<Node> node;
+  if (!known.is_cached) {
+    Znodes& znodes = *TRY(global());
+    node = TRY(znodes.get_if_there(path));
+  }
+  if (!node && registered != known.cells.end())
+    return CellAddress{registered->second.servers, no_root};
+  if (known.is_cached) {
+    return failure(ExitCode::kUnreachable,
+                   "the global servers do not answer, and the cached registry has no cell " + name);
+  }
   if (!node) {
     return failure(ExitCode::kNotFound, "there is no cell " + name + ": " + path +
                                             " does not exist (`topoctl cells` lists them)");
@@ -327,13 +378,72 @@ Result<Context::CellAddress> Context::cell_address(const std::string& name) {
   return CellAddress{servers, record->value("root", "/")};
 }
 
+Result<std::map<std::string, std::string>> Context::listed_cells() {
+  const std::string directory = join_path(TRY(root()), "cells");
+  Znodes& znodes = *TRY(global());
+  std::vector<std::string> paths = TRY(znodes.children_if_there(directory));
+  for (std::string& path : paths) path = join_path(join_path(directory, path), "CellInfo");
+  std::map<std::string, std::string> cells;
+  for (const Znode& znode : TRY(znodes.get_all(paths))) {
+    const auto record = decode_record("CellInfo", znode.data.value_or(""));
+    const std::string servers = record ? record->value("server_address", "") : "";
+    if (!servers.empty()) cells.emplace(name_in(parent_of(znode.path)), servers);
+  }
+  return cells;
+}
+
+Result<const Deployment*> Context::deployment() {
+  if (deployment_) return &*deployment_;
+  const auto servers = TRY(global_addresses());
+  auto read = global().and_then([](Znodes* znodes) { return read_deployment(*znodes); });
+  if (read) {
+    cache_deployment(servers, *read);
+    return &deployment_.emplace(std::move(*read));
+  }
+  if (read.error().code == ExitCode::kUnreachable) deployment_ = cached_deployment(servers);
+  if (!deployment_) return tl::unexpected(read.error());
+  warn("the global servers do not answer, so the cells are taken from the cached registry");
+  return &*deployment_;
+}
+
+ClusterIdentity Context::expected_identity() const {
+  return deployment_ ? deployment_->identity_of(options_.cell) : ClusterIdentity();
+}
+
+Context Context::for_cell(const std::string& name, const std::string& servers) {
+  // Files are read here, because a pipe can be read only once. The copy reports their errors.
+  static_cast<void>(name.empty() ? session_options() : session_options(name, servers));
+  Context copy(options_, output_);
+  copy.options_.cell = name;
+  if (!name.empty()) copy.cell_servers_ = servers;
+  copy.config_ = config_;
+  copy.allows_read_only_ = allows_read_only_;
+  copy.has_sought_local_ = has_sought_local_;
+  copy.uses_local_server_ = uses_local_server_;
+  copy.local_ = local_;
+  copy.admin_tls_ = admin_tls_;
+  copy.deployment_ = deployment_;
+  copy.credentials_ = credentials_;
+  copy.tls_ = tls_;
+  return copy;
+}
+
 Result<Znodes*> Context::cell(const std::string& name) {
   const auto address = TRY(cell_address(name));
   return cell(name, address.servers);
 }
 
 Result<Znodes*> Context::cell(const std::string& name, const std::string& addresses) {
-  return connect(addresses, sphere_of_cell(name));
+  const Deployment* known = deployment().value_or(nullptr);
+  Znodes* const znodes = TRY(connect(addresses, sphere_of_cell(name)));
+  const ClusterIdentity expected = known == nullptr ? ClusterIdentity() : known->identity_of(name);
+  if (expected.empty()) return znodes;
+  const ClusterIdentity found = TRY(read_identity(*znodes));
+  if (found.id == expected.id) return znodes;
+  return failure(ExitCode::kConflict,
+                 "cell " + name + " belongs to " + name_beside(expected, found) + ", but " +
+                     znodes->client().server().text() + " is a server of " +
+                     name_beside(found, expected) + ". Run topoctl doctor --cells");
 }
 
 Result<Znodes*> Context::znodes() { return options_.cell.empty() ? global() : cell(options_.cell); }
@@ -357,7 +467,8 @@ Result<Context::Place> Context::named(const std::string& name) {
                        ", and the cell lookup failed: " + address.error().what);
   }
   const auto znodes = TRY(cell(name, address->servers));
-  return Place{znodes, address->root.empty() ? "/" : without_slash(address->root)};
+  const std::string root = TRY(address->root);
+  return Place{znodes, root.empty() ? "/" : without_slash(root)};
 }
 
 void Context::drop(const Znodes& znodes) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/config_file.h"
+#include "tools/ctl/cli/deployment.h"
 #include "tools/ctl/cli/local_server.h"
 #include "tools/ctl/cli/output.h"
 #include "tools/ctl/cli/result.h"
@@ -52,7 +53,7 @@ class Context {
   [[nodiscard]] Result<Znodes*> global();
   // A cell's servers, as its CellInfo names them; that may be the servers of global.
   [[nodiscard]] Result<Znodes*> cell(const std::string& name);
-  // The same for who knows its addresses already.
+  // The same with known addresses. Both fail if the cell is registered with another ensemble.
   [[nodiscard]] Result<Znodes*> cell(const std::string& name, const std::string& addresses);
   // Any others: "host:port,...".
   [[nodiscard]] Result<Znodes*> servers(const std::string& addresses);
@@ -84,9 +85,21 @@ class Context {
   [[nodiscard]] Result<std::shared_ptr<client::Tls>> tls();
   struct CellAddress {
     std::string servers;
-    std::string root;
+    Result<std::string> root;  // only a CellInfo has it
   };
+  // From its CellInfo, or else from the registry.
   [[nodiscard]] Result<CellAddress> cell_address(const std::string& name);
+  // The addresses in every valid CellInfo, by cell.
+  [[nodiscard]] Result<std::map<std::string, std::string>> listed_cells();
+
+  // As the global servers tell it, or from the cache if they are down. It is read once.
+  [[nodiscard]] Result<const Deployment*> deployment();
+  void forget_deployment() { deployment_.reset(); }
+  // The identity that the servers of `addresses` must have; empty unless --cell is registered.
+  [[nodiscard]] ClusterIdentity expected_identity() const;
+  // A context with the same options and connections of its own, as if --cell were given and named
+  // these servers. An empty name selects the global servers. Call `deployment` first.
+  [[nodiscard]] Context for_cell(const std::string& name, const std::string& servers);
 
   // The server on this machine, if `addresses` are its; else null.
   [[nodiscard]] const LocalServer* local_server();
@@ -94,6 +107,12 @@ class Context {
   void hide_config_error() { warns_of_config_error_ = false; }
   // Of the server on this machine that is meant. To be said before anything is read.
   void set_topod_config(std::string file) { options_.topod_config = std::move(file); }
+
+  // Connects to that server, whatever the environment and the configuration file say.
+  void use_local_server(std::string topod_config);
+  // The same in place of the default context, if --topod-config is given. With `needs_superuser`,
+  // also if that context names the server of this machine, and this user may open its socket.
+  void prefer_local_server(bool needs_superuser);
 
   // That the files which the command line names are there, whether a command needs them or not.
   [[nodiscard]] Result<void> check_files() const;
@@ -112,13 +131,14 @@ class Context {
  private:
   [[nodiscard]] Result<const ConfigFile*> config();
   [[nodiscard]] Result<Sphere> sphere();
+  [[nodiscard]] bool has_credentials() const;
   // Where nobody has named any.
   [[nodiscard]] Result<std::string> usual_servers();
   // The same, with what the configuration file says of this cell of it.
   [[nodiscard]] Result<Sphere> sphere_of_cell(const std::string& name);
   // What proves who we are, if nothing on the command line or in the environment does.
   [[nodiscard]] Result<std::vector<Credentials>> credentials(const std::string& usual_auth_file);
-  [[nodiscard]] Result<std::shared_ptr<client::Tls>> tls(const client::TlsFiles& usual_files);
+  [[nodiscard]] Result<std::shared_ptr<client::Tls>> tls(const Sphere& sphere);
   // With the credentials and the TLS of this toposphere.
   [[nodiscard]] Result<client::Options> options_for(const std::string& addresses,
                                                     const Result<Sphere>& sphere);
@@ -132,13 +152,19 @@ class Context {
   std::optional<ConfigFile> config_;
   bool warns_of_config_error_ = true;
   bool has_sought_local_ = false;
+  bool uses_local_server_ = false;
   std::optional<LocalServer> local_;
+  std::shared_ptr<client::Tls> admin_tls_;  // signed by the CA of `local_`
+  std::optional<Deployment> deployment_;
+  std::optional<std::string> cell_servers_;  // of --cell, if `for_cell` has named them
   // By file. Read once: a pipe gives them only once, and there may be several connections.
   std::map<std::string, std::vector<Credentials>> credentials_;
   std::map<std::string, std::shared_ptr<client::Tls>> tls_;     // by files
   std::map<std::string, std::unique_ptr<Znodes>> connections_;  // by addresses
 };
 
+// Where a shell has ~, also for what systemd starts, without HOME.
+[[nodiscard]] std::string home_directory();
 // Of topoctl itself.
 [[nodiscard]] std::string usual_config_file();
 

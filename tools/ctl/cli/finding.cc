@@ -41,13 +41,17 @@ std::string where_what_and_when(const Finding& effect) {
   return effect.where + ": " + what_and_when(effect);
 }
 
+std::string place_text(const Finding& finding) {
+  return finding.cluster.empty() ? finding.where : finding.cluster + ": " + finding.where;
+}
+
 void print_for_people(Output& out, const Finding& finding) {
   const std::string severity = name_of(finding.severity);
   const std::string when = when_of(finding);
   out.print_coloured_line(
       {Cell(severity, colour_of(finding.severity)), std::string(8 - severity.size(), ' ') +
                                                         (when.empty() ? "" : when + "  ") +
-                                                        finding.where + ": " + finding.what});
+                                                        place_text(finding) + ": " + finding.what});
   const std::string impact(impact_of(finding));
   if (!impact.empty()) out.print_line("        Impact:  " + impact);
   if (!finding.advice.empty()) out.print_line("        Next:    " + finding.advice);
@@ -59,8 +63,9 @@ void print_for_people(Output& out, const Finding& finding) {
 void print_as_text(Output& out, const Finding& finding) {
   std::string what = what_and_when(finding);
   for (const Finding& effect : finding.with) what += "; related: " + where_what_and_when(effect);
-  out.print_data(std::string(name_of(finding.severity)) + "\t" + escaped_field(finding.where) +
-                 "\t" + escaped_field(what) + "\t" + escaped_field(finding.advice) + "\n");
+  out.print_data(std::string(name_of(finding.severity)) + "\t" +
+                 escaped_field(place_text(finding)) + "\t" + escaped_field(what) + "\t" +
+                 escaped_field(finding.advice) + "\n");
 }
 
 }  // namespace
@@ -87,6 +92,7 @@ Json to_json(const Finding& finding) {
   json["to"] = finding.is_over ? Json(finding.to_ms) : Json();
   json["servers"] = finding.servers;
   if (!finding.client.empty()) json["client"] = finding.client;
+  if (!finding.cluster.empty()) json["ensemble"] = finding.cluster;
   json["numbers"] = finding.numbers;
   json["with"] = Json::array();
   for (const Finding& effect : finding.with) json["with"].push_back(to_json(effect));

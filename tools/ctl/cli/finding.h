@@ -27,6 +27,7 @@ struct Finding {
   Json numbers = Json::object();      // what its sentence is made of
   std::vector<int64_t> servers = {};  // the members that it is about
   std::string client = {};
+  std::string cluster = {};  // with --cells: "global" or the name of a cell's ensemble
   // Whose fault it would be, if not that of `servers`: of a new leader, the one before.
   std::vector<int64_t> blames = {};
   int64_t from_ms = 0;  // 0: so it stands, and nobody tells since when

@@ -1,5 +1,7 @@
 #include "tools/ctl/cli/local_server.h"
 
+#include <netdb.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,6 +16,7 @@
 #include "server/config/config.h"
 #include "server/config/config_keys.h"
 #include "server/config/last_members.h"
+#include "server/config/machine.h"
 #include "server/config/properties.h"
 #include "server/config/text_file.h"
 #include "server/state/configuration.h"
@@ -116,6 +119,23 @@ bool serves_without_socket(const client::Address& port, const client::Tls* tls) 
          !client::four_letter_word(port, "srvr", kLocalProbeTimeout, tls).value_or("").empty();
 }
 
+// Empty: a socket can be bound to it, or that cannot be tested.
+std::string why_not_own_address(const std::string& host) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_DGRAM;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(host.c_str(), "0", &hints, &found) != 0) return host + " does not resolve";
+  bool is_foreign = true;
+  for (const addrinfo* one = found; one != nullptr && is_foreign; one = one->ai_next) {
+    const int probe = socket(one->ai_family, one->ai_socktype | SOCK_CLOEXEC, 0);
+    if (probe < 0) continue;
+    is_foreign = bind(probe, one->ai_addr, one->ai_addrlen) != 0 && errno == EADDRNOTAVAIL;
+    close(probe);
+  }
+  freeaddrinfo(found);
+  return is_foreign ? host + " is not an address of this machine" : "";
+}
+
 }  // namespace
 
 std::string usual_topod_config() {
@@ -132,7 +152,7 @@ std::string socket_of(const config::Config& server) {
   return std::filesystem::absolute(server.data_dir, ignored) / kOperatorSocketName;
 }
 
-std::shared_ptr<client::Tls> tls_of(const config::Config& server) {
+std::shared_ptr<client::Tls> tls_of(const config::Config& server, tls::Access access) {
   if (server.client_port >= 0) return nullptr;
   const config::TlsOptions& files = server.client_tls;
   if (!files.trusted.path.empty()) {
@@ -140,11 +160,35 @@ std::shared_ptr<client::Tls> tls_of(const config::Config& server) {
   }
   const std::string& path = files.authority_file;
   const auto authority = config::read_small_file(path).and_then(tls::Authority::parse);
-  if (!authority) return nullptr;
+  return authority ? tls_signed_by(*authority, path, access) : nullptr;
+}
+
+std::shared_ptr<client::Tls> tls_signed_by(const tls::Authority& authority, const std::string& file,
+                                           tls::Access access) {
   // No client of `topoctl client` can have this name. `topoctl ui` may run for long.
   constexpr int kDays = 365;
-  const std::string own = tls::to_pem(*authority->sign_client("topoctl of a member", kDays));
-  return client::Tls::of({path, path}, tls::to_pem(authority->trusted()), own).value_or(nullptr);
+  const auto own = authority.sign_client("topoctl of a member", kDays, std::time(nullptr), access);
+  return client::Tls::of({file, file}, tls::to_pem(authority.trusted()), tls::to_pem(*own))
+      .value_or(nullptr);
+}
+
+bool LocalServer::is_among(const std::string& servers) const {
+  const state::ConfiguredMember* self = config::find_self(*settings);
+  const auto is_own = [&](const client::Address& one) {
+    const bool has_port = one.port == std::to_string(settings->client_port) ||
+                          one.port == std::to_string(settings->secure_client_port);
+    return has_port && (is_loopback(one.host) || one.host == config::machine_name() ||
+                        (self != nullptr && one.host == self->addresses.front().host));
+  };
+  const auto addresses = client::parse_addresses(servers);
+  return addresses && std::ranges::any_of(*addresses, is_own);
+}
+
+std::string LocalServer::address_error() const {
+  const state::ConfiguredMember* self = config::find_self(*settings);
+  if (self == nullptr || settings->listen_for_peers_on_all) return "";
+  const std::string& host = self->addresses.front().host;
+  return host.empty() ? "" : why_not_own_address(host);
 }
 
 std::vector<state::ConfiguredMember> LocalServer::last_members() const {

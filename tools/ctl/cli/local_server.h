@@ -8,11 +8,15 @@
 #include <vector>
 
 #include "server/state/server_lines.h"
+#include "server/tls/access.h"
 #include "tools/client/tls.h"
 #include "tools/ctl/cli/result.h"
 
 namespace topod::config {
 struct Config;
+}
+namespace topod::tls {
+class Authority;
 }
 
 namespace topod::ctl {
@@ -25,7 +29,12 @@ inline constexpr const char* kUsualTopodConfig = "/etc/topod/topod.cfg";
 [[nodiscard]] std::string socket_of(const config::Config& server);
 // For asking the other members, where they speak nothing but TLS: a certificate that the ensemble's
 // CA signs now, or the server's own. Null: they speak plain text, or there is none.
-[[nodiscard]] std::shared_ptr<client::Tls> tls_of(const config::Config& server);
+[[nodiscard]] std::shared_ptr<client::Tls> tls_of(const config::Config& server,
+                                                  tls::Access access = tls::Access::kReadWrite);
+// The same for any CA. `file` is named in errors.
+[[nodiscard]] std::shared_ptr<client::Tls> tls_signed_by(const tls::Authority& authority,
+                                                         const std::string& file,
+                                                         tls::Access access);
 
 struct LocalServer {
   // If the file has errors, these are the valid keys that locate the server.
@@ -36,6 +45,11 @@ struct LocalServer {
 
   // The membership that the server committed last, or else that of its configuration file.
   [[nodiscard]] std::vector<state::ConfiguredMember> last_members() const;
+  // Whether this list of client addresses has that of this server.
+  [[nodiscard]] bool is_among(const std::string& servers) const;
+  // Why the server could not listen on the host of its server.N entry. Empty if it could, or if
+  // that cannot be tested. Resolves the name.
+  [[nodiscard]] std::string address_error() const;
 };
 
 // The server of this configuration file, even if the file has errors. Empty `topod_config`: the

@@ -4,11 +4,13 @@
 #include <charconv>
 #include <chrono>
 #include <future>
+#include <set>
 #include <utility>
 
 #include "server/config/config.h"
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/cli/deployment.h"
 #include "tools/ctl/cli/local_server.h"
 #include "tools/ctl/cli/text.h"
 
@@ -339,12 +341,24 @@ std::optional<int64_t> MemberReport::number(const std::string& mntr_key) const {
   return parse_number(found->second.substr(0, found->second.find('.')));
 }
 
+std::string MemberReport::text(const std::string& mntr_key) const {
+  const auto found = mntr.find(mntr_key);
+  return found == mntr.end() ? "" : found->second;
+}
+
+state::ClusterIdentity MemberReport::cluster() const {
+  const std::string name = text("cluster_name");
+  const size_t slash = name.find('/');
+  if (slash == std::string::npos) return {};
+  return {name.substr(0, slash), name.substr(slash + 1), text("cluster_id")};
+}
+
 bool MemberReport::has_leader() const {
   return answers() && !mode.empty() && mode != "read-only" && !is_stalled();
 }
 
 bool MemberReport::is_unknown() const {
-  if (answers() || is_waiting || link == Link::kDown) return false;
+  if (answers() || is_waiting || is_foreign || link == Link::kDown) return false;
   // A member with its id that the others are connected to runs on another machine.
   if (is_local && is_closed) return false;
   return runs || is_guess || is_refused || needs_tls || link == Link::kUp;
@@ -484,6 +498,46 @@ void compare_links(std::vector<MemberReport>& reports) {
   }
 }
 
+void mark_foreign_servers(std::vector<MemberReport>& reports,
+                          const state::ClusterIdentity& expected, bool is_for_tls) {
+  const auto ensemble_of = [](const MemberReport& report) { return report.text("ensemble_id"); };
+  // The ensemble with the most members is the real one: a repeated `init` creates one of one.
+  const auto weight = [&](const MemberReport& report) {
+    return std::pair(std::ranges::count(reports, ensemble_of(report), ensemble_of),
+                     report.configured.size());
+  };
+  MemberReport real;
+  for (const MemberReport& report : reports) {
+    if (ensemble_of(report).empty() || (!expected.empty() && report.cluster().id != expected.id))
+      continue;
+    if (real.mntr.empty() || weight(report) > weight(real)) real = report;
+  }
+  const state::ClusterIdentity right = expected.empty() ? real.cluster() : expected;
+  for (MemberReport& report : reports) {
+    if (ensemble_of(report).empty() || ensemble_of(report) == ensemble_of(real)) continue;
+    const auto member = std::ranges::find(real.configured, report.address, [&](const auto& one) {
+      return place_of(one, real, is_for_tls).address;
+    });
+    // Unrelated servers that the user has listed together are left as they are.
+    if (member == real.configured.end() && expected.empty()) continue;
+    const state::ClusterIdentity found = report.cluster();
+    MemberReport foreign;
+    foreign.address = report.address;
+    foreign.runs = foreign.is_foreign = true;
+    if (member != real.configured.end()) foreign.id = member->id;
+    foreign.unreachable =
+        "it belongs to " +
+        (found.empty() ? "ensemble " + ensemble_of(report) : name_beside(found, right)) +
+        ", not to " + (right.empty() ? "ensemble " + ensemble_of(real) : name_beside(right, found));
+    report = std::move(foreign);
+  }
+  // Such a server may have been asked twice, because it did not answer with the member's id.
+  std::set<std::string> seen;
+  std::erase_if(reports, [&](const MemberReport& report) {
+    return report.is_foreign && !seen.insert(report.address).second;
+  });
+}
+
 std::vector<MemberReport> ask_members(const std::vector<client::Address>& servers,
                                       const Asking& asking) {
   const bool is_for_tls = asking.tls != nullptr;
@@ -491,11 +545,13 @@ std::vector<MemberReport> ask_members(const std::vector<client::Address>& server
   for (MemberReport& report : reports) use_own_address(report, report);
   if (asking.local != nullptr && reports.size() == 1) ask_by_files(reports, asking);
   name_silent_members(reports, is_for_tls);
+  mark_foreign_servers(reports, asking.expected, is_for_tls);
   // Twice: only a leader knows the guests, and it may be among the first that others name.
   for (int round = 0; round < 2; ++round) {
     for (MemberReport& report : ask_unasked(unasked_members(reports, is_for_tls), asking)) {
       reports.push_back(std::move(report));
     }
+    mark_foreign_servers(reports, asking.expected, is_for_tls);
   }
   name_silent_members(reports, is_for_tls);
   compare_links(reports);

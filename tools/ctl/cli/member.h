@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "proto/ids.h"
+#include "server/state/cluster_identity.h"
 #include "server/zab/quorum.h"
 #include "tools/client/address.h"
 #include "tools/client/tls.h"
@@ -67,6 +68,8 @@ struct MemberReport {
   bool needs_tls = false;     // topoctl has no certificate, and the port seems to require one
   bool is_closed = false;     // no connection to it could be made
   bool is_timed_out = false;  // it did not answer in time
+  // It belongs to another ensemble than the others. What it has reported is dropped.
+  bool is_foreign = false;
   bool is_local = false;      // it is the server of this machine
   Link link = Link::kUntold;  // only of one that is silent
   double answer_ms = 0;       // until the whole answer to srvr was there
@@ -120,6 +123,9 @@ struct MemberReport {
   // For want of disk space; deletes go on.
   [[nodiscard]] bool refuses_writes() const { return number("writes_refused").value_or(0) != 0; }
   [[nodiscard]] std::optional<int64_t> number(const std::string& mntr_key) const;
+  // Empty if mntr has no such line.
+  [[nodiscard]] std::string text(const std::string& mntr_key) const;
+  [[nodiscard]] state::ClusterIdentity cluster() const;
 };
 
 // "server 3 (h3:2181)", or its address if it has not told its number.
@@ -161,7 +167,12 @@ struct Asking {
   const client::Tls* tls = nullptr;  // null: in plain text
   // If set, the only server to ask is this one, and its files name the others if it cannot.
   const LocalServer* local = nullptr;
+  state::ClusterIdentity expected = {};  // empty: that of most servers
 };
+// Marks the servers that answer in the place of a member, but have another ensemble id or are not
+// of the expected cluster. That happens when `init` is repeated on a reinstalled machine.
+void mark_foreign_servers(std::vector<MemberReport>& reports,
+                          const state::ClusterIdentity& expected, bool is_for_tls);
 // Asks these servers and those that they name. In the order of ids, those without one last.
 [[nodiscard]] std::vector<MemberReport> ask_members(const std::vector<client::Address>& servers,
                                                     const Asking& asking);

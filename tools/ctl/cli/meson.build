@@ -1,9 +1,11 @@
 ctl_sources += files(
   'child_process.cc',
+  'clusters.cc',
   'config_file.cc',
   'connect_string.cc',
   'consent.cc',
   'context.cc',
+  'deployment.cc',
   'finding.cc',
   'interruption.cc',
   'local_server.cc',

@@ -23,7 +23,9 @@ struct Servers {
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
   const auto tls = TRY(context.tls());
   return Servers{
-      std::move(*addresses), tls, {context.timeout_ms(), tls.get(), context.local_server()}};
+      std::move(*addresses),
+      tls,
+      {context.timeout_ms(), tls.get(), context.local_server(), context.expected_identity()}};
 }
 
 [[nodiscard]] inline bool nobody_runs(const std::vector<MemberReport>& reports) {

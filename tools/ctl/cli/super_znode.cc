@@ -1,15 +1,21 @@
 #include "tools/ctl/cli/super_znode.h"
 
+#include <algorithm>
+
+#include "server/state/acl.h"
 #include "server/state/path.h"
 
 namespace topod::ctl {
 
 namespace {
 
+// The permissions that everybody else has.
+constexpr int32_t kForSuper = 0;
+
 // A client that may delete the znode could create it with any data, so its parent is closed, too.
 Result<void> protect_for_super(Znodes& znodes, const std::string& path) {
   client::Client& client = znodes.client();
-  const Acls for_super = {{.perms = 0}};
+  const Acls for_super = {{.perms = kForSuper}};
   const auto parent = TRY(client.acls(state::kZookeeperPath));
   if (parent.acls == client::open_acls()) {
     TRY(client.set_acls(state::kZookeeperPath, {{.perms = kPermRead}}));
@@ -22,6 +28,27 @@ Result<void> protect_for_super(Znodes& znodes, const std::string& path) {
   return tl::unexpected(made.error());
 }
 
+Result<void> change_znode(Znodes& znodes, const std::string& path, const ZnodeChange& change,
+                          int32_t perms) {
+  client::Client& client = znodes.client();
+  while (true) {
+    TRY(znodes.sync());
+    const auto node = TRY(znodes.get_if_there(path));
+    const std::string_view before = node ? node->bytes() : "";
+    const auto data = TRY(change(before));
+    if (data == before) return {};
+    const auto written =
+        node ? client.set(path, data, node->stat.version).map([](const auto&) {})
+             : client.create(path, data, {.acls = {{.perms = perms}}}).map([](const auto&) {});
+    if (written) return {};
+    const client::Error& error = written.error();
+    if (error.failure != client::Failure::kConnectionLost && !error.is(ErrorCode::kBadVersion) &&
+        !error.is(ErrorCode::kNodeExists)) {
+      return tl::unexpected(error);
+    }
+  }
+}
+
 }  // namespace
 
 Result<std::string> read_super_znode(Znodes& znodes, std::string_view path) {
@@ -32,16 +59,18 @@ Result<std::string> read_super_znode(Znodes& znodes, std::string_view path) {
 
 Result<void> change_super_znode(Znodes& znodes, std::string_view path, const ZnodeChange& change) {
   TRY(protect_for_super(znodes, std::string(path)));
-  while (true) {
-    TRY(znodes.sync());
-    const auto node = TRY(znodes.get(std::string(path)));
-    const auto data = TRY(change(node.bytes()));
-    if (data == node.bytes()) return {};
-    const auto set = znodes.client().set(path, data, node.stat.version);
-    if (set) return {};
-    const bool is_lost = set.error().failure == client::Failure::kConnectionLost;
-    if (!is_lost && !set.error().is(ErrorCode::kBadVersion)) return tl::unexpected(set.error());
-  }
+  return change_znode(znodes, std::string(path), change, kForSuper);
+}
+
+Result<void> change_public_znode(Znodes& znodes, std::string_view path, const ZnodeChange& change) {
+  return change_znode(znodes, std::string(path), change, kPermRead);
+}
+
+bool is_superuser(Znodes& znodes) {
+  const auto identities = znodes.client().who_am_i();
+  return identities && std::ranges::any_of(*identities, [](const client::Identity& identity) {
+           return identity.scheme == state::kSchemeSuper;
+         });
 }
 
 }  // namespace topod::ctl

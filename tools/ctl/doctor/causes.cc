@@ -90,6 +90,11 @@ constexpr std::string_view kOfEndedKeys =
 
 constexpr Cause kCauses[] = {
     // ---- whose data they have
+    {"ensemble.differs", kProblem, "this server is not the member that it should be: {why}",
+     "if init was repeated on a reinstalled machine: stop topod there, move its configuration and "
+     "data "
+     "away, and replace the member with `topoctl invite --replace`. Otherwise correct the address",
+     "members.refuse link.lost quorum.thin cell.at_risk leader.changed server.silent"},
     {"server.given_up", kProblem,
      "the server's ensemble was replaced by another one through topoctl member recover",
      "stop the server; it can join the new ensemble with an empty data directory",
@@ -403,6 +408,11 @@ constexpr Cause kCauses[] = {
     {"requests.too_large", kWarning,
      "{request} with {sizeBytes} exceeded jute.maxbuffer ({count} refused)",
      "store smaller values, or raise jute.maxbuffer on all members and in the clients"},
+    {"requests.limited", kWarning, "the server refused {count} requests or sessions: {why}",
+     "find the clients with `topoctl top`; troubleshooting.md#refused-and-delayed-requests "
+     "explains each reason"},
+    {"requests.limited/delayed", kWarning, "the server delayed {count} requests: {why}",
+     "find the clients with `topoctl top`, or raise maxRequestsPerSecondPerAddress"},
     {"lock.wait", kWarning,
      "a client has waited {waitMs} for this lock, which session {holder} holds ({waiters} waiting)",
      "stop the holder if it hangs; to see who it is: topoctl locks {$path}"},
@@ -490,9 +500,27 @@ constexpr Cause kCauses[] = {
     {"cells.unnamed", kWarning, "no cell.N for server {homeless}", "{remedy}"},
     {"versions.differ", kWarning, "the members run different versions: {versions}",
      "finish the rolling upgrade"},
+    {"settings.differ", kWarning, "the members differ in {setting}: {values}",
+     "give all members the same value, then reload or restart them"},
     {"sessions.short", kWarning,
      "the maximum session timeout is {granted} ms, but Vitess asks for {asked}",
      "raise maxSessionTimeout or tickTime"},
+
+    // ---- the ensembles of a deployment
+    {"cell.unasked", kProblem, "the ensemble could not be examined: {why}",
+     "correct its addresses with `topoctl cell update`, or its section of topoctl's configuration"},
+    {"cell.unregistered", kWarning, "the cell is not part of deployment {deployment}", "{remedy}"},
+    {"ca.differs", kWarning, "its CA is {ca}, but that of the global ensemble is {global}",
+     "pipe authority.pem of a global member into `topoctl rekey --authority -` on one of its "
+     "members"},
+    {"ca.old", kNote, "an old CA is still trusted",
+     "reissue the client certificates, then run `topoctl rekey --finish` on a global member"},
+    {"revocations.differ", kWarning, "it lacks a client revocation that {other} has",
+     "run `topoctl cells sync`, and check its timer on the global members: `systemctl status "
+     "'topod-sync@*'`"},
+    {"topology.invalid", kProblem, "{text}", "{remedy}"},
+    {"cells.unchecked", kNote, "other ensembles serve {cells}, and were not checked",
+     "run `topoctl doctor --cells`"},
 
     // ---- what somebody did, and what is not known
     {"config.read", kNote, "the server reloaded its configuration; changed: {changed}"},
@@ -508,6 +536,7 @@ constexpr Cause kCauses[] = {
 
     // ---- what is well
     {"good.past", kGood, "nothing was wrong in that time, according to the recorded data"},
+    {"good.ensemble", kGood, "nothing is wrong with its {members} members"},
     {"good.leader", kGood, "there is a leader"},
     {"good.quorum", kGood, "any {losses} of the {voters} voters may fail now"},
     {"good.cells", kGood, "the ensemble survives the loss of any {losses} of its {cells} cells"},
@@ -530,6 +559,14 @@ constexpr Cause kCauses[] = {
 
 // One row per finding id that can be a problem or a warning. All wordings of an id share it.
 constexpr std::pair<std::string_view, std::string_view> kImpacts[] = {
+    {"ensemble.differs", "clients that reach this server may see another tree, or an empty one"},
+    {"requests.limited", "those requests fail or are slow"},
+    {"settings.differ", "clients are treated differently, depending on the member that they reach"},
+    {"cell.unasked", "doctor cannot detect problems in this ensemble"},
+    {"cell.unregistered", "revocations do not reach this cell, and it refuses administrators"},
+    {"ca.differs", "new client files do not work in this ensemble"},
+    {"revocations.differ", "a revoked client can still use this ensemble"},
+    {"topology.invalid", "Vitess may fail, or route queries wrongly"},
     {"server.given_up", "this server serves no clients"},
     {"data.own", "this server serves no clients until it is clear whose data the ensemble uses"},
     {"data.lost", "the ensemble is down and will not recover by itself"},

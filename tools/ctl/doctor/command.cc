@@ -6,16 +6,20 @@
 #include <future>
 
 #include "server/config/config.h"
+#include "server/state/path.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/causes.h"
+#include "tools/ctl/doctor/clusters_compared.h"
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/judgement.h"
 #include "tools/ctl/doctor/machine.h"
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/members/maintenance.h"
+#include "tools/ctl/vitess/cell_members.h"
 
 namespace topod::ctl {
 
@@ -25,6 +29,7 @@ namespace {
 
 struct DoctorOptions {
   bool quiet = false;
+  bool cells = false;
   SpanOptions when;
   std::vector<std::string> records;
   double wait_s = -1;  // negative: not given
@@ -62,6 +67,9 @@ void declare_doctor(CLI::App& app, DoctorOptions& options) {
       ->default_str("600")
       ->check(not_negative())
       ->excludes(at, since, between, record);
+  app.add_flag("--cells", options.cells,
+               "examine the global ensemble, all cells and the Vitess records")
+      ->excludes(record);
 }
 
 // The quickest of a few: what the way takes, not what it waits for.
@@ -92,7 +100,8 @@ void measure_agreement(MemberReport& report, const Servers& servers) {
   options.tls = servers.tls;
   auto client = client::Client::connect(std::move(options));
   if (!client) return;
-  report.read_ms = quickest_ms([&] { return (*client)->exists("/").has_value(); });
+  // No ACL denies this read.
+  report.read_ms = quickest_ms([&] { return (*client)->exists(state::kConfigPath).has_value(); });
   const auto sync_ms = quickest_ms([&] { return (*client)->sync("/").has_value(); });
   if (report.read_ms && sync_ms) report.agreement_ms = std::max(0.0, *sync_ms - *report.read_ms);
 }
@@ -195,8 +204,15 @@ Result<int> judge_files(Context& context, const DoctorOptions& options) {
   return tell(context, options, std::move(findings));
 }
 
-Result<int> run_doctor(Context& context, const DoctorOptions& options) {
-  if (!options.records.empty()) return judge_files(context, options);
+struct Examination {
+  std::vector<Finding> findings;
+  std::vector<MemberReport> reports;  // empty for a time in the past
+  std::string missing;                // why not all members have rejoined
+  bool is_unreachable = false;
+  bool takes_sessions = false;
+};
+
+Result<Examination> examine(Context& context, const DoctorOptions& options) {
   Span span = TRY(parse_span(options.when, wall_ms()));
   context.hide_config_error();
   const auto servers = TRY(find_servers(context));
@@ -205,6 +221,10 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   auto reports = poll_members(servers, options.wait_s, have_rejoined);
   const std::string missing = why_not_rejoined(reports);
   const bool is_unreachable = nobody_runs(reports);
+  const bool takes_sessions = std::ranges::any_of(reports, [](const MemberReport& one) {
+    return one.has_leader() && !(one.number("sessions_refused") > 0) &&
+           !(one.number("memory_refuses_writes") > 0);
+  });
   const bool is_of_now =
       is_unreachable || (options.when.at.empty() && options.when.between.empty());
   // Before the measurements, which can take long: both tell of the same moment.
@@ -222,19 +242,119 @@ Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   const std::vector<Finding> of_rekey = retired_authorities(reports);
   const std::vector<Finding> of_superuser = ask_as_superuser(context, local, reports);
   std::vector<Finding> findings =
-      doctor::judge(records, std::move(reports), span, context.options().cell.empty());
+      doctor::judge(records, reports, span, context.options().cell.empty());
   findings.insert(findings.end(), of_rekey.begin(), of_rekey.end());
   findings.insert(findings.end(), of_superuser.begin(), of_superuser.end());
   if (!options.when.is_given()) findings = doctor::as_of_now(std::move(findings));
+  return Examination{std::move(findings), std::move(reports), missing, is_unreachable,
+                     takes_sessions};
+}
+
+// Prints the findings, and returns the exit code.
+int conclude(Context& context, const DoctorOptions& options, Examination all) {
   const bool has_problem =
-      std::ranges::count(findings, Finding::Severity::kProblem, &Finding::severity) > 0;
-  int code = tell(context, options, std::move(findings));
+      std::ranges::count(all.findings, Finding::Severity::kProblem, &Finding::severity) > 0;
+  int code = tell(context, options, std::move(all.findings));
   if (options.wait_s >= 0) {
     // A warning, such as that versions differ during an upgrade, must not end a rolling restart.
-    code = has_problem || !missing.empty() ? kFound : kDone;
-    if (!missing.empty()) context.warn("not all members have rejoined: " + missing);
+    code = has_problem || !all.missing.empty() ? kFound : kDone;
+    if (!all.missing.empty()) context.warn("not all members have rejoined: " + all.missing);
   }
-  return is_unreachable ? static_cast<int>(ExitCode::kUnreachable) : code;
+  return all.is_unreachable ? static_cast<int>(ExitCode::kUnreachable) : code;
+}
+
+// The findings of `topoctl validate`. Those of the `down` cells have been reported already.
+std::vector<Finding> examine_topology(Context& context, const std::set<std::string>& down) {
+  const auto topology = read_topology(context, {.down = down});
+  if (!topology && topology.error().code == ExitCode::kNotFound) return {};
+  const std::vector<Finding> found =
+      topology ? validate_topology(context, *topology)
+               : std::vector<Finding>{{Finding::Severity::kWarning, "the topology",
+                                       "it cannot be read: " + topology.error().what,
+                                       "run `topoctl validate`"}};
+  std::vector<Finding> findings;
+  for (const Finding& one : found) {
+    if (down.contains(one.unreadable_cell)) continue;
+    findings
+        .emplace_back(doctor::finding_of("topology.invalid", one.where,
+                                         {{"text", one.what}, {"remedy", one.advice}}))
+        .severity = one.severity;
+  }
+  return findings;
+}
+
+// One line replaces the passed checks of an ensemble, so that its problems stay on the screen.
+std::vector<Finding> findings_of_cluster(const Cluster& cluster, const std::string& deployment,
+                                         const Result<Examination>& examined) {
+  std::vector<Finding> findings =
+      examined ? examined->findings
+               : std::vector{doctor::finding_of("cell.unasked", kEnsemble,
+                                                {{"why", examined.error().what}})};
+  if (cluster.is_unregistered) {
+    findings.push_back(doctor::finding_of(
+        "cell.unregistered", kEnsemble,
+        {{"deployment", deployment}, {"remedy", how_to_register(deployment, cluster.name)}}));
+  }
+  if (examined && !examined->reports.empty()) {
+    std::erase_if(findings,
+                  [](const Finding& one) { return one.severity == Finding::Severity::kGood; });
+    if (!any_trouble(findings)) {
+      findings.push_back(
+          doctor::finding_of("good.ensemble", kEnsemble, {{"members", examined->reports.size()}}));
+    }
+  }
+  for (Finding& finding : findings) finding.cluster = cluster.name;
+  return findings;
+}
+
+Result<int> examine_all(Context& context, const DoctorOptions& options) {
+  TRY(parse_span(options.when, wall_ms()));
+  context.hide_config_error();
+  auto clusters = TRY(find_clusters(context));
+  const auto examined =
+      for_each_cluster(clusters, [&](Cluster& one) { return examine(one.context, options); });
+  Examination all;
+  all.is_unreachable = true;
+  std::vector<doctor::ClusterReports> registered;
+  std::set<std::string> down;
+  for (size_t i = 0; i < clusters.size(); ++i) {
+    const Cluster& cluster = clusters[i];
+    const Result<Examination>& one = examined[i];
+    std::ranges::move(findings_of_cluster(cluster, clusters.front().identity.deployment, one),
+                      std::back_inserter(all.findings));
+    if (!one || !one->takes_sessions ||
+        std::ranges::any_of(one->reports, &MemberReport::is_foreign)) {
+      down.insert(cluster.cells.begin(), cluster.cells.end());
+    }
+    if (!one) continue;
+    all.is_unreachable &= one->is_unreachable;
+    if (!one->missing.empty())
+      all.missing += (all.missing.empty() ? "" : "; ") + cluster.name + ": " + one->missing;
+    if (!cluster.identity.empty()) registered.push_back({cluster.name, one->reports});
+  }
+  std::vector<Finding> of_all = doctor::compare_clusters(registered);
+  if (const auto& global = examined.front();
+      global && global->takes_sessions && !global->reports.empty()) {
+    std::ranges::move(examine_topology(context, down), std::back_inserter(of_all));
+  }
+  std::erase_if(all.findings, [&](const Finding& good) {
+    return good.id() == "good.ensemble" && std::ranges::any_of(of_all, [&](const Finding& one) {
+             return one.cluster == good.cluster && one.severity < Finding::Severity::kNote;
+           });
+  });
+  std::ranges::move(of_all, std::back_inserter(all.findings));
+  return conclude(context, options, std::move(all));
+}
+
+Result<int> run_doctor(Context& context, const DoctorOptions& options) {
+  if (!options.records.empty()) return judge_files(context, options);
+  if (options.cells) return examine_all(context, options);
+  Examination examined = TRY(examine(context, options));
+  const std::string cells = examined.takes_sessions ? other_cells(context) : "";
+  if (!cells.empty()) {
+    examined.findings.push_back(doctor::finding_of("cells.unchecked", "cells", {{"cells", cells}}));
+  }
+  return conclude(context, options, std::move(examined));
 }
 
 // ---- record ------------------------------------------------------------------------------------
@@ -280,13 +400,16 @@ Command doctor_command() {
       "next.\n"
       "As root on a member, also finds out why its server does not start. With --cell, checks "
       "that\n"
-      "cell's own ensemble.\n\n"
+      "cell's own ensemble. With --cells, checks all ensembles, compares their CAs and "
+      "revocations,\n"
+      "and runs validate.\n\n"
       "The exit code is 7 if there is a problem or a warning. An incident of the last 15 minutes\n"
       "that is over is only a note. With a TIME, the exit code is 7 if anything was wrong then.\n"
       "TIME is 03:00, 03:00:15Z for UTC, '2026-12-24 03:00' or -2h.\n\n"
       "With --wait, the exit code is 0 once every member serves, votes and is up to date, unless\n"
-      "there is a problem. Warnings are shown but do not count.",
+      "there is a problem. Warnings are shown but do not count. `status --wait` only waits.",
       "topoctl doctor\n"
+      "topoctl doctor --cells\n"
       "topoctl --cell zone1 doctor --quiet\n"
       "topoctl doctor --wait 120\n"
       "topoctl doctor --at 03:00\n"

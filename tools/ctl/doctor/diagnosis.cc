@@ -56,6 +56,7 @@ class Diagnosis : doctor::Findings {
       : reports_(reports), is_global_(is_global) {
     for (const MemberReport& report : reports_) {
       if (report.answers() && configured_.empty()) configured_ = report.configured;
+      if (report.cluster().is_cell()) is_global_ = false;
     }
   }
 
@@ -129,7 +130,9 @@ class Diagnosis : doctor::Findings {
     for (const MemberReport& report : reports_) {
       if (report.answers()) continue;
       const char* key = "server.silent";
-      if (report.is_waiting) {
+      if (report.is_foreign) {
+        key = "ensemble.differs";
+      } else if (report.is_waiting) {
         key = is_cut_off(report) ? "server.cut_off" : "server.waits";
       } else if (report.is_unknown()) {
         // The same CA and certificate work for another member, or are those of a healthy one.

@@ -54,6 +54,7 @@ class Failures : RecordedFindings {
   std::vector<Finding> run() {
     for (const Minute& minute : record_.minutes) {
       for (const auto& [reason, count] : minute.refused) judge_refusals(minute, reason, count);
+      for (const auto& [reason, count] : minute.limited) judge_limit(minute, reason, count);
       for (const ClientFailure& failure : minute.failures) judge_failure(minute, failure);
       judge_lock(minute);
     }
@@ -113,6 +114,16 @@ class Failures : RecordedFindings {
     finding.client = who;
     const Minute* look = look_after(minute);
     finding.is_over = look == nullptr || !look->refused.contains(reason);
+  }
+
+  // One rule for every counter, so that a new limit in the server needs no new rule here.
+  void judge_limit(const Minute& minute, const std::string& reason, int64_t count) {
+    if (count < kManyRefusals) return;
+    Finding& finding =
+        add_in(reason == "rate_limit" ? "requests.limited/delayed" : "requests.limited", minute,
+               {{"count", count}, {"why", reason}});
+    const Minute* look = look_after(minute);
+    finding.is_over = look == nullptr || !look->limited.contains(reason);
   }
 
   void judge_failure(const Minute& minute, const ClientFailure& failure) {

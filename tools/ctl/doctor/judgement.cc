@@ -84,7 +84,8 @@ std::vector<Finding> joined(std::vector<Finding> parts) {
     const auto servers = part.client.empty() ? part.servers : std::vector<int64_t>();
     // Each reason for refusals has its own remedy, and each leader that was lost its own cause.
     std::string reason;
-    if (part.id() == "connections.refused") reason = part.numbers.value("why", "");
+    if (part.id() == "connections.refused" || part.id() == "requests.limited")
+      reason = part.numbers.value("why", "");
     if (part.id() == "leader.changed") reason = part.numbers.value("previous", Json()).dump();
     const auto [known, is_new] = last.try_emplace({part.id(), part.where + reason, servers});
     if (!is_new && part.from_ms - wholes[known->second].to_ms <= kMinuteMs) {
@@ -149,7 +150,11 @@ bool follows_from(const Finding& cause, const Finding& effect, int64_t now_ms) {
         effect.from_ms <= cause.to_ms + kMinuteMs && cause.from_ms <= effect.to_ms + kMinuteMs;
     return cause.client == effect.client && overlap && cause.severity < Severity::kNote;
   }
-  if (!explains(cause_of(cause.key), effect.id())) return false;
+  // A server refuses requests for the same causes as connections, and when its memory is full.
+  const bool is_refusal = effect.key == "requests.limited";
+  const bool is_explained =
+      explains(cause_of(cause.key), is_refusal ? "connections.refused" : effect.id());
+  if (!is_explained && !(is_refusal && cause.id() == "memory.full")) return false;
   if (!cause.client.empty() && effect.id() == "connections.refused") return false;
   // A client that is over its own limit is to be named, whatever befell the server meanwhile.
   if (!effect.client.empty() && effect.numbers.value("why", "") == "maxClientCnxns") return false;

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <netdb.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -116,23 +115,6 @@ void examine_process(const std::string& socket_path, MemberReport::Machine& mach
   }
 }
 
-// Empty: a socket can be bound to it, or that cannot be tested.
-std::string why_not_own_address(const std::string& host) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_DGRAM;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(host.c_str(), "0", &hints, &found) != 0) return host + " does not resolve";
-  bool is_foreign = true;
-  for (const addrinfo* one = found; one != nullptr && is_foreign; one = one->ai_next) {
-    const int probe = socket(one->ai_family, one->ai_socktype | SOCK_CLOEXEC, 0);
-    if (probe < 0) continue;
-    is_foreign = bind(probe, one->ai_addr, one->ai_addrlen) != 0 && errno == EADDRNOTAVAIL;
-    close(probe);
-  }
-  freeaddrinfo(found);
-  return is_foreign ? host + " is not an address of this machine" : "";
-}
-
 // topoctl may run outside the server's container, and then has other addresses.
 bool answers_at_own_address(const MemberReport& report, const Asking& asking) {
   const auto address = client::parse_addresses(report.address);
@@ -151,10 +133,7 @@ void examine_machine(const LocalServer& local, const Asking& asking, MemberRepor
   } else if (report.is_timed_out) {
     examine_process(socket_of(settings), report.machine);
   }
-  const state::ConfiguredMember* self = config::find_self(settings);
-  if (self == nullptr || settings.listen_for_peers_on_all) return;
-  const std::string& host = self->addresses.front().host;
-  std::string why = host.empty() ? "" : why_not_own_address(host);
+  std::string why = local.address_error();
   if (!why.empty() && !answers_at_own_address(report, asking)) {
     report.machine.address_error = std::move(why);
   }

@@ -1,12 +1,14 @@
 #include "tools/ctl/doctor/members_compared.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -101,6 +103,7 @@ class Comparison : doctor::Findings {
     judge_changes();
     judge_files();
     judge_versions();
+    judge_settings();
     judge_clocks();
     judge_session_timeouts();
     judge_quotas();
@@ -187,6 +190,42 @@ class Comparison : doctor::Findings {
       list += (list.empty() ? "" : "; ") + version + " on " + who;
     }
     add("versions.differ", "versions", {{"versions", list}});
+  }
+
+  // A server lists the settings that should be equal, unless they have their default. Older servers
+  // list none, and are recognized by their missing ensemble id.
+  void judge_settings() {
+    constexpr std::string_view kPrefix = "setting.";
+    std::vector<const MemberReport*> members;
+    std::set<std::string> keys;
+    for (const MemberReport& report : reports_) {
+      if (!report.id || report.text("ensemble_id").empty()) continue;
+      if (!members.empty() && report.text("ensemble_id") != members.front()->text("ensemble_id"))
+        continue;
+      members.push_back(&report);
+      for (const auto& [key, value] : report.conf) {
+        if (key.starts_with(kPrefix)) keys.insert(key);
+      }
+    }
+    for (const std::string& key : keys) {
+      std::map<std::string, std::vector<int64_t>> by_value;
+      for (const MemberReport* member : members) {
+        by_value[member->conf.contains(key) ? told(*member, key) : "the default"].push_back(
+            member->id.value_or(0));
+      }
+      if (by_value.size() < 2) continue;
+      std::vector<std::string> values;
+      values.reserve(by_value.size());
+      for (const auto& [value, ids] : by_value) {
+        values.push_back(fmt::format("{} on server {}", value, fmt::join(ids, ", ")));
+      }
+      const auto rarest =
+          std::ranges::min_element(by_value, {}, [](const auto& one) { return one.second.size(); });
+      add("settings.differ", kEnsemble,
+          {{"setting", key.substr(kPrefix.size())},
+           {"values", fmt::to_string(fmt::join(values, "; "))}})
+          .servers = rarest->second;
+    }
   }
 
   void judge_session_timeouts() {

@@ -3,6 +3,7 @@ ctl_sources += files(
   'ailments.cc',
   'causes.cc',
   'clients.cc',
+  'clusters_compared.cc',
   'diagnosis.cc',
   'failures.cc',
   'judgement.cc',

@@ -119,8 +119,11 @@ Minute minute_of(Json line) {
   minute.left = count_in(line, "left");
   minute.added = count_in(line, "added");
   minute.expired = count_in(line, "expired");
-  if (const Json& refused = field(line, "refused"); refused.is_object()) {
-    for (const auto& one : refused.items()) minute.refused[one.key()] = count_of(one.value());
+  for (const auto& [key, counts] :
+       {std::pair("refused", &minute.refused), {"limited", &minute.limited}}) {
+    const Json& by_reason = field(line, key);
+    if (!by_reason.is_object()) continue;
+    for (const auto& one : by_reason.items()) (*counts)[one.key()] = count_of(one.value());
   }
   for (const Json& one : list_in(line, "failures")) {
     if (field(one, "who").is_string()) minute.failures.push_back(client_failure_of(one));

@@ -97,6 +97,7 @@ struct Minute {
   int64_t added = 0;
   int64_t expired = 0;
   std::map<std::string, int64_t> refused;  // by reason
+  std::map<std::string, int64_t> limited;  // refused and delayed requests, by reason
   std::vector<ClientFailure> failures;     // the most frequent first
   int64_t busy_percent = 0;
   std::vector<ClientUse> clients;

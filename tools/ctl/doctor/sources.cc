@@ -34,7 +34,7 @@ Result<std::string> text_at(const std::string& path) {
 std::string ask_one(const MemberReport& member, int64_t since_ms, const Asking& asking) {
   Asked asked{member.address, member.id.value_or(0), wall_ms(), wall_ms()};
   const auto address = client::parse_addresses(member.endpoint());
-  if (!member.runs || !address) {
+  if (!member.runs || member.is_foreign || !address) {
     // One that may well run is not to be called dead later.
     (member.is_unknown() ? asked.untold : asked.silent) = member.unreachable;
     // Its data directory shows how it ended, and why it did not start again.

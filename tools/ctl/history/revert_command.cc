@@ -16,6 +16,7 @@
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/gateway.h"
 #include "tools/ctl/transfer/importer.h"
+#include "tools/ctl/transfer/restore.h"
 
 namespace topod::ctl {
 
@@ -28,6 +29,7 @@ struct RevertOptions {
   bool remove = false;
   bool yes = false;
   bool force = false;
+  bool other_ensemble = false;
 };
 
 void declare_revert(CLI::App& app, RevertOptions& options) {
@@ -37,6 +39,7 @@ void declare_revert(CLI::App& app, RevertOptions& options) {
   app.add_flag("--delete", options.remove, "also remove the znodes that were created since");
   app.add_flag("-y,--yes", options.yes, "do not ask for confirmation");
   app.add_flag("--force", options.force, "proceed even if a lock is held");
+  app.add_flag("--other-ensemble", options.other_ensemble, kOtherEnsembleHelp);
 }
 
 // Directories that are called `locks` and hold nothing but ephemerals.
@@ -230,14 +233,20 @@ std::string revert_summary(const Revert& revert, const RevertOptions& options) {
   return text;
 }
 
-void warn_of_other_cluster(Context& context, const Znodes& znodes, const Past& past,
-                           const PastOptions& options) {
-  const std::string& source = options.from.empty() ? options.data_dir : options.from;
-  if (source.empty() || past.tree.meta.ensemble == EnsembleId()) return;
+Result<void> check_cluster(Context& context, Znodes& znodes, const Past& past,
+                           const RevertOptions& options) {
+  const std::string& source = options.past.from.empty() ? options.past.data_dir : options.past.from;
+  if (source.empty()) return {};
+  if (const auto named = ClusterIdentity::of(past.tree.state); !named.empty()) {
+    return must_be_same_cluster(context, source, named, znodes, options.other_ensemble);
+  }
+  // Outside a deployment there is only the ensemble id, which a restore changes.
+  if (past.tree.meta.ensemble == EnsembleId()) return {};
   const std::string id = cluster_id_of(znodes, context.timeout_ms());
-  if (id.empty() || id == std::to_string(past.tree.meta.ensemble.value())) return;
+  if (id.empty() || id == std::to_string(past.tree.meta.ensemble.value())) return {};
   context.warn(source + " is from another cluster than " + znodes.addresses() +
                ", or from before its restore. Check that it is the right one");
+  return {};
 }
 
 // `again` tells the user how to repeat the command.
@@ -272,7 +281,7 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
   }
   const Past past = TRY(load_past(context, options.past));
   Znodes& znodes = *TRY(context.znodes());
-  warn_of_other_cluster(context, znodes, past, options.past);
+  TRY(check_cluster(context, znodes, past, options));
   const std::string zxid = hex_number(past.tree.state.applied.value());
   // An age would name another point when the command is repeated.
   const std::string repeat =

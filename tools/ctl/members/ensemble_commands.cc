@@ -10,10 +10,12 @@
 
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/members/maintenance.h"
 
 namespace topod::ctl {
 
@@ -46,11 +48,6 @@ std::string lag_of(const std::vector<MemberReport>& reports, const MemberReport&
   return "";
 }
 
-std::string metric(const MemberReport& report, const char* key) {
-  const auto found = report.mntr.find(key);
-  return found == report.mntr.end() ? "" : found->second;
-}
-
 std::string free_text(const MemberReport& report) {
   const auto free = report.number("data_disk_free_bytes");
   if (!free) return "";
@@ -68,6 +65,7 @@ std::string role_of(const std::vector<MemberReport>& reports, const MemberReport
 }
 
 Cell mode_cell(const std::vector<MemberReport>& reports, const MemberReport& report) {
+  if (report.is_foreign) return Cell("foreign", Colour::kBad);
   if (report.is_waiting) return Cell("not serving", Colour::kBad);
   if (report.is_unknown()) return Cell("unknown", Colour::kWarning);
   if (!report.answers()) return Cell("down", Colour::kBad);
@@ -135,40 +133,116 @@ Json report_json(const std::vector<MemberReport>& reports, const MemberReport& r
   return json;
 }
 
-Result<int> run_status(Context& context, const NoOptions& options) {
-  (void)options;
+struct StatusOptions {
+  bool cells = false;
+  double wait_s = -1;  // negative: not given
+};
+
+void declare_status(CLI::App& app, StatusOptions& options) {
+  app.add_flag("--cells", options.cells, "show the global ensemble and those of all cells");
+  app.add_option("--wait", options.wait_s,
+                 "first wait up to S seconds until all members have rejoined")
+      ->type_name("S")
+      ->expected(0, 1)
+      ->default_str("600")
+      ->check(not_negative());
+}
+
+Result<std::vector<MemberReport>> ask_status(Context& context, const StatusOptions& options) {
   const auto servers = TRY(find_servers(context));
-  const auto reports = ask_members(servers.addresses, servers.asking);
-  Table table({"ID", "ADDRESS", "CELL", "ROLE", "ZXID", "LAG", "SESSIONS", "CONNECTIONS", "ZNODES",
-               "DISK FREE", "VERSION", "ANSWER"});
-  table.right(5).right(6).right(7).right(8).right(9).right(11);
-  Json json = Json::array();
-  size_t answer = 0;
-  size_t lead = 0;
+  return poll_members(servers, options.wait_s,
+                      [](const auto& reports) { return why_not_rejoined(reports).empty(); });
+}
+
+Table status_table(bool with_cluster) {
+  std::vector<std::string> headings = {"ID",     "ADDRESS",   "CELL",     "ROLE",
+                                       "ZXID",   "LAG",       "SESSIONS", "CONNECTIONS",
+                                       "ZNODES", "DISK FREE", "VERSION",  "ANSWER"};
+  if (with_cluster) headings.insert(headings.begin(), "ENSEMBLE");
+  Table table(headings);
+  for (const size_t column : {5U, 6U, 7U, 8U, 9U, 11U})
+    table.right(column + (with_cluster ? 1 : 0));
+  return table;
+}
+
+// `cluster` is empty without --cells.
+void add_status_rows(const std::string& cluster, const std::vector<MemberReport>& reports,
+                     Table& table, Json& json) {
   for (const MemberReport& report : reports) {
     const ConfiguredMember* member = configured(reports, report.id);
-    answer += report.answers() ? 1U : 0U;
-    lead += report.mode == "leader" || report.mode == "standalone" ? 1U : 0U;
-    table.add({id_text(report), report.address, member == nullptr ? "" : member->cell,
-               mode_cell(reports, report), zxid_text(report), lag_of(reports, report),
-               metric(report, "global_sessions"), metric(report, "num_alive_connections"),
-               metric(report, "znode_count"), free_text(report), report.version,
-               report.answers() ? fmt::format("{:.1f} ms", report.answer_ms) : ""});
+    std::vector<Cell> row = {id_text(report),
+                             report.address,
+                             member == nullptr ? "" : member->cell,
+                             mode_cell(reports, report),
+                             zxid_text(report),
+                             lag_of(reports, report),
+                             report.text("global_sessions"),
+                             report.text("num_alive_connections"),
+                             report.text("znode_count"),
+                             free_text(report),
+                             report.version,
+                             report.answers() ? fmt::format("{:.1f} ms", report.answer_ms) : ""};
     json.push_back(report_json(reports, report));
+    if (!cluster.empty()) {
+      row.insert(row.begin(), cluster);
+      json.back()["ensemble"] = cluster;
+    }
+    table.add(std::move(row));
   }
+}
+
+// Reports what is wrong, after `prefix`, and returns the exit code.
+int judge_status(Context& context, const StatusOptions& options, const std::string& prefix,
+                 const std::vector<MemberReport>& reports) {
+  if (std::any_of(reports.begin(), reports.end(), changes_members)) {
+    context.out().note(prefix + "A membership change is in progress.");
+  }
+  for (const MemberReport& report : reports) {
+    if (!report.answers()) context.warn(prefix + report.address + ": " + report.unreachable);
+  }
+  if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
+  if (options.wait_s >= 0) {
+    const std::string missing = why_not_rejoined(reports);
+    if (!missing.empty()) context.warn(prefix + "not all members have rejoined: " + missing);
+    return missing.empty() ? kDone : kFound;
+  }
+  const auto leaders = std::ranges::count_if(reports, [](const MemberReport& report) {
+    return report.mode == "leader" || report.mode == "standalone";
+  });
+  return std::ranges::all_of(reports, &MemberReport::answers) && leaders == 1 ? kDone : kFound;
+}
+
+Result<int> run_status_of_cells(Context& context, const StatusOptions& options) {
+  auto clusters = TRY(find_clusters(context));
+  const auto answers =
+      for_each_cluster(clusters, [&](Cluster& one) { return ask_status(one.context, options); });
+  Table table = status_table(true);
+  Json json = Json::array();
+  for (size_t i = 0; i < clusters.size(); ++i) {
+    if (answers[i]) add_status_rows(clusters[i].name, *answers[i], table, json);
+  }
+  context.out().print(table, json);
+  std::vector<int> codes;
+  for (size_t i = 0; i < clusters.size(); ++i) {
+    const std::string prefix = clusters[i].name + ": ";
+    if (!answers[i]) context.warn(prefix + answers[i].error().what);
+    codes.push_back(answers[i] ? judge_status(context, options, prefix, *answers[i]) : kFound);
+  }
+  return code_of_all(context, clusters, codes);
+}
+
+Result<int> run_status(Context& context, const StatusOptions& options) {
+  if (options.cells) return run_status_of_cells(context, options);
+  const auto reports = TRY(ask_status(context, options));
+  Table table = status_table(false);
+  Json json = Json::array();
+  add_status_rows("", reports, table, json);
   context.out().print(table, json);
   const std::string round_trips = round_trips_text(reports);
   if (!round_trips.empty() && context.out().format() == Format::kTable) {
     context.out().print_line(round_trips);
   }
-  if (std::any_of(reports.begin(), reports.end(), changes_members)) {
-    context.out().note("A membership change is in progress.");
-  }
-  for (const MemberReport& report : reports) {
-    if (!report.answers()) context.warn(report.address + ": " + report.unreachable);
-  }
-  if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
-  return answer == reports.size() && lead == 1 ? kDone : kFound;
+  return judge_status(context, options, "", reports);
 }
 
 // ---- four --------------------------------------------------------------------------------------
@@ -244,11 +318,16 @@ std::vector<Command> ensemble_commands() {
        "Also queries the members that the given servers know of, and shows the round trips "
        "between\n"
        "them. The exit code is 0 if all respond and one is the leader, 3 if none responds, and 7\n"
-       "otherwise.",
+       "otherwise.\n\n"
+       "With --wait, the exit code is 0 once every member serves, votes and is up to date. That "
+       "is\n"
+       "the gate for a rolling restart.",
        "topoctl status\n"
+       "topoctl status --cells\n"
+       "systemctl restart topod && topoctl status --wait\n"
        "topoctl --cell zone1 status\n"
        "topoctl status -o json | jq '.[] | select(.role == \"leader\").address'",
-       with_options(declare_nothing, run_status)},
+       with_options(declare_status, run_status)},
       doctor_command(),
       record_command(),
       {"four", group::kServers, "send a four-letter command to each server", "",

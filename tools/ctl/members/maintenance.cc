@@ -23,7 +23,8 @@ std::string why_no_members(const std::vector<MemberReport>& reports) {
              : "no member that responds has a leader";
 }
 
-// Why the ensemble cannot rely on this member now; empty: it can.
+}  // namespace
+
 std::string why_unavailable(const std::vector<MemberReport>& reports,
                             const ConfiguredMember& member) {
   const std::string name = fmt::format("server {}", member.id);
@@ -40,8 +41,6 @@ std::string why_unavailable(const std::vector<MemberReport>& reports,
   }
   return "";
 }
-
-}  // namespace
 
 std::vector<ConfiguredMember> members_in(const std::vector<MemberReport>& reports) {
   std::vector<ConfiguredMember> members;

@@ -16,6 +16,10 @@ namespace topod::ctl {
 // The members as the leader lists them, else as any server that serves; empty if none does.
 [[nodiscard]] std::vector<ConfiguredMember> members_in(const std::vector<MemberReport>& reports);
 
+// Why the ensemble cannot rely on this member now; empty: it can.
+[[nodiscard]] std::string why_unavailable(const std::vector<MemberReport>& reports,
+                                          const ConfiguredMember& member);
+
 // Why not all members serve, vote and are up to date; empty: they do.
 [[nodiscard]] std::string why_not_rejoined(const std::vector<MemberReport>& reports);
 

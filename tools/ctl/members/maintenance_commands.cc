@@ -73,8 +73,11 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
                    fmt::format("server {} is not a member: see `topoctl member list`", id));
   }
   for (const MemberReport& report : reports) {
-    if (!report.id || !ids.contains(*report.id) || report.restart_error.empty()) continue;
-    context.warn(name_of(report) + " would not start again: " + report.restart_error);
+    if (!report.id || !ids.contains(*report.id)) continue;
+    const bool may_ask_here = report.restart_error.empty() && report.is_local;
+    const std::string error =
+        may_ask_here ? servers.asking.local->address_error() : report.restart_error;
+    if (!error.empty()) context.warn(name_of(report) + " would not start again: " + error);
   }
   const std::string why = why_not(reports);
   const std::string name =
@@ -141,7 +144,7 @@ Result<LeaderMoveReply> request_transfer(Context& context, Znodes& znodes,
                  "moving the leader requires the superuser, or write permission on " +
                      std::string(state::kConfigPath) +
                      ". On a member's machine, give its configuration file with --topod-config; "
-                     "elsewhere, give credentials with --auth-file");
+                     "elsewhere, use an admin certificate or --auth-file");
 }
 
 // The leader once it is no longer `previous`; `previous` if the transfer was given up.
@@ -210,7 +213,7 @@ std::vector<Command> maintenance_commands() {
        "Considers weights and groups. A voter does not count if it is down, cannot be asked, "
        "lags,\n"
        "does not vote yet, or has a full disk. The exit code is 0 for yes and 7 for no.",
-       "topoctl member can-stop && systemctl restart topod && topoctl doctor --wait\n"
+       "topoctl member can-stop && systemctl restart topod && topoctl status --wait\n"
        "topoctl member can-stop 4 5 --wait 300",
        with_options(declare_can_stop, run_can_stop)},
       {"leader move", group::kServers, "transfer the leadership to another member",

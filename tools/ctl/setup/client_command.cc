@@ -15,12 +15,15 @@
 #include "server/tls/authority.h"
 #include "server/tls/expiry.h"
 #include "server/tls/secrets.h"
-#include "storage/file.h"
+#include "server/tls/subject.h"
+#include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/setup/cell_rotation.h"
 #include "tools/ctl/setup/client_flags.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
+#include "tools/ctl/setup/revocations.h"
 
 namespace topod::ctl {
 
@@ -28,9 +31,10 @@ namespace {
 
 constexpr int64_t kSecondsPerDay = 86'400;
 
-constexpr std::array<std::pair<tls::Access, const char*>, 3> kAccessOptions = {{
+constexpr std::array<std::pair<tls::Access, const char*>, 4> kAccessOptions = {{
     {tls::Access::kReadOnly, "the client can read and watch, but not write"},
     {tls::Access::kBackup, "like --read-only, and the client can download a backup of all data"},
+    {tls::Access::kAdmin, "the client is the superuser in all ensembles of the deployment"},
     {tls::Access::kReadWrite, "let a client write that was restricted before"},
 }};
 
@@ -42,6 +46,9 @@ struct ClientOptions {
   bool has_password = false;
   bool revokes = false;
   bool adds_context = false;
+  bool needs_all_cells = false;
+  bool ensures = false;
+  bool yes = false;
   std::optional<tls::Access> access;  // nothing: as before, and read-write for a new client
 };
 
@@ -78,7 +85,15 @@ void declare_client(CLI::App& app, ClientOptions& options) {
   CLI::Option* revoke =
       app.add_flag("--revoke", options.revokes, "revoke all certificates and the password of NAME")
           ->excludes(days, out, password, context);
-  for (CLI::Option* option : {days, out, password, context, revoke}) option->needs(name);
+  app.add_flag("--cells", options.needs_all_cells,
+               "exit with 7 unless the revocation has reached every cell")
+      ->needs(revoke);
+  CLI::Option* ensure =
+      app.add_flag("--ensure", options.ensures,
+                   "issue only if NAME.pem is missing, expiring or from an old CA")
+          ->excludes(password, revoke);
+  app.add_flag("-y,--yes", options.yes, "issue even if some cells do not have the new CA yet");
+  for (CLI::Option* option : {days, out, password, context, revoke, ensure}) option->needs(name);
   std::vector<CLI::Option*> others = {revoke};
   for (const auto& [access, help] : kAccessOptions) {
     CLI::Option* flag = app.add_flag_callback(
@@ -94,11 +109,8 @@ void declare_client(CLI::App& app, ClientOptions& options) {
 
 Result<void> change_client(const RunningServer& server, const std::string& name,
                            const std::function<void(join::ListedClient&)>& change) {
-  return server.change(join::kClientsPath, [&](std::string_view text) {
-    auto list = join::ClientList::parse(text);
-    change(list.clients[name]);
-    return list.text();
-  });
+  return change_clients(server.znodes(),
+                        [&](join::ClientList& list) { change(list.clients[name]); });
 }
 
 const char* client_state(const join::ListedClient& client, int64_t until_s) {
@@ -109,19 +121,19 @@ const char* client_state(const join::ListedClient& client, int64_t until_s) {
   return client.authority.empty() ? "revoked" : "locked out";
 }
 
-Result<int> list_clients(Context& context, const config::Config& settings,
-                         const join::ClientList& list) {
-  const auto authority = authority_of(settings);
+// `ca` is the name of the current CA. Only a member has `authority`.
+Result<int> list_clients(Context& context, const join::ClientList& list, const std::string& ca,
+                         const tls::Authority* authority) {
   Table table({"NAME", "CERTIFICATE UNTIL", "PASSWORD", "LAST REVOKED", "CA", "ACCESS", "STATE"});
   Json json = Json::array();
   for (const auto& [name, client] : list.clients) {
     // Earlier versions have noted dates beyond the expiry of the CA.
-    const auto ca_until_s = authority ? authority->expiry_s(client.authority) : std::nullopt;
+    const auto ca_until_s =
+        authority != nullptr ? authority->expiry_s(client.authority) : std::nullopt;
     const int64_t until_s = std::min(client.until_s, ca_until_s.value_or(client.until_s));
     const std::string until = until_s == 0 ? "" : time_text(until_s);
     const std::string revoked = client.revoked_s == 0 ? "" : time_text(client.revoked_s);
-    const bool is_old =
-        authority && !client.authority.empty() && client.authority != authority->name();
+    const bool is_old = !ca.empty() && !client.authority.empty() && client.authority != ca;
     const std::string access(tls::access_name(client.access));
     const char* state = client_state(client, until_s);
     const char* mark = !is_old ? "" : until_s == 0 ? " (retired)" : " (old)";
@@ -142,20 +154,55 @@ Result<int> list_clients(Context& context, const config::Config& settings,
   return kDone;
 }
 
-Result<int> revoke_client(Context& context, const RunningServer& server, const std::string& name) {
-  // Clocks differ: what another member has made a moment ago may be of our future.
-  TRY(change_client(server, name, [](join::ListedClient& client) {
-    client = {.made_s = client.made_s,
-              .revoked_s = std::max({wall_ms() / 1'000, client.made_s, client.revoked_s}),
-              .digest = "",
-              .authority = "",
-              .access = client.access};
-  }));
-  say(context, name + " is revoked: its certificates and password no longer work.");
-  return done_with(context, {{"name", name}, {"revoked", true}});
+// `znodes` and `context` connect to the same ensemble.
+Result<int> revoke_everywhere(Context& context, Znodes& znodes, const join::ClientList& list,
+                              const ClientOptions& options) {
+  const std::string& name = options.name;
+  if (!list.clients.contains(name)) {
+    context.warn("no client " + name + " is known: topoctl client lists them");
+  }
+  const ClusterIdentity identity = TRY(read_identity(znodes));
+  TRY(revoke_client(znodes, name));
+  std::string missed;
+  std::string remedy;
+  if (identity.is_global()) {
+    context.forget_deployment();  // A cell that was created meanwhile must not be missed.
+    const auto report = sync_revocations(context);
+    if (!report) context.warn("the cells were not reached: " + report.error().what);
+    missed = report ? fmt::to_string(fmt::join(report->missed, ", ")) : "the cells";
+    remedy = "A registered cell catches up within a minute of its return, by topoctl cells sync.";
+  } else if (identity.is_cell()) {
+    missed = "the other ensembles of " + identity.deployment;
+    remedy = "They catch up within a minute, by topoctl cells sync on a global member.";
+  } else {
+    missed = other_cells(context);
+    remedy = "Repeat this on a member of each, or see topoctl cells adopt --help.";
+  }
+  say(context, missed.empty() ? name + " is revoked: its certificates and password no longer work."
+                              : name + " is revoked here, but NOT in " + missed + ". " + remedy);
+  Json json = {{"name", name}, {"revoked", true}};
+  if (!missed.empty()) json["notRevokedIn"] = missed;
+  static_cast<void>(done_with(context, json));
+  return missed.empty() || !options.needs_all_cells ? kDone : kFound;
 }
 
-Result<ClientTarget> client_target(const Context& context, const RunningServer& server,
+// The members of each cell, or else the addresses by which the cell is known.
+Result<std::vector<ScrapeTarget>> scrape_targets_of_cells(Context& context,
+                                                          const config::Config& settings) {
+  auto clusters = TRY(find_clusters(context));
+  std::erase_if(clusters, [](const Cluster& one) { return !one.identity.is_cell(); });
+  return for_each_cluster(clusters, [&](Cluster& one) {
+    const auto members =
+        one.context.znodes().and_then([](Znodes* znodes) { return read_members(*znodes); });
+    const std::vector<std::string> known = split(one.context.addresses().value_or(""), ',');
+    // A cell that is still being set up has fewer members than addresses.
+    const bool is_complete = members && members->members.size() >= known.size();
+    return ScrapeTarget{one.identity.full_name(),
+                        is_complete ? client_addresses(settings, *members) : known};
+  });
+}
+
+Result<ClientTarget> client_target(Context& context, const RunningServer& server,
                                    const Installation& place) {
   const config::Config& settings = server.settings();
   ClientTarget target;
@@ -166,7 +213,13 @@ Result<ClientTarget> client_target(const Context& context, const RunningServer& 
     if (is_host(name)) target.shared_address = to_string(HostPort{name, client_port_of(settings)});
   }
   const size_t at = place.unit.find('@');
-  target.ensemble = at == std::string::npos ? target.addresses.front() : place.unit.substr(at + 1);
+  const ClusterIdentity identity = TRY(read_identity(server.znodes()));
+  target.job = at == std::string::npos ? target.addresses.front() : place.unit.substr(at + 1);
+  if (!identity.empty())
+    target.job = identity.is_global() ? identity.deployment : identity.full_name();
+  if (identity.is_global()) target.scraped = TRY(scrape_targets_of_cells(context, settings));
+  target.scraped.insert(target.scraped.begin(),
+                        {identity.empty() ? target.job : identity.full_name(), target.addresses});
   target.root = context.options().root.empty() ? kDefaultRoot : context.options().root;
   return target;
 }
@@ -178,24 +231,6 @@ FileOwner of_who_typed(mode_t mode) {
     return static_cast<uid_t>(parse_number(text == nullptr ? "" : text).value_or(-1));
   };
   return {number("SUDO_UID"), number("SUDO_GID"), mode};
-}
-
-Result<void> add_context(const std::string& name, const std::vector<std::string>& addresses,
-                         const ClientFiles& files) {
-  const std::string path = usual_config_file();
-  std::string text = read_file(path).value_or("");
-  const auto known = TRY(parse_config_file(text, path));
-  if (known.spheres.contains(name)) {
-    return failure(ExitCode::kConflict,
-                   "the client's files were written, but " + path + " has [" + name + "] already");
-  }
-  if (known.spheres.empty()) text = "default = " + name + "\n" + text;
-  text += fmt::format("\n[{}]\nservers = {}\ntls-ca = {}\n{} = {}\n", name,
-                      fmt::join(addresses, ","), std::filesystem::absolute(files.ca).string(),
-                      files.has_password ? "auth-file" : "tls-cert",
-                      std::filesystem::absolute(files.own).string());
-  TRY(storage::make_dirs(storage::posix_file_system(), storage::parent_of(path)));
-  return write_file(path, text);
 }
 
 // Clients trust the present CA alone: who has stolen the one before must not pose as a server.
@@ -264,7 +299,8 @@ Result<tls::Access> access_to_issue(const join::ClientList& list, const ClientOp
                                "name, or add --read-write",
                                options.name, tls::access_name(before)));
   }
-  if (wanted != before && before != tls::Access::kReadOnly && known->second.has_credentials()) {
+  const bool is_wider = before == tls::Access::kReadOnly || wanted == tls::Access::kAdmin;
+  if (wanted != before && !is_wider && known->second.has_credentials()) {
     return failure(ExitCode::kConflict,
                    fmt::format("{0} has credentials with {1} access, which would stay valid: use "
                                "another name, or first run topoctl client {0} --revoke",
@@ -295,7 +331,9 @@ Result<std::optional<tls::Access>> forgotten_access(Context& context, const Runn
   if (!TRY(may_have_forgotten_clients(server.znodes()))) return std::nullopt;
   const std::string path = std::filesystem::path(options.out) / (options.name + ".pem");
   if (const auto replaced = tls::parse_key_store(read_file(path).value_or(""), "")) {
-    return tls::access_of(*replaced->certificate);
+    // The file is not verified, so it can only take rights away.
+    const tls::Access access = tls::access_of(*replaced->certificate);
+    return tls::is_restricted(access) ? access : tls::Access::kReadWrite;
   }
   // Revoking an unknown name lists it, but tells nothing about its access.
   if (listed.made_s == 0) {
@@ -322,15 +360,84 @@ int print_client(Context& context, const ClientOptions& options, tls::Access acc
   }
   say(context, files.own + ", " + files.ca);
   for (const std::string& line : split(text, '\n')) say(context, line);
-  if (access != tls::Access::kReadWrite) {
+  if (options.ensures) json["changed"] = true;
+  if (access == tls::Access::kAdmin) {
+    context.out().note(options.name +
+                       " is the superuser in every ensemble of the deployment. On a "
+                       "workstation, add save-context to the topoctl line above.");
+  } else if (access != tls::Access::kReadWrite) {
     context.out().note(
         fmt::format("{} has {} access, and cannot write.", options.name, tls::access_name(access)));
   }
   return done_with(context, json);
 }
 
+// Whether the files that --ensure would write can stay as they are.
+bool are_files_current(const ClientFiles& files, const tls::Authority& authority,
+                       const join::ClientList& list, const std::string& name, tls::Access access) {
+  const auto keys = tls::parse_key_store(read_file(files.own).value_or(""), "");
+  const tls::Authority ca = authority.without_predecessors();
+  if (!keys || read_file(files.ca).value_or("") != tls::to_pem(ca.trusted())) return false;
+  X509& certificate = *keys->certificate;
+  const int64_t until_s = tls::seconds_of(X509_get0_notAfter(&certificate));
+  // A renewal would not help a certificate that ends with its CA.
+  const bool is_expiring =
+      until_s - join::kClientWarningS <= wall_ms() / 1'000 && until_s != ca.expiry_s(ca.name());
+  tls::Withdrawn withdrawn = list.withdrawn();
+  withdrawn.sole_authority = ca.name();
+  return !is_expiring && tls::access_of(certificate) == access &&
+         tls::subject_id(X509_get_subject_name(&certificate)) == "CN=" + name &&
+         ca.objection(certificate, withdrawn) == X509_V_OK;
+}
+
+// New files trust only the new CA, so they fail wherever the old one is still in use.
+Result<void> must_fit_deployment(Context& context, const RunningServer& server,
+                                 const tls::Authority& authority, const join::ClientList& list,
+                                 const ClientOptions& options, tls::Access access) {
+  const ClusterIdentity identity = TRY(read_identity(server.znodes()));
+  if (identity.empty() && access == tls::Access::kAdmin) {
+    return failure(ExitCode::kUsage,
+                   "this ensemble belongs to no deployment, so it would not honour an "
+                   "admin certificate: see topoctl cells adopt --help");
+  }
+  if (identity.empty() || !has_built_in_ca(server.settings()) ||
+      !authority.without_retired(list.sole_authority).has_predecessors())
+    return {};
+  if (identity.is_cell()) {
+    return accept_cost(
+        "the CA is being rotated, and only a global member can check that the new "
+        "files work in all cells: issue them there",
+        options.yes);
+  }
+  const std::string lag = TRY(why_cells_lag(context, authority.name()));
+  return accept_cost(lag.empty()
+                         ? ""
+                         : lag +
+                               ", so the new files could fail there: first run topoctl rekey "
+                               "--authority on that cell",
+                     options.yes);
+}
+
+Result<void> save_client_context(const ClientOptions& options,
+                                 const std::vector<std::string>& addresses,
+                                 const ClientFiles& files) {
+  if (!options.adds_context) return {};
+  auto saved = save_context({options.name,
+                             fmt::to_string(fmt::join(addresses, ",")),
+                             "",
+                             files.has_password ? files.own : "",
+                             {files.ca, files.has_password ? "" : files.own}});
+  if (saved && !*saved && !options.ensures) {
+    saved =
+        failure(ExitCode::kConflict, usual_config_file() + " has [" + options.name + "] already");
+  }
+  if (saved) return {};
+  return failure(saved.error().code, "the client's files were written, but " + saved.error().what);
+}
+
 Result<int> let_client_in(Context& context, const RunningServer& server, const Installation& place,
-                          const ClientOptions& options, tls::Access access) {
+                          const join::ClientList& list, const ClientOptions& options,
+                          tls::Access access) {
   const config::Config& settings = server.settings();
   const std::string& path = settings.client_tls.authority_file;
   const auto authority = TRY(authority_of(settings));
@@ -340,7 +447,6 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
         ExitCode::kFailed,
         path + " " + invalid + ": check the clock, or create a new CA with topoctl rekey");
   }
-  const auto target = TRY(client_target(context, server, place));
   const std::string folder = options.out == "." ? "" : without_slash(options.out) + "/";
   const ClientFiles files{folder + "ca.pem",
                           folder + options.name + (options.has_password ? ".auth" : ".pem"),
@@ -350,6 +456,16 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
     return failure(ExitCode::kConflict,
                    files.own + " is the CA: choose another directory with --out");
   }
+  if (options.ensures && are_files_current(files, authority, list, options.name, access)) {
+    const auto members = TRY(read_members(server.znodes()));
+    TRY(save_client_context(options, client_addresses(settings, members), files));
+    say(context, files.own + " is valid, and nothing was changed.");
+    return done_with(
+        context,
+        {{"name", options.name}, {"ca", files.ca}, {"certificate", files.own}, {"changed", false}});
+  }
+  TRY(must_fit_deployment(context, server, authority, list, options, access));
+  const auto target = TRY(client_target(context, server, place));
   if (std::filesystem::create_directories(options.out, ignored)) {
     const FileOwner owner = of_who_typed(0);
     [[maybe_unused]] const int stays_ours = lchown(options.out.c_str(), owner.user, owner.group);
@@ -359,7 +475,7 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
       TRY(options.has_password ? new_password(server, options.name)
                                : new_certificate(context, server, authority, options, access));
   TRY(write_owned(files.own, own, of_who_typed(0600)));
-  if (options.adds_context) TRY(add_context(options.name, target.addresses, files));
+  TRY(save_client_context(options, target.addresses, files));
   return print_client(context, options, access, target, files);
 }
 
@@ -381,26 +497,54 @@ Result<void> must_be_possible(const config::Config& settings, const ClientOption
   return {};
 }
 
+// Listing and revoking need no secret, so an administrator can do both over the network.
+bool is_for_other_servers(Context& context, const ClientOptions& options) {
+  const GlobalOptions& given = context.options();
+  if (!options.name.empty() && !options.revokes) return false;
+  if (!given.servers.empty() || !given.sphere.empty())
+    return options.where.dir.empty() && options.where.name.empty();
+  const auto place = installation_meant(context, options.where);
+  if ((place && place->has_server()) ||
+      !(given.topod_config + options.where.dir + options.where.name).empty())
+    return false;
+  const auto session = context.session_options();
+  return session && session->tls != nullptr && context.local_server() == nullptr;
+}
+
+Result<int> run_client_remotely(Context& context, const ClientOptions& options) {
+  Znodes& znodes = *TRY(context.global());
+  const auto list = TRY(read_clients(znodes));
+  const std::string ca = TRY(built_in_ca_of(context));
+  if (options.name.empty()) return list_clients(context, list, ca, nullptr);
+  return revoke_everywhere(context, znodes, list, options);
+}
+
 Result<int> run_client(Context& context, const ClientOptions& options) {
+  if (is_for_other_servers(context, options)) return run_client_remotely(context, options);
   const auto place = TRY(installation_meant(context, options.where));
   const auto settings = TRY(settings_of(place));
   TRY(must_be_possible(settings, options));
   const auto server = TRY(RunningServer::open(context, place));
-  const auto text = TRY(server.read(join::kClientsPath));
-  const auto list = join::ClientList::parse(text);
-  if (options.name.empty()) return list_clients(context, settings, list);
-  if (!options.revokes) {
-    ClientOptions wanted = options;
-    if (!options.access && !options.has_password) {
-      wanted.access = TRY(forgotten_access(context, server, list, options));
-    }
-    const tls::Access access = TRY(access_to_issue(list, wanted));
-    return let_client_in(context, server, place, options, access);
+  context.use_local_server(place.config_file);
+  const auto list = TRY(read_clients(server.znodes()));
+  if (options.name.empty()) {
+    const auto authority = authority_of(settings);
+    return list_clients(context, list, authority ? authority->name() : "",
+                        authority ? &*authority : nullptr);
   }
-  if (!list.clients.contains(options.name)) {
-    context.warn("no client " + options.name + " is known: topoctl client lists them");
+  if (options.revokes) return revoke_everywhere(context, server.znodes(), list, options);
+  const auto known = list.clients.find(options.name);
+  if (options.ensures && known != list.clients.end() && known->second.revoked_s > 0 &&
+      known->second.revoked_s >= known->second.made_s) {
+    return failure(ExitCode::kConflict,
+                   options.name + " is revoked. To readmit it, run this without --ensure");
   }
-  return revoke_client(context, server, options.name);
+  ClientOptions wanted = options;
+  if (!options.access && !options.has_password) {
+    wanted.access = TRY(forgotten_access(context, server, list, options));
+  }
+  const tls::Access access = TRY(access_to_issue(list, wanted));
+  return let_client_in(context, server, place, list, options, access);
 }
 
 }  // namespace
@@ -412,10 +556,14 @@ Command client_command() {
       "issue, renew, revoke or list client credentials",
       "Writes NAME.pem and ca.pem, and prints the connection flags for each kind of client. In\n"
       "ACLs the client is x509:CN=NAME. Run it again to renew; earlier certificates stay valid\n"
-      "until they expire. A renewal keeps --read-only and --backup, also after a revocation.",
+      "until they expire. A renewal keeps --read-only, --backup and --admin, also after a "
+      "revocation.\n\n"
+      "Issuing needs root on a member. Listing and revoking also work with an admin certificate.\n"
+      "In a deployment, a revocation is copied to every cell.",
       "topoctl client vtctld\n"
       "topoctl client prometheus --read-only\n"
-      "topoctl client vtctld --revoke\n"
+      "topoctl client alice --admin --ensure\n"
+      "topoctl client vtctld --revoke --cells\n"
       "topoctl client",
       with_options(declare_client, run_client)};
 }

@@ -40,7 +40,7 @@ Java     -Dzookeeper.client.secure=true
 zkCli    {zkcli} -server {servers}
 topoctl  --servers {servers} --tls-ca {ca} --tls-cert {own})";
 
-// The alerts select job="topod". Each ensemble has its own CA, and so needs a job of its own.
+// The alerts select job="topod". Each CA needs a job of its own.
 constexpr const char* kScrapeConfiguration = R"(scrape_configs:
   - job_name: {job}
     scheme: https
@@ -48,9 +48,10 @@ constexpr const char* kScrapeConfiguration = R"(scrape_configs:
       ca_file: {ca}
       cert_file: {own}
       key_file: {own}
-    static_configs:
-      - targets: [{targets}]
-        labels: {{job: topod, ensemble: {ensemble}}})";
+    static_configs:{groups})";
+constexpr const char* kScrapeGroup = R"(
+      - targets: [{}]
+        labels: {{job: topod, ensemble: {}}})";
 
 // A JSON string is valid in Python and in YAML too.
 std::string double_quoted(const std::string& text) { return escaped_json(json_text(text)); }
@@ -91,17 +92,18 @@ std::string connection_flags(const ClientTarget& target, const ClientFiles& file
 }
 
 std::string scrape_configuration(const ClientTarget& target, const ClientFiles& files) {
-  std::vector<std::string> targets;
-  targets.reserve(target.addresses.size());
-  for (const std::string& address : target.addresses) targets.push_back(double_quoted(address));
+  std::string groups;
+  for (auto [ensemble, addresses] : target.scraped) {
+    for (std::string& address : addresses) address = double_quoted(address);
+    groups += fmt::format(fmt::runtime(kScrapeGroup), fmt::join(addresses, ", "),
+                          double_quoted(ensemble));
+  }
   const auto file = [](const std::string& path) {
     return double_quoted(std::filesystem::absolute(path).string());
   };
-  return fmt::format(fmt::runtime(kScrapeConfiguration),
-                     fmt::arg("job", double_quoted("topod-" + target.ensemble)),
-                     fmt::arg("ca", file(files.ca)), fmt::arg("own", file(files.own)),
-                     fmt::arg("targets", fmt::format("{}", fmt::join(targets, ", "))),
-                     fmt::arg("ensemble", double_quoted(target.ensemble)));
+  return fmt::format(
+      fmt::runtime(kScrapeConfiguration), fmt::arg("job", double_quoted("topod-" + target.job)),
+      fmt::arg("ca", file(files.ca)), fmt::arg("own", file(files.own)), fmt::arg("groups", groups));
 }
 
 }  // namespace topod::ctl

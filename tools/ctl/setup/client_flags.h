@@ -12,11 +12,17 @@ struct ClientFiles {
   bool has_password = false;
 };
 
+struct ScrapeTarget {
+  std::string ensemble;  // the label in Prometheus
+  std::vector<std::string> addresses;
+};
+
 struct ClientTarget {
   std::vector<std::string> addresses;  // at least one
   std::string shared_address;          // for clients that take only one
-  std::string ensemble;                // the label in Prometheus
-  std::string root;                    // of the global topology
+  std::string job;
+  std::vector<ScrapeTarget> scraped;  // this ensemble, and its cells
+  std::string root;                   // of the global topology
 };
 
 // Each entry begins with the kind of client, and its further lines are indented.

@@ -7,7 +7,6 @@
 #include <array>
 
 #include "proto/base/codecs.h"
-#include "server/config/machine.h"
 #include "server/tls/secrets.h"
 #include "tools/ctl/cli/text.h"
 
@@ -15,7 +14,8 @@ namespace topod::ctl {
 
 std::vector<Command> setup_commands() {
   return {init_command(),   join_command(),  invite_command(),
-          client_command(), leave_command(), rekey_command()};
+          client_command(), leave_command(), rekey_command(),
+          adopt_command(),  sync_command(),  save_context_command()};
 }
 
 namespace {
@@ -59,6 +59,8 @@ void declare_new_server(CLI::App& app, NewServer& server) {
                  "this server's key and certificate, issued by your own CA")
       ->type_name(kFileType);
   app.add_flag("--no-backups", server.skips_backups, "do not enable nightly backups under systemd");
+  app.add_flag("--ensure", server.ensures,
+               "succeed without a change if this machine already has that server; for scripts");
   declare_instance(app, server.where, "--instance");
 }
 
@@ -78,11 +80,28 @@ void schedule_backups(Context& context, const Service& service, const NewServer&
     return;
   }
   const std::string timer = service.backup_timer();
-  if (service.enable_backups()) {
+  if (Service::set_timer(timer, true)) {
     context.out().note("Nightly backups are enabled: " + timer);
   } else {
     context.warn("nightly backups could not be enabled. To try again: systemctl enable --now " +
                  shell_word(timer));
+  }
+}
+
+void schedule_sync(Context& context, const Installation& place, const RunningServer& server) {
+  const bool is_global = read_identity(server.znodes()).value_or(ClusterIdentity()).is_global();
+  if (!is_global || !has_built_in_ca(server.settings())) return;
+  const Service service(place);
+  if (!service.has_systemd()) {
+    context.out().note(
+        "Schedule this every minute, so that a cell catches up on revocations: topoctl "
+        "--topod-config " +
+        shell_word(place.config_file) + " cells sync");
+  } else if (!Service::set_timer(service.sync_timer(), true)) {
+    context.warn(
+        "the timer that copies revocations to the cells could not be enabled. To try "
+        "again: systemctl enable --now " +
+        shell_word(service.sync_timer()));
   }
 }
 
@@ -101,25 +120,6 @@ std::string peer_address_of(const config::Config& settings) {
   const state::ConfiguredMember* self = config::find_self(settings);
   if (self == nullptr || self->addresses.front().host.empty()) return "";
   return to_string(HostPort{self->addresses.front().host, self->addresses.front().quorum_port});
-}
-
-uint16_t client_port_of(const config::Config& settings) {
-  return static_cast<uint16_t>(settings.secure_client_port >= 0 ? settings.secure_client_port
-                                                                : settings.client_port);
-}
-
-std::vector<std::string> client_addresses(const config::Config& settings,
-                                          const state::Configuration& ensemble) {
-  const uint16_t port = client_port_of(settings);
-  if (ensemble.members.empty()) return {to_string(HostPort{config::machine_name(), port})};
-  std::vector<std::string> addresses;
-  addresses.reserve(ensemble.members.size());
-  for (const state::ConfiguredMember& member : ensemble.members) {
-    const auto& published = settings.secure_client_port >= 0 ? member.secure_client : member.client;
-    addresses.push_back(
-        to_string(published.value_or(HostPort{member.addresses.front().host, port})));
-  }
-  return addresses;
 }
 
 void tell_new_addresses(Context& context, const config::Config& settings,

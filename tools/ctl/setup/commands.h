@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "server/state/configuration.h"
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/setup/new_cell.h"
 #include "tools/ctl/setup/new_server.h"
 #include "tools/ctl/setup/running_server.h"
 
@@ -19,6 +21,9 @@ namespace topod::ctl {
 [[nodiscard]] Command client_command();
 [[nodiscard]] Command leave_command();
 [[nodiscard]] Command rekey_command();
+[[nodiscard]] Command adopt_command();
+[[nodiscard]] Command sync_command();
+[[nodiscard]] Command save_context_command();
 
 // The hidden options --name and --dir, which select an existing server as --topod-config does.
 void declare_where(CLI::App& app, Where& where);
@@ -31,19 +36,29 @@ void say(Context& context, const std::string& line);
 // Enables the nightly backup where systemd runs, and says whether it has. A failure is only a
 // warning.
 void schedule_backups(Context& context, const Service& service, const NewServer& server);
+// The same for `topoctl cells sync`, if this is a member of the global ensemble of a deployment.
+void schedule_sync(Context& context, const Installation& place, const RunningServer& server);
 void tell_if_unmanaged(Context& context, const Installation& place, const Service& service);
+
+// `init` or `join` with --ensure, on a machine that has a server. Fails with a conflict if that
+// server differs from `wanted`, or if `check` objects. Starts the server if it is stopped.
+using ServerCheck = std::function<Result<void>(const RunningServer&)>;
+[[nodiscard]] Result<int> ensure_server(Context& context, const Installation& place,
+                                        const NewServer& wanted, const ServerCheck& check);
+
+// The member at this host, which may have a peer port.
+[[nodiscard]] Result<std::optional<ServerId>> member_at(const RunningServer& server,
+                                                        const std::string& address);
+
+// Adds a section to topoctl's configuration file, with absolute paths. Returns false if an equal
+// section exists.
+[[nodiscard]] Result<bool> save_context(Sphere sphere);
 
 // Of members, for a file.
 [[nodiscard]] std::string new_secret();
 // Where other members reach this one. Empty: its file does not say it.
 [[nodiscard]] std::string peer_address_of(const config::Config& settings);
 
-// The port for TLS, if there is one.
-[[nodiscard]] uint16_t client_port_of(const config::Config& settings);
-// Where clients reach the members. A member that publishes no address is taken to have the port of
-// this server.
-[[nodiscard]] std::vector<std::string> client_addresses(const config::Config& settings,
-                                                        const state::Configuration& ensemble);
 // After a member was removed: says what still names it, and the command that updates a CellInfo.
 void tell_new_addresses(Context& context, const config::Config& settings,
                         const state::Configuration& ensemble);
@@ -52,6 +67,7 @@ struct Invited {
   uint32_t machines = 1;
   std::optional<uint32_t> replaces = {};
   int64_t minutes = 60;
+  std::optional<CellPlan> new_cell = {};
 };
 // Notes an invitation and says its line; the same for programs.
 [[nodiscard]] Result<Json> invite(Context& context, const RunningServer& server,

@@ -5,6 +5,7 @@
 
 #include "server/recovery/founding_zxid.h"
 #include "server/tls/authority.h"
+#include "storage/data_dir.h"
 #include "storage/file.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
@@ -26,6 +27,10 @@ struct InitOptions {
   std::string backup;
   std::string revocations_from;
   std::string secrets;
+  std::string deployment;
+  std::string global;  // the peer address of a global member
+  std::string token;
+  bool creates = false;
 };
 
 void declare_init(CLI::App& app, InitOptions& options) {
@@ -55,7 +60,24 @@ void declare_init(CLI::App& app, InitOptions& options) {
   app.add_option("--secrets", options.secrets,
                  "only write a peer secret and a CA to DIR, for a static configuration")
       ->type_name(kDirectoryType)
-      ->excludes("--address", "--instance", "--dir", "--passwords", "--key-store", "--from-backup");
+      ->excludes("--address", "--instance", "--dir", "--passwords", "--key-store", "--from-backup",
+                 "--ensure");
+  app.add_option("--deployment", options.deployment,
+                 "create the global ensemble of a deployment with this name")
+      ->type_name("NAME")
+      ->check(trouble_with_deployment_name)
+      ->excludes("--secrets");
+  CLI::Option* global =
+      app.add_option("--global", options.global,
+                     "create a cell; `topoctl invite --new-cell` prints the address")
+          ->type_name("ADDRESS")
+          ->excludes("--deployment", "--secrets", "--authority", "--from-backup", "--key-store");
+  app.add_option("token", options.token, "the cell's token (default: prompt for it without echo)")
+      ->type_name("TOKEN")
+      ->needs(global);
+  app.add_flag("--create", options.creates,
+               "with --ensure, permit a new ensemble; give it only the first time")
+      ->needs("--ensure");
 }
 
 Result<std::string> authority_for(const Context& context, const InitOptions& options) {
@@ -91,39 +113,95 @@ Result<int> write_secrets(Context& context, const std::string& folder,
                    {{"secret", place.secret_file()}, {"authority", place.authority_file()}});
 }
 
+// Before anything is written. A restored ensemble has the name of its backup.
+Result<void> check_backup_name(const Context& context, const InitOptions& options,
+                               const Manifest& backup) {
+  const ClusterIdentity& cluster = backup.cluster;
+  if (!options.deployment.empty() &&
+      (cluster.deployment != options.deployment || !cluster.is_global())) {
+    return failure(
+        ExitCode::kConflict,
+        fmt::format("nothing was restored: the backup is of {}, not of {}/global. To restore it "
+                    "as it is, remove --deployment",
+                    name_beside(cluster, {}), options.deployment));
+  }
+  if (!cluster.is_cell() || options.server.cell.empty() || options.server.cell == cluster.name)
+    return {};
+  return accept_or_tell(context,
+                        fmt::format("the backup is of {}, but this server is in cell {}",
+                                    cluster.full_name(), options.server.cell),
+                        false);
+}
+
 // Creates the data here, so that no start of a server ever has to begin an empty tree. Returns what
 // was restored; null without a backup.
 Result<Json> make_first_tree(Context& context, const InitOptions& options,
-                             const std::string& data_dir) {
+                             const std::string& data_dir, const ClusterIdentity& identity,
+                             const join::ClientList& revocations) {
   const RestoreTarget target{data_dir, "", 1};
   if (!options.backup.empty()) {
+    const auto check = [&](const Manifest& backup) {
+      return check_backup_name(context, options, backup);
+    };
     const auto report = TRY(restore_backup(
-        {options.backup, options.revocations_from, /*raises_feature_level=*/true}, target));
+        {options.backup, options.revocations_from, /*raises_feature_level=*/true, check}, target));
+    const ClusterIdentity& cluster = report.manifest.cluster;
     say(context,
-        fmt::format("Restored {} znodes as of {}; {} sessions and leases expired.",
-                    report.manifest.znodes, report.manifest.time, report.manifest.sessions));
+        fmt::format("Restored {} znodes{} as of {}; {} sessions and leases expired.",
+                    report.manifest.znodes, cluster.empty() ? "" : " of " + cluster.full_name(),
+                    report.manifest.time, report.manifest.sessions));
     warn_of_revocations(context, report);
     return to_json(report);
   }
   if (!options.authority.empty()) {
-    TRY(accept_or_tell(context,
-                       "running clients that trust this CA will see an empty tree. To restore a "
-                       "lost ensemble, add --from-backup",
-                       false));
+    TRY(accept_or_tell(
+        context,
+        "running clients that trust this CA will see an empty tree. To restore a "
+        "lost ensemble, add --from-backup; to create a cell, use topoctl invite --new-cell",
+        false));
   }
   state::State first = state::State::initial();
   first.applied = recovery::founding_zxid(wall_ms());
   first.feature_level = state::kFeatureLevel;
+  if (!identity.empty()) write_system_znode(first, state::kClusterPath, identity.text());
+  write_system_znode(first, join::kClientsPath, revocations.text());
   TRY(make_data_dir(target, first, 0));
   return Json();
 }
 
-Result<int> run_init(Context& context, const InitOptions& options) {
-  const auto authority = TRY(authority_for(context, options));
-  if (!options.secrets.empty()) return write_secrets(context, options.secrets, authority);
+Result<void> must_match_deployment(const RunningServer& server, const InitOptions& options) {
+  const ClusterIdentity found = TRY(read_identity(server.znodes()));
+  const bool is_global = found.is_global() && found.deployment == options.deployment;
+  if ((options.deployment.empty() || is_global) && (options.global.empty() || found.is_cell()))
+    return {};
+  return failure(ExitCode::kConflict,
+                 fmt::format("this machine has a server of {}, not of {}. Nothing was changed{}",
+                             name_beside(found, {}),
+                             options.global.empty() ? options.deployment + "/global" : "a cell",
+                             found.empty() ? "; see topoctl cells adopt --help" : ""));
+}
+
+Failure no_server_yet(const char* how_to_create) {
+  return {ExitCode::kNotFound,
+          fmt::format(
+              "this machine has no server. If it was reinstalled, run topoctl invite --replace on "
+              "another member, and topoctl join here. To create a new, empty ensemble, {}",
+              how_to_create)};
+}
+
+// Writes the data and all files. `cell` is that of an interrupted run, and is set for --global.
+Result<Json> install_first_server(Context& context, const InitOptions& options,
+                                  const Installation& place, std::optional<NewCell>& cell) {
+  std::string authority = TRY(authority_for(context, options));
+  // The interrupted run has found the machine free, so any data is its own.
+  const bool has_data =
+      cell &&
+      !storage::DataDir::is_new(storage::posix_file_system(), place.data_dir).value_or(true);
+  if (!has_data) TRY(place.must_be_free());
   NewServer wanted = options.server;
-  const auto place = TRY(Installation::at(wanted.where));
-  TRY(place.must_be_free());
+  if (wanted.ensures && !options.creates && options.global.empty()) {
+    return tl::unexpected(no_server_yet("add --create this once"));
+  }
   TRY(check_new_server(wanted));
   if (wanted.address.empty()) wanted.address = TRY(address_of_this_machine());
   std::string trust_store;
@@ -131,36 +209,81 @@ Result<int> run_init(Context& context, const InitOptions& options) {
     TRY(read_option_file(options.trust_store));
     trust_store = std::filesystem::absolute(options.trust_store);
   }
+  ClusterIdentity identity;
+  join::ClientList revocations;
+  if (!options.deployment.empty())
+    identity = new_identity(options.deployment, std::string(state::kGlobalName));
+  if (!options.global.empty()) {
+    const Failure no_token = no_server_yet("give it the token from topoctl invite --new-cell");
+    if (!cell) cell = TRY(NewCell::request(place, options.global, options.token, no_token));
+    revocations = TRY(cell->claim(context, place));
+    identity = cell->identity();
+    authority = cell->authority();
+    if (wanted.cell.empty()) wanted.cell = identity.name;
+  }
 
   // The data comes first: without a configuration file, nothing can open a port.
-  const Json restored = TRY(make_first_tree(context, options, place.data_dir));
+  Json restored;
+  if (!has_data)
+    restored = TRY(make_first_tree(context, options, place.data_dir, identity, revocations));
   TRY(place.hand_over_data());
   TRY(place.write(place.secret_file(), new_secret()));
   TRY(place.write(place.next_secret_file(), ""));
   TRY(place.write(place.authority_file(), authority));
   TRY(place.write(place.config_file,
                   first_settings(place, wanted, options.takes_passwords, trust_store)));
+  return restored;
+}
+
+Result<int> run_init(Context& context, const InitOptions& options) {
+  if (!options.secrets.empty()) {
+    return write_secrets(context, options.secrets, TRY(authority_for(context, options)));
+  }
+  const auto place = TRY(Installation::at(options.server.where));
+  std::optional<NewCell> cell;
+  if (!options.global.empty()) cell = TRY(NewCell::interrupted(place));
+  if (place.has_server() && options.server.ensures && !cell) {
+    return ensure_server(context, place, options.server, [&](const RunningServer& server) {
+      return must_match_deployment(server, options);
+    });
+  }
+  Json restored;
+  if (!cell || !place.has_server())
+    restored = TRY(install_first_server(context, options, place, cell));
   Service service(place);
   TRY(service.start());
   const auto server = TRY(RunningServer::await(context, place, service, std::chrono::minutes(1)));
+  if (cell) TRY(cell->publish(context, place));
 
-  const std::string clients = to_string(HostPort{wanted.address, wanted.client_port});
-  const char* const access = !trust_store.empty()        ? "need a certificate from your CA."
-                             : options.authority.empty() ? "need a certificate: topoctl client NAME"
-                                                         : "keep their certificates.";
-  say(context, fmt::format("Server 1 serves at {}. Clients {}", clients, access));
-  Json json = TRY(invite(context, server, {.machines = 2}));
-  context.out().note(fmt::format(
-      "Metrics are at https://{}/metrics, for clients with a certificate.{}", clients,
-      trust_store.empty() ? " To set up Prometheus: topoctl client prometheus --read-only" : ""));
-  schedule_backups(context, service, wanted);
-  if (options.authority.empty()) {
+  const config::Config& settings = server.settings();
+  const std::string clients = to_string(
+      HostPort{settings.members.front().addresses.front().host, client_port_of(settings)});
+  const bool has_new_ca = options.authority.empty() && !cell;
+  const char* const access = !options.trust_store.empty() ? "need a certificate from your CA."
+                             : has_new_ca ? "need a certificate: topoctl client NAME"
+                                          : "keep their certificates.";
+  const ClusterIdentity identity = TRY(read_identity(server.znodes()));
+  say(context, fmt::format("Server 1{} serves at {}. Clients {}",
+                           identity.empty() ? "" : " of " + identity.full_name(), clients, access));
+  // A script asks for each invitation that it needs, so none is left open.
+  Json json = options.server.ensures ? Json{{"changed", true}}
+                                     : TRY(invite(context, server, {.machines = 2}));
+  if (!cell) {
+    context.out().note(fmt::format(
+        "Metrics are at https://{}/metrics, for clients with a certificate.{}", clients,
+        options.trust_store.empty() ? " To set up Prometheus: topoctl client prometheus --read-only"
+                                    : ""));
+  }
+  schedule_backups(context, service, options.server);
+  schedule_sync(context, place, server);
+  if (has_new_ca) {
     context.out().note("A restore also needs " + place.authority_file() +
                        ", which no backup contains: keep a copy in a safe place.");
   }
   tell_if_unmanaged(context, place, service);
   json["server"] = 1;
   json["clients"] = clients;
+  if (!identity.empty()) json["cluster"] = identity.full_name();
   if (!restored.is_null()) json["restored"] = restored;
   return done_with(context, json);
 }
@@ -173,11 +296,16 @@ Command init_command() {
       group::kSetup,
       "bootstrap a new ensemble with its first server on this machine",
       "Creates a peer secret, a CA and an empty tree, writes the configuration, starts the\n"
-      "server, and prints the join command for two more machines. Run it once, by hand: do not\n"
-      "put it in scripts or containers that run repeatedly.\n\n"
+      "server, and prints the join command for two more machines. In a script that runs\n"
+      "repeatedly, add --ensure: a machine without a server then gives exit code 4, unless there "
+      "is\n"
+      "--create or the token of a new cell.\n\n"
+      "--deployment creates the global ensemble of a deployment, and --global one of its cells.\n\n"
       "With --from-backup it restores a lost ensemble, and opens no port until the data is in\n"
       "place. All sessions and leases of the backup expire. Stop every old member first.",
       "topoctl init\n"
+      "topoctl init --deployment prod --in-cell zone1 --ensure --create\n"
+      "topoctl init --global g1:2888 TOKEN\n"
       "topoctl init --from-backup /backup/topo.topod --authority /backup/authority.pem\n"
       "topoctl init --instance global --client-port 2182 --peer-port 2889 --in-cell zone1",
       with_options(declare_init, run_init)};

@@ -39,6 +39,8 @@ struct Installation {
   [[nodiscard]] std::string trust_file() const { return prefix + "trusted"; }
   // It is there until a newcomer is a member, and says whom that one replaces.
   [[nodiscard]] std::string joining_file() const { return prefix + "joining"; }
+  // It is there until the first server of a new cell has registered it (new_cell.h).
+  [[nodiscard]] std::string new_cell_file() const { return prefix + "new-cell"; }
 
   // There is a configuration, and it is not the sample of the package.
   [[nodiscard]] bool has_server() const;

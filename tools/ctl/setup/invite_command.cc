@@ -15,6 +15,7 @@
 #include "server/join/token.h"
 #include "server/tls/secrets.h"
 #include "storage/data_dir.h"
+#include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
@@ -22,6 +23,7 @@
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/joining.h"
 #include "tools/ctl/setup/settings.h"
+#include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {
 
@@ -31,6 +33,9 @@ struct InviteOptions {
   Where where;
   Invited who;
   std::string address;
+  std::string machine;
+  CellPlan cell;
+  bool ensures = false;
   bool lists = false;
   bool cancels = false;
   bool yes = false;
@@ -53,7 +58,26 @@ void declare_invite(CLI::App& app, InviteOptions& options) {
                              ->check(CLI::Range(1, kMinutesMax).description(""));
   CLI::Option* list = app.add_flag("--list", options.lists, "list open invitations");
   CLI::Option* cancel = app.add_flag("--cancel", options.cancels, "cancel all open invitations");
-  for (CLI::Option* flag : {list, cancel}) flag->excludes(machines, replace, minutes);
+  CLI::Option* machine =
+      app.add_option("--for", options.machine, "invite one machine, unless it is already a member")
+          ->type_name("HOST")
+          ->excludes(machines, replace);
+  CLI::Option* cell =
+      app.add_option("--new-cell", options.cell.name, "invite the first server of a new cell")
+          ->type_name("CELL")
+          ->check(trouble_with_cell_name)
+          ->excludes(machines, replace, machine);
+  cell->needs(app.add_option("--cell-servers", options.cell.servers,
+                             "client addresses that the cell's servers will have")
+                  ->type_name("HOST:PORT,...")
+                  ->needs(cell));
+  takes_paths(app.add_option("--cell-root", options.cell.root,
+                             "root path of the cell's topology (default: /vitess/CELL)"))
+      ->needs(cell);
+  app.add_flag("--ensure", options.ensures,
+               "with --for or --new-cell, succeed without an invitation if that exists");
+  for (CLI::Option* flag : {list, cancel})
+    flag->excludes(machines, replace, minutes, machine, cell);
   list->excludes(cancel);
   app.add_option("--address", options.address,
                  "this server's address, if its configuration has none")
@@ -155,38 +179,95 @@ Result<state::Configuration> await_peer_port(Context& context, const RunningServ
 
 Result<int> list_invitations(Context& context, const RunningServer& server) {
   const auto text = TRY(server.read(join::kInvitationsPath));
-  Table table({"ID", "UNTIL", "MACHINES", "REPLACES", "USED BY"});
+  Table table({"ID", "UNTIL", "MACHINES", "REPLACES", "USED BY", "NEW CELL"});
   Json json = Json::array();
   for (const join::Invitation& one : join::Invitations::parse(text, wall_ms()).open) {
     if (one.used_by.size() >= one.machines) continue;
     const std::string until = time_text(one.until_ms / 1'000);
     const size_t left = one.machines - one.used_by.size();
+    const std::string cell = string_of(Json::parse(one.new_cell, nullptr, false), "name");
     table.add({one.id, until, std::to_string(left),
                one.replaces ? std::to_string(*one.replaces) : "",
-               fmt::format("{}", fmt::join(one.used_by, ", "))});
+               fmt::format("{}", fmt::join(one.used_by, ", ")), cell});
     json.push_back({{"id", one.id},
                     {"until", until},
                     {"machines", left},
                     {"replaces", one.replaces ? Json(*one.replaces) : Json()},
                     {"usedBy", one.used_by}});
+    if (!cell.empty()) json.back()["newCell"] = cell;
   }
   context.out().print(table, json);
   if (table.empty()) context.out().note("There are no open invitations.");
   return kDone;
 }
 
+// Empty if the machine is no member.
+Result<std::string> why_not_invite(const RunningServer& server, const std::string& machine) {
+  const auto id = TRY(member_at(server, machine));
+  if (!id) return "";
+  return fmt::format(
+      "{0} is already a member, as server {1}. If it was reinstalled: topoctl invite --replace {1}",
+      machine, id->value());
+}
+
+// Completes the plan. Returns why the cell needs no invitation; empty if it does.
+Result<std::string> plan_cell(const Context& context, const RunningServer& server, CellPlan& plan) {
+  const Deployment deployment = TRY(read_deployment(server.znodes()));
+  if (!deployment.identity.is_global() || !has_built_in_ca(server.settings()) ||
+      server.settings().secure_client_port < 0) {
+    return failure(
+        ExitCode::kUsage,
+        "only the global ensemble of a deployment with the built-in CA can create a cell: see "
+        "topoctl init --deployment and topoctl cells adopt");
+  }
+  const auto addresses = client::parse_addresses(plan.servers);
+  if (!addresses) return failure(ExitCode::kUsage, "--cell-servers: " + addresses.error());
+  plan.servers = addresses_text(*addresses);
+  plan.deployment = deployment.identity.deployment;
+  plan.global_root = context.options().root.empty() ? kDefaultRoot : context.options().root;
+  if (plan.root.empty()) plan.root = join_path(parent_of(plan.global_root), plan.name);
+  const auto registered = deployment.cells.find(plan.name);
+  if (registered == deployment.cells.end()) {
+    if (!TRY(server.znodes().is_there(cell_info_path(plan.global_root, plan.name)))) return "";
+    return failure(ExitCode::kConflict, "cell " + plan.name +
+                                            " already exists outside the deployment: " +
+                                            how_to_register(plan.deployment, plan.name));
+  }
+  const std::string exists =
+      "cell " + plan.name + " already exists, at " + registered->second.servers;
+  if (registered->second.servers != plan.servers) {
+    return failure(ExitCode::kConflict, exists + ". To change its addresses: topoctl cell update");
+  }
+  return exists + ". To create it anew, restore its backup, or first run topoctl cell delete " +
+         plan.name;
+}
+
+Result<int> invite_if_needed(Context& context, const RunningServer& server,
+                             const InviteOptions& options) {
+  Invited who = options.who;
+  std::string exists;
+  if (!options.machine.empty()) exists = TRY(why_not_invite(server, options.machine));
+  if (!options.cell.name.empty())
+    exists = TRY(plan_cell(context, server, who.new_cell.emplace(options.cell)));
+  if (!exists.empty() && !options.ensures) return failure(ExitCode::kConflict, exists);
+  if (!exists.empty()) context.out().note("No invitation is needed: " + exists);
+  Json json = exists.empty() ? TRY(invite(context, server, who)) : Json::object();
+  if (options.ensures) json["changed"] = exists.empty();
+  return done_with(context, json);
+}
+
 Result<int> run_invite(Context& context, const InviteOptions& options) {
   if (options.who.replaces && options.who.machines != 1) {
     return failure(ExitCode::kUsage, "--replace invites exactly one machine");
+  }
+  if (options.ensures && options.machine.empty() && options.cell.name.empty()) {
+    return failure(ExitCode::kUsage, "--ensure needs --for or --new-cell");
   }
   const auto place = TRY(installation_meant(context, options.where));
   if (!options.lists && !options.cancels) TRY(complete_file(place, options));
   const auto server = TRY(RunningServer::open(context, place));
   if (options.lists) return list_invitations(context, server);
-  if (!options.cancels) {
-    const auto json = TRY(invite(context, server, options.who));
-    return done_with(context, json);
-  }
+  if (!options.cancels) return invite_if_needed(context, server, options);
   TRY(server.change(join::kInvitationsPath, [](std::string_view text) {
     return join::Invitations{join::Invitations::parse(text, 0).last_server, {}}.text();
   }));
@@ -205,8 +286,12 @@ Result<Json> invite(Context& context, const RunningServer& server, const Invited
   const auto roster = TRY(read_roster(server.znodes(), members));
   TRY(record_standby(server.znodes(), roster, roster));
   const join::Token token = join::new_token(server.settings().peer_secret);
-  const join::Invitation made{to_hex(token.id), wall_ms() + who.minutes * 60'000, who.machines,
-                              who.replaces};
+  const join::Invitation made{to_hex(token.id),
+                              wall_ms() + who.minutes * 60'000,
+                              who.machines,
+                              who.replaces,
+                              {},
+                              who.new_cell ? json_text(who.new_cell->to_json()) : ""};
   TRY(server.change(join::kInvitationsPath, [&](std::string_view text) {
     auto all = join::Invitations::parse(text, wall_ms());
     // Whoever is removed later on keeps its number, too.
@@ -217,11 +302,14 @@ Result<Json> invite(Context& context, const RunningServer& server, const Invited
     return all.text();
   }));
   const std::string address = peer_address_of(server.settings());
-  say(context, fmt::format("{} may join within {}. As root:",
-                           who.machines == 1 ? "One more machine"
-                                             : fmt::format("{} more machines", who.machines),
-                           who.minutes == 60 ? "an hour" : fmt::format("{} min", who.minutes)));
-  say(context, "topoctl join " + shell_word(address) + " " + text_of(token));
+  const std::string invited = who.new_cell        ? "The first server of cell " + who.new_cell->name
+                              : who.machines == 1 ? "One more machine"
+                                                  : fmt::format("{} more machines", who.machines);
+  say(context,
+      fmt::format("{} may {} within {}. As root:", invited, who.new_cell ? "be created" : "join",
+                  who.minutes == 60 ? "an hour" : fmt::format("{} min", who.minutes)));
+  say(context, fmt::format("topoctl {} {} {}", who.new_cell ? "init --global" : "join",
+                           shell_word(address), text_of(token)));
   return Json{{"address", address},
               {"token", text_of(token)},
               {"machines", who.machines},
@@ -237,7 +325,9 @@ Command invite_command() {
       "access. If the server was configured by hand, topoctl shows the missing settings, asks for\n"
       "confirmation, adds them, and restarts the server once.",
       "topoctl invite 2\n"
-      "topoctl invite --replace 1",
+      "topoctl invite --replace 1\n"
+      "topoctl invite --new-cell zone1 --cell-servers a1:2181,a2:2181,a3:2181\n"
+      "topoctl invite --for topo2 --ensure | ssh topo2 topoctl join topo1:2888 --ensure",
       with_options(declare_invite, run_invite)};
 }
 

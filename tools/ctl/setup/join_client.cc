@@ -117,8 +117,11 @@ Result<Admission> request_join_once(const std::string& address, const join::Toke
 
 }  // namespace
 
-Result<join::Token> token_from(const std::string& word) {
-  const auto text = TRY(word.empty() ? typed_unseen("Token") : word);
+Result<join::Token> token_from(const std::string& word, const std::optional<Failure>& if_none) {
+  std::string text = TRY(word.empty() ? typed_unseen("Token") : word);
+  if (text.empty() && if_none) return tl::unexpected(*if_none);
+  // The printed command comes last, and ends with the token.
+  text.erase(0, text.find_last_of(' ') + 1);
   auto token = join::parse_token(text);
   if (!token) return failure(ExitCode::kUsage, token.error());
   return std::move(*token);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <string>
 
 #include "server/join/messages.h"
@@ -11,8 +12,10 @@
 
 namespace topod::ctl {
 
-// Parses the argument, or prompts for the token if the argument is empty.
-[[nodiscard]] Result<join::Token> token_from(const std::string& word);
+// Parses the argument. If that is empty, prompts for the token, or takes it from standard input,
+// which may be the whole output of `topoctl invite`. `if_none` is the failure for an empty input.
+[[nodiscard]] Result<join::Token> token_from(const std::string& word,
+                                             const std::optional<Failure>& if_none = {});
 
 struct Admission {
   join::JoinResponse response;

@@ -1,6 +1,7 @@
 // topoctl join: one more server of an ensemble. It is let in, gets its files, starts as a guest,
 // and becomes a member when it has all data. Each step can be taken again.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -10,6 +11,7 @@
 #include "server/config/config_node.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/members/standby.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/join_client.h"
@@ -55,31 +57,86 @@ std::string address_beside(const std::string& member, const std::string& seen_as
   return name.empty() ? seen_as : name;
 }
 
-// Empty if the new server replaces no member, or one without a cell.
-std::string cell_of_replaced(const join::JoinResponse& response) {
-  const auto ensemble = state::parse_configuration(response.members);
-  if (!response.replaces || !ensemble) return "";
-  const state::ConfiguredMember* replaced = member_of(*ensemble, ServerId(*response.replaces));
-  return replaced == nullptr ? "" : replaced->cell;
+// A replacement takes the cell and the certificate names. At the same peer address it also takes
+// the id, so it is the same member with an empty data directory, and no client has to learn of it.
+Result<void> inherit(const Context& context, join::JoinResponse& response, NewServer& wanted) {
+  auto ensemble = state::parse_configuration(response.members);
+  const state::ConfiguredMember* old =
+      response.replaces && ensemble ? member_of(*ensemble, ServerId(*response.replaces)) : nullptr;
+  if (old == nullptr) return {};
+  if (wanted.cell.empty()) wanted.cell = old->cell;
+  if (wanted.names.empty()) wanted.names = certificate_names(response);
+  const state::PeerAddress& peer = old->addresses.front();
+  const bool is_here =
+      wanted.address.empty() ? leads_here(peer.host) : is_same_host(wanted.address, peer.host);
+  if (!is_here || peer.quorum_port != wanted.peer_port) {
+    if (response.server != *response.replaces) return {};
+    return failure(ExitCode::kUsage,
+                   fmt::format("only a machine at {}:{} can keep the id {}: get a new token, "
+                               "and remove --number",
+                               peer.host, peer.quorum_port, response.server));
+  }
+  const uint16_t port =
+      (old->client ? *old->client : old->secure_client.value_or(HostPort{"", wanted.client_port}))
+          .port;
+  if (port != wanted.client_port || wanted.cell != old->cell) {
+    context.warn(fmt::format(
+        "server {} keeps its client port {} and its cell. To change them: topoctl member move",
+        *response.replaces, port));
+  }
+  wanted.address = peer.host;
+  wanted.client_port = port;
+  wanted.cell = old->cell;
+  response.server = *response.replaces;
+  std::erase_if(ensemble->members,
+                [&](const auto& one) { return one.id.value() == response.server; });
+  response.members = state::lines_of(ensemble->members);
+  return {};
 }
 
-Result<void> get_files(const Installation& place, const JoinOptions& options) {
+// A file that the server refuses would block every later join on this machine.
+Result<void> must_have_own_address(const join::JoinResponse& response, const NewServer& wanted) {
+  const auto ensemble =
+      state::parse_configuration(response.members).value_or(state::Configuration());
+  for (const auto& member : ensemble.members) {
+    const state::PeerAddress& peer = member.addresses.front();
+    if (peer.quorum_port != wanted.peer_port || !is_same_host(peer.host, wanted.address)) continue;
+    return failure(
+        ExitCode::kConflict,
+        fmt::format(
+            "nothing was written: {0}:{1} is the address of server {2}. If this machine was "
+            "reinstalled, use a token from topoctl invite --replace {2}",
+            peer.host, peer.quorum_port, member.id.value()));
+  }
+  return {};
+}
+
+Result<void> get_files(const Context& context, const Installation& place,
+                       const JoinOptions& options) {
   TRY(place.must_be_free());
+  std::optional<Failure> no_token;
+  if (options.server.ensures) {
+    no_token.emplace(ExitCode::kNotFound,
+                     "this machine has no server, and no token was given. Run topoctl invite on a "
+                     "member, with --replace if this machine was reinstalled");
+    if (options.member.empty()) return tl::unexpected(*no_token);
+  }
   if (options.member.empty()) {
     return failure(ExitCode::kUsage,
                    "there is no interrupted join to resume. Run `topoctl invite` on a member to "
                    "get the full command");
   }
-  const auto token = TRY(token_from(options.token));
+  const auto token = TRY(token_from(options.token, no_token));
   NewServer wanted = options.server;
   TRY(check_new_server(wanted));
   TRY(place.hand_over_data());
   const join::JoinRequest request{
       .token_id = "", .server = options.number, .has_key_store = !wanted.key_store.empty()};
-  const auto [response, seen_as] = TRY(request_join(
-      options.member, token, request, wanted.key_store, std::chrono::seconds(options.wait_s)));
+  auto [response, seen_as] = TRY(request_join(options.member, token, request, wanted.key_store,
+                                              std::chrono::seconds(options.wait_s)));
+  TRY(inherit(context, response, wanted));
   if (wanted.address.empty()) wanted.address = address_beside(options.member, seen_as);
-  if (wanted.cell.empty()) wanted.cell = cell_of_replaced(response);
+  TRY(must_have_own_address(response, wanted));
 
   TRY(place.write(place.joining_file(),
                   response.replaces ? std::to_string(*response.replaces) : ""));
@@ -129,8 +186,59 @@ Result<Roster> become_member(const RunningServer& server, std::optional<ServerId
   }
 }
 
+std::optional<ServerId> replaced_server(const Installation& place) {
+  const auto noted = parse_number(read_file(place.joining_file()).value_or(""));
+  return noted ? std::optional(ServerId(static_cast<uint32_t>(*noted))) : std::nullopt;
+}
+
+// Two servers must not run with one id. The old machine may still be up if its name was given to
+// this one. After a reset, the members take a few seconds to notice that it is gone.
+Result<void> await_old_server(const Context& context, const Installation& place,
+                              std::chrono::seconds patience) {
+  const auto settings = TRY(settings_of(place));
+  if (replaced_server(place) != settings.server_id || Service(place).is_running()) return {};
+  state::Configuration others{.version = {}, .members = settings.members, .directories = {}};
+  std::erase_if(others.members, [&](const auto& one) { return one.id == settings.server_id; });
+  const auto addresses =
+      client::parse_addresses(fmt::to_string(fmt::join(client_addresses(settings, others), ",")));
+  if (!addresses) return {};
+  const auto tls = tls_of(settings);
+  const auto is_gone = [&](const std::vector<MemberReport>& reports) {
+    const auto old = std::ranges::find(reports, settings.server_id.value(), &MemberReport::id);
+    return old == reports.end() || (!old->runs && old->link != MemberReport::Link::kUp);
+  };
+  const Servers servers{*addresses, tls, {context.timeout_ms(), tls.get()}};
+  if (is_gone(poll_members(servers, static_cast<double>(patience.count()), is_gone))) return {};
+  return failure(
+      ExitCode::kConflict,
+      fmt::format("the old server {} is still connected to the other members. Stop it, then "
+                  "run topoctl join here without arguments",
+                  settings.server_id.value()));
+}
+
+// A member with a new data directory votes only once the others have admitted that directory.
+Result<void> await_vote(const Context& context, const RunningServer& server,
+                        std::chrono::seconds patience) {
+  const uint32_t number = server.settings().server_id.value();
+  const auto why_not = [&](const std::vector<MemberReport>& reports) {
+    const std::vector<ConfiguredMember> members = members_in(reports);
+    const auto self = std::ranges::find(members, number, &ConfiguredMember::id);
+    return self == members.end() ? "it has no leader" : why_unavailable(reports, *self);
+  };
+  const Servers servers{
+      {{server.socket(), ""}}, nullptr, {context.timeout_ms(), server.znodes().tls()}};
+  const std::string why =
+      why_not(poll_members(servers, static_cast<double>(patience.count()),
+                           [&](const auto& reports) { return why_not(reports).empty(); }));
+  if (why.empty()) return {};
+  return failure(
+      ExitCode::kFailed,
+      fmt::format("server {} has not rejoined; run topoctl join to wait again: {}", number, why));
+}
+
 Result<int> finish_joining(Context& context, const Installation& place, Service& service,
-                           std::chrono::seconds patience) {
+                           const JoinOptions& options) {
+  const std::chrono::seconds patience(options.wait_s);
   const auto began = std::chrono::steady_clock::now();
   const auto settings = TRY(settings_of(place));
   const uint32_t number = settings.server_id.value();
@@ -151,33 +259,49 @@ Result<int> finish_joining(Context& context, const Installation& place, Service&
   say(context, fmt::format("Server {} caught up in {:.1f} s and serves at {}.", number,
                            took.count(), clients));
 
-  std::optional<ServerId> replaces;
-  if (const auto noted = parse_number(read_file(place.joining_file()).value_or(""))) {
-    replaces = ServerId(static_cast<uint32_t>(*noted));
-  }
+  const std::optional<ServerId> replaces = replaced_server(place);
   const auto members = become_member(*server, replaces, patience);
   if (!members) {
     return failure(ExitCode::kFailed,
                    fmt::format("server {} is not a member yet; run topoctl join to retry: {}",
                                number, members.error().what));
   }
+  if (replaces == settings.server_id) TRY(await_vote(context, *server, patience));
   std::error_code ignored;
   std::filesystem::remove(place.joining_file(), ignored);
   say(context, standing_of(*members, settings.server_id));
-  if (replaces) {
+  if (replaces == settings.server_id) {
+    say(context, "It has the id and address of the old server, so clients need no change.");
+  } else if (replaces) {
     say(context, fmt::format("Server {} is no longer a member. If it is still running, run topoctl "
                              "leave on its machine.",
                              replaces->value()));
     tell_new_addresses(context, settings, members->ensemble);
   }
   const bool votes = !is_observer(members->ensemble, settings.server_id);
-  return done_with(context, {{"server", number}, {"clients", clients}, {"votes", votes}});
+  schedule_sync(context, place, *server);
+  Json json = {{"server", number}, {"clients", clients}, {"votes", votes}};
+  if (options.server.ensures) json["changed"] = true;
+  return done_with(context, json);
+}
+
+Result<void> must_know_member(const RunningServer& server, const std::string& address) {
+  if (address.empty() || TRY(member_at(server, address))) return {};
+  return failure(ExitCode::kConflict, "this machine already has a server, but " + address +
+                                          " is no member of its ensemble. Nothing was changed");
 }
 
 Result<int> run_join(Context& context, const JoinOptions& options) {
   const auto place = TRY(Installation::at(options.server.where));
   const auto is_joining = [&] { return access(place.joining_file().c_str(), F_OK) == 0; };
-  if (!place.has_server() || !(is_joining() || options.runs)) TRY(get_files(place, options));
+  if (place.has_server() && options.server.ensures && !is_joining() && !options.runs) {
+    return ensure_server(context, place, options.server, [&](const RunningServer& server) {
+      return must_know_member(server, options.member);
+    });
+  }
+  if (!place.has_server() || !(is_joining() || options.runs))
+    TRY(get_files(context, place, options));
+  if (is_joining()) TRY(await_old_server(context, place, std::chrono::seconds(options.wait_s)));
   Service service(place);
   if (options.runs) {
     // The server is the process that the container knows, and leaves no child of it unburied.
@@ -189,8 +313,7 @@ Result<int> run_join(Context& context, const JoinOptions& options) {
   } else {
     TRY(service.start());
   }
-  const int code =
-      TRY(finish_joining(context, place, service, std::chrono::seconds(options.wait_s)));
+  const int code = TRY(finish_joining(context, place, service, options));
   schedule_backups(context, service, options.server);
   if (!options.runs) tell_if_unmanaged(context, place, service);
   return code;
@@ -205,7 +328,9 @@ Command join_command() {
       "add a server on this machine to an existing ensemble",
       "Copies the secrets and settings from the given member and starts the server. If the number\n"
       "of voters would become even, the server stays an observer until the next one joins.\n"
-      "Without ADDRESS, resumes an interrupted join.",
+      "Without ADDRESS, resumes an interrupted join. Without TOKEN, standard input may hold the\n"
+      "output of topoctl invite. With --ensure, a machine without a server or token gives exit "
+      "code 4.",
       "topoctl join topo1:2888 TOKEN\n"
       "topoctl join topo1:2888 TOKEN --dir /var/lib/topod --run",
       with_options(declare_join, run_join)};

@@ -87,7 +87,8 @@ Result<int> run_leave(Context& context, const LeaveOptions& options) {
   std::string kept = error ? place.config_file : "";
   for (const std::string& path :
        {settings.peer_secret_file, settings.peer_secret_next_file, place.joining_file(),
-        join::rekey_file(settings.peer_secret_file), settings.client_tls.authority_file}) {
+        place.new_cell_file(), join::rekey_file(settings.peer_secret_file),
+        settings.client_tls.authority_file}) {
     if (!path.empty() && !std::filesystem::remove(path, error) && error) kept = path;
   }
   TRY(Service(place).stop(server.socket()));

@@ -1,10 +1,13 @@
 ctl_sources += files(
+  'cell_rotation.cc',
   'client_flags.cc',
   'installation.cc',
   'join_client.cc',
   'joining.cc',
+  'new_cell.cc',
   'new_server.cc',
   'rekeying.cc',
+  'revocations.cc',
   'running_server.cc',
   'service.cc',
   'settings.cc',
@@ -12,6 +15,9 @@ ctl_sources += files(
 command_sources += files(
   'client_command.cc',
   'commands.cc',
+  'context_command.cc',
+  'deployment_commands.cc',
+  'ensure.cc',
   'init_command.cc',
   'invite_command.cc',
   'join_command.cc',

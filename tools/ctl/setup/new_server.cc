@@ -82,16 +82,27 @@ Result<void> must_lead_here(const std::string& host) {
                    "--address must be a host name or an IP address without a port, not " + host);
   }
   asio::error_code error;
-  const std::vector<std::string> addresses = resolved(host, error);
+  resolved(host, error);
   if (error) return failure(ExitCode::kUsage, "cannot resolve " + host + ": " + error.message());
-  if (std::ranges::any_of(addresses, is_of_this_machine) ||
-      std::ranges::any_of(addresses, is_loopback)) {
-    return {};
-  }
+  if (leads_here(host)) return {};
   return failure(ExitCode::kUsage, "--address " + host + " resolves to another machine");
 }
 
 }  // namespace
+
+bool leads_here(const std::string& host) {
+  asio::error_code ignored;
+  const std::vector<std::string> addresses = resolved(host, ignored);
+  return std::ranges::any_of(addresses, is_of_this_machine) ||
+         std::ranges::any_of(addresses, is_loopback);
+}
+
+bool is_same_host(const std::string& one, const std::string& other) {
+  if (one == other) return true;
+  asio::error_code ignored;
+  const std::vector<std::string> addresses = resolved(one, ignored);
+  return std::ranges::find_first_of(addresses, resolved(other, ignored)) != addresses.end();
+}
 
 Result<void> check_new_server(NewServer& server) {
   if (!server.address.empty()) TRY(must_lead_here(server.address));

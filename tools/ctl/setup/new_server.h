@@ -19,10 +19,16 @@ struct NewServer {
   std::string cell;
   std::string key_store;
   bool skips_backups = false;
+  bool ensures = false;
 };
 
 // Fails if a server could not be made so. Afterwards the key store is named by its whole path.
 [[nodiscard]] Result<void> check_new_server(NewServer& server);
+
+// Whether the host resolves to an address of this machine.
+[[nodiscard]] bool leads_here(const std::string& host);
+// Whether the two are equal, or resolve to a common address.
+[[nodiscard]] bool is_same_host(const std::string& one, const std::string& other);
 
 // The name of this machine, if that leads to one of its addresses which others can reach; or
 // nothing.

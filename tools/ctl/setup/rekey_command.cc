@@ -12,9 +12,11 @@
 #include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/setup/cell_rotation.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/join_client.h"
 #include "tools/ctl/setup/rekeying.h"
+#include "tools/ctl/setup/revocations.h"
 
 namespace topod::ctl {
 
@@ -31,6 +33,7 @@ struct RekeyOptions {
   Where where;
   std::string member;
   std::string token;
+  std::string authority;
   bool finishes = false;
   bool is_dry_run = false;
   bool yes = false;
@@ -47,9 +50,15 @@ void declare_rekey(CLI::App& app, RekeyOptions& options) {
       app.add_flag("--finish", options.finishes, "stop trusting the old CAs")->excludes(member);
   app.add_flag("--dry-run", options.is_dry_run, "only show which clients --finish would lock out")
       ->needs(finish);
+  CLI::Option* authority =
+      app.add_option(
+             "--authority", options.authority,
+             "take the new CA from the global ensemble's authority.pem; - reads standard input")
+          ->type_name(kFileType)
+          ->excludes(member, finish);
   app.add_flag("-y,--yes", options.yes, "do not ask, even if clients are locked out");
   app.add_flag("--resume", options.resumes, "continue a rekey in the background, if there is one")
-      ->excludes(member, finish);
+      ->excludes(member, finish, authority);
   declare_where(app, options.where);
 }
 
@@ -64,15 +73,21 @@ std::string servers_text(const std::vector<uint32_t>& ids) {
 // Once every member has the secret, the remaining steps need no operator.
 bool needs_no_operator(const Rekeying::Progress& progress) { return progress.step != 1; }
 
-// ---- --finish ----------------------------------------------------------------------------------
-
-std::vector<std::string> clients_of_old_cas(const join::ClientList& list, const std::string& ca) {
-  std::vector<std::string> names;
-  for (const auto& [name, client] : list.clients) {
-    if (client.until_s != 0 && client.authority != ca) names.push_back(name);
-  }
-  return names;
+// Empty also in a deployment that uses its owner's CA, which a rekey does not replace.
+Result<ClusterIdentity> identity_for_ca(const RunningServer& server) {
+  return has_built_in_ca(server.settings()) ? read_identity(server.znodes()) : ClusterIdentity();
 }
+
+// Outside a deployment, topoctl can neither see nor change the CA of the cells.
+void warn_of_other_cells(Context& context, const ClusterIdentity& identity) {
+  const std::string cells = identity.empty() ? other_cells(context) : "";
+  if (cells.empty()) return;
+  context.warn("this does not cover the cells " + cells +
+               ". If they share this CA, new client files fail there until they have the new one: "
+               "see deployment.md#rotating-the-ca");
+}
+
+// ---- --finish ----------------------------------------------------------------------------------
 
 std::string cost_of_finish(const std::vector<std::string>& clients, int64_t connections) {
   std::vector<std::string> costs;
@@ -98,67 +113,98 @@ Result<void> must_be_complete(const Context& context, const Installation& place,
                  "not all members have the new CA: run topoctl rekey to continue");
 }
 
+// Why the old CA should not be retired from here yet; empty if it may.
+Result<std::string> why_finish_is_early(Context& context, const ClusterIdentity& identity,
+                                        const std::string& ca) {
+  if (identity.is_cell()) {
+    return "only the global ensemble knows whether all clients have new certificates: run topoctl "
+           "rekey --finish on a global member first";
+  }
+  const std::string lag = identity.is_global() ? TRY(why_cells_lag(context, ca)) : "";
+  return lag.empty() ? "" : lag + ": first run topoctl rekey --authority there";
+}
+
+// Returns the exit code.
+Result<int> retire_everywhere(Context& context, const RunningServer& server,
+                              const ClusterIdentity& identity, const tls::Authority& authority,
+                              std::vector<std::string>& shut_out) {
+  const std::string ca = authority.name();
+  // Another rekey may have run while the operator was asked.
+  if (TRY(authority_of(server.settings())).name() != ca) {
+    return failure(ExitCode::kConflict, "nothing was changed: the CA was replaced in the meantime");
+  }
+  for (const std::string& name : TRY(retire_predecessors(server.znodes(), ca))) {
+    if (std::ranges::count(shut_out, name) == 0) shut_out.push_back(name);
+  }
+  std::vector<std::string> missed;
+  if (identity.is_global()) missed = TRY(retire_in_cells(context, ca));
+  say(context,
+      missed.empty()
+          ? "Certificates from the old CA are no longer accepted."
+          : fmt::format("Certificates from the old CA are still accepted in {}. Repeat this "
+                        "command when all cells have the new CA.",
+                        fmt::join(missed, ", ")));
+  if (!shut_out.empty()) {
+    say(context,
+        fmt::format("Locked out until they get new certificates: {}", fmt::join(shut_out, ", ")));
+  }
+  // This member needs the old CA to verify the servers of a cell that lags.
+  if (!missed.empty()) return kFound;
+  // The restore of an older backup undoes the change to the tree, but not this one.
+  if (authority.has_predecessors()) {
+    const std::string& path = server.settings().client_tls.authority_file;
+    const auto written = write_owned(path, authority.without_retired(ca).pem(), owner_of(path));
+    if (!written) context.warn("the old CA stays in its file: " + written.error().what);
+    ask_to_read_files(server.socket());
+  }
+  return kDone;
+}
+
 Result<int> retire_old_cas(Context& context, const RunningServer& server, const Installation& place,
                            const RekeyOptions& options) {
   const config::Config& settings = server.settings();
-  const std::string& path = settings.client_tls.authority_file;
-  if (path.empty()) {
+  if (settings.client_tls.authority_file.empty()) {
     return failure(ExitCode::kUsage,
                    "there is no authority.pem on this machine, so there is no old CA to retire");
   }
   TRY(must_be_complete(context, place, settings));
   const auto authority = TRY(authority_of(settings));
   const std::string ca = authority.name();
-  const auto before = join::ClientList::parse(TRY(server.read(join::kClientsPath)));
-  std::vector<std::string> shut_out = clients_of_old_cas(before, ca);
-  int64_t connections = 0;
+  const auto before = TRY(read_clients(server.znodes()));
+  const auto identity = TRY(identity_for_ca(server));
+  warn_of_other_cells(context, identity);
+  Retirement lost{clients_of_old_cas(before, ca)};
   std::vector<uint32_t> others;
+  std::string too_early;
   if (before.sole_authority != ca && authority.has_predecessors()) {
     for (const MemberReport& report : member_reports(context, server)) {
-      connections += report.number("tls_old_ca_connections").value_or(0);
+      lost.connections += report.number("tls_old_ca_connections").value_or(0);
       if (report.id && *report.id != settings.server_id.value()) others.push_back(*report.id);
     }
+    too_early = TRY(why_finish_is_early(context, identity, ca));
+    if (identity.is_global()) TRY(add_retirement_in_cells(context, ca, lost));
   }
-  const std::string cost = cost_of_finish(shut_out, connections);
+  std::string cost = cost_of_finish(lost.clients, lost.connections);
+  if (!too_early.empty()) cost = too_early + (cost.empty() ? "" : "; and " + cost);
   if (options.is_dry_run) {
     say(context, (cost.empty() ? "--finish locks out no known client" : cost) + ".");
     say(context, "Nothing was changed.");
-    return done_with(context,
-                     {{"shutOut", shut_out}, {"oldCaConnections", connections}, {"dryRun", true}});
+    return done_with(
+        context,
+        {{"shutOut", lost.clients}, {"oldCaConnections", lost.connections}, {"dryRun", true}});
   }
-  TRY(accept_or_tell(context, cost, options.yes));
-  // Another rekey may have run while the operator was asked.
-  if (TRY(authority_of(settings)).name() != ca) {
-    return failure(ExitCode::kConflict, "nothing was changed: the CA was replaced in the meantime");
-  }
-  TRY(server.change(join::kClientsPath, [&](std::string_view text) {
-    auto list = join::ClientList::parse(text);
-    // After a lost answer, the list has been changed already.
-    if (auto names = clients_of_old_cas(list, ca); list.sole_authority != ca || !names.empty()) {
-      shut_out = std::move(names);
-    }
-    list.sole_authority = ca;
-    for (const std::string& name : shut_out) list.clients[name].until_s = 0;
-    return list.text();
-  }));
-  say(context, "Certificates from the old CA are no longer accepted.");
-  if (!shut_out.empty()) {
-    say(context,
-        fmt::format("Locked out until they get new certificates: {}", fmt::join(shut_out, ", ")));
-  }
-  // The restore of an older backup undoes the change to the tree, but not this one.
-  if (authority.has_predecessors()) {
-    const auto written = write_owned(path, authority.without_retired(ca).pem(), owner_of(path));
-    if (!written) context.warn("the old CA stays in its file: " + written.error().what);
-    ask_to_read_files(server.socket());
-  }
-  if (!others.empty()) {
+  // Scripts that were written before deployments existed are only warned.
+  TRY(identity.empty() ? accept_or_tell(context, cost, options.yes)
+                       : accept_cost(cost, options.yes));
+  const int code = TRY(retire_everywhere(context, server, identity, authority, lost.clients));
+  if (code == kDone && !others.empty()) {
     context.out().note(
-        "To remove the old CA from their authority.pem, too, run topoctl rekey "
-        "--finish on " +
-        servers_text(others) + ".");
+        "To remove the old CA from their authority.pem, too, run topoctl rekey --finish on " +
+        servers_text(others) + (identity.is_global() ? ", and on all members of the cells." : "."));
   }
-  return done_with(context, {{"shutOut", shut_out}, {"oldCaConnections", connections}});
+  static_cast<void>(
+      done_with(context, {{"shutOut", lost.clients}, {"oldCaConnections", lost.connections}}));
+  return code;
 }
 
 // ---- a new secret and CA -----------------------------------------------------------------------
@@ -173,14 +219,51 @@ Result<void> all_must_run(const Context& context, const RunningServer& server) {
   return {};
 }
 
+// The same CA is accepted, too: only the peer secret is replaced then.
+Result<std::string> given_authority(const std::string& file, const tls::Authority& own,
+                                    const std::string& oldest) {
+  const std::string name = file == "-" ? "standard input" : file;
+  const auto given = tls::Authority::parse(TRY(read_option_file(file)));
+  if (!given) return failure(ExitCode::kUsage, name + " " + given.error());
+  if (given->descends_from(*own.trusted().certificates.front()))
+    return given->without_retired(oldest).pem();
+  return failure(ExitCode::kConflict,
+                 fmt::format("nothing was changed: the CA in {} ({}) is not a successor of this "
+                             "ensemble's ({}), so all clients would be refused",
+                             name, given->name(), own.name()));
+}
+
 // The rekey in progress on this machine, or a new one.
-Result<Rekeying> own_rekey(const Context& context, const RunningServer& server, bool yes) {
+Result<Rekeying> own_rekey(Context& context, const RunningServer& server,
+                           const RekeyOptions& options) {
   const config::Config& settings = server.settings();
   if (auto kept = Rekeying::in_progress(settings)) return std::move(*kept);
   TRY(all_must_run(context, server));
-  if (settings.client_tls.authority_file.empty()) return Rekeying(settings, new_secret());
-  const auto list = join::ClientList::parse(TRY(server.read(join::kClientsPath)));
+  if (settings.client_tls.authority_file.empty()) {
+    if (options.authority.empty()) return Rekeying(settings, new_secret());
+    return failure(ExitCode::kUsage, "this server has no authorityFile: remove --authority");
+  }
+  const auto list = TRY(read_clients(server.znodes()));
   const auto authority = TRY(authority_of(settings)).without_retired(list.sole_authority);
+  const auto identity = TRY(identity_for_ca(server));
+  warn_of_other_cells(context, identity);
+  if (!options.authority.empty()) {
+    return Rekeying(settings, new_secret() + TRY(given_authority(options.authority, authority,
+                                                                 list.sole_authority)));
+  }
+  if (identity.is_cell()) {
+    return failure(
+        ExitCode::kConflict,
+        "nothing was changed: " + identity.full_name() +
+            " shares its CA with the deployment, and a CA of its own would split it. Run "
+            "topoctl rekey on a global member, then give its authority.pem to "
+            "topoctl rekey --authority here");
+  }
+  if (identity.is_global() && authority.has_predecessors()) {
+    const std::string lag = TRY(why_cells_lag(context, authority.name()));
+    TRY(accept_cost(lag.empty() ? "" : "the previous rotation is not complete: " + lag,
+                    options.yes));
+  }
   if (authority.predecessors() >= kOldAuthoritiesMax) {
     return failure(ExitCode::kConflict,
                    fmt::format("nothing was changed: {} old CAs are still trusted, and clients "
@@ -191,7 +274,7 @@ Result<Rekeying> own_rekey(const Context& context, const RunningServer& server, 
     TRY(accept_or_tell(context,
                        "a path length constraint prevents the old CA from signing the new one, so "
                        "clients cannot connect until they have the new ca.pem",
-                       yes));
+                       options.yes));
   }
   return Rekeying(settings, new_secret() + authority.successor().pem());
 }
@@ -260,10 +343,25 @@ void say_line_for_others(Context& context, const config::Config& settings,
   context.out().flush();
 }
 
+std::string next_step(const RunningServer& server) {
+  const std::string& file = server.settings().client_tls.authority_file;
+  if (file.empty()) return "";
+  const ClusterIdentity identity = identity_for_ca(server).value_or(ClusterIdentity());
+  if (identity.is_global()) {
+    return " Next, pipe " + file +
+           " into `topoctl rekey --authority -` on one member of each cell.";
+  }
+  return identity.is_cell()
+             ? " When all cells have the new CA, reissue the client certificates on a global "
+               "member."
+             : " When all clients have new certificates, run: topoctl rekey --finish";
+}
+
 Result<int> run_rekey(Context& context, const RekeyOptions& options) {
   const auto place = TRY(installation_meant(context, options.where));
   if (options.resumes) return resume_rekey(context, place).map([] { return kDone; });
   const auto server = TRY(RunningServer::open(context, place));
+  context.use_local_server(place.config_file);
   if (options.finishes) return retire_old_cas(context, server, place, options);
   const config::Config& settings = server.settings();
   if (settings.peer_secret_next_file.empty()) {
@@ -273,7 +371,7 @@ Result<int> run_rekey(Context& context, const RekeyOptions& options) {
   }
   const bool is_first = options.member.empty();
   const auto rekeying =
-      TRY(is_first ? own_rekey(context, server, options.yes) : rekey_from(settings, options));
+      TRY(is_first ? own_rekey(context, server, options) : rekey_from(settings, options));
   const size_t members = TRY(read_members(server.znodes())).members.size();
   TRY(rekeying.keep());
   if (members > 1) {
@@ -286,14 +384,11 @@ Result<int> run_rekey(Context& context, const RekeyOptions& options) {
       TRY(is_first ? await_members(context, place, rekeying)
                    : rekeying.run(context, place, kLastStepsPatience, needs_no_operator));
   if (progress.is_done) {
-    const bool has_authority = !settings.client_tls.authority_file.empty();
     say(context,
         fmt::format("{} the new secret.{}",
                     progress.members == 1 ? "The server has"
                                           : fmt::format("All {} members have", progress.members),
-                    has_authority
-                        ? " When all clients have new certificates, run: topoctl rekey --finish"
-                        : ""));
+                    next_step(server)));
   } else if (is_first) {
     return failure(ExitCode::kFailed,
                    "not all members have the new secret, and the old one may still be accepted. " +
@@ -320,8 +415,10 @@ Command rekey_command() {
       "Prints a command to run on the other members, and shows which of them are still missing.\n"
       "That command returns at once and continues in the background. Certificates from all old\n"
       "CAs, including stolen ones, stay valid until --finish. --finish first lists the clients\n"
-      "that it would lock out, and asks for confirmation on a terminal.",
+      "that it would lock out, and asks for confirmation on a terminal.\n\n"
+      "In a deployment, begin on a global member, and give each cell the new CA with --authority.",
       "topoctl rekey\n"
+      "ssh g1 cat /etc/topod/authority.pem | topoctl rekey --authority -\n"
       "topoctl rekey --finish --dry-run\n"
       "topoctl rekey --finish",
       with_options(declare_rekey, run_rekey)};

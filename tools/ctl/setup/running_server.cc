@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "server/config/machine.h"
 #include "storage/file.h"
 #include "tools/ctl/cli/local_server.h"
 #include "tools/ctl/cli/no_session.h"
@@ -24,7 +25,8 @@ Result<Installation> installation_meant(const Context& context, const Where& whe
   const GlobalOptions& options = context.options();
   if (!options.servers.empty() || !options.sphere.empty()) {
     return failure(ExitCode::kUsage,
-                   "this command acts on the local server: remove --servers and --context");
+                   "this command needs the secrets of a member, and acts on the local server: run "
+                   "it on a member, without --servers and --context");
   }
   if (!where.name.empty() || !where.dir.empty()) return Installation::at(where);
   const std::string file =
@@ -42,12 +44,32 @@ Result<Installation> installation_meant(const Context& context, const Where& whe
 Result<config::Config> settings_of(const Installation& place) {
   std::error_code hidden;
   if (!std::filesystem::exists(place.config_file, hidden) && !hidden) {
-    return failure(ExitCode::kNotFound, "this machine has no server: there is no " +
-                                            place.config_file + ". To create one: topoctl init");
+    return failure(ExitCode::kNotFound,
+                   "this machine has no server: there is no " + place.config_file +
+                       ". Run this on a member, or create a server with topoctl init");
   }
   auto loaded = config::load_config(place.config_file, {}, {.requires_client_port = false});
   if (!loaded) return failure(ExitCode::kUsage, to_string(loaded.error().front()));
   return std::move(loaded->config);
+}
+
+uint16_t client_port_of(const config::Config& settings) {
+  return static_cast<uint16_t>(settings.secure_client_port >= 0 ? settings.secure_client_port
+                                                                : settings.client_port);
+}
+
+std::vector<std::string> client_addresses(const config::Config& settings,
+                                          const state::Configuration& ensemble) {
+  const uint16_t port = client_port_of(settings);
+  if (ensemble.members.empty()) return {to_string(HostPort{config::machine_name(), port})};
+  std::vector<std::string> addresses;
+  addresses.reserve(ensemble.members.size());
+  for (const state::ConfiguredMember& member : ensemble.members) {
+    const auto& published = settings.secure_client_port >= 0 ? member.secure_client : member.client;
+    addresses.push_back(
+        to_string(published.value_or(HostPort{member.addresses.front().host, port})));
+  }
+  return addresses;
 }
 
 RunningServer::RunningServer(config::Config settings, std::unique_ptr<client::Client> client)

@@ -6,8 +6,10 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/config/config.h"
+#include "server/state/configuration.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/super_znode.h"
 #include "tools/ctl/setup/installation.h"
@@ -21,6 +23,17 @@ inline constexpr auto kSetupPoll = std::chrono::milliseconds(100);
 // The installation that the command line means: by `where`, by --topod-config, or the usual one.
 [[nodiscard]] Result<Installation> installation_meant(const Context& context, const Where& where);
 [[nodiscard]] Result<config::Config> settings_of(const Installation& place);
+
+// Whether the client port trusts the CA in authority.pem, and no other.
+[[nodiscard]] inline bool has_built_in_ca(const config::Config& settings) {
+  return !settings.client_tls.authority_file.empty() && settings.client_tls.trusted.path.empty();
+}
+// The port for TLS, if there is one.
+[[nodiscard]] uint16_t client_port_of(const config::Config& settings);
+// Where clients reach the members. A member that publishes no address is taken to have the port of
+// this server.
+[[nodiscard]] std::vector<std::string> client_addresses(const config::Config& settings,
+                                                        const state::Configuration& ensemble);
 
 class RunningServer {
  public:

@@ -77,7 +77,7 @@ Result<void> Service::start() {
                    "the files were written, but the server failed to start: journalctl -u " +
                        shell_word(place_.unit) + " shows why");
   }
-  if (process_at(place_.data_dir + "/" + kOperatorSocketName) != 0) return {};
+  if (is_running()) return {};
   TRY(storage::make_dirs(storage::posix_file_system(), storage::parent_of(place_.log_file)));
   const int log =
       open(place_.log_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0640);
@@ -109,7 +109,18 @@ std::string Service::backup_timer() const {
   return "topod-backup@" + instance + ".timer";
 }
 
-bool Service::enable_backups() const { return systemctl({"enable", "--now", backup_timer()}); }
+// The instance is the name of the configuration file.
+std::string Service::sync_timer() const {
+  return "topod-sync@" + std::filesystem::path(place_.config_file).stem().string() + ".timer";
+}
+
+bool Service::set_timer(const std::string& timer, bool is_enabled) {
+  return systemctl({is_enabled ? "enable" : "disable", "--now", timer});
+}
+
+bool Service::is_running() const {
+  return process_at(place_.data_dir + "/" + kOperatorSocketName) != 0;
+}
 
 Result<void> Service::must_run() {
   if (started_ <= 0 || waitpid(started_, nullptr, WNOHANG) == 0) return {};
@@ -138,7 +149,7 @@ Result<bool> Service::restart() const {
 }
 
 Result<void> Service::stop(const std::string& socket) const {
-  if (has_systemd_) systemctl({"disable", "--now", backup_timer()});
+  if (has_systemd_) systemctl({"disable", "--now", backup_timer(), sync_timer()});
   if (is_active() && !systemctl({"disable", "--now", place_.unit})) {
     return failure(ExitCode::kFailed, "systemctl cannot stop " + place_.unit);
   }

@@ -20,7 +20,10 @@ class Service {
   [[nodiscard]] Result<void> start();
   // The systemd timer of the nightly backup. `stop` disables it.
   [[nodiscard]] std::string backup_timer() const;
-  [[nodiscard]] bool enable_backups() const;
+  // The timer that runs `topoctl cells sync` on a global member. `stop` disables it, too.
+  [[nodiscard]] std::string sync_timer() const;
+  [[nodiscard]] static bool set_timer(const std::string& timer, bool is_enabled);
+  [[nodiscard]] bool is_running() const;
   // Fails, with the last words of the server, if the one that was started has ended.
   [[nodiscard]] Result<void> must_run();
   // This process becomes the server; it returns only if that fails.

@@ -44,11 +44,14 @@ bool holds_everywhere(std::string_view key, const std::string& value) {
          (is_loopback(value) || is_any_address(value));
 }
 
-std::string copied_settings(const join::JoinResponse& response, const std::string& key_store) {
+std::vector<config::Property> properties_in(const join::JoinResponse& response) {
   const std::string text = config::decoded_text(response.settings.reveal()).value_or("");
+  return config::parse_properties(text).value_or(std::vector<config::Property>());
+}
+
+std::string copied_settings(const join::JoinResponse& response, const std::string& key_store) {
   std::string lines;
-  for (const auto& property :
-       config::parse_properties(text).value_or(std::vector<config::Property>())) {
+  for (const auto& property : properties_in(response)) {
     std::string_view key = property.key;
     if (key.starts_with("zookeeper.")) key.remove_prefix(key.find('.') + 1);
     const bool is_own = state::MembershipReader::owns(key) ||
@@ -128,6 +131,14 @@ std::string first_settings(const Installation& place, const NewServer& server, b
                         fmt::join(config::Config().four_letter_words, ","));
   }
   return text + own_lines(server, 1, "", true);
+}
+
+std::string certificate_names(const join::JoinResponse& response) {
+  std::string names;
+  for (const config::Property& property : properties_in(response)) {
+    if (property.key == "certificateNames") names = property.value;
+  }
+  return names;
 }
 
 std::string newcomer_settings(const Installation& place, const NewServer& server,

@@ -20,6 +20,9 @@ namespace topod::ctl {
 [[nodiscard]] std::string first_settings(const Installation& place, const NewServer& server,
                                          bool takes_passwords, const std::string& trust_store);
 
+// The value of certificateNames in the file of the member that has answered; may be empty.
+[[nodiscard]] std::string certificate_names(const join::JoinResponse& response);
+
 // Those of the member that has let it in, but for what tells places and addresses.
 [[nodiscard]] std::string newcomer_settings(const Installation& place, const NewServer& server,
                                             const join::JoinResponse& response);

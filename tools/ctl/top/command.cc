@@ -6,14 +6,15 @@
 #include <thread>
 
 #include "tools/client/four_letter.h"
+#include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/moments.h"
+#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/top/estimate.h"
 #include "tools/ctl/top/terminal.h"
 #include "tools/ctl/top/view.h"
-#include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl::top {
 
@@ -143,31 +144,19 @@ class Ensemble {
 Result<std::vector<Ensemble>> ensembles_of(Context& context, const TopOptions& options,
                                            int64_t timeout_ms) {
   std::vector<Ensemble> all;
-  std::vector<std::string> known;
-  const auto add = [&](const std::string& cell, const std::string& list,
-                       std::shared_ptr<client::Tls> tls) -> Result<void> {
-    // A cell may lie on the servers of global.
-    if (std::ranges::count(known, list) > 0) return {};
-    auto addresses = client::parse_addresses(known.emplace_back(list));
-    if (!addresses) return failure(ExitCode::kUsage, addresses.error());
-    all.emplace_back(cell, std::move(*addresses), std::move(tls), options, timeout_ms);
+  const auto add = [&](const std::string& name, Context& of_cluster) -> Result<void> {
+    auto servers = TRY(find_servers(of_cluster));
+    all.emplace_back(name, std::move(servers.addresses), servers.tls, options, timeout_ms);
     return {};
   };
   if (!options.cells) {
-    const auto list = TRY(context.addresses());
-    const auto tls = TRY(context.tls());
-    TRY(add(context.options().cell, list, tls));
+    TRY(add(context.options().cell, context));
     return all;
   }
-  const auto global = TRY(context.session_options());
-  TRY(add("global", global.servers, global.tls));
-  const auto topology = TRY(read_topology(context, {.keyspaces = false, .cells = false}));
-  for (const auto& [name, cell] : topology.cells) {
-    const auto added =
-        context.session_options(name, cell.servers).and_then([&, &n = name](auto it) {
-          return add(n, it.servers, it.tls);
-        });
-    if (!added) context.warn("cell " + name + ": " + added.error().what);
+  auto clusters = TRY(find_clusters(context));
+  for (Cluster& cluster : clusters) {
+    const auto added = add(cluster.name, cluster.context);
+    if (!added) context.warn("cell " + cluster.name + ": " + added.error().what);
   }
   return all;
 }

@@ -5,6 +5,7 @@
 #include "server/state/server_lines.h"
 #include "tools/ctl/archive/backup.h"
 #include "tools/ctl/archive/past.h"
+#include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/transfer/backup_download.h"
@@ -21,6 +22,7 @@ struct BackupOptions {
   std::string log_dir;
   bool discard_damaged = false;
   bool require_quorum = false;
+  bool cells = false;
   PastOptions past;
 };
 
@@ -46,10 +48,14 @@ void declare_backup(CLI::App& app, BackupOptions& options) {
   app.add_flag("--require-quorum", options.require_quorum,
                "fail if the member is stopped or has no quorum (for scheduled backups)")
       ->excludes("--at", "--from");
+  app.add_flag("--cells", options.cells,
+               "back up the global ensemble and all cells, into the directory that FILE names")
+      ->excludes("--at", "--from", "--data-dir", "--data-log-dir", "--discard-damaged");
 }
 
 std::string manifest_text(const Manifest& manifest) {
-  return fmt::format("{} znodes, {} of data, as of zxid {}", manifest.znodes,
+  const std::string of = manifest.cluster.empty() ? "" : " of " + manifest.cluster.full_name();
+  return fmt::format("{} znodes{}, {} of data, as of zxid {}", manifest.znodes, of,
                      size_text(manifest.data_bytes), hex_number(manifest.zxid.value()));
 }
 
@@ -59,7 +65,8 @@ Result<std::string> remote_servers(Context& context) {
   std::string addresses = TRY(context.addresses());
   const GlobalOptions& given = context.options();
   const bool is_usual = addresses == kDefaultServers || context.local_server() != nullptr;
-  if (is_usual && given.servers.empty() && given.tls.ca.empty()) addresses.clear();
+  if (is_usual && given.servers.empty() && given.tls.ca.empty() && given.cell.empty())
+    addresses.clear();
   return addresses;
 }
 
@@ -68,6 +75,9 @@ Result<Manifest> take_backup(Context& context, const BackupOptions& options) {
   const BackupTarget target{without_slash(options.backup),
                             options.backup.ends_with(kBackupFileSuffix) ||
                                 (options.data_dir.empty() && !options.backup.ends_with('/'))};
+  if (!context.options().cell.empty() && (options.past.is_set() || !options.data_dir.empty())) {
+    return failure(ExitCode::kUsage, "--at, --from and --data-dir read local files: remove --cell");
+  }
   if (options.past.is_set()) {
     PastOptions wanted = options.past;
     wanted.data_dir = options.data_dir;
@@ -98,7 +108,41 @@ Result<Manifest> take_backup(Context& context, const BackupOptions& options) {
   return backup.manifest;
 }
 
+// One after the other, because the downloads share a link and a disk.
+Result<int> back_up_cells(Context& context, const std::string& directory) {
+  auto clusters = TRY(find_clusters(context));
+  std::string time = time_text(wall_ms() / 1'000);
+  std::erase(time, ':');
+  Table table({"ENSEMBLE", "FILE", "RESULT"});
+  Json json = Json::array();
+  std::vector<int> codes;
+  for (Cluster& cluster : clusters) {
+    // Any client may have written the name of an unregistered cell.
+    std::string name = cluster.identity.empty() ? cluster.name : cluster.identity.full_name();
+    std::ranges::replace(name, '/', '-');
+    const std::string path = fmt::format("{}/{}-{}{}", directory, name, time, kBackupFileSuffix);
+    const auto manifest = cluster.context.addresses().and_then([&](const std::string& servers) {
+      return download_backup(cluster.context, servers, path);
+    });
+    codes.push_back(manifest ? kDone : static_cast<int>(manifest.error().code));
+    if (manifest) {
+      table.add({cluster.name, path, manifest_text(*manifest)});
+      json.push_back(to_json(*manifest));
+      json.back()["file"] = path;
+    } else {
+      table.add({cluster.name, "", Cell("no backup", Colour::kBad)});
+      json.push_back({{"error", manifest.error().what}});
+      context.warn(cluster.name + " was not backed up: " + manifest.error().what);
+    }
+    json.back()["ensemble"] = cluster.name;
+  }
+  context.out().print(table, json);
+  return code_of_all(context, clusters, codes);
+}
+
 Result<int> run_backup(Context& context, const BackupOptions& options) {
+  if (options.cells) return back_up_cells(context, without_slash(options.backup));
+  context.prefer_local_server(true);
   const auto manifest = TRY(take_backup(context, options));
   context.out().print_done(without_slash(options.backup) + ": " + manifest_text(manifest),
                            to_json(manifest));
@@ -200,12 +244,14 @@ std::vector<Command> backup_commands() {
        "every row is verified. Any member with a quorum is enough, and it keeps running.\n\n"
        "By default the data directory of this machine's server is read, which needs write access\n"
        "to it. The backup of a running server is about a second old; that of a stopped server\n"
-       "holds its whole log. With --servers or --context, the backup is taken over the network,\n"
-       "with a certificate from `topoctl client NAME --backup`.\n\n"
+       "holds its whole log. With --servers, --context, --cell or --cells, the backup is taken "
+       "over\n"
+       "the network, with a certificate from `topoctl client NAME --backup` or `--admin`.\n\n"
        "The result is one compressed file. With --data-dir, a name that does not end in .topod\n"
        "gets a directory instead, which older versions can restore too.",
        "topoctl backup /backup/$(date +%F).topod\n"
        "topoctl --context production backup production.topod\n"
+       "topoctl backup --cells backups\n"
        "topoctl backup before.topod --at 10m\n"
        "topoctl restore --check /backup/2026-11-23.topod",
        with_options(declare_backup, run_backup)},

@@ -93,7 +93,22 @@ class Download {
   std::chrono::steady_clock::time_point next_progress_;
 };
 
-Result<void> fetch_backup(Context& context, const client::Address& server, Download& download) {
+// A server that does not answer mntr gets the benefit of the doubt, and its backup has no name.
+Result<ClusterIdentity> cluster_at(Context& context, const client::Address& server,
+                                   const client::Tls* tls) {
+  MemberReport report;
+  const std::chrono::milliseconds timeout(context.timeout_ms());
+  if (!read_mntr(client::four_letter_word(server, "mntr", timeout, tls).value_or(""), report))
+    return {};
+  const ClusterIdentity expected = context.expected_identity();
+  const ClusterIdentity found = report.cluster();
+  if (expected.empty() || found.id == expected.id) return found;
+  return failure(ExitCode::kConflict, server.text() + " is a server of " +
+                                          name_beside(found, expected) + ", not of " +
+                                          name_beside(expected, found));
+}
+
+Result<Manifest> fetch_backup(Context& context, const client::Address& server, Download& download) {
   const auto tls = TRY(context.tls());
   // The transfer may take minutes, so a shorter request first shows that the server is reachable.
   // It also reveals an older topod without a quorum, which would send its stale data.
@@ -105,13 +120,18 @@ Result<void> fetch_backup(Context& context, const client::Address& server, Downl
                    server.text() +
                        " has no quorum (to salvage its data, run `topoctl backup` on its machine)");
   }
+  const auto cluster = TRY(cluster_at(context, server, tls.get()));
   const auto append = [&](const Json& message) {
     return download.append(from_base64(text_at_pointer(message, "/result/blob")).value_or(""));
   };
   const int64_t idle_ms =
       context.options().is_timeout_explicit ? context.timeout_ms() : kDownloadIdleMs;
   TRY(call_gateway({server, tls.get(), idle_ms}, "maintenance/snapshot", Json::object(), append));
-  if (download.bytes() > 0) return {};
+  if (download.bytes() > 0) {
+    Manifest manifest = TRY(download.finish(server));
+    manifest.cluster = cluster;
+    return manifest;
+  }
   return failure(ExitCode::kFailed,
                  server.text() +
                      " sent no backup: it may be an older topod, not serve etcd's API, or " +
@@ -131,8 +151,7 @@ Result<Manifest> download_backup(Context& context, const std::string& servers,
   Failure all{ExitCode::kUnreachable, ""};
   for (const client::Address& server : *addresses) {
     Download download(path);
-    auto fetched =
-        fetch_backup(context, server, download).and_then([&] { return download.finish(server); });
+    auto fetched = fetch_backup(context, server, download);
     if (fetched) return fetched;
     const Failure& why = fetched.error();
     if (why.code == ExitCode::kUsage || download.has_disk_error()) return tl::unexpected(why);

@@ -13,6 +13,7 @@
 #include "tools/ctl/transfer/compare.h"
 #include "tools/ctl/transfer/gateway.h"
 #include "tools/ctl/transfer/importer.h"
+#include "tools/ctl/transfer/restore.h"
 #include "tools/ctl/transfer/source.h"
 
 namespace topod::ctl {
@@ -102,6 +103,7 @@ struct ImportCommandOptions {
   std::string to;
   bool dry_run = false;
   bool fuzzy = false;
+  bool other_ensemble = false;
   ImportOptions import;
 };
 
@@ -109,6 +111,7 @@ void declare_import_flags(CLI::App& app, ImportCommandOptions& options) {
   app.add_flag("-n,--dry-run", options.dry_run, "show what would be done, and change nothing");
   app.add_flag("--overwrite", options.import.overwrite, "replace data and ACLs that differ");
   app.add_flag("--delete", options.import.remove, "remove znodes that the source does not have");
+  app.add_flag("--other-ensemble", options.other_ensemble, kOtherEnsembleHelp);
 }
 
 void declare_import(CLI::App& app, ImportCommandOptions& options) {
@@ -159,6 +162,7 @@ Result<Acls> place_acls(Context& context, const Exported& wanted, Znodes& znodes
 
 Result<int> bring(Context& context, Exported wanted, Znodes& znodes, const std::string& target,
                   const ImportCommandOptions& options) {
+  TRY(must_be_same_cluster(context, options.from, wanted.cluster, znodes, options.other_ensemble));
   const auto there = TRY(read_target(znodes, target));
   make_leased_parents_directories(wanted, there, options.import.remove);
   const auto above = TRY(place_acls(context, wanted, znodes, target));

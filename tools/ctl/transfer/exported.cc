@@ -193,6 +193,7 @@ Exported exported(Subtree subtree) {
 
 Exported exported(const state::State& state, const std::string& root) {
   Exported result{.root = root, .zxid = state.applied, .is_backup = true, .nodes = {}};
+  result.cluster = state::ClusterIdentity::of(state);
   const state::Tree& tree = state.tree;
   if (tree.find(root) == state::kNoNode) return result;
   tree.for_each_in_subtree(tree.find(root), [&](state::NodeSlot slot) {

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/state/cluster_identity.h"
 #include "server/state/state.h"
 #include "tools/ctl/cli/json.h"
 #include "tools/ctl/cli/json_stream.h"
@@ -43,6 +44,7 @@ struct Exported {
   bool at_one_zxid = true;
   bool is_backup = false;                     // which has the ACLs as they are stored
   std::map<std::string, ExportedNode> nodes;  // by path relative to the root, "" for the root
+  state::ClusterIdentity cluster = {};        // only a backup names it
 };
 
 [[nodiscard]] Exported exported(Subtree subtree);

@@ -27,26 +27,6 @@ std::string_view data_at(const state::State& state, std::string_view path) {
   return slot == state::kNoNode ? "" : state.tree.data(slot).value_or("");
 }
 
-// Writes a child of /zookeeper. A new one is protected the way RunningServer::protect does it.
-void write_superuser_znode(state::State& state, std::string_view path, std::string_view data) {
-  if (data == data_at(state, path)) return;
-  state::TreeWriter writer(state);
-  if (const state::NodeSlot slot = state.tree.find(path); slot != state::kNoNode) {
-    writer.set_data(slot, data);
-    return;
-  }
-  const state::NodeSlot parent = state.tree.find(state::kZookeeperPath);
-  state::NodeFields above = state.tree.fields(parent);
-  if (state.acls.get(above.acl) == state::world_acl(kPermAll)) {
-    above.acl = writer.intern(state::world_acl(kPermRead));
-    writer.set_fields(parent, above);
-  }
-  state::NodeFields fields;
-  fields.czxid = fields.mzxid = fields.pzxid = state.applied;
-  fields.acl = writer.intern(state::world_acl(0));
-  writer.add_child(parent, state::last_component(path), data, fields);
-}
-
 // The state of a backup, or of a data directory whose server is stopped or running.
 Result<recovery::StoredTree> load_old_tree(const std::string& directory) {
   if (is_backup(directory)) return load_backup(directory);
@@ -67,8 +47,16 @@ struct LaterData {
   Epoch epoch;  // the highest one that it is known to have used
 };
 
-Result<LaterData> read_later_data(const std::string& directory, Zxid backup) {
+Result<LaterData> read_later_data(const std::string& directory, const Manifest& manifest) {
   const auto [meta, state] = TRY(load_old_tree(directory));
+  const ClusterIdentity cluster = ClusterIdentity::of(state);
+  if (!cluster.empty() && !manifest.cluster.empty() && cluster.id != manifest.cluster.id) {
+    return failure(ExitCode::kConflict,
+                   fmt::format("nothing was restored: the backup is of {}, but {} is of {}",
+                               name_beside(manifest.cluster, cluster), directory,
+                               name_beside(cluster, manifest.cluster)));
+  }
+  const Zxid backup = manifest.zxid;
   if (state.applied < backup) {
     return failure(
         ExitCode::kUsage,
@@ -97,24 +85,45 @@ void forget_old_ensemble(state::State& state) {
   state.digest = state::recompute_digest(state);
   const std::string_view invitations = data_at(state, join::kInvitationsPath);
   if (invitations.empty()) return;
-  write_superuser_znode(state, join::kInvitationsPath,
-                        join::Invitations::parse(invitations, INT64_MAX).text());
+  write_system_znode(state, join::kInvitationsPath,
+                     join::Invitations::parse(invitations, INT64_MAX).text());
 }
 
 }  // namespace
 
+void write_system_znode(state::State& state, std::string_view path, std::string_view data) {
+  if (data == data_at(state, path)) return;
+  state::TreeWriter writer(state);
+  if (const state::NodeSlot slot = state.tree.find(path); slot != state::kNoNode) {
+    writer.set_data(slot, data);
+    return;
+  }
+  const state::NodeSlot parent = state.tree.find(state::parent_path(path));
+  state::NodeFields above = state.tree.fields(parent);
+  if (state.acls.get(above.acl) == state::world_acl(kPermAll)) {
+    above.acl = writer.intern(state::world_acl(kPermRead));
+    writer.set_fields(parent, above);
+  }
+  state::NodeFields fields;
+  fields.czxid = fields.mzxid = fields.pzxid = state.applied;
+  const bool is_public = state::parent_path(path) == state::kConfigPath;
+  fields.acl = writer.intern(state::world_acl(is_public ? kPermRead : 0));
+  writer.add_child(parent, state::last_component(path), data, fields);
+}
+
 Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget target) {
   LoadedBackup backup = TRY(open_backup(source.backup));
   RestoreReport report{.manifest = backup.manifest, .authorized = {}};
+  if (source.check) TRY(source.check(report.manifest));
   std::optional<LaterData> later;
   if (!source.revocations_from.empty()) {
-    later = TRY(read_later_data(source.revocations_from, report.manifest.zxid));
+    later = TRY(read_later_data(source.revocations_from, report.manifest));
   }
   auto& [meta, state] = backup.tree;
   auto clients = join::ClientList::parse(data_at(state, join::kClientsPath));
   if (later) {
     merge_clients(clients, later->clients);
-    write_superuser_znode(state, join::kClientsPath, clients.text());
+    write_system_znode(state, join::kClientsPath, clients.text());
   }
   for (const auto& [name, client] : clients.clients) {
     if (client.has_credentials()) report.authorized.push_back(name);
@@ -142,6 +151,23 @@ Json to_json(const RestoreReport& report) {
   json["authorizedClients"] = report.authorized;
   json["mayLackRevocations"] = report.may_lack_revocations;
   return json;
+}
+
+Result<void> must_be_same_cluster(const Context& context, const std::string& source,
+                                  const ClusterIdentity& of_source, Znodes& target,
+                                  bool is_allowed) {
+  if (of_source.empty()) return {};
+  const ClusterIdentity of_target = TRY(read_identity(target));
+  if (of_target.id == of_source.id) return {};
+  const std::string what =
+      fmt::format("{} is from {}, but {} belongs to {}", source, name_beside(of_source, of_target),
+                  target.addresses(), name_beside(of_target, of_source));
+  if (!is_allowed && !of_target.empty()) {
+    return failure(ExitCode::kConflict, "nothing was changed: " + what +
+                                            ". Choose another --cell, or add --other-ensemble");
+  }
+  context.warn(what);
+  return {};
 }
 
 void warn_of_revocations(const Context& context, const RestoreReport& report) {

@@ -2,6 +2,7 @@
 // whole tree is held in memory. One thread.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@ struct RestoreSource {
   std::string backup;
   std::string revocations_from = {};  // a data directory or a newer backup; may be empty
   bool raises_feature_level = false;  // to the newest one; otherwise the backup keeps its level
+  std::function<Result<void>(const Manifest&)> check = {};  // runs before anything is written
 };
 
 struct RestoreReport {
@@ -35,6 +37,18 @@ struct RestoreReport {
 // and open invitations of the old ensemble are dropped. Equal sources give equal trees.
 [[nodiscard]] Result<RestoreReport> restore_backup(const RestoreSource& source,
                                                    RestoreTarget target);
+
+// Writes a child of /zookeeper or /zookeeper/config into a tree that no server has opened yet. A
+// new znode gets the ACL that cli/super_znode.h would give it.
+void write_system_znode(state::State& state, std::string_view path, std::string_view data);
+
+inline constexpr const char* kOtherEnsembleHelp =
+    "accept a backup of another ensemble of a deployment";
+// Before data of `source` is written to running servers. If it is from another ensemble, both are
+// named. That is an error if both belong to a deployment, unless `is_allowed`.
+[[nodiscard]] Result<void> must_be_same_cluster(const Context& context, const std::string& source,
+                                                const ClusterIdentity& of_source, Znodes& target,
+                                                bool is_allowed);
 
 [[nodiscard]] Json to_json(const RestoreReport& report);
 // Tells the operator which revoked clients the restore may have authorized again.

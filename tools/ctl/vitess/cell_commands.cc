@@ -1,10 +1,11 @@
 // Commands on the cells of a topology: cells, cell add, cell update, cell delete.
 #include <chrono>
 
+#include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/message.h"
+#include "tools/ctl/cli/super_znode.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/nodes/inheritance.h"
 #include "tools/ctl/vitess/cell_members.h"
 #include "tools/ctl/vitess/topology.h"
 
@@ -93,6 +94,7 @@ struct CellOptions {
   std::string root;
   int32_t version = kAnyVersion;
   bool force = false;
+  bool ensure = false;
 };
 
 void declare_cell_name(CLI::App& app, CellOptions& options) {
@@ -114,6 +116,7 @@ void declare_cell_add(CLI::App& app, CellOptions& options) {
       ->type_name(kPathType)
       ->required();
   app.add_flag("--force", options.force, "proceed even if the cell's servers do not respond");
+  app.add_flag("--ensure", options.ensure, "succeed without a change if the same record exists");
 }
 
 void declare_cell_update(CLI::App& app, CellOptions& options) {
@@ -138,7 +141,7 @@ Result<std::string> cell_path(Context& context, const std::string& name) {
     return failure(ExitCode::kUsage, "\"" + name + "\" is not a valid cell name");
   }
   const auto root = TRY(context.root());
-  return join_path(join_path(join_path(root, "cells"), name), "CellInfo");
+  return cell_info_path(root, name);
 }
 
 Result<void> must_answer(Context& context, const CellOptions& options, const Json& record) {
@@ -154,22 +157,45 @@ Result<void> must_answer(Context& context, const CellOptions& options, const Jso
                  znodes.error().what + " Nothing was written; use --force to write it anyway");
 }
 
+// Gives the registry of a deployment the cell's new addresses. Returns whether it has changed.
+Result<bool> follow_in_registry(Context& context, const std::string& cell,
+                                const std::string& servers) {
+  const Deployment& deployment = *TRY(context.deployment());
+  if (!deployment.identity.is_global()) return false;
+  const std::string& name = deployment.identity.deployment;
+  Znodes& global = *TRY(context.global());
+  // Servers that do not answer are taken to be those of the same ensemble as before.
+  const ClusterIdentity found = context.servers(servers)
+                                    .and_then([](Znodes* znodes) { return read_identity(*znodes); })
+                                    .value_or(deployment.identity_of(cell));
+  if (found.deployment != name) {
+    context.warn("the servers of cell " + cell + " are not part of deployment " + name +
+                 ", so revocations do not reach them: " + how_to_register(name, cell));
+    return false;
+  }
+  auto changed = register_cell(global, cell, {found.name, found.id, servers}, true);
+  if (changed || changed.error().code != ExitCode::kForbidden) return changed;
+  context.warn(
+      "only an administrator can update the registry of the deployment: run `topoctl cells adopt " +
+      name + "` on a global member");
+  return false;
+}
+
 Result<int> run_cell_add(Context& context, const CellOptions& options) {
   const auto path = TRY(cell_path(context, options.name));
   const Json record = {{"server_address", options.servers}, {"root", options.root}};
   const auto znodes = TRY(context.global());
   TRY(must_answer(context, options, record));
-  const auto bytes = encode_record("CellInfo", record);
-  if (!bytes) return failure(ExitCode::kUsage, bytes.error());
-  const auto created =
-      create_with_parents(context, *znodes, path, *bytes, {}, AclFrom::kAboveForFile);
-  if (!created && created.error().code == ExitCode::kConflict) {
+  const bool is_new = TRY(create_cell_info(context, *znodes, path, record));
+  if (!is_new && !options.ensure) {
     return failure(ExitCode::kConflict, "cell " + options.name + " already exists: " + path +
                                             "; see `topoctl cell update`");
   }
-  if (!created) return tl::unexpected(created.error());
-  context.out().print_done("cell " + options.name + " added",
-                           {{"cell", options.name}, {"done", "added"}, {"record", record}});
+  const bool is_changed = TRY(follow_in_registry(context, options.name, options.servers)) || is_new;
+  const std::string done = is_changed ? "added" : "unchanged";
+  Json json = {{"cell", options.name}, {"done", done}, {"record", record}};
+  if (options.ensure) json["changed"] = is_changed;
+  context.out().print_done("cell " + options.name + " " + done, json);
   return kDone;
 }
 
@@ -191,6 +217,7 @@ Result<int> run_cell_update(Context& context, const CellOptions& options) {
   if (!bytes) return failure(ExitCode::kUsage, bytes.error());
   const int32_t version = options.version == kAnyVersion ? node->stat.version : options.version;
   const auto stat = TRY(znodes->set(path, *bytes, version));
+  if (!options.servers.empty()) TRY(follow_in_registry(context, options.name, options.servers));
   context.out().print_done(
       "cell " + options.name + " updated, version " + std::to_string(stat.version),
       {{"cell", options.name}, {"done", "updated"}, {"version", stat.version}});
@@ -200,7 +227,10 @@ Result<int> run_cell_update(Context& context, const CellOptions& options) {
 Result<int> run_cell_delete(Context& context, const CellOptions& options) {
   const auto path = TRY(cell_path(context, options.name));
   const auto znodes = TRY(context.global());
-  if (!options.force) {
+  const bool is_registered = TRY(context.deployment())->cells.contains(options.name);
+  // A client may have deleted the record of a cell that is still registered.
+  const bool has_record = !is_registered || TRY(znodes->is_there(path));
+  if (!options.force && has_record) {
     const TopologyParts parts{.keyspaces = false, .only_below = "tablets", .only = {options.name}};
     const auto topology = TRY(read_topology(context, parts));
     const CellView& cell = topology.cells.at(options.name);
@@ -215,12 +245,18 @@ Result<int> run_cell_delete(Context& context, const CellOptions& options) {
                                               " tablets; use --force to delete its record anyway");
     }
   }
-  if (auto done = znodes->remove(path, options.version); !done) {
+  if (auto done = znodes->remove(path, options.version); !done && has_record) {
     if (done.error().code == ExitCode::kNotFound) return no_cell(options.name);
     return tl::unexpected(done.error());
   }
   // The directory goes with its file, as Vitess has it; somebody's else in it keeps it.
   (void)znodes->remove(std::string(parent_of(path)), kAnyVersion);
+  if (is_registered && (!has_record || is_superuser(*znodes))) {
+    TRY(unregister_cell(*znodes, options.name));
+  } else if (is_registered) {
+    context.warn(
+        "the cell stays in the registry of the deployment: repeat this as an administrator");
+  }
   context.out().print_done("cell " + options.name + " deleted; the data on its servers is kept",
                            {{"cell", options.name}, {"done", "deleted"}});
   return kDone;
@@ -244,7 +280,8 @@ std::vector<Command> cell_commands() {
        "topoctl cell update zone3 --cell-servers topo7:2181,topo9:2181",
        with_options(declare_cell_update, run_cell_update)},
       {"cell delete", group::kTopology, "delete a cell",
-       "Deletes only the record in the global topology. The data on the cell's servers is kept.",
+       "Deletes the record in the global topology, and as an administrator also the entry in the\n"
+       "registry of the deployment. The data on the cell's servers is kept.",
        "topoctl cell delete zone3", with_options(declare_cell_delete, run_cell_delete)},
   };
 }

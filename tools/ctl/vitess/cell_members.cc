@@ -13,6 +13,7 @@
 #include "tools/client/address.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/vitess/topology_check.h"
 
 namespace topod::ctl {
 
@@ -107,6 +108,15 @@ std::optional<Finding> check_members(Context& context, const std::string& name,
     return read_members(*znodes);
   });
   return ensemble ? compare_with_members(name, cell, *ensemble) : std::nullopt;
+}
+
+std::vector<Finding> validate_topology(Context& context, const Topology& topology) {
+  std::vector<Finding> findings = check_topology(topology);
+  for (const auto& [name, cell] : topology.cells) {
+    if (!cell.unreadable.empty()) continue;
+    if (auto found = check_members(context, name, cell)) findings.push_back(std::move(*found));
+  }
+  return findings;
 }
 
 }  // namespace topod::ctl

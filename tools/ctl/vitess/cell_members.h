@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "server/state/configuration.h"
 #include "tools/ctl/cli/context.h"
@@ -20,5 +21,8 @@ namespace topod::ctl {
 // The same after asking the cell's servers. There is no finding if they do not list their members.
 [[nodiscard]] std::optional<Finding> check_members(Context& context, const std::string& name,
                                                    const CellView& cell);
+
+// All findings of `topoctl validate`: those of `check_topology`, and of `check_members`.
+[[nodiscard]] std::vector<Finding> validate_topology(Context& context, const Topology& topology);
 
 }  // namespace topod::ctl

@@ -8,6 +8,7 @@
 
 #include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/nodes/inheritance.h"
 
 namespace topod::ctl {
 
@@ -177,6 +178,10 @@ Result<Topology> read_topology(Context& context, const TopologyParts& parts) {
   if (!parts.cells) return topology;
   for (auto& [name, cell] : topology.cells) {
     if (!parts.only.empty() && !parts.only.contains(name)) continue;
+    if (parts.down.contains(name)) {
+      cell.unreadable = "its servers are unavailable";
+      continue;
+    }
     const auto done = cell.root.starts_with('/')
                           ? read_cell(context, topology, name, parts)
                           : failure(ExitCode::kFailed, "its CellInfo has no root");
@@ -188,6 +193,28 @@ Result<Topology> read_topology(Context& context, const TopologyParts& parts) {
 Result<Znodes*> servers_of(Context& context, const std::string& name, const CellView& cell) {
   if (!cell.servers.empty()) return context.cell(name, cell.servers);
   return failure(ExitCode::kFailed, "its CellInfo has no address");
+}
+
+std::string cell_info_path(const std::string& root, const std::string& cell) {
+  return join_path(join_path(join_path(root, "cells"), cell), "CellInfo");
+}
+
+Result<bool> create_cell_info(Context& context, Znodes& global, const std::string& path,
+                              const Json& record) {
+  const auto bytes = encode_record("CellInfo", record);
+  if (!bytes) return failure(ExitCode::kUsage, bytes.error());
+  auto there = global.get_if_there(path).value_or(std::nullopt);
+  if (!there) {
+    const auto created =
+        create_with_parents(context, global, path, *bytes, {}, AclFrom::kAboveForFile);
+    if (created || created.error().code != ExitCode::kConflict)
+      return created.map([](const auto&) { return true; });
+    there = global.get_if_there(path).value_or(std::nullopt);
+  }
+  if (there && there->bytes() == *bytes) return false;
+  return failure(ExitCode::kConflict, "cell " + std::string(name_in(parent_of(path))) +
+                                          " already exists: " + path +
+                                          "; see `topoctl cell update`");
 }
 
 tl::unexpected<Failure> no_cell(const std::string& name) {

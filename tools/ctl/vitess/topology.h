@@ -65,9 +65,16 @@ struct TopologyParts {
   bool cells = true;                // what lies in each of them
   std::string only_below = {};      // of each cell: "tablets"
   std::set<std::string> only = {};  // these cells; empty: all
+  std::set<std::string> down = {};  // these are known to be unreadable, and are not asked
 };
 // A cell that cannot be read says so in `unreadable`; the global topology must be there.
 [[nodiscard]] Result<Topology> read_topology(Context& context, const TopologyParts& parts);
+
+// The path of a cell's CellInfo below the root of the global topology.
+[[nodiscard]] std::string cell_info_path(const std::string& root, const std::string& cell);
+// Creates that record. Returns false if an equal one exists, and fails if a different one does.
+[[nodiscard]] Result<bool> create_cell_info(Context& context, Znodes& global,
+                                            const std::string& path, const Json& record);
 
 // What somebody is told who names what is not there.
 [[nodiscard]] tl::unexpected<Failure> no_cell(const std::string& name);

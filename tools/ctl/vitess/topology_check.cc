@@ -256,6 +256,13 @@ class Check {
       if (!cell.tablets.empty()) {
         warning("cell " + name, "the cell has tablets but no SrvVSchema",
                 "run RebuildVSchemaGraph");
+      } else if (!topology_.keyspaces.empty() && cell.srv_keyspaces.empty() &&
+                 cell.replications.empty()) {
+        warning(
+            "cell " + name,
+            "the cell has no records at " + cell.root + ", although keyspaces exist",
+            "if they were deleted, find out how with topoctl history on a member of the cell, and "
+            "revert that; if the cell is new, run RebuildVSchemaGraph");
       }
       return;
     }

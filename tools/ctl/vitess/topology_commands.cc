@@ -6,7 +6,6 @@
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/vitess/cell_members.h"
 #include "tools/ctl/vitess/topology.h"
-#include "tools/ctl/vitess/topology_check.h"
 
 namespace topod::ctl {
 
@@ -297,11 +296,7 @@ Result<int> run_show(Context& context, const ShowOptions& options) {
 Result<int> run_validate(Context& context, const NoOptions& options) {
   (void)options;
   const auto topology = TRY(read_topology(context, {}));
-  std::vector<Finding> findings = check_topology(topology);
-  for (const auto& [name, cell] : topology.cells) {
-    if (!cell.unreadable.empty()) continue;
-    if (auto found = check_members(context, name, cell)) findings.push_back(std::move(*found));
-  }
+  const std::vector<Finding> findings = validate_topology(context, topology);
   print_findings(context.out(), findings);
   if (!any_trouble(findings) && context.out().format() == Format::kTable) {
     size_t tablets = 0;

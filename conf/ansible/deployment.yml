@@ -1,0 +1,72 @@
+# Sets up a global ensemble and its cells on machines that have the package. A further run changes
+# nothing, except that it starts stopped servers and adds new machines and cells.
+#
+#   ansible-playbook -i inventory.ini deployment.yml -e topod_create=true    # only the first time
+#   ansible-playbook -i inventory.ini deployment.yml
+#
+# A reinstalled member fails with instructions, and is never replaced automatically.
+- name: Global ensemble
+  hosts: topod_global[0]
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Create the first global server
+      ansible.builtin.command: >-
+        topoctl init --ensure -o json --deployment {{ topod_deployment | quote }}
+        --address {{ inventory_hostname | quote }} --in-cell {{ cell | quote }}
+        {{ '--create' if topod_create | default(false) | bool else '' }}
+      register: server
+      changed_when: server.rc == 0 and (server.stdout | from_json).changed
+
+- name: Other members, and the cells
+  hosts: topod_global[1:]:topod_cells
+  gather_facts: false
+  any_errors_fatal: true
+  serial: 1
+  vars:
+    members: >-
+      {{ groups.topod_global if inventory_hostname in groups.topod_global else
+         groups.topod_cells | map('extract', hostvars) | selectattr('cell', 'eq', cell)
+         | map(attribute='inventory_hostname') | list }}
+    creates_cell: '{{ inventory_hostname == members[0] }}'
+    inviter: '{{ groups.topod_global[0] if creates_cell else members[0] }}'
+  tasks:
+    - name: Invite the machine, unless it is a member
+      ansible.builtin.command: >-
+        topoctl invite --ensure --minutes 10
+        {% if creates_cell %} --new-cell {{ cell | quote }} --cell-servers {{ members | join(',') | quote }}
+        {% else %} --for {{ inventory_hostname | quote }} {% endif %}
+      delegate_to: '{{ inviter }}'
+      register: invitation
+      changed_when: invitation.stdout != ''
+      failed_when: false
+      no_log: true  # The output has the token.
+
+    - name: Report a failed invitation
+      ansible.builtin.fail:
+        msg: '{{ invitation.stderr | default(invitation.msg) }}'
+      when: invitation.rc != 0
+
+    - name: Create the cell, or join
+      ansible.builtin.command:
+        cmd: >-
+          topoctl {{ 'init --global' if creates_cell else 'join' }} {{ inviter | quote }}
+          --ensure -o json --address {{ inventory_hostname | quote }} --in-cell {{ cell | quote }}
+        stdin: '{{ invitation.stdout }}'
+      register: server
+      changed_when: server.rc == 0 and (server.stdout | from_json).changed
+      failed_when: false
+      no_log: true
+
+    - name: Report a failed server
+      ansible.builtin.fail:
+        msg: '{{ server.stderr | default(server.msg) }}'
+      when: server.rc != 0
+
+- name: Check
+  hosts: topod_global[0]
+  gather_facts: false
+  tasks:
+    - name: Wait until all members serve
+      ansible.builtin.command: topoctl status --cells --wait 60
+      changed_when: false

@@ -1,0 +1,89 @@
+#include "tools/ctl/cli/deployment.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/ctl/members/reports.h"
+#include "tools/ctl/doctor/clusters_compared.h"
+#include "tools/ctl/members/maintenance.h"
+
+namespace topod::ctl {
+namespace {
+
+std::vector<MemberReport> members_of_zone1() {
+  std::vector<MemberReport> reports = healthy();
+  for (MemberReport& report : reports) {
+    read_mntr(
+        "zk_ensemble_id\t0x1\nzk_cluster_name\tprod/zone1\nzk_cluster_id\taa\nzk_tls_ca\tone\n"
+        "zk_tls_revocations_checksum\t5\n",
+        report);
+  }
+  return reports;
+}
+
+TEST(Deployment, AnIdentityIsCompleteOrEmpty) {
+  const ClusterIdentity made = new_identity("prod", "zone1");
+  EXPECT_EQ(ClusterIdentity::parse("later field\n" + made.text()), made);
+  EXPECT_NE(new_identity("prod", "zone1").id, made.id);
+  for (const char* text :
+       {"", "deployment prod\nname zone1\n", "deployment prod\nname ../x\nid aa\n",
+        "deployment \x1b[2J\nname a\nid aa\n"}) {
+    EXPECT_EQ(ClusterIdentity::parse(text), ClusterIdentity()) << text;
+  }
+}
+
+TEST(Deployment, TheRegistrySkipsWhatItDoesNotUnderstand) {
+  const std::string line = "cell e1 east aa a:2181,b:2181\n";
+  const Registry registry =
+      parse_registry("cell short\ncell ../x y aa a:1\nlater a b c d\n" + line);
+  EXPECT_EQ(registry_text(registry), line);
+}
+
+TEST(Deployment, AServerThatWasInitializedAgainIsNoMember) {
+  std::vector<MemberReport> reports = members_of_zone1();
+  MemberReport& fresh = reports[1] = MemberReport();
+  fresh.address = "h2:2181";
+  fresh.runs = true;
+  read_srvr("Mode: standalone\n", fresh);
+  read_mntr("zk_ensemble_id\t0x2\n", fresh);
+  read_conf("serverId=1\nserver.1=h2:2888:3888:participant;h2:2181\n", fresh);
+  mark_foreign_servers(reports, {}, false);
+  EXPECT_EQ(reports[1].id, 2U);
+  EXPECT_EQ(reports[1].unreachable, "it belongs to ensemble 0x2, not to prod/zone1");
+  EXPECT_THAT(told_once(reports), testing::ElementsAre("ensemble.differs 1"));
+  EXPECT_NE(why_not_rejoined(reports), "");
+  EXPECT_NE(why_not_stop(reports, {3}), "");
+}
+
+TEST(Deployment, AllServersAreForeignIfTheRegistryExpectsAnotherEnsemble) {
+  std::vector<MemberReport> reports = members_of_zone1();
+  mark_foreign_servers(reports, {"prod", "zone1", "aa"}, false);
+  EXPECT_TRUE(std::ranges::none_of(reports, &MemberReport::is_foreign));
+  mark_foreign_servers(reports, {"prod", "zone2", "bb"}, false);
+  EXPECT_TRUE(std::ranges::all_of(reports, &MemberReport::is_foreign));
+  EXPECT_EQ(reports[0].unreachable, "it belongs to prod/zone1, not to prod/zone2");
+}
+
+TEST(Deployment, SettingsAreComparedOnlyBetweenServersThatListThem) {
+  std::vector<MemberReport> reports = members_of_zone1();
+  reports[0].conf["setting.jute.maxbuffer"] = reports[1].conf["setting.jute.maxbuffer"] = "2048";
+  EXPECT_THAT(told_once(reports), testing::ElementsAre("settings.differ 0"));
+  reports[2].mntr.erase("ensemble_id");
+  EXPECT_THAT(told_once(reports), testing::IsEmpty());
+}
+
+TEST(Deployment, TheEnsembleThatLagsIsNamed) {
+  std::vector<doctor::ClusterReports> clusters = {
+      {"global", members_of_zone1()}, {"zone1", members_of_zone1()}, {"down", {}}};
+  EXPECT_THAT(doctor::compare_clusters(clusters), testing::IsEmpty());
+  for (MemberReport& member : clusters[1].members) {
+    read_mntr("zk_tls_ca\ttwo\nzk_tls_revocations_checksum\t9\n", member);
+  }
+  std::vector<std::string> found;
+  for (const Finding& one : doctor::compare_clusters(clusters))
+    found.push_back(one.cluster + " " + std::string(one.id()));
+  EXPECT_THAT(found, testing::ElementsAre("global revocations.differ", "zone1 ca.differs"));
+}
+
+}  // namespace
+}  // namespace topod::ctl

@@ -1,0 +1,70 @@
+// A deployment is a global ensemble and the ensembles of its cells. Each has an identity
+// (server/state/cluster_identity.h), and the global one lists the cells in a registry:
+//
+//   cell zone1 zone1 5f0c1a9e33d84b27 a1:2181,a2:2181,a3:2181
+//
+// The fields are the cell, the name and id of the ensemble that serves it, and its addresses.
+// CellInfo records cannot serve as that list, because any client may change or delete them.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/state/cluster_identity.h"
+#include "tools/ctl/cli/result.h"
+#include "tools/ctl/cli/znodes.h"
+
+namespace topod::ctl {
+
+using state::ClusterIdentity;
+
+inline constexpr std::string_view kRegistryPath = "/zookeeper/config/cells";
+
+struct RegisteredCell {
+  std::string cluster;
+  std::string id;
+  std::string servers;
+  bool operator==(const RegisteredCell&) const = default;
+};
+using Registry = std::map<std::string, RegisteredCell>;
+
+// Skips lines that it does not understand.
+[[nodiscard]] Registry parse_registry(std::string_view text);
+[[nodiscard]] std::string registry_text(const Registry& registry);
+// As the registry has them: each with its port, separated by commas.
+[[nodiscard]] std::string addresses_text(const std::vector<client::Address>& addresses);
+
+struct Deployment {
+  ClusterIdentity identity;  // of the servers that were asked; empty if they are in no deployment
+  Registry cells;            // only a global ensemble has any
+  bool is_cached = false;    // the servers did not answer, so this is the last known state
+
+  // The identity that the servers of this cell must have; empty if the cell is not registered.
+  [[nodiscard]] ClusterIdentity identity_of(const std::string& cell) const;
+};
+
+[[nodiscard]] ClusterIdentity new_identity(const std::string& deployment, const std::string& name);
+// Why this is no name of a deployment or of a cell; empty if it is one.
+[[nodiscard]] std::string trouble_with_deployment_name(const std::string& name);
+[[nodiscard]] std::string trouble_with_cell_name(const std::string& name);
+// "prod/zone1". Two ensembles of the same name also get their ids.
+[[nodiscard]] std::string name_beside(const ClusterIdentity& one, const ClusterIdentity& other);
+
+[[nodiscard]] Result<ClusterIdentity> read_identity(Znodes& znodes);
+[[nodiscard]] Result<Deployment> read_deployment(Znodes& znodes);
+
+// These two need the superuser. With `may_move`, a cell that is registered with another ensemble
+// gets the new one; otherwise that is a conflict. They return whether the registry has changed.
+[[nodiscard]] Result<bool> register_cell(Znodes& global, const std::string& cell,
+                                         const RegisteredCell& entry, bool may_move);
+[[nodiscard]] Result<bool> unregister_cell(Znodes& global, const std::string& cell);
+
+// A copy in the user's cache directory keeps the cells reachable while the global ensemble is down.
+// `servers` are those of the global ensemble. A cache that cannot be written is ignored.
+void cache_deployment(const std::string& servers, const Deployment& deployment);
+[[nodiscard]] std::optional<Deployment> cached_deployment(const std::string& servers);
+
+}  // namespace topod::ctl

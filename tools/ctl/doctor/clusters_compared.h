@@ -1,0 +1,21 @@
+// What `topoctl doctor --cells` adds to the findings of each ensemble: the ensembles of a
+// deployment must have the same CA and the same revocations. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/cli/member.h"
+
+namespace topod::ctl::doctor {
+
+struct ClusterReports {
+  std::string name;
+  std::vector<MemberReport> members;
+};
+
+// The global ensemble comes first. An ensemble that does not report a built-in CA is left out.
+[[nodiscard]] std::vector<Finding> compare_clusters(const std::vector<ClusterReports>& clusters);
+
+}  // namespace topod::ctl::doctor

@@ -1,0 +1,86 @@
+// topoctl save-context: stores the servers and credentials of the command line under a name.
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "storage/file.h"
+#include "tools/ctl/setup/commands.h"
+
+namespace topod::ctl {
+
+namespace {
+
+struct SaveContextOptions {
+  std::string name;
+};
+
+void declare_save_context(CLI::App& app, SaveContextOptions& options) {
+  app.add_option("name", options.name, "name of the context (default: that of the deployment)")
+      ->type_name("NAME")
+      ->check(trouble_with_deployment_name);
+}
+
+std::string section_text(const Sphere& sphere) {
+  std::string text = "[" + sphere.name + "]\n";
+  for (const auto& [key, value] : {std::pair("servers", sphere.servers),
+                                   {"root", sphere.root},
+                                   {"tls-ca", sphere.tls.ca},
+                                   {"tls-cert", sphere.tls.certificate},
+                                   {"tls-key", sphere.tls.key},
+                                   {"auth-file", sphere.auth_file}}) {
+    if (!value.empty()) text += fmt::format("{} = {}\n", key, value);
+  }
+  return text;
+}
+
+Result<int> run_save_context(Context& context, const SaveContextOptions& options) {
+  const GlobalOptions& given = context.options();
+  if (given.servers.empty()) {
+    return failure(ExitCode::kUsage,
+                   "give the servers to save with --servers, and their TLS options");
+  }
+  // This also proves that the options work.
+  const std::string deployment = TRY(context.deployment())->identity.deployment;
+  const std::string name = options.name.empty() ? deployment : options.name;
+  if (name.empty()) {
+    return failure(ExitCode::kUsage,
+                   "these servers belong to no deployment: give the context a NAME");
+  }
+  const bool is_new =
+      TRY(save_context({name, given.servers, given.root, given.auth_file, given.tls}));
+  context.out().print_done(fmt::format("context {} is in {}", name, usual_config_file()),
+                           {{"context", name}, {"file", usual_config_file()}, {"changed", is_new}});
+  return kDone;
+}
+
+}  // namespace
+
+Result<bool> save_context(Sphere sphere) {
+  for (std::string* file :
+       {&sphere.auth_file, &sphere.tls.ca, &sphere.tls.certificate, &sphere.tls.key}) {
+    if (!file->empty() && !file->starts_with("~/")) *file = std::filesystem::absolute(*file);
+  }
+  const std::string path = usual_config_file();
+  std::string text = read_file(path).value_or("");
+  const auto known = TRY(parse_config_file(text, path));
+  if (const auto same = known.spheres.find(sphere.name); same != known.spheres.end()) {
+    if (section_text(same->second) == section_text(sphere)) return false;
+    return failure(ExitCode::kConflict, path + " has [" + sphere.name + "] already");
+  }
+  if (known.spheres.empty()) text = "default = " + sphere.name + "\n" + text;
+  TRY(storage::make_dirs(storage::posix_file_system(), storage::parent_of(path)));
+  TRY(write_file(path, text + "\n" + section_text(sphere)));
+  return true;
+}
+
+Command save_context_command() {
+  return {"save-context",
+          group::kSetup,
+          "save --servers and the credentials as a context",
+          "Checks that they work, and adds them to ~/.config/topoctl/config. The first context\n"
+          "becomes the default.",
+          "topoctl --servers g1,g2,g3 --tls-ca ca.pem --tls-cert alice.pem save-context",
+          with_options(declare_save_context, run_save_context)};
+}
+
+}  // namespace topod::ctl

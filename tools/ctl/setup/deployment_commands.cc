@@ -1,0 +1,225 @@
+// topoctl cells adopt and cells sync: existing ensembles become a deployment, and share their
+// revocations.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "tools/ctl/cli/consent.h"
+#include "tools/ctl/cli/servers.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/setup/commands.h"
+#include "tools/ctl/setup/revocations.h"
+
+namespace topod::ctl {
+
+namespace {
+
+// ---- cells adopt -------------------------------------------------------------------------------
+
+struct AdoptOptions {
+  Where where;
+  std::string deployment;
+  std::string name{state::kGlobalName};
+  bool undoes = false;
+  bool yes = false;
+};
+
+void declare_adopt(CLI::App& app, AdoptOptions& options) {
+  app.add_option("deployment", options.deployment, "name of the deployment")
+      ->type_name("NAME")
+      ->check(trouble_with_deployment_name)
+      ->required();
+  CLI::Option* as = app.add_option("--as", options.name,
+                                   "this ensemble serves that cell (default: it is the global one)")
+                        ->type_name("CELL")
+                        ->check(trouble_with_cell_name);
+  app.add_flag("--undo", options.undoes, "take this ensemble out of the deployment again")
+      ->excludes(as);
+  app.add_flag("-y,--yes", options.yes, "do not ask for confirmation");
+  declare_where(app, options.where);
+}
+
+// An older member would refuse admin certificates.
+Result<void> all_must_be_upgraded(Context& context) {
+  const Servers servers = TRY(find_servers(context));
+  for (const MemberReport& report : ask_members(servers.addresses, servers.asking)) {
+    if (!report.text("ensemble_id").empty()) continue;
+    return failure(
+        ExitCode::kConflict,
+        "nothing was changed: " + name_of(report) +
+            (report.answers() ? " runs an older topod, or does not answer mntr: upgrade it first"
+                              : " is unavailable: start or remove it first"));
+  }
+  return {};
+}
+
+Result<std::string> cost_of_adoption(const RunningServer& server, const ClusterIdentity& identity) {
+  const std::string becomes = "this ensemble becomes " + identity.full_name();
+  if (!has_built_in_ca(server.settings())) return becomes;
+  std::vector<std::string> revoked;
+  for (const auto& [name, client] : TRY(read_clients(server.znodes())).clients) {
+    if (client.revoked_s != 0) revoked.push_back(name);
+  }
+  return becomes +
+         ". Admin certificates, and so root on any machine that has this CA, become its superuser" +
+         (revoked.empty() ? ""
+                          : fmt::format(". Its revocations will apply in all ensembles: {}",
+                                        fmt::join(revoked, ", ")));
+}
+
+// Returns whether the ensemble had no identity before.
+Result<bool> opt_in(Context& context, const RunningServer& server, const AdoptOptions& options) {
+  const ClusterIdentity fresh = new_identity(options.deployment, options.name);
+  const auto must_fit = [&](const ClusterIdentity& found) -> Result<void> {
+    if (found.empty() || found.full_name() == fresh.full_name()) return {};
+    return failure(ExitCode::kConflict, "this ensemble is " + found.full_name() + ", not " +
+                                            fresh.full_name() + ". To rename it, first use --undo");
+  };
+  const ClusterIdentity before = TRY(read_identity(server.znodes()));
+  TRY(must_fit(before));
+  if (!before.empty()) return false;
+  TRY(all_must_be_upgraded(context));
+  const std::string cost = TRY(cost_of_adoption(server, fresh));
+  TRY(accept_cost(cost, options.yes));
+  const auto write = [&](std::string_view text) -> Result<std::string> {
+    const ClusterIdentity found = ClusterIdentity::parse(text);
+    TRY(must_fit(found));
+    return (found.empty() ? fresh : found).text();
+  };
+  TRY(change_public_znode(server.znodes(), state::kClusterPath, write));
+  return true;
+}
+
+// Returns whether the registry has changed. Any client can write a CellInfo, so this trusts only
+// servers that have opted in, and never moves a registered cell to another ensemble.
+Result<bool> adopt_cell(Context& context, const RunningServer& server, const std::string& cell,
+                        const std::string& servers) {
+  const std::string deployment = TRY(context.deployment())->identity.deployment;
+  Context of_cell = context.for_cell(cell, servers);
+  Znodes& znodes = *TRY(of_cell.znodes());
+  const ClusterIdentity found = TRY(read_identity(znodes));
+  if (found.deployment != deployment) {
+    return failure(ExitCode::kConflict,
+                   found.empty()
+                       ? "its servers have not opted in: " + how_to_register(deployment, cell)
+                       : "its servers belong to " + found.full_name());
+  }
+  if (has_built_in_ca(server.settings()) &&
+      TRY(built_in_ca_of(of_cell)) != TRY(built_in_ca_of(context))) {
+    return failure(
+        ExitCode::kConflict,
+        "its servers have another CA: give them this one with topoctl rekey --authority");
+  }
+  return register_cell(server.znodes(), cell, {found.name, found.id, servers}, false);
+}
+
+Result<int> undo_adoption(Context& context, const Installation& place, const RunningServer& server,
+                          const AdoptOptions& options) {
+  const ClusterIdentity identity = TRY(read_identity(server.znodes()));
+  if (!identity.empty()) {
+    if (identity.deployment != options.deployment) {
+      return failure(ExitCode::kConflict, "this ensemble is " + identity.full_name() +
+                                              ", and not part of " + options.deployment);
+    }
+    TRY(accept_cost(
+        identity.full_name() + " will no longer honour admin certificates or share revocations",
+        options.yes));
+    for (const std::string_view path : {kRegistryPath, state::kClusterPath}) {
+      const auto removed = server.znodes().remove(std::string(path), kAnyVersion);
+      if (!removed && removed.error().code != ExitCode::kNotFound)
+        return tl::unexpected(removed.error());
+    }
+  }
+  if (const Service service(place); service.has_systemd()) {
+    static_cast<void>(
+        Service::set_timer(service.sync_timer(), false));  // systemctl reports a failure
+  }
+  say(context,
+      "This ensemble belongs to no deployment. Open connections keep their rights until they "
+      "close.");
+  return done_with(context, {{"changed", !identity.empty()}});
+}
+
+Result<int> run_adopt(Context& context, const AdoptOptions& options) {
+  const auto place = TRY(installation_meant(context, options.where));
+  const auto server = TRY(RunningServer::open(context, place));
+  context.use_local_server(place.config_file);
+  if (options.undoes) return undo_adoption(context, place, server, options);
+  bool has_changed = TRY(opt_in(context, server, options));
+  const ClusterIdentity identity = TRY(context.deployment())->identity;
+  say(context, "This ensemble is " + identity.full_name() + ".");
+  Json json = {{"cluster", identity.full_name()}};
+  int code = kDone;
+  if (identity.is_cell()) {
+    context.out().note("To register it, run on a global member: topoctl cells adopt " +
+                       identity.deployment);
+  } else {
+    json["cells"] = Json::array();
+    for (const auto& [cell, servers] : TRY(context.listed_cells())) {
+      const auto adopted = adopt_cell(context, server, cell, servers);
+      if (!adopted) {
+        context.warn("cell " + cell + " was not registered: " + adopted.error().what);
+        code = kFound;
+        continue;
+      }
+      has_changed |= *adopted;
+      json["cells"].push_back(cell);
+      say(context, "Cell " + cell + " is registered.");
+    }
+    context.forget_deployment();
+    // An incomplete adoption is repeated, and the timer copies what there is to copy meanwhile.
+    if (code == kDone && has_built_in_ca(server.settings()))
+      code = TRY(sync_revocations(context)).code;
+    schedule_sync(context, place, server);
+  }
+  json["changed"] = has_changed;
+  static_cast<void>(done_with(context, json));
+  return code;
+}
+
+// ---- cells sync --------------------------------------------------------------------------------
+
+Result<int> run_sync(Context& context, const NoOptions& /*options*/) {
+  if (TRY(context.deployment())->identity.empty()) {
+    return failure(ExitCode::kUsage,
+                   "these servers belong to no deployment: see topoctl cells adopt --help");
+  }
+  const SyncReport report = TRY(sync_revocations(context));
+  const std::string updated =
+      fmt::format("revocations were copied to {}", fmt::join(report.updated, ", "));
+  context.out().print_done(!report.updated.empty() ? updated
+                           : report.missed.empty() ? "all ensembles have the same revocations"
+                                                   : "no revocation was copied",
+                           {{"updated", report.updated}, {"missed", report.missed}});
+  return report.code;
+}
+
+}  // namespace
+
+Command adopt_command() {
+  return {
+      "cells adopt",
+      group::kTopology,
+      "make existing ensembles one deployment",
+      "Run it as root with --as on one member of each cell, and then without --as on each global\n"
+      "member. There it registers the cells that have a CellInfo, and enables the timer of `cells\n"
+      "sync`. All members must be upgraded, and share one CA. It can be repeated.\n\n"
+      "An adopted ensemble honours admin certificates. Root on any member of the deployment has\n"
+      "the CA's key, and so becomes the superuser of all its ensembles.",
+      "topoctl cells adopt prod --as zone1\n"
+      "topoctl cells adopt prod",
+      with_options(declare_adopt, run_adopt)};
+}
+
+Command sync_command() {
+  return {
+      "cells sync",
+      group::kTopology,
+      "copy client revocations between all ensembles",
+      "Every ensemble of the deployment gets the latest revocation of each client. Under systemd,\n"
+      "global members run this every minute. It needs root on a global member, or an admin\n"
+      "certificate. The exit code is 7 if an ensemble was missed.",
+      "topoctl cells sync",
+      with_options(declare_nothing, run_sync)};
+}
+
+}  // namespace topod::ctl

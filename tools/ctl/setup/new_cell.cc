@@ -1,0 +1,123 @@
+#include "tools/ctl/setup/new_cell.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <filesystem>
+
+#include "server/tls/authority.h"
+#include "tools/ctl/cli/no_session.h"
+#include "tools/ctl/setup/join_client.h"
+#include "tools/ctl/setup/revocations.h"
+#include "tools/ctl/setup/running_server.h"
+#include "tools/ctl/vitess/topology.h"
+
+namespace topod::ctl {
+
+namespace {
+
+constexpr auto kGlobalQuorumWait = std::chrono::minutes(1);
+
+CellPlan plan_of(const Json& json) {
+  return {string_of(json, "deployment"), string_of(json, "name"), string_of(json, "servers"),
+          string_of(json, "root"), string_of(json, "globalRoot")};
+}
+
+void forget_new_cell(const Installation& place) {
+  std::error_code ignored;
+  std::filesystem::remove(place.new_cell_file(), ignored);
+}
+
+}  // namespace
+
+Json CellPlan::to_json() const {
+  return {{"deployment", deployment},
+          {"name", name},
+          {"servers", servers},
+          {"root", root},
+          {"globalRoot", global_root}};
+}
+
+Result<std::optional<NewCell>> NewCell::interrupted(const Installation& place) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(place.new_cell_file(), ignored)) return std::nullopt;
+  const Json saved = Json::parse(TRY(read_file(place.new_cell_file())), nullptr, false);
+  NewCell cell;
+  cell.plan_ = plan_of(saved);
+  cell.id_ = string_of(saved, "id");
+  cell.global_servers_ = string_of(saved, "globalServers");
+  cell.authority_ = string_of(saved, "authority");
+  if (ClusterIdentity::parse(cell.identity().text()).is_cell()) return cell;
+  return failure(ExitCode::kFailed,
+                 place.new_cell_file() + " is corrupt: delete it, and use a new token");
+}
+
+Result<NewCell> NewCell::request(const Installation& place, const std::string& member,
+                                 const std::string& token,
+                                 const std::optional<Failure>& if_no_token) {
+  const join::Token parsed = TRY(token_from(token, if_no_token));
+  const join::JoinResponse response =
+      TRY(request_join(member, parsed, {.token_id = "", .creates_cell = true}, "",
+                       kGlobalQuorumWait))
+          .response;
+  const auto members = state::parse_configuration(response.members);
+  if (response.new_cell.empty() || !members) {
+    return failure(ExitCode::kUsage,
+                   member + " has not sent a new cell: use a token from topoctl invite --new-cell");
+  }
+  config::Config ports;
+  ports.client_port = response.client_port;
+  ports.secure_client_port = response.secure_client_port;
+  const CellPlan plan = plan_of(Json::parse(response.new_cell, nullptr, false));
+  Json saved = plan.to_json();
+  saved["id"] = new_identity(plan.deployment, plan.name).id;
+  saved["globalServers"] = fmt::to_string(fmt::join(client_addresses(ports, *members), ","));
+  saved["authority"] = response.authority.reveal();
+  TRY(place.write(place.new_cell_file(), json_text(saved)));
+  return TRY(interrupted(place)).value_or(NewCell());
+}
+
+Result<Znodes> NewCell::connect_global(const Context& context, const Installation& place) const {
+  const auto authority = tls::Authority::parse(authority_);
+  if (!authority)
+    return failure(ExitCode::kFailed, place.new_cell_file() + " " + authority.error());
+  const client::Options options{
+      .servers = global_servers_,
+      .call_timeout_ms = static_cast<int32_t>(context.timeout_ms()),
+      .tls = tls_signed_by(*authority, place.new_cell_file(), tls::Access::kAdmin)};
+  auto client = client::Client::connect(options);
+  if (client) return Znodes(global_servers_, options.tls, true, std::move(*client));
+  Failure why = no_session(client.error(), options);
+  why.what = fmt::format(
+      "cell {} is not complete, because the global servers were not reached: {}. Run this "
+      "command again, which needs no new token; to give up, delete {}",
+      plan_.name, why.what, place.new_cell_file());
+  return tl::unexpected(why);
+}
+
+Result<join::ClientList> NewCell::claim(const Context& context, const Installation& place) {
+  Znodes global = TRY(connect_global(context, place));
+  auto claimed = register_cell(global, plan_.name, {plan_.name, id_, plan_.servers}, false);
+  if (!claimed && claimed.error().code == ExitCode::kConflict) {
+    forget_new_cell(place);
+    claimed.error().what +=
+        ". Nothing was created. To put this machine into that ensemble, run topoctl "
+        "invite on one of its members; to start anew, first run topoctl cell delete";
+  }
+  TRY(claimed);
+  const join::ClientList clients = TRY(read_clients(global));
+  authority_ = tls::Authority::parse(authority_)->without_retired(clients.sole_authority).pem();
+  join::ClientList revocations;
+  revocations.merge_revocations(clients);
+  return revocations;
+}
+
+Result<void> NewCell::publish(Context& context, const Installation& place) const {
+  Znodes global = TRY(connect_global(context, place));
+  TRY(create_cell_info(context, global, cell_info_path(plan_.global_root, plan_.name),
+                       {{"server_address", plan_.servers}, {"root", plan_.root}}));
+  forget_new_cell(place);
+  return {};
+}
+
+}  // namespace topod::ctl

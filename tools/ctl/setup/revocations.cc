@@ -1,0 +1,108 @@
+#include "tools/ctl/setup/revocations.h"
+
+#include <algorithm>
+
+#include "tools/ctl/cli/servers.h"
+#include "tools/ctl/cli/super_znode.h"
+#include "tools/ctl/cli/text.h"
+
+namespace topod::ctl {
+
+namespace {
+
+struct Exchanged {
+  join::ClientList list;  // afterwards
+  bool is_updated = false;
+};
+
+// Gives one ensemble the known revocations. It is not written to if it has them all.
+Result<Exchanged> exchange_revocations(Context& context, const join::ClientList& known) {
+  Znodes& znodes = *TRY(context.znodes());
+  Exchanged result{TRY(read_clients(znodes))};
+  const int64_t before = result.list.revocation_sum();
+  result.list.merge_revocations(known);
+  result.is_updated = result.list.revocation_sum() != before;
+  if (result.is_updated) {
+    TRY(change_clients(znodes, [&](join::ClientList& list) { list.merge_revocations(known); }));
+  }
+  return result;
+}
+
+}  // namespace
+
+Result<join::ClientList> read_clients(Znodes& znodes) {
+  auto text = read_super_znode(znodes, join::kClientsPath);
+  if (!text && text.error().code == ExitCode::kForbidden) {
+    text.error().what =
+        "only the superuser may manage clients: run this as root on a member, or use "
+        "a certificate from `topoctl client NAME --admin`";
+  }
+  return text.map(join::ClientList::parse);
+}
+
+Result<void> change_clients(Znodes& znodes, const std::function<void(join::ClientList&)>& change) {
+  return change_super_znode(znodes, join::kClientsPath, [&](std::string_view text) {
+    auto list = join::ClientList::parse(text);
+    change(list);
+    return list.text();
+  });
+}
+
+Result<void> revoke_client(Znodes& znodes, const std::string& name) {
+  return change_clients(znodes, [&](join::ClientList& list) {
+    join::ListedClient& client = list.clients[name];
+    // Clocks differ, so a certificate that another member has just issued may date from the future.
+    client = {.made_s = client.made_s,
+              .revoked_s = std::max({wall_ms() / 1'000, client.made_s, client.revoked_s}),
+              .digest = "",
+              .authority = "",
+              .access = client.access};
+  });
+}
+
+Result<std::string> built_in_ca_of(Context& context) {
+  const Servers servers = TRY(find_servers(context));
+  const auto reports = ask_members(servers.addresses, servers.asking);
+  for (const MemberReport& report : reports) {
+    if (std::string name = report.text("tls_ca"); !name.empty()) return name;
+  }
+  return failure(ExitCode::kUsage,
+                 "the servers report no built-in CA: they use your own CA, are "
+                 "older than this topoctl, or do not answer mntr");
+}
+
+Result<SyncReport> sync_revocations(Context& context) {
+  auto clusters = TRY(find_clusters(context));
+  // The global revocations go out first, so that a cell that does not answer delays no other.
+  join::ClientList known;
+  Result<Exchanged> global = failure(ExitCode::kUnreachable, "no server is available");
+  if (!TRY(context.deployment())->is_cached) global = exchange_revocations(context, known);
+  if (!global && global.error().code == ExitCode::kForbidden) return tl::unexpected(global.error());
+  if (global) known.merge_revocations(global->list);
+  auto results = for_each_cluster(clusters, [&](Cluster& one) -> Result<Exchanged> {
+    if (one.is_unregistered) return Exchanged();
+    return &one == &clusters.front() ? global : exchange_revocations(one.context, known);
+  });
+  for (const auto& result : results) {
+    if (result) known.merge_revocations(result->list);
+  }
+  SyncReport report;
+  std::vector<int> codes;
+  for (size_t i = 0; i < clusters.size(); ++i) {
+    Cluster& cluster = clusters[i];
+    Result<Exchanged>& result = results[i];
+    // Another cell has known a revocation that the global ensemble lacked.
+    if (result && !cluster.is_unregistered &&
+        result->list.revocation_sum() != known.revocation_sum()) {
+      result = exchange_revocations(cluster.context, known);
+    }
+    codes.push_back(result ? 0 : static_cast<int>(result.error().code));
+    if (result && result->is_updated) report.updated.push_back(cluster.name);
+    if (!result || cluster.is_unregistered) report.missed.push_back(cluster.name);
+    if (!result) context.warn(cluster.name + " was not reached: " + result.error().what);
+  }
+  report.code = code_of_all(context, clusters, codes);
+  return report;
+}
+
+}  // namespace topod::ctl
