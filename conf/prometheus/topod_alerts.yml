@@ -19,7 +19,7 @@ groups:
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: The event loop of {{ $labels.instance }} is not responding.
+          summary: The event loop of {{ $labels.instance }} of {{ $labels.ensemble }} is not responding.
           action: Its clients hang. Take a stack trace of the process, then restart it.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodloopstuck
 
@@ -27,7 +27,7 @@ groups:
         expr: changes(process_start_time_seconds{job="topod"}[30m]) > 3
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} restarted more than 3 times in 30 minutes.'
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} restarted more than 3 times in 30 minutes.'
           action: Run journalctl -u topod there; the last lines before each exit give the cause.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrestarts
 
@@ -36,7 +36,7 @@ groups:
         for: 30s
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} is running but not serving clients.'
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} is running but not serving clients.'
           action: Run topoctl four srvr to see why, and check its peer connections (topod_peer_linked).
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodnotserving
 
@@ -78,7 +78,7 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: An fsync takes {{ $value | humanizeDuration }} on {{ $labels.instance }}.
+          summary: An fsync takes {{ $value | humanizeDuration }} on {{ $labels.instance }} of {{ $labels.ensemble }}.
           action: Every write waits for an fsync on a majority. Check the disk with iostat -x 1, and give dataDir a dedicated disk.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodslowdisk
 
@@ -86,7 +86,7 @@ groups:
         expr: topod_no_disk_space == 1 unless topod_data_directory_lost == 1
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} refuses writes because a disk is full.'
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} refuses writes because a disk is full.'
           action: Free disk space (topoctl status shows each member's). Writes resume automatically.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodnodiskspace
 
@@ -94,7 +94,7 @@ groups:
         expr: topod_memory_full == 1
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} has reached its memory limit, so writes that add data are refused.'
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} has reached its memory limit, so writes that add data are refused.'
           action: Run topoctl doctor to see what holds the memory. Delete data or raise the memory cap; writes resume automatically.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodmemoryfull
 
@@ -105,7 +105,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit.'
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} uses {{ $value | humanizePercentage }} of its memory limit.'
           action: Run topoctl doctor to see what holds the memory. Delete data or raise the memory cap before writes are refused.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodmemoryhigh
 
@@ -158,7 +158,7 @@ groups:
         expr: topod_diverged == 1 or increase(topod_digest_mismatches_total[10m]) > 0
         labels: {severity: page}
         annotations:
-          summary: The data of {{ $labels.instance }} has diverged from that of the majority.
+          summary: The data of {{ $labels.instance }} of {{ $labels.ensemble }} has diverged from that of the majority.
           action: Keep its damaged-N directory. Run topoctl doctor to see whether acknowledged writes were lost.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddiverged
 
@@ -167,7 +167,7 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} has changes older than a minute that are not checkpointed.'
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} has changes older than a minute that are not checkpointed.'
           action: A restart would be slow. Check whether its disk is slow or full.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodcheckpointold
 
@@ -176,7 +176,7 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: The on-disk database of {{ $labels.instance }} uses over 80% of its memory map.
+          summary: The on-disk database of {{ $labels.instance }} of {{ $labels.ensemble }} uses over 80% of its memory map.
           action: Run topoctl du / to see what is growing. If the growth is expected, raise mapBytes.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodstorenearlyfull
 
@@ -185,7 +185,7 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} uses over 80% of its file descriptor limit.'
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} uses over 80% of its file descriptor limit.'
           action: New connections are refused at the limit. Run topoctl top to find a client that leaks connections, or raise LimitNOFILE.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilesrunout
 
@@ -193,7 +193,7 @@ groups:
         expr: topod_tls_certificate_expiry_seconds < 14 * 86400
         labels: {severity: ticket}
         annotations:
-          summary: 'A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
+          summary: 'A certificate of {{ $labels.instance }} of {{ $labels.ensemble }} expires in {{ $value | humanizeDuration }}.'
           action: Replace the certificate files. The server reloads them without a restart.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodcertificateends
 
@@ -202,7 +202,7 @@ groups:
         expr: topod_tls_revocation_list_expiry_seconds < topod_tls_revocation_list_lifetime_seconds / 10
         labels: {severity: page}
         annotations:
-          summary: 'A revocation list of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
+          summary: 'A revocation list of {{ $labels.instance }} of {{ $labels.ensemble }} expires in {{ $value | humanizeDuration }}.'
           action: Install the CA's next list. Without a valid list, all certificates from that CA are refused.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrevocationlistends
 
@@ -218,7 +218,7 @@ groups:
         expr: max by (ensemble, path) (topod_lock_long_wait_seconds) > 300
         labels: {severity: ticket}
         annotations:
-          summary: A client has waited over five minutes for the lock {{ $labels.path }}.
+          summary: A client has waited over five minutes for the lock {{ $labels.path }} in {{ $labels.ensemble }}.
           action: Run topoctl locks to see the holder and its reason.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlockwait
 
@@ -230,7 +230,7 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: A disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} free.
+          summary: A disk of {{ $labels.instance }} of {{ $labels.ensemble }} has only {{ $value | humanizePercentage }} free.
           action: Free space or enlarge the disk before writes are refused. topoctl status shows the free space of each member.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddisklow
 
@@ -238,7 +238,7 @@ groups:
         expr: topod_data_directory_lost == 1
         labels: {severity: page}
         annotations:
-          summary: The data directory of {{ $labels.instance }} was deleted while the server was running.
+          summary: The data directory of {{ $labels.instance }} of {{ $labels.ensemble }} was deleted while the server was running.
           action: If other members have the data, restart this server. On a single server, run topoctl export first.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddatadirectorylost
 
@@ -260,7 +260,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: '{{ $labels.instance }} cannot write its history, so a restore to a point in time may fail.'
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} cannot write its history, so a restore to a point in time may fail.'
           action: Check the free space of its disk, and journalctl -u topod for the error.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodhistoryinterrupted
 
@@ -269,7 +269,7 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: The configuration or key files of {{ $labels.instance }} are unusable, so it would not survive a restart.
+          summary: The configuration or key files of {{ $labels.instance }} of {{ $labels.ensemble }} are unusable, so it would not survive a restart.
           action: Do not restart it. Run topoctl doctor to see which file is affected, and fix that file.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrestartwouldfail
 
@@ -278,7 +278,7 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: The configuration file of {{ $labels.instance }} lists other members than the ensemble has.
+          summary: The configuration file of {{ $labels.instance }} of {{ $labels.ensemble }} lists other members than the ensemble has.
           action: Update its server.N entries to match topoctl member list.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilediffers
 
@@ -333,3 +333,24 @@ groups:
           summary: Requests to {{ $labels.ensemble }} exceed jute.maxbuffer.
           action: Run topoctl doctor --since -15m to see the client and the size. Write smaller values, or raise jute.maxbuffer on all members.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrequeststoolarge
+
+      - alert: TopodForeignServer
+        expr: count by (ensemble) (count by (ensemble, ensemble_id) (topod_cluster_info{ensemble_id!=""} and on (job, instance) topod_serving == 1)) > 1
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: The servers of {{ $labels.ensemble }} belong to different ensembles, so its clients see different trees.
+          action: Run topoctl doctor on a member to find the server, and stop it. Usually init was repeated on a reinstalled machine.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodforeignserver
+
+      - alert: TopodRevocationMissing
+        # topod-sync@.timer copies a revocation within a minute. An ensemble that is down serves no client.
+        expr: >
+          max by (deployment_name, ensemble) (topod_client_revocations_checksum and on (job, instance) topod_serving == 1)
+          < on (deployment_name) group_left max by (deployment_name) (topod_client_revocations_checksum)
+        for: 3m
+        labels: {severity: page}
+        annotations:
+          summary: '{{ $labels.ensemble }} still accepts a client that its deployment has revoked.'
+          action: Run topoctl cells sync, and check topod-sync@.timer on the global members.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrevocationmissing

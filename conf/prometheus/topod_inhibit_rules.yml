@@ -26,6 +26,9 @@ inhibit_rules:
   - source_matchers: ['alertname = TopodPeerUnlinked']
     target_matchers: ['alertname = TopodLeaderChanges']
     equal: [ensemble]
+  - source_matchers: ['alertname = TopodForeignServer']
+    target_matchers: ['alertname =~ TopodDown|TopodLeaderChanges|TopodPeerUnlinked|TopodQuorumAtRisk']
+    equal: [ensemble]
   # That one server does not serve is explained only by what is wrong with that same one.
   - source_matchers: ['alertname =~ TopodDiverged|TopodDown|TopodLoopStuck|TopodNoDiskSpace|TopodRestarts|TopodSlowDisk']
     target_matchers: ['alertname = TopodNotServing']

@@ -28,7 +28,8 @@ CAUSES = {
     'TopodRestartWouldFail': 'start.at_risk', 'TopodFileDiffers': None,
     'TopodDuplicateServer': 'server.cloned', 'TopodClientCertificateExpires': 'certificate.ends',
     'TopodCaExpires': 'certificate.ends', 'TopodHandshakesRefused': 'connections.refused/tls',
-    'TopodRequestsDenied': 'requests.denied', 'TopodRequestsTooLarge': 'requests.too_large'}
+    'TopodRequestsDenied': 'requests.denied', 'TopodRequestsTooLarge': 'requests.too_large',
+    'TopodForeignServer': 'ensemble.differs', 'TopodRevocationMissing': 'revocations.differ'}
 
 
 def table():

@@ -71,78 +71,78 @@ tests:
   # Flushes of 2 ms are well, flushes of 50 ms are not; a disk that nobody writes to is not slow.
   - interval: 10s
     input_series:
-      - {series: 'topod_log_flush_duration_seconds_sum{instance="good"}', values: '0+0.2x60'}
-      - {series: 'topod_log_flush_duration_seconds_count{instance="good"}', values: '0+100x60'}
-      - {series: 'topod_log_flush_duration_seconds_sum{instance="slow"}', values: '0+5x60'}
-      - {series: 'topod_log_flush_duration_seconds_count{instance="slow"}', values: '0+100x60'}
-      - {series: 'topod_log_flush_duration_seconds_sum{instance="idle"}', values: '9x60'}
-      - {series: 'topod_log_flush_duration_seconds_count{instance="idle"}', values: '1x60'}
+      - {series: 'topod_log_flush_duration_seconds_sum{ensemble="e",instance="good"}', values: '0+0.2x60'}
+      - {series: 'topod_log_flush_duration_seconds_count{ensemble="e",instance="good"}', values: '0+100x60'}
+      - {series: 'topod_log_flush_duration_seconds_sum{ensemble="e",instance="slow"}', values: '0+5x60'}
+      - {series: 'topod_log_flush_duration_seconds_count{ensemble="e",instance="slow"}', values: '0+100x60'}
+      - {series: 'topod_log_flush_duration_seconds_sum{ensemble="e",instance="idle"}', values: '9x60'}
+      - {series: 'topod_log_flush_duration_seconds_count{ensemble="e",instance="idle"}', values: '1x60'}
       # After a restart it has made as many fsyncs as before, or one more.
-      - {series: 'topod_log_flush_duration_seconds_sum{instance="same"}', values: '0.5x20 0.4x40'}
-      - {series: 'topod_log_flush_duration_seconds_count{instance="same"}', values: '9x60'}
-      - {series: 'topod_log_flush_duration_seconds_sum{instance="more"}', values: '0.05x20 0.04x40'}
-      - {series: 'topod_log_flush_duration_seconds_count{instance="more"}', values: '9x20 10x40'}
-      - {series: 'process_start_time_seconds{instance="more"}', values: '1x20 205x40'}
+      - {series: 'topod_log_flush_duration_seconds_sum{ensemble="e",instance="same"}', values: '0.5x20 0.4x40'}
+      - {series: 'topod_log_flush_duration_seconds_count{ensemble="e",instance="same"}', values: '9x60'}
+      - {series: 'topod_log_flush_duration_seconds_sum{ensemble="e",instance="more"}', values: '0.05x20 0.04x40'}
+      - {series: 'topod_log_flush_duration_seconds_count{ensemble="e",instance="more"}', values: '9x20 10x40'}
+      - {series: 'process_start_time_seconds{ensemble="e",instance="more"}', values: '1x20 205x40'}
     alert_rule_test:
       - eval_time: 5m
         alertname: TopodSlowDisk
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: slow}
+          - exp_labels: {severity: ticket, ensemble: e, instance: slow}
             exp_annotations:
-              summary: An fsync takes 50ms on slow.
+              summary: An fsync takes 50ms on slow of e.
               action: Every write waits for an fsync on a majority. Check the disk with iostat -x 1, and give dataDir a dedicated disk.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodslowdisk
 
   # The rest, at once: each fires for what it is made for and not for its neighbour.
   - interval: 10s
     input_series:
-      - {series: 'topod_loop_answered{instance="a"}', values: '0x60'}
-      - {series: 'topod_loop_answered{instance="b"}', values: '1x60'}
-      - {series: 'topod_no_disk_space{instance="a"}', values: '1x60'}
-      - {series: 'topod_no_disk_space{instance="b"}', values: '0x60'}
+      - {series: 'topod_loop_answered{ensemble="e",instance="a"}', values: '0x60'}
+      - {series: 'topod_loop_answered{ensemble="e",instance="b"}', values: '1x60'}
+      - {series: 'topod_no_disk_space{ensemble="e",instance="a"}', values: '1x60'}
+      - {series: 'topod_no_disk_space{ensemble="e",instance="b"}', values: '0x60'}
       - {series: 'topod_follower_lag_transactions{ensemble="e",server="2"}', values: '20000x60'}
       - {series: 'topod_follower_lag_transactions{ensemble="e",server="3"}', values: '20x60'}
       # Each time the same one is back before it is asked who leads.
       - {series: 'topod_leader_id{ensemble="e",instance="a"}', values: '1x60'}
       - {series: 'topod_epoch{ensemble="e",instance="a"}', values: '1 2 3 4 5 6 7 8 9 10x52'}
       - {series: 'topod_epoch{ensemble="f",instance="a"}', values: '1x30 2x30'}
-      - {series: 'topod_digest_mismatches_total{instance="a"}', values: '0x30 1x30'}
-      - {series: 'topod_diverged{instance="a"}', values: '0x60'}
-      - {series: 'topod_checkpoint_age_seconds{instance="a"}', values: '0+10x60'}
-      - {series: 'topod_store_used_bytes{instance="a"}', values: '81x60'}
-      - {series: 'topod_store_map_bytes{instance="a"}', values: '100x60'}
-      - {series: 'topod_store_used_bytes{instance="b"}', values: '79x60'}
-      - {series: 'topod_store_map_bytes{instance="b"}', values: '100x60'}
+      - {series: 'topod_digest_mismatches_total{ensemble="e",instance="a"}', values: '0x30 1x30'}
+      - {series: 'topod_diverged{ensemble="e",instance="a"}', values: '0x60'}
+      - {series: 'topod_checkpoint_age_seconds{ensemble="e",instance="a"}', values: '0+10x60'}
+      - {series: 'topod_store_used_bytes{ensemble="e",instance="a"}', values: '81x60'}
+      - {series: 'topod_store_map_bytes{ensemble="e",instance="a"}', values: '100x60'}
+      - {series: 'topod_store_used_bytes{ensemble="e",instance="b"}', values: '79x60'}
+      - {series: 'topod_store_map_bytes{ensemble="e",instance="b"}', values: '100x60'}
       - {series: 'topod_sessions_lost_total{ensemble="e",instance="a"}', values: '0+1x60'}
       - {series: 'topod_lock_long_wait_seconds{ensemble="e",instance="a",path="/k/commerce/locks"}',
          values: '0+10x60'}
-      - {series: 'topod_tls_revocation_list_expiry_seconds{instance="a"}', values: '8000x60'}
-      - {series: 'topod_tls_revocation_list_lifetime_seconds{instance="a"}', values: '86400x60'}
-      - {series: 'topod_tls_revocation_list_expiry_seconds{instance="b"}', values: '9000x60'}
-      - {series: 'topod_tls_revocation_list_lifetime_seconds{instance="b"}', values: '86400x60'}
+      - {series: 'topod_tls_revocation_list_expiry_seconds{ensemble="e",instance="a"}', values: '8000x60'}
+      - {series: 'topod_tls_revocation_list_lifetime_seconds{ensemble="e",instance="a"}', values: '86400x60'}
+      - {series: 'topod_tls_revocation_list_expiry_seconds{ensemble="e",instance="b"}', values: '9000x60'}
+      - {series: 'topod_tls_revocation_list_lifetime_seconds{ensemble="e",instance="b"}', values: '86400x60'}
     alert_rule_test:
       - eval_time: 6m
         alertname: TopodRevocationListEnds
         exp_alerts:
-          - exp_labels: {severity: page, instance: a}
+          - exp_labels: {severity: page, ensemble: e, instance: a}
             exp_annotations:
-              summary: A revocation list of a expires in 2h 13m 20s.
+              summary: A revocation list of a of e expires in 2h 13m 20s.
               action: Install the CA's next list. Without a valid list, all certificates from that CA are refused.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrevocationlistends
       - eval_time: 6m
         alertname: TopodLoopStuck
         exp_alerts:
-          - exp_labels: {severity: page, instance: a}
+          - exp_labels: {severity: page, ensemble: e, instance: a}
             exp_annotations:
-              summary: The event loop of a is not responding.
+              summary: The event loop of a of e is not responding.
               action: Its clients hang. Take a stack trace of the process, then restart it.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodloopstuck
       - eval_time: 6m
         alertname: TopodNoDiskSpace
         exp_alerts:
-          - exp_labels: {severity: page, instance: a}
+          - exp_labels: {severity: page, ensemble: e, instance: a}
             exp_annotations:
-              summary: a refuses writes because a disk is full.
+              summary: a of e refuses writes because a disk is full.
               action: Free disk space (topoctl status shows each member's). Writes resume automatically.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodnodiskspace
       - eval_time: 6m
@@ -164,25 +164,25 @@ tests:
       - eval_time: 6m
         alertname: TopodDiverged
         exp_alerts:
-          - exp_labels: {severity: page, instance: a}
+          - exp_labels: {severity: page, ensemble: e, instance: a}
             exp_annotations:
-              summary: The data of a has diverged from that of the majority.
+              summary: The data of a of e has diverged from that of the majority.
               action: Keep its damaged-N directory. Run topoctl doctor to see whether acknowledged writes were lost.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddiverged
       - eval_time: 6m
         alertname: TopodCheckpointOld
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
+          - exp_labels: {severity: ticket, ensemble: e, instance: a}
             exp_annotations:
-              summary: a has changes older than a minute that are not checkpointed.
+              summary: a of e has changes older than a minute that are not checkpointed.
               action: A restart would be slow. Check whether its disk is slow or full.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodcheckpointold
       - eval_time: 6m
         alertname: TopodStoreNearlyFull
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
+          - exp_labels: {severity: ticket, ensemble: e, instance: a}
             exp_annotations:
-              summary: The on-disk database of a uses over 80% of its memory map.
+              summary: The on-disk database of a of e uses over 80% of its memory map.
               action: Run topoctl du / to see what is growing. If the growth is expected, raise mapBytes.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodstorenearlyfull
       - eval_time: 6m
@@ -198,38 +198,38 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, ensemble: e, path: /k/commerce/locks}
             exp_annotations:
-              summary: A client has waited over five minutes for the lock /k/commerce/locks.
+              summary: A client has waited over five minutes for the lock /k/commerce/locks in e.
               action: Run topoctl locks to see the holder and its reason.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlockwait
 
   - name: memory is high on a, full on b, and without a cap on c
     interval: 1m
     input_series:
-      - {series: 'topod_memory_used_bytes{instance="a", kind="znodes"}', values: 50+0x10}
-      - {series: 'topod_memory_used_bytes{instance="a", kind="watches"}', values: 30+0x10}
-      - {series: 'topod_memory_limit_bytes{instance="a"}', values: 100+0x10}
-      - {series: 'topod_memory_full{instance="a"}', values: 0+0x10}
-      - {series: 'topod_memory_used_bytes{instance="b", kind="znodes"}', values: 100+0x10}
-      - {series: 'topod_memory_limit_bytes{instance="b"}', values: 100+0x10}
-      - {series: 'topod_memory_full{instance="b"}', values: 1+0x10}
-      - {series: 'topod_memory_used_bytes{instance="c", kind="znodes"}', values: 100+0x10}
-      - {series: 'topod_memory_limit_bytes{instance="c"}', values: 0+0x10}
-      - {series: 'topod_memory_full{instance="c"}', values: 0+0x10}
+      - {series: 'topod_memory_used_bytes{ensemble="e",instance="a", kind="znodes"}', values: 50+0x10}
+      - {series: 'topod_memory_used_bytes{ensemble="e",instance="a", kind="watches"}', values: 30+0x10}
+      - {series: 'topod_memory_limit_bytes{ensemble="e",instance="a"}', values: 100+0x10}
+      - {series: 'topod_memory_full{ensemble="e",instance="a"}', values: 0+0x10}
+      - {series: 'topod_memory_used_bytes{ensemble="e",instance="b", kind="znodes"}', values: 100+0x10}
+      - {series: 'topod_memory_limit_bytes{ensemble="e",instance="b"}', values: 100+0x10}
+      - {series: 'topod_memory_full{ensemble="e",instance="b"}', values: 1+0x10}
+      - {series: 'topod_memory_used_bytes{ensemble="e",instance="c", kind="znodes"}', values: 100+0x10}
+      - {series: 'topod_memory_limit_bytes{ensemble="e",instance="c"}', values: 0+0x10}
+      - {series: 'topod_memory_full{ensemble="e",instance="c"}', values: 0+0x10}
     alert_rule_test:
       - eval_time: 6m
         alertname: TopodMemoryHigh
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
+          - exp_labels: {severity: ticket, ensemble: e, instance: a}
             exp_annotations:
-              summary: a uses 80% of its memory limit.
+              summary: a of e uses 80% of its memory limit.
               action: Run topoctl doctor to see what holds the memory. Delete data or raise the memory cap before writes are refused.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodmemoryhigh
       - eval_time: 6m
         alertname: TopodMemoryFull
         exp_alerts:
-          - exp_labels: {severity: page, instance: b}
+          - exp_labels: {severity: page, ensemble: e, instance: b}
             exp_annotations:
-              summary: b has reached its memory limit, so writes that add data are refused.
+              summary: b of e has reached its memory limit, so writes that add data are refused.
               action: Run topoctl doctor to see what holds the memory. Delete data or raise the memory cap; writes resume automatically.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodmemoryfull
 
@@ -324,73 +324,73 @@ tests:
   - name: disks and files
     interval: 1m
     input_series:
-      - {series: 'topod_disk_free_bytes{instance="a",directory="data"}', values: '3x70'}
-      - {series: 'topod_disk_size_bytes{instance="a",directory="data"}', values: '100x70'}
-      - {series: 'topod_disk_free_bytes{instance="a",directory="log"}', values: '3x70'}
-      - {series: 'topod_disk_size_bytes{instance="a",directory="log"}', values: '100x70'}
-      - {series: 'topod_disk_free_bytes{instance="roomy",directory="data"}', values: '11x70'}
-      - {series: 'topod_disk_size_bytes{instance="roomy",directory="data"}', values: '100x70'}
-      - {series: 'topod_disk_free_bytes{instance="huge",directory="data"}', values: '5e10x70'}
-      - {series: 'topod_disk_size_bytes{instance="huge",directory="data"}', values: '1e12x70'}
-      - {series: 'topod_data_directory_lost{instance="a"}', values: '0x70'}
-      - {series: 'topod_data_directory_lost{instance="b"}', values: '1x70'}
-      - {series: 'topod_no_disk_space{instance="b"}', values: '1x70'}
-      - {series: 'topod_restart_would_fail{instance="a"}', values: '1x70'}
-      - {series: 'topod_tls_files_unusable{instance="a",port="client"}', values: '1x70'}
-      - {series: 'topod_restart_would_fail{instance="b"}', values: '0x70'}
-      - {series: 'topod_tls_files_unusable{instance="b",port="client"}', values: '1x70'}
-      - {series: 'topod_restart_would_fail{instance="c"}', values: '0x70'}
-      - {series: 'topod_tls_files_unusable{instance="c",port="client"}', values: '0x70'}
-      - {series: 'topod_file_differs{instance="a"}', values: '1x70'}
-      - {series: 'topod_file_differs{instance="b"}', values: '1x30 0x39'}
-      - {series: 'topod_history_failures_total{instance="a"}', values: '0+1x70'}
-      - {series: 'topod_history_failures_total{instance="b"}', values: '4x70'}
+      - {series: 'topod_disk_free_bytes{ensemble="e",instance="a",directory="data"}', values: '3x70'}
+      - {series: 'topod_disk_size_bytes{ensemble="e",instance="a",directory="data"}', values: '100x70'}
+      - {series: 'topod_disk_free_bytes{ensemble="e",instance="a",directory="log"}', values: '3x70'}
+      - {series: 'topod_disk_size_bytes{ensemble="e",instance="a",directory="log"}', values: '100x70'}
+      - {series: 'topod_disk_free_bytes{ensemble="e",instance="roomy",directory="data"}', values: '11x70'}
+      - {series: 'topod_disk_size_bytes{ensemble="e",instance="roomy",directory="data"}', values: '100x70'}
+      - {series: 'topod_disk_free_bytes{ensemble="e",instance="huge",directory="data"}', values: '5e10x70'}
+      - {series: 'topod_disk_size_bytes{ensemble="e",instance="huge",directory="data"}', values: '1e12x70'}
+      - {series: 'topod_data_directory_lost{ensemble="e",instance="a"}', values: '0x70'}
+      - {series: 'topod_data_directory_lost{ensemble="e",instance="b"}', values: '1x70'}
+      - {series: 'topod_no_disk_space{ensemble="e",instance="b"}', values: '1x70'}
+      - {series: 'topod_restart_would_fail{ensemble="e",instance="a"}', values: '1x70'}
+      - {series: 'topod_tls_files_unusable{ensemble="e",instance="a",port="client"}', values: '1x70'}
+      - {series: 'topod_restart_would_fail{ensemble="e",instance="b"}', values: '0x70'}
+      - {series: 'topod_tls_files_unusable{ensemble="e",instance="b",port="client"}', values: '1x70'}
+      - {series: 'topod_restart_would_fail{ensemble="e",instance="c"}', values: '0x70'}
+      - {series: 'topod_tls_files_unusable{ensemble="e",instance="c",port="client"}', values: '0x70'}
+      - {series: 'topod_file_differs{ensemble="e",instance="a"}', values: '1x70'}
+      - {series: 'topod_file_differs{ensemble="e",instance="b"}', values: '1x30 0x39'}
+      - {series: 'topod_history_failures_total{ensemble="e",instance="a"}', values: '0+1x70'}
+      - {series: 'topod_history_failures_total{ensemble="e",instance="b"}', values: '4x70'}
     alert_rule_test:
       - eval_time: 3m
         alertname: TopodDiskLow
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
+          - exp_labels: {severity: ticket, ensemble: e, instance: a}
             exp_annotations:
-              summary: A disk of a has only 3% free.
+              summary: A disk of a of e has only 3% free.
               action: Free space or enlarge the disk before writes are refused. topoctl status shows the free space of each member.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddisklow
       - eval_time: 3m
         alertname: TopodDataDirectoryLost
         exp_alerts:
-          - exp_labels: {severity: page, instance: b}
+          - exp_labels: {severity: page, ensemble: e, instance: b}
             exp_annotations:
-              summary: The data directory of b was deleted while the server was running.
+              summary: The data directory of b of e was deleted while the server was running.
               action: If other members have the data, restart this server. On a single server, run topoctl export first.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddatadirectorylost
       - {eval_time: 3m, alertname: TopodNoDiskSpace, exp_alerts: []}
       - eval_time: 3m
         alertname: TopodRestartWouldFail
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
+          - exp_labels: {severity: ticket, ensemble: e, instance: a}
             exp_annotations:
-              summary: The configuration or key files of a are unusable, so it would not survive a restart.
+              summary: The configuration or key files of a of e are unusable, so it would not survive a restart.
               action: Do not restart it. Run topoctl doctor to see which file is affected, and fix that file.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrestartwouldfail
-          - exp_labels: {severity: ticket, instance: b}
+          - exp_labels: {severity: ticket, ensemble: e, instance: b}
             exp_annotations:
-              summary: The configuration or key files of b are unusable, so it would not survive a restart.
+              summary: The configuration or key files of b of e are unusable, so it would not survive a restart.
               action: Do not restart it. Run topoctl doctor to see which file is affected, and fix that file.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrestartwouldfail
       - eval_time: 8m
         alertname: TopodHistoryInterrupted
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
+          - exp_labels: {severity: ticket, ensemble: e, instance: a}
             exp_annotations:
-              summary: a cannot write its history, so a restore to a point in time may fail.
+              summary: a of e cannot write its history, so a restore to a point in time may fail.
               action: Check the free space of its disk, and journalctl -u topod for the error.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodhistoryinterrupted
       - {eval_time: 20m, alertname: TopodFileDiffers, exp_alerts: []}
       - eval_time: 65m
         alertname: TopodFileDiffers
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
+          - exp_labels: {severity: ticket, ensemble: e, instance: a}
             exp_annotations:
-              summary: The configuration file of a lists other members than the ensemble has.
+              summary: The configuration file of a of e lists other members than the ensemble has.
               action: Update its server.N entries to match topoctl member list.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilediffers
 
@@ -460,3 +460,40 @@ tests:
               action: Run topoctl doctor --since -15m for the address of the second process, and stop it. It is usually a cloned machine.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodduplicateserver
       - {eval_time: 15m, alertname: TopodRequestsTooLarge, exp_alerts: []}
+
+  # A server of another ensemble, and an ensemble without a revocation. Servers that do not serve
+  # raise neither alert.
+  - interval: 10s
+    input_series:
+      - {series: 'topod_serving{ensemble="p/one",instance="a"}', values: '1x60'}
+      - {series: 'topod_serving{ensemble="p/one",instance="b"}', values: '1x60'}
+      - {series: 'topod_serving{ensemble="p/two",instance="c"}', values: '1x60'}
+      - {series: 'topod_serving{ensemble="p/two",instance="d"}', values: '0x60'}
+      - {series: 'topod_serving{ensemble="q/one",instance="e"}', values: '1x60'}
+      - {series: 'topod_cluster_info{ensemble="p/one",instance="a",ensemble_id="0x1"}', values: '1x60'}
+      - {series: 'topod_cluster_info{ensemble="p/one",instance="b",ensemble_id="0x2"}', values: '1x60'}
+      - {series: 'topod_cluster_info{ensemble="p/two",instance="c",ensemble_id="0x3"}', values: '1x60'}
+      - {series: 'topod_cluster_info{ensemble="p/two",instance="d",ensemble_id="0x4"}', values: '1x60'}
+      - {series: 'topod_client_revocations_checksum{ensemble="p/one",instance="a",deployment_name="p"}', values: '9x60'}
+      - {series: 'topod_client_revocations_checksum{ensemble="p/two",instance="c",deployment_name="p"}', values: '5x30 9x30'}
+      - {series: 'topod_client_revocations_checksum{ensemble="p/two",instance="d",deployment_name="p"}', values: '5x60'}
+      - {series: 'topod_client_revocations_checksum{ensemble="q/one",instance="e",deployment_name="q"}', values: '1x60'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: TopodForeignServer
+        exp_alerts:
+          - exp_labels: {severity: page, ensemble: p/one}
+            exp_annotations:
+              summary: The servers of p/one belong to different ensembles, so its clients see different trees.
+              action: Run topoctl doctor on a member to find the server, and stop it. Usually init was repeated on a reinstalled machine.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodforeignserver
+      - {eval_time: 2m, alertname: TopodRevocationMissing, exp_alerts: []}
+      - eval_time: 4m
+        alertname: TopodRevocationMissing
+        exp_alerts:
+          - exp_labels: {severity: page, ensemble: p/two, deployment_name: p}
+            exp_annotations:
+              summary: p/two still accepts a client that its deployment has revoked.
+              action: Run topoctl cells sync, and check topod-sync@.timer on the global members.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrevocationmissing
+      - {eval_time: 6m, alertname: TopodRevocationMissing, exp_alerts: []}
