@@ -48,6 +48,7 @@ features = {
     'joining.test_joining.Joining.test_three_commands_make_three_voters_while_a_client_writes'],
   'replacing a server' : [
     'joining.test_joining.Joining.test_a_lost_server_is_replaced_and_another_one_leaves'],
+  'a deployment of nine servers' : ['deployment.test_manual.Manual'],
   'mutual TLS and identities' : ['tls.test_clients.Kazoo', 'identity.test_certificates.Enforced'],
   'zoo.cfg' : [
     'deploy.test_configurations.Samples.test_every_ensemble_is_accepted_on_each_of_its_machines'],
@@ -101,6 +102,7 @@ client_suites = {
   'topoctl' : {'suites' : ['topoctl', 'extended', sanitized], 'shards' : 2},
   'memory' : {'suites' : ['memory', 'extended']},
   'joining' : {'suites' : ['joining', 'extended']},
+  'deployment' : {'suites' : ['deployment', 'extended']},
   'ui' : {'suites' : ['page', 'extended']},
   'tls' : {'suites' : ['tls', 'extended']},
   'identity' : {'suites' : ['identity', 'extended', sanitized]},

@@ -11,6 +11,7 @@ import unittest
 
 from harness.ensemble import Ensemble
 from harness.server import REPOSITORY, Topod, topod_binary
+from topoctl.tool import topoctl_binary
 
 UNITS = REPOSITORY / 'conf' / 'systemd'
 # Of 10: what `systemd-analyze security` calls OK.
@@ -41,6 +42,17 @@ class Units(unittest.TestCase):
         for unit in (self.copy('topod.service'), self.copy('topod@.service', 'zone1')):
             done = self.analyze('verify', '--man=no', str(unit))
             self.assertEqual((done.returncode, done.stdout + done.stderr), (0, ''), unit.name)
+
+    def test_the_sync_timer_is_valid_and_exposes_little(self):
+        for kind in ('service', 'timer'):
+            text = (UNITS / f'topod-sync@.{kind}').read_text()
+            unit = self.folder / f'topod-sync@topod.{kind}'
+            unit.write_text(text.replace('ExecStart=topoctl ', f'ExecStart={topoctl_binary()} '))
+            done = self.analyze('verify', '--man=no', str(unit))
+            self.assertEqual((done.returncode, done.stdout + done.stderr), (0, ''), unit.name)
+        done = self.analyze('security', '--offline=true', '--no-pager', '--threshold=20',
+                            str(unit.with_suffix('.service')))
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_a_fault_would_be_found(self):
         unit = self.copy('topod.service')

@@ -1,0 +1,1 @@
+"""A global ensemble and its cells, operated as one deployment."""

@@ -1,0 +1,313 @@
+"""The commands of deployment.md and the Ansible playbook, on nine machines."""
+
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import unittest
+
+from harness import network
+from harness.awaiting import await_that
+from harness.server import REPOSITORY
+from topoctl.tool import DEADLINE, OF_THE_MACHINE
+
+from .machines import ENSEMBLES, MEMBERS, Site, manual
+
+WRITER = pathlib.Path(__file__).with_name('writer.py')
+ALERTS = REPOSITORY / 'conf/prometheus/topod_alerts.yml'
+POLL_S = 0.2
+
+
+@unittest.skipUnless(network.available(), 'network namespaces need root')
+class SiteCase(unittest.TestCase):
+
+    def setUp(self):
+        self.site = Site()
+        self.addCleanup(self.site.close)
+        self.run_script = self.site.run
+
+    def troubles(self, prefix=''):
+        """What `doctor --cells` finds, except what a busy test machine may cause."""
+        found = self.run_script(f'{prefix} topoctl doctor --cells -q -o json', code=None).json
+        return {(one.get('ensemble'), one['id']) for one in found
+                if one['id'] not in OF_THE_MACHINE}
+
+    def await_troubles(self, wanted, prefix=''):
+        await_that(lambda: self.troubles(prefix) == wanted,
+                   lambda: f'doctor finds {wanted}, not {self.troubles(prefix)}', poll_s=POLL_S)
+
+    def issue(self, name, *options):
+        self.run_script('ssh g1 topoctl client "$@" --out $1; scp -r g1:$1 .', name, *options)
+
+    def accepting(self, name):
+        """The members that answer a new connection with this client's files."""
+        return set(self.run_script(
+            'for host in "${@:2}"; do topoctl --servers $host --tls-ca $1/ca.pem --tls-cert '
+            '$1/$1.pem four ruok &> /dev/null && echo $host; done; true', name, *MEMBERS
+        ).out.split())
+
+
+class Manual(SiteCase):
+
+    def test_a_deployment_is_set_up_and_operated_under_writers(self):
+        self.set_up_twice()
+        self.run_script(manual('Working from a workstation')[0])
+        self.issue('vitess')
+        self.start_writers('/before')
+        self.check_and_back_up()
+        self.aim_at_the_wrong_ensemble()
+        self.start_prometheus()
+        self.revoke_while_a_cell_is_down()
+        self.reinstall()
+        self.rotate_the_ca()
+        self.stop_writers()
+
+    def set_up_twice(self):
+        (script,) = manual('Setting up')
+        self.assertIn('add --create', self.run_script(script, code=4).err)
+        self.run_script(script, '--create')
+        self.run_script('ssh g1 topoctl status --cells --wait')
+        before = self.site.state()
+        self.assertIn('/vitess/global/cells/zone2/CellInfo', before[1][0])
+        self.run_script(script, '--create')
+        self.run_script(script)
+        self.assertEqual(self.site.state(), before)
+        secrets = self.run_script('for host; do ssh $host cat /etc/topod/peer.secret; done',
+                                  *MEMBERS).out.split()
+        self.assertEqual(len(set(secrets)), len(ENSEMBLES))
+
+    def start_writers(self, directory):
+        self.writers = {name: self.site.start(sys.executable, WRITER, ','.join(members), 'vitess',
+                                              directory, stdin=subprocess.PIPE,
+                                              stdout=subprocess.PIPE)
+                        for name, members in ENSEMBLES.items()}
+        self.await_writes()
+
+    def await_writes(self):
+        for writer in self.writers.values():
+            print(file=writer.stdin, flush=True)
+            self.assertEqual(writer.stdout.readline(), '\n')
+
+    def stop_writers(self):
+        self.await_writes()
+        for name, writer in self.writers.items():
+            result = json.loads(writer.communicate(timeout=DEADLINE)[0])
+            self.assertEqual((result['missing'], result['sessions']), (0, 1), name)
+
+    def check_and_back_up(self):
+        self.await_troubles(set())
+        doctor, status = manual('Checking all cells')[0].splitlines()
+        self.assertRegex(self.run_script(doctor, code=None).out, r'(?m)^\w+ .*zone2: ')
+        rows = self.run_script(f'{status} -o json').json
+        self.assertEqual([(row['ensemble'], row['address']) for row in rows],
+                         [(name, f'{host}:2181') for name in ENSEMBLES for host in ENSEMBLES[name]])
+        self.run_script(manual('Backing up all cells')[0])
+        for name in ENSEMBLES:
+            self.assertIn(f' of prod/{name}, ', self.run_script(
+                f'topoctl restore --check backups/prod-{name}-*.topod').out)
+        self.run_script('topoctl --cell zone1 leader move; topoctl --cell zone2 backup one.topod')
+
+    def aim_at_the_wrong_ensemble(self):
+        both = 'prod/zone1.*prod/zone2'
+        for command in ('revert /before --from backups/prod-zone1-* --delete --yes',
+                        'import backups/prod-zone1-* / --overwrite --delete'):
+            self.assertRegex(self.run_script(f'topoctl --cell zone2 {command}', code=6).err, both)
+        # Any client can point a CellInfo at the servers of another cell.
+        record = '/vitess/global/cells/zone2/CellInfo'
+        rewrite = f'topoctl get {record} | sed "$1" | topoctl put {record} --json -f -'
+        self.run_script(rewrite, r's/b\([123]\):/a\1:/g')
+        refused = self.run_script('topoctl --cell zone2 backup wrong.topod', code=6)
+        self.assertRegex(refused.err, both)
+        self.run_script('test ! -e wrong.topod')
+        self.assertIn((None, 'topology.invalid'), self.troubles())
+        self.run_script(rewrite, r's/a\([123]\):/b\1:/g')
+
+    def start_prometheus(self):
+        printed = self.run_script(manual('Monitoring')[0]).out
+        configuration = ('global: {scrape_interval: 1s, evaluation_interval: 1s}\n'
+                         'rule_files: [alerts.yml]\n' + printed[printed.index('scrape_configs:'):])
+        self.run_script('scp -r g1:/etc/prometheus/topod /etc/prometheus; '
+                        'echo "$1" > prometheus.yml; echo "$2" > alerts.yml', configuration,
+                        re.sub(r'for: \w+', 'for: 1s', ALERTS.read_text()))
+        self.prometheus = self.site.start('prometheus', '--config.file=prometheus.yml',
+                                          '--web.listen-address=127.0.0.1:9090',
+                                          stderr=subprocess.DEVNULL)
+
+        def scraped():
+            series = self.site.prometheus('query?query=topod_cluster_info').get('result', [])
+            return {(one['metric']['ensemble'], one['metric']['cluster_name'],
+                     one['metric']['instance']) for one in series}
+        wanted = {(f'prod/{name}', f'prod/{name}', f'{host}:2181')
+                  for name in ENSEMBLES for host in ENSEMBLES[name]}
+        await_that(lambda: scraped() == wanted, 'all members are scraped', poll_s=POLL_S)
+
+    def await_alert(self, name, ensemble):
+        def summaries():
+            return [one['annotations']['summary']
+                    for one in self.site.prometheus('alerts')['alerts']
+                    if one['state'] == 'firing' and one['labels']['alertname'] == name
+                    and one['labels']['ensemble'] == ensemble]
+        self.assertIn(ensemble, await_that(summaries, f'{name} fires', poll_s=POLL_S)[0])
+
+    def systemctl(self, ensemble, *words):
+        self.run_script(f'for host; do ssh $host systemctl {" ".join(words)}; done',
+                        *ENSEMBLES[ensemble])
+
+    def revoke_while_a_cell_is_down(self):
+        self.issue('billing')
+        self.assertEqual(self.accepting('billing'), set(MEMBERS))
+        self.systemctl('zone2', 'stop', 'topod')
+        self.await_troubles({('zone2', 'cell.silent')})
+        self.assertIn('zone2: b1:2181', self.run_script('topoctl status --cells', code=7).err)
+        self.assertIn('zone2 was not backed up',
+                      self.run_script('topoctl backup --cells partial', code=7).err)
+        self.assertEqual(len(self.run_script('ls partial').out.split()), 2)
+        self.assertIn('NOT in zone2', self.run_script(manual('Revoking a client')[0], code=7).out)
+        await_that(lambda: not self.accepting('billing'), 'the others refuse it', poll_s=POLL_S)
+        self.await_alert('TopodNoLeader', 'prod/zone2')
+
+        # Without the timers the gap stays open, and is reported.
+        self.systemctl('global', 'stop', 'topod-sync@topod.timer')
+        self.run_script('for host in g1 g2 g3; do ssh $host pkill -x topoctl || true; done')
+        self.systemctl('zone2', 'start', 'topod')
+        self.await_troubles({('zone2', 'revocations.differ')})
+        self.await_alert('TopodRevocationMissing', 'prod/zone2')
+        self.run_script('ssh g3 systemctl start topod-sync@topod.timer')
+        await_that(lambda: not self.accepting('billing'), 'zone2 catches up', poll_s=POLL_S)
+        self.await_troubles(set())
+        self.await_writes()
+
+    def reinstall(self):
+        records = ('topoctl stat /vitess/global/cells/zone1/CellInfo; '
+                   'topoctl --cell zone1 member list --lines | grep -v ^version')
+        before = self.run_script(records).out
+        self.site.install('a2')
+        self.assertIn('--replace', self.run_script(manual('Setting up')[0], code=4).err)
+        self.run_script(manual('Reinstalling a machine')[0])
+        self.run_script('topoctl --cell zone1 member can-stop 1 --wait 60')
+        self.assertEqual(self.run_script(records).out, before)
+
+        # The first server of a cell cannot create it again, except with the old, unguarded option.
+        self.site.install('a1')
+        self.assertIn('--replace', self.run_script(manual('Setting up')[0], code=4).err)
+        self.run_script("""for host in a2 a3; do ssh $host topoctl member can-stop 1 --wait 60; done
+            ssh g1 cat /etc/topod/authority.pem |
+            ssh a1 topoctl init --authority - --client-port 2181 --address a1""")
+        self.await_troubles({('zone1', 'ensemble.differs')})
+        self.await_alert('TopodForeignServer', 'prod/zone1')
+        self.site.install('a1')
+        self.run_script('ssh a2 topoctl invite --replace 1 | ssh a1 topoctl join a2')
+        self.await_troubles(set())
+        self.assertEqual(self.accepting('vitess'), set(MEMBERS))
+        self.await_writes()
+
+    def rotate_the_ca(self):
+        new_ca, reissue, finish = manual('Rotating the CA')
+        function, steps = new_ca.split('}\n')
+        on_global, on_zone1, on_zone2 = steps.splitlines()
+
+        def step(script):
+            self.run_script(script)
+            self.assertEqual(self.accepting('vitess'), set(MEMBERS), script)
+            self.await_writes()
+
+        def stopped(command, code=2):
+            return self.run_script(f'ssh {command}', code=code).err
+
+        self.assertIn('a CA of its own would split it', stopped('a1 topoctl rekey', code=6))
+        step(f'{function}}}\n{on_global}')
+        step(f'{function}}}\n{on_zone1}')
+        self.await_troubles({('zone2', 'ca.differs')})
+        for command in ('client vitess', 'rekey --finish', 'rekey'):
+            self.assertIn('zone2 does not have the new CA', stopped(f'g1 topoctl {command}'))
+        self.assertIn('on a global member first', stopped('a1 topoctl rekey --finish'))
+        step(f'{function}}}\n{on_zone2}')
+        self.assertIn('new CA: alice, prometheus, vitess', stopped('g1 topoctl rekey --finish'))
+
+        self.run_script('mkdir old; cp vitess/ca.pem old; cp vitess/vitess.pem old/old.pem')
+        step(reissue)
+        self.issue('vitess', '--ensure')
+        self.issue('prometheus', '--ensure')
+        self.assertEqual(self.accepting('old'), set(MEMBERS))
+        self.assertIn('with a certificate from an old CA', stopped('g1 topoctl rekey --finish'))
+        self.prometheus.kill()
+        self.stop_writers()
+        self.start_writers('/after')
+        await_that(lambda: 'locks out no known client' in self.run_script(
+            'ssh g1 topoctl rekey --finish --dry-run').out, 'old connections close', poll_s=POLL_S)
+        step(finish)
+        await_that(lambda: not self.accepting('old'), 'the old CA is refused', poll_s=POLL_S)
+        self.await_troubles(set())
+
+
+class Replacement(SiteCase):
+
+    def test_it_waits_until_the_old_machine_has_stopped(self):
+        self.run_script("""ssh a1 topoctl init
+            for host in a2 a3; do ssh a1 topoctl invite | ssh $host topoctl join a1; done""")
+        # The name is given to another machine, while the old one still runs.
+        self.run_script("""for host in a1 a3 b1; do
+            ssh $host "sed -i '/ a2/d; s/ b1/ b1 a2/' /etc/hosts"; done""")
+        self.assertIn('old server 2 is still connected', self.run_script(
+            'ssh a1 topoctl invite --replace 2 | ssh b1 topoctl join a1 --wait 1', code=6).err)
+        self.site.install('a2')
+        self.assertIn('Servers 1, 2, 3 vote', self.run_script('ssh b1 topoctl join').out)
+
+
+class Adoption(SiteCase):
+
+    def test_ensembles_that_were_set_up_separately_are_adopted(self):
+        self.run_script("""
+            members() { for m in $2 $3; do ssh $1 topoctl invite | ssh $m topoctl join $1; done; }
+            ssh g1 topoctl init; members g1 g2 g3
+            for cell in 'zone1 a1 a2 a3' 'zone2 b1 b2 b3'; do
+              set -- $cell
+              ssh g1 cat /etc/topod/authority.pem | ssh $2 topoctl init --authority -
+              members $2 $3 $4
+              ssh g1 topoctl cell add $1 --cell-servers $2,$3,$4 --cell-root /vitess/$1
+            done""")
+        self.issue('billing')
+        self.assertIn('NOT in zone1, zone2',
+                      self.run_script('ssh g1 topoctl client billing --revoke').out)
+        self.assertEqual(self.accepting('billing') - set(ENSEMBLES['global']),
+                         {*ENSEMBLES['zone1'], *ENSEMBLES['zone2']})
+        self.run_script(manual('Adopting existing ensembles')[0])
+        await_that(lambda: not self.accepting('billing'), 'the cells refuse it', poll_s=POLL_S)
+        self.run_script('for host in g1 g2 g3; do '
+                        'ssh $host systemctl is-active topod-sync@topod.timer; done')
+        self.run_script(manual('Working from a workstation')[0])
+        self.await_troubles(set())
+
+        # A context on a member leaves the commands of the runbooks working there.
+        self.run_script("""ssh g1 'set -e; topoctl client viewer --read-only --save-context
+            topoctl backup here.topod; topoctl member can-stop --wait 60; topoctl leader move
+            topoctl history /vitess'""")
+        self.run_script("ssh g2 sed -i /g2/d /etc/hosts")
+        self.assertIn('g2 does not resolve',
+                      self.run_script('ssh g2 topoctl member can-stop', code=None).err)
+
+
+@unittest.skipUnless(shutil.which('ansible-playbook'), "Debian's ansible-core is not installed")
+class Ansible(SiteCase):
+
+    def play(self, *options, code=0):
+        """The output, and the number of changes on each machine."""
+        said = self.run_script(
+            'ANSIBLE_PIPELINING=1 ANSIBLE_HOME=$HOME/.ansible ansible-playbook -i $1/inventory.ini '
+            '$1/deployment.yml -e ansible_python_interpreter=/usr/bin/python3 "${@:2}" -v | cat',
+            REPOSITORY / 'conf/ansible', *options, code=code).out
+        self.assertNotRegex(said, r'topo[a-z2-7]{40}')
+        return said, {host: int(count)
+                      for host, count in re.findall(r'^(\w+) +: ok=\d+ +changed=(\d+)', said, re.M)}
+
+    def test_the_second_run_of_the_playbook_changes_nothing(self):
+        _, changes = self.play('-e', 'topod_create=true')
+        self.assertEqual(changes, dict.fromkeys(MEMBERS, 2) | {'g1': 1})
+        self.await_troubles(set(), prefix='ssh g1')
+        before = self.site.state()
+        self.assertEqual(self.play()[1], dict.fromkeys(MEMBERS, 0))
+        self.assertEqual(self.site.state(), before)
+        self.site.install('g2')
+        self.assertIn('--replace if this machine was reinstalled', self.play(code=2)[0])
