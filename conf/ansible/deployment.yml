@@ -1,5 +1,5 @@
 # Sets up a global ensemble and its cells on machines that have the package. A further run changes
-# nothing, except that it starts stopped servers and adds new machines and cells.
+# nothing, except that it adds new machines and cells. Every ensemble must have a quorum.
 #
 #   ansible-playbook -i inventory.ini deployment.yml -e topod_create=true    # only the first time
 #   ansible-playbook -i inventory.ini deployment.yml

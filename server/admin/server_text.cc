@@ -91,6 +91,12 @@ void append_configured(std::string& text, const config::Config& config) {
   text += "membership: \n" + config::config_node_text(config);
 }
 
+void append_shared_settings(std::string& text, const config::Config& config) {
+  for (const auto& [name, value] : config::shared_settings(config)) {
+    text += "setting." + name + "=" + escaped(value) + "\n";
+  }
+}
+
 void append_ids(std::string& text, std::string_view key, const std::set<ServerId>& ids) {
   if (!ids.empty()) fmt::format_to(std::back_inserter(text), "{}={}\n", key, text_of_ids(ids));
 }
@@ -285,9 +291,7 @@ std::string conf_text(const Settings& settings, const DirectorySizes& sizes) {
   if (!sizes.backups.empty()) text += "backups=" + sizes.backups + "\n";
   if (!settings.restart_error.empty()) text += "restartError=" + settings.restart_error + "\n";
   if (!config.begins_empty) text += "beginsEmpty=false\n";
-  for (const auto& [name, value] : config::shared_settings(config)) {
-    text += "setting." + name + "=" + escaped(value) + "\n";
-  }
+  if (has_others) append_shared_settings(text, config);
   if (!settings.agreed.members.empty()) {
     append_agreed(text, settings);
   } else if (has_others) {

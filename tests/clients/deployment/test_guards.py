@@ -1,6 +1,8 @@
 """What a deployment permits and refuses, with ensembles of one server on loopback."""
 
+import pathlib
 import shutil
+import unittest
 
 from harness.awaiting import await_that
 from harness.server import LOOPBACK
@@ -9,6 +11,7 @@ from topoctl.tool import DEADLINE, run_tool
 
 IDENTITY = '/zookeeper/config/cluster'
 REGISTRY = '/zookeeper/config/cells'
+FAKETIME = next(pathlib.Path('/usr/lib').glob('*/faketime/libfaketime.so.1'), None)
 
 
 class DeploymentCase(MachinesCase):
@@ -75,6 +78,32 @@ class Creating(DeploymentCase):
         self.top.tool('status', '--cells')
         self.top.tool('cells', '--check')
 
+    def test_an_unfinished_first_tree_is_made_again(self):
+        machine = self.machine()
+        machine.folder.mkdir()
+        (machine.folder / 'peer.secret').mkdir()
+        self.create_cell(machine, self.invite_cell('zone1', machine).stdout, code=1)
+        (machine.folder / 'peer.secret').rmdir()
+        # As a kill leaves it while the tree is written.
+        (machine.data_dir / 'restored.new').mkdir()
+        saved = machine.folder / 'new-cell'
+        saved.write_text(saved.read_text().replace('"hasData": true', '"hasData": false'))
+        self.create_cell(machine, b'')
+        self.top.tool('status', '--cells')
+
+    def test_a_token_for_an_existing_server_registers_its_cell_or_fails(self):
+        machine = self.cell('zone1')
+        self.assertIn('is a server of zone1', self.invite_cell('zone2', machine, code=6).err)
+        invitation = self.invite_cell('zone2', self.machine()).stdout
+        self.assertRegex(self.create_cell(machine, invitation, '--ensure', code=6).err,
+                         'prod/zone1.*prod/zone2')
+        files = self.files(self.top, 'billing')
+        self.top.tool('cell', 'delete', 'zone1')
+        self.top.tool('client', 'billing', '--revoke')
+        self.create_cell(machine, self.invite_cell('zone1', machine).stdout, '--ensure')
+        self.await_refused(machine, files)
+        self.assertEqual(len(self.top.tool('status', '--cells', '-o', 'json').json), 2)
+
     def test_a_new_cell_has_the_revocations_from_its_first_start(self):
         files = self.files(self.top, 'billing')
         self.top.tool('client', 'billing', '--revoke', '--cells')
@@ -133,15 +162,45 @@ class Administering(DeploymentCase):
 
     def test_the_cells_are_reached_while_the_global_ensemble_is_down(self):
         self.as_admin('status', '--cells')
+        files = self.files(self.top, 'billing')
         self.top.kill()
-        short = ('--request-timeout', 3)
+        short = ('--request-timeout', 10)
         rows = self.as_admin(*short, 'status', '--cells', '-o', 'json', code=7).json
         self.assertEqual([(row['ensemble'], row['runs']) for row in rows],
                          [('global', False), ('zone1', True), ('zone2', True)])
         self.assertIn('cached registry', self.as_admin(*short, '--cell', 'zone1', 'ls', '/').err)
+        self.assertIn('NOT in global.',
+                      self.as_admin(*short, 'client', 'billing', '--revoke', code=7).out)
+        self.await_refused(self.zone2, files)
         self.zone1.kill()
         self.zone2.kill()
         self.as_admin(*short, 'doctor', '--cells', code=3)
+
+    @unittest.skipUnless(FAKETIME, 'libfaketime is not installed')
+    def test_a_revocation_does_not_depend_on_the_clock_of_the_workstation(self):
+        def with_clock(offset, machine, *words):
+            return run_tool('--topod-config', machine.config, *words, env=clock(offset))
+
+        def clock(offset):
+            return {'LD_PRELOAD': str(FAKETIME), 'FAKETIME': offset, 'DONT_FAKE_MONOTONIC': '1',
+                    'ASAN_OPTIONS': 'verify_asan_link_order=0'}
+        files = self.folder / 'early'
+        with_clock('+1h', self.zone1, 'client', 'early', '--out', files)
+        self.as_client(self.top, self.admin, 'client', 'early', '--revoke', env=clock('-1h'))
+        for machine in (self.top, self.zone1, self.zone2):
+            self.await_refused(machine, files)
+        self.as_client(self.top, self.admin, 'client', 'late', '--revoke', env=clock('+2d'))
+        self.as_client(self.zone1, self.files(self.top, 'late'), 'ls', '/')
+
+    def test_a_named_local_server_outranks_the_default_context_also_for_a_cell(self):
+        home = {'XDG_CONFIG_HOME': str(self.folder / 'home')}
+        self.as_client(self.top, self.admin, 'save-context', env=home)
+        prod, self.top = self.top, self.machine()
+        self.top.init('--deployment', 'test')
+        self.cell('zone1')
+        for machine, name in ((self.top, 'test'), (prod, 'prod'), (self.zone1, 'prod')):
+            self.assertIn(f'deployment {name}\nname zone1',
+                          machine.tool('--cell', 'zone1', 'get', IDENTITY, env=home).out)
 
     def test_a_restored_cell_keeps_its_name_and_gets_the_revocations_back(self):
         files = self.files(self.top, 'billing')
@@ -174,6 +233,7 @@ class Administering(DeploymentCase):
     def test_a_cell_is_not_moved_to_another_ensemble_by_mistake(self):
         update = ('cell', 'update', 'zone2', '--cell-servers', self.zone1.address)
         self.assertRegex(self.as_admin(*update, code=6).err, 'prod/zone2.*prod/zone1')
+        self.as_admin(*update[:-1], f'{self.zone2.address},{self.zone1.address}', code=6)
         self.as_admin(*update, '--force')
         self.assertEqual(len(self.as_admin('status', '--cells', '-o', 'json').json), 2)
 
@@ -260,6 +320,14 @@ class Adopting(DeploymentCase):
                                             '-o', 'json').json), 2)
         self.zone1.tool('cells', 'adopt', 'prod', '--undo', '--yes')
         is_only_a_client()
+
+        # --as is forgotten, and the mistake is repaired.
+        self.zone1.tool('cells', 'adopt', 'prod', '--yes')
+        self.assertIn('without --as', self.top.tool('cells', 'adopt', 'prod', code=7).err)
+        self.zone1.tool('cells', 'adopt', 'prod', '--undo', '--yes')
+        self.zone1.tool('cells', 'adopt', 'prod', '--as', 'zone1', '--yes')
+        self.top.tool('cells', 'adopt', 'prod')
+        self.top.tool('status', '--cells')
 
 
 class Replacing(MachinesCase):

@@ -14,6 +14,10 @@ namespace topod::ctl {
 
 namespace {
 
+// Each gets a thread, and any client can write CellInfo records. Registered cells come first, and
+// are never left out.
+constexpr size_t kClustersMax = 1'000;
+
 using AddressSet = std::set<std::string>;
 
 AddressSet address_set(const std::string& servers) {
@@ -81,6 +85,12 @@ Result<std::vector<Cluster>> find_clusters(Context& context) {
   addresses.front().merge(published_addresses(*TRY(context.global())));
   for (const auto& [cell, servers] : TRY(context.listed_cells())) {
     if (deployment.cells.contains(cell)) continue;
+    if (clusters.size() >= kClustersMax) {
+      context.warn(
+          fmt::format("there are more than {} ensembles: cell {} and those after it are left out",
+                      kClustersMax, cell));
+      break;
+    }
     const AddressSet own = address_set(servers);
     const auto same = std::ranges::find_if(addresses, [&](const AddressSet& known) {
       return std::ranges::find_first_of(known, own) != known.end();

@@ -164,17 +164,23 @@ void Context::use_local_server(std::string topod_config) {
 
 void Context::prefer_local_server(bool needs_superuser) {
   if (options_.topod_config.empty() && !needs_superuser) return;
-  const bool names_servers =
-      !(options_.servers + options_.sphere + options_.cell + environment("TOPOCTL_SERVERS") +
-        environment("TOPOCTL_CONTEXT") + environment("TOPOCTL_SPHERE"))
-           .empty();
+  const bool names_servers = !(options_.servers + options_.sphere + environment("TOPOCTL_SERVERS") +
+                               environment("TOPOCTL_CONTEXT") + environment("TOPOCTL_SPHERE"))
+                                  .empty();
   if (names_servers || has_credentials()) return;
   const ConfigFile* file = config().value_or(nullptr);
   if (file == nullptr || file->default_sphere.empty()) return;
   const Sphere& usual = file->spheres.at(file->default_sphere);
   const auto local = find_local_server(options_.topod_config).value_or(std::nullopt);
-  if (!local || !client::Address{local->address}.is_local()) return;
-  if (options_.topod_config.empty() && !local->is_among(usual.servers)) return;
+  if (!local) return;
+  const bool has_socket = client::Address{local->address}.is_local();
+  if (options_.topod_config.empty()) {
+    if (!has_socket || !options_.cell.empty() || !local->is_among(usual.servers)) return;
+  } else if (!options_.cell.empty() || !has_socket) {
+    // The context stays if it leads to the named server anyway, and may have the credentials for
+    // it.
+    if (local->is_among(Context(options_, output_).addresses().value_or(""))) return;
+  }
   if (options_.root.empty()) options_.root = usual.root;
   use_local_server(local->settings->file);
 }
@@ -443,7 +449,8 @@ Result<Znodes*> Context::cell(const std::string& name, const std::string& addres
   return failure(ExitCode::kConflict,
                  "cell " + name + " belongs to " + name_beside(expected, found) + ", but " +
                      znodes->client().server().text() + " is a server of " +
-                     name_beside(found, expected) + ". Run topoctl doctor --cells");
+                     name_beside(found, expected) +
+                     ". If the cell has moved there, register it with topoctl cell update --force");
 }
 
 Result<Znodes*> Context::znodes() { return options_.cell.empty() ? global() : cell(options_.cell); }

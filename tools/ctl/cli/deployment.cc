@@ -121,6 +121,13 @@ Result<bool> register_cell(Znodes& global, const std::string& cell, const Regist
   if (const std::string trouble = trouble_with_cell_name(cell); !trouble.empty()) {
     return failure(ExitCode::kUsage, "cell " + cell + " cannot be registered: " + trouble);
   }
+  if (entry.cluster == state::kGlobalName && entry.id != TRY(read_identity(global)).id) {
+    return failure(ExitCode::kConflict,
+                   "the servers of cell " + cell +
+                       " were adopted without --as, as another global ensemble. On one "
+                       "of them, run topoctl cells adopt with --undo, and then with --as " +
+                       cell);
+  }
   const auto addresses = client::parse_addresses(entry.servers);
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
   const RegisteredCell written{entry.cluster, entry.id, addresses_text(*addresses)};

@@ -92,8 +92,8 @@ constexpr Cause kCauses[] = {
     // ---- whose data they have
     {"ensemble.differs", kProblem, "this server is not the member that it should be: {why}",
      "if init was repeated on a reinstalled machine: stop topod there, move its configuration and "
-     "data "
-     "away, and replace the member with `topoctl invite --replace`. Otherwise correct the address",
+     "data away, and replace the member with `topoctl invite --replace`. Otherwise correct the "
+     "address, or run `topoctl cells adopt` for a cell that was adopted anew",
      "members.refuse link.lost quorum.thin cell.at_risk leader.changed server.silent"},
     {"server.given_up", kProblem,
      "the server's ensemble was replaced by another one through topoctl member recover",
@@ -515,6 +515,8 @@ constexpr Cause kCauses[] = {
      "members"},
     {"ca.old", kNote, "an old CA is still trusted",
      "reissue the client certificates, then run `topoctl rekey --finish` on a global member"},
+    {"ca.old/retired", kWarning, "it still trusts a CA that the global ensemble has retired",
+     "run `topoctl rekey --finish` on a global member again"},
     {"revocations.differ", kWarning, "it lacks a client revocation that {other} has",
      "run `topoctl cells sync`, and check its timer on the global members: `systemctl status "
      "'topod-sync@*'`"},
@@ -565,6 +567,7 @@ constexpr std::pair<std::string_view, std::string_view> kImpacts[] = {
     {"cell.unasked", "doctor cannot detect problems in this ensemble"},
     {"cell.unregistered", "revocations do not reach this cell, and it refuses administrators"},
     {"ca.differs", "new client files do not work in this ensemble"},
+    {"ca.old", "certificates from the old CA, including stolen ones, still work in this ensemble"},
     {"revocations.differ", "a revoked client can still use this ensemble"},
     {"topology.invalid", "Vitess may fail, or route queries wrongly"},
     {"server.given_up", "this server serves no clients"},

@@ -37,7 +37,8 @@ std::vector<Finding> compare_clusters(const std::vector<ClusterReports>& cluster
     if (global != nullptr && member->text("tls_ca") != global->text("tls_ca")) {
       add("ca.differs", {{"ca", member->text("tls_ca")}, {"global", global->text("tls_ca")}});
     } else if (member->number("tls_old_cas") > 0) {
-      add("ca.old", Json::object());
+      const bool is_retired = global != nullptr && global->number("tls_old_cas") == 0;
+      add(is_retired ? "ca.old/retired" : "ca.old", Json::object());
     }
     if (revocation_sum_of(cluster) < revocation_sum_of(newest)) {
       add("revocations.differ", {{"other", newest.name}});

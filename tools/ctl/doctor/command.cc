@@ -308,8 +308,6 @@ std::vector<Finding> findings_of_cluster(const Cluster& cluster, const std::stri
 }
 
 Result<int> examine_all(Context& context, const DoctorOptions& options) {
-  TRY(parse_span(options.when, wall_ms()));
-  context.hide_config_error();
   auto clusters = TRY(find_clusters(context));
   const auto examined =
       for_each_cluster(clusters, [&](Cluster& one) { return examine(one.context, options); });
@@ -348,7 +346,17 @@ Result<int> examine_all(Context& context, const DoctorOptions& options) {
 
 Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   if (!options.records.empty()) return judge_files(context, options);
-  if (options.cells) return examine_all(context, options);
+  if (options.cells) {
+    TRY(parse_span(options.when, wall_ms()));
+    context.hide_config_error();
+    auto code = examine_all(context, options);
+    if (code || code.error().code != ExitCode::kUnreachable) return code;
+    context.warn("the cells cannot be listed, so only the global servers are examined: " +
+                 code.error().what);
+    Examination global = TRY(examine(context, options));
+    const int of_global = conclude(context, options, std::move(global));
+    return of_global == kDone ? kFound : of_global;
+  }
   Examination examined = TRY(examine(context, options));
   const std::string cells = examined.takes_sessions ? other_cells(context) : "";
   if (!cells.empty()) {
@@ -400,9 +408,8 @@ Command doctor_command() {
       "next.\n"
       "As root on a member, also finds out why its server does not start. With --cell, checks "
       "that\n"
-      "cell's own ensemble. With --cells, checks all ensembles, compares their CAs and "
-      "revocations,\n"
-      "and runs validate.\n\n"
+      "cell's own ensemble. With --cells, checks all ensembles, compares their CAs and\n"
+      "revocations, and runs validate.\n\n"
       "The exit code is 7 if there is a problem or a warning. An incident of the last 15 minutes\n"
       "that is over is only a note. With a TIME, the exit code is 7 if anything was wrong then.\n"
       "TIME is 03:00, 03:00:15Z for UTC, '2026-12-24 03:00' or -2h.\n\n"

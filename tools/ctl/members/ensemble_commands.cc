@@ -319,9 +319,8 @@ std::vector<Command> ensemble_commands() {
        "between\n"
        "them. The exit code is 0 if all respond and one is the leader, 3 if none responds, and 7\n"
        "otherwise.\n\n"
-       "With --wait, the exit code is 0 once every member serves, votes and is up to date. That "
-       "is\n"
-       "the gate for a rolling restart.",
+       "With --wait, the exit code is 0 once every member serves, votes and is up to date.\n"
+       "That is the gate for a rolling restart.",
        "topoctl status\n"
        "topoctl status --cells\n"
        "systemctl restart topod && topoctl status --wait\n"

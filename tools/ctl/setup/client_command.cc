@@ -21,6 +21,7 @@
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/setup/cell_rotation.h"
 #include "tools/ctl/setup/client_flags.h"
+#include "tools/ctl/setup/client_list_commands.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
@@ -111,79 +112,6 @@ Result<void> change_client(const RunningServer& server, const std::string& name,
                            const std::function<void(join::ListedClient&)>& change) {
   return change_clients(server.znodes(),
                         [&](join::ClientList& list) { change(list.clients[name]); });
-}
-
-const char* client_state(const join::ListedClient& client, int64_t until_s) {
-  const int64_t now_s = wall_ms() / 1'000;
-  if (until_s > now_s) return until_s - join::kClientWarningS <= now_s ? "expiring" : "valid";
-  if (!client.digest.empty()) return "password only";
-  if (until_s != 0) return "expired";
-  return client.authority.empty() ? "revoked" : "locked out";
-}
-
-// `ca` is the name of the current CA. Only a member has `authority`.
-Result<int> list_clients(Context& context, const join::ClientList& list, const std::string& ca,
-                         const tls::Authority* authority) {
-  Table table({"NAME", "CERTIFICATE UNTIL", "PASSWORD", "LAST REVOKED", "CA", "ACCESS", "STATE"});
-  Json json = Json::array();
-  for (const auto& [name, client] : list.clients) {
-    // Earlier versions have noted dates beyond the expiry of the CA.
-    const auto ca_until_s =
-        authority != nullptr ? authority->expiry_s(client.authority) : std::nullopt;
-    const int64_t until_s = std::min(client.until_s, ca_until_s.value_or(client.until_s));
-    const std::string until = until_s == 0 ? "" : time_text(until_s);
-    const std::string revoked = client.revoked_s == 0 ? "" : time_text(client.revoked_s);
-    const bool is_old = !ca.empty() && !client.authority.empty() && client.authority != ca;
-    const std::string access(tls::access_name(client.access));
-    const char* state = client_state(client, until_s);
-    const char* mark = !is_old ? "" : until_s == 0 ? " (retired)" : " (old)";
-    table.add({name, until, client.digest.empty() ? "" : "yes", revoked, client.authority + mark,
-               access, state});
-    json.push_back({{"name", name},
-                    {"until", until},
-                    {"password", !client.digest.empty()},
-                    {"revoked", revoked},
-                    {"ca", client.authority},
-                    {"oldCa", is_old},
-                    {"access", access},
-                    {"state", state}});
-  }
-  context.out().print(table, json);
-  if (table.empty())
-    context.out().note("No client has been authorized. To add one: topoctl client NAME");
-  return kDone;
-}
-
-// `znodes` and `context` connect to the same ensemble.
-Result<int> revoke_everywhere(Context& context, Znodes& znodes, const join::ClientList& list,
-                              const ClientOptions& options) {
-  const std::string& name = options.name;
-  if (!list.clients.contains(name)) {
-    context.warn("no client " + name + " is known: topoctl client lists them");
-  }
-  const ClusterIdentity identity = TRY(read_identity(znodes));
-  TRY(revoke_client(znodes, name));
-  std::string missed;
-  std::string remedy;
-  if (identity.is_global()) {
-    context.forget_deployment();  // A cell that was created meanwhile must not be missed.
-    const auto report = sync_revocations(context);
-    if (!report) context.warn("the cells were not reached: " + report.error().what);
-    missed = report ? fmt::to_string(fmt::join(report->missed, ", ")) : "the cells";
-    remedy = "A registered cell catches up within a minute of its return, by topoctl cells sync.";
-  } else if (identity.is_cell()) {
-    missed = "the other ensembles of " + identity.deployment;
-    remedy = "They catch up within a minute, by topoctl cells sync on a global member.";
-  } else {
-    missed = other_cells(context);
-    remedy = "Repeat this on a member of each, or see topoctl cells adopt --help.";
-  }
-  say(context, missed.empty() ? name + " is revoked: its certificates and password no longer work."
-                              : name + " is revoked here, but NOT in " + missed + ". " + remedy);
-  Json json = {{"name", name}, {"revoked", true}};
-  if (!missed.empty()) json["notRevokedIn"] = missed;
-  static_cast<void>(done_with(context, json));
-  return missed.empty() || !options.needs_all_cells ? kDone : kFound;
 }
 
 // The members of each cell, or else the addresses by which the cell is known.
@@ -511,12 +439,25 @@ bool is_for_other_servers(Context& context, const ClientOptions& options) {
   return session && session->tls != nullptr && context.local_server() == nullptr;
 }
 
+Result<int> run_revoke(Context& context, Znodes& znodes, const ClientOptions& options,
+                       int64_t now_ms, bool shares_revocations) {
+  const bool is_complete =
+      TRY(revoke_everywhere(context, znodes, {options.name, now_ms / 1'000}, shares_revocations));
+  return is_complete || !options.needs_all_cells ? kDone : kFound;
+}
+
 Result<int> run_client_remotely(Context& context, const ClientOptions& options) {
+  if (options.revokes && TRY(context.deployment())->is_cached)
+    return revoke_in_cells(context, options.name);
   Znodes& znodes = *TRY(context.global());
   const auto list = TRY(read_clients(znodes));
-  const std::string ca = TRY(built_in_ca_of(context));
-  if (options.name.empty()) return list_clients(context, list, ca, nullptr);
-  return revoke_everywhere(context, znodes, list, options);
+  const MemberReport server = TRY(report_with_ca(context, znodes));
+  if (options.revokes) {
+    return run_revoke(context, znodes, options, server.number("wall_clock").value_or(wall_ms()),
+                      true);
+  }
+  list_clients(context, list, server.text("tls_ca"), nullptr);
+  return kDone;
 }
 
 Result<int> run_client(Context& context, const ClientOptions& options) {
@@ -524,15 +465,21 @@ Result<int> run_client(Context& context, const ClientOptions& options) {
   const auto place = TRY(installation_meant(context, options.where));
   const auto settings = TRY(settings_of(place));
   TRY(must_be_possible(settings, options));
-  const auto server = TRY(RunningServer::open(context, place));
   context.use_local_server(place.config_file);
+  auto opened = RunningServer::open(context, place);
+  if (!opened && options.revokes && cached_deployment(socket_of(settings))) {
+    return revoke_in_cells(context, options.name);
+  }
+  const auto server = TRY(std::move(opened));
   const auto list = TRY(read_clients(server.znodes()));
   if (options.name.empty()) {
     const auto authority = authority_of(settings);
-    return list_clients(context, list, authority ? authority->name() : "",
-                        authority ? &*authority : nullptr);
+    list_clients(context, list, authority ? authority->name() : "",
+                 authority ? &*authority : nullptr);
+    return kDone;
   }
-  if (options.revokes) return revoke_everywhere(context, server.znodes(), list, options);
+  if (options.revokes)
+    return run_revoke(context, server.znodes(), options, wall_ms(), has_built_in_ca(settings));
   const auto known = list.clients.find(options.name);
   if (options.ensures && known != list.clients.end() && known->second.revoked_s > 0 &&
       known->second.revoked_s >= known->second.made_s) {
@@ -556,7 +503,7 @@ Command client_command() {
       "issue, renew, revoke or list client credentials",
       "Writes NAME.pem and ca.pem, and prints the connection flags for each kind of client. In\n"
       "ACLs the client is x509:CN=NAME. Run it again to renew; earlier certificates stay valid\n"
-      "until they expire. A renewal keeps --read-only, --backup and --admin, also after a "
+      "until they expire. A renewal keeps --read-only, --backup and --admin, also after a\n"
       "revocation.\n\n"
       "Issuing needs root on a member. Listing and revoking also work with an admin certificate.\n"
       "In a deployment, a revocation is copied to every cell.",

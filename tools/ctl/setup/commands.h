@@ -42,7 +42,8 @@ void tell_if_unmanaged(Context& context, const Installation& place, const Servic
 
 // `init` or `join` with --ensure, on a machine that has a server. Fails with a conflict if that
 // server differs from `wanted`, or if `check` objects. Starts the server if it is stopped.
-using ServerCheck = std::function<Result<void>(const RunningServer&)>;
+// `check` returns whether it has changed anything.
+using ServerCheck = std::function<Result<bool>(const RunningServer&)>;
 [[nodiscard]] Result<int> ensure_server(Context& context, const Installation& place,
                                         const NewServer& wanted, const ServerCheck& check);
 

@@ -7,6 +7,7 @@
 #include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/setup/commands.h"
+#include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
 
 namespace topod::ctl {
@@ -90,12 +91,12 @@ Result<bool> opt_in(Context& context, const RunningServer& server, const AdoptOp
 }
 
 // Returns whether the registry has changed. Any client can write a CellInfo, so this trusts only
-// servers that have opted in, and never moves a registered cell to another ensemble.
+// servers that have opted in. A registered cell gets another id only at its registered addresses.
 Result<bool> adopt_cell(Context& context, const RunningServer& server, const std::string& cell,
                         const std::string& servers) {
-  const std::string deployment = TRY(context.deployment())->identity.deployment;
-  Context of_cell = context.for_cell(cell, servers);
-  Znodes& znodes = *TRY(of_cell.znodes());
+  const Deployment& known = *TRY(context.deployment());
+  const std::string& deployment = known.identity.deployment;
+  Znodes& znodes = *TRY(context.servers(servers));
   const ClusterIdentity found = TRY(read_identity(znodes));
   if (found.deployment != deployment) {
     return failure(ExitCode::kConflict,
@@ -103,13 +104,16 @@ Result<bool> adopt_cell(Context& context, const RunningServer& server, const std
                        ? "its servers have not opted in: " + how_to_register(deployment, cell)
                        : "its servers belong to " + found.full_name());
   }
-  if (has_built_in_ca(server.settings()) &&
-      TRY(built_in_ca_of(of_cell)) != TRY(built_in_ca_of(context))) {
+  if (has_built_in_ca(server.settings()) && TRY(report_with_ca(context, znodes)).text("tls_ca") !=
+                                                TRY(authority_of(server.settings())).name()) {
     return failure(
         ExitCode::kConflict,
         "its servers have another CA: give them this one with topoctl rekey --authority");
   }
-  return register_cell(server.znodes(), cell, {found.name, found.id, servers}, false);
+  const auto addresses = client::parse_addresses(servers);
+  const bool is_in_place = addresses && known.cells.contains(cell) &&
+                           known.cells.at(cell).servers == addresses_text(*addresses);
+  return register_cell(server.znodes(), cell, {found.name, found.id, servers}, is_in_place);
 }
 
 Result<int> undo_adoption(Context& context, const Installation& place, const RunningServer& server,

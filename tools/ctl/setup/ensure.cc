@@ -79,14 +79,18 @@ Result<int> ensure_server(Context& context, const Installation& place, const New
   Service service(place);
   const bool was_running = service.is_running();
   if (!was_running) TRY(service.start());
-  const auto server = TRY(RunningServer::await(context, place, service, std::chrono::minutes(1)));
-  TRY(compare_membership(server, wanted));
-  TRY(check(server));
-  if (service.has_systemd()) schedule_sync(context, place, server);
+  auto server = RunningServer::await(context, place, service, std::chrono::minutes(1));
+  if (!server && server.error().code == ExitCode::kUnreachable) {
+    server.error().what += ". If the other members are stopped, start them first";
+  }
+  if (!server) return tl::unexpected(server.error());
+  TRY(compare_membership(*server, wanted));
+  const bool has_changed = TRY(check(*server)) || !was_running;
+  if (service.has_systemd()) schedule_sync(context, place, *server);
   const uint32_t number = settings.server_id.value();
-  say(context, fmt::format("Server {} {}.", number,
-                           was_running ? "is running, and nothing was changed" : "was started"));
-  return done_with(context, {{"server", number}, {"changed", !was_running}});
+  say(context, fmt::format("Server {} {}{}.", number, was_running ? "is running" : "was started",
+                           has_changed ? "" : ", and nothing was changed"));
+  return done_with(context, {{"server", number}, {"changed", has_changed}});
 }
 
 }  // namespace topod::ctl

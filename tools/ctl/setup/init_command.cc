@@ -1,15 +1,20 @@
 // topoctl init: the first server of a new ensemble.
 #include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
 
 #include <filesystem>
 
 #include "server/recovery/founding_zxid.h"
 #include "server/tls/authority.h"
+#include "storage/backup.h"
 #include "storage/data_dir.h"
 #include "storage/file.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/setup/commands.h"
+#include "tools/ctl/setup/join_client.h"
+#include "tools/ctl/setup/revocations.h"
 #include "tools/ctl/setup/settings.h"
 #include "tools/ctl/transfer/new_data_dir.h"
 #include "tools/ctl/transfer/restore.h"
@@ -189,14 +194,58 @@ Failure no_server_yet(const char* how_to_create) {
               how_to_create)};
 }
 
+// What an interrupted run has left of its first tree. No server has ever opened that.
+void remove_unfinished_tree(const std::string& data_dir) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(data_dir + "/" + std::string(storage::kRestoredDraftName), ignored))
+    return;
+  for (const auto& entry : std::filesystem::directory_iterator(data_dir, ignored)) {
+    std::filesystem::remove_all(entry.path(), ignored);
+  }
+}
+
+// A load balancer or a shared DNS name may stand for the members, so this is no error.
+void warn_if_unlisted(const Context& context, const NewCell& cell, const NewServer& wanted) {
+  const auto is_own = [&](const client::Address& one) {
+    return one.port == std::to_string(wanted.client_port) && is_same_host(one.host, wanted.address);
+  };
+  const auto listed = client::parse_addresses(cell.servers());
+  if (listed && std::ranges::any_of(*listed, is_own)) return;
+  context.warn(fmt::format(
+      "this server ({}:{}) is not among the cell's addresses, {}. Unless they lead to it, "
+      "correct them with topoctl cell update on a global member",
+      wanted.address, wanted.client_port, cell.servers()));
+}
+
+// A script gets a token for a cell that exists if the global ensemble has forgotten it in a
+// restore. Returns whether there was one. Without a pipe, ssh keeps standard input open, so the
+// wait is limited.
+Result<bool> register_again(Context& context, const InitOptions& options, const Installation& place,
+                            const RunningServer& server) {
+  pollfd input{STDIN_FILENO, POLLIN, 0};
+  if (options.token.empty() &&
+      (isatty(STDIN_FILENO) == 1 || poll(&input, 1, static_cast<int>(context.timeout_ms())) != 1))
+    return false;
+  const auto token = token_from(options.token);
+  if (!token) return options.token.empty() ? Result<bool>(false) : tl::unexpected(token.error());
+  const ClusterIdentity identity = TRY(read_identity(server.znodes()));
+  NewCell cell = TRY(NewCell::request(place, options.global, *token, identity));
+  const auto revocations = TRY(cell.claim(context, place));
+  TRY(change_clients(server.znodes(),
+                     [&](join::ClientList& list) { list.merge_revocations(revocations); }));
+  TRY(cell.publish(context, place));
+  say(context, "Cell " + identity.name + " was registered again.");
+  return true;
+}
+
 // Writes the data and all files. `cell` is that of an interrupted run, and is set for --global.
 Result<Json> install_first_server(Context& context, const InitOptions& options,
                                   const Installation& place, std::optional<NewCell>& cell) {
   std::string authority = TRY(authority_for(context, options));
-  // The interrupted run has found the machine free, so any data is its own.
   const bool has_data =
-      cell &&
+      cell && cell->has_data() &&
       !storage::DataDir::is_new(storage::posix_file_system(), place.data_dir).value_or(true);
+  if (cell && !cell->has_data()) remove_unfinished_tree(place.data_dir);
   if (!has_data) TRY(place.must_be_free());
   NewServer wanted = options.server;
   if (wanted.ensures && !options.creates && options.global.empty()) {
@@ -215,8 +264,12 @@ Result<Json> install_first_server(Context& context, const InitOptions& options,
     identity = new_identity(options.deployment, std::string(state::kGlobalName));
   if (!options.global.empty()) {
     const Failure no_token = no_server_yet("give it the token from topoctl invite --new-cell");
-    if (!cell) cell = TRY(NewCell::request(place, options.global, options.token, no_token));
+    if (!cell) {
+      const join::Token token = TRY(token_from(options.token, no_token));
+      cell = TRY(NewCell::request(place, options.global, token, {}));
+    }
     revocations = TRY(cell->claim(context, place));
+    warn_if_unlisted(context, *cell, wanted);
     identity = cell->identity();
     authority = cell->authority();
     if (wanted.cell.empty()) wanted.cell = identity.name;
@@ -226,6 +279,7 @@ Result<Json> install_first_server(Context& context, const InitOptions& options,
   Json restored;
   if (!has_data)
     restored = TRY(make_first_tree(context, options, place.data_dir, identity, revocations));
+  if (cell) TRY(cell->note_data(place));
   TRY(place.hand_over_data());
   TRY(place.write(place.secret_file(), new_secret()));
   TRY(place.write(place.next_secret_file(), ""));
@@ -243,13 +297,18 @@ Result<int> run_init(Context& context, const InitOptions& options) {
   std::optional<NewCell> cell;
   if (!options.global.empty()) cell = TRY(NewCell::interrupted(place));
   if (place.has_server() && options.server.ensures && !cell) {
-    return ensure_server(context, place, options.server, [&](const RunningServer& server) {
-      return must_match_deployment(server, options);
-    });
+    return ensure_server(
+        context, place, options.server, [&](const RunningServer& server) -> Result<bool> {
+          TRY(must_match_deployment(server, options));
+          return options.global.empty() ? false : register_again(context, options, place, server);
+        });
   }
   Json restored;
-  if (!cell || !place.has_server())
+  if (cell && place.has_server()) {
+    TRY(cell->claim(context, place));
+  } else {
     restored = TRY(install_first_server(context, options, place, cell));
+  }
   Service service(place);
   TRY(service.start());
   const auto server = TRY(RunningServer::await(context, place, service, std::chrono::minutes(1)));
@@ -297,9 +356,8 @@ Command init_command() {
       "bootstrap a new ensemble with its first server on this machine",
       "Creates a peer secret, a CA and an empty tree, writes the configuration, starts the\n"
       "server, and prints the join command for two more machines. In a script that runs\n"
-      "repeatedly, add --ensure: a machine without a server then gives exit code 4, unless there "
-      "is\n"
-      "--create or the token of a new cell.\n\n"
+      "repeatedly, add --ensure: a machine without a server then gives exit code 4, unless\n"
+      "there is --create or the token of a new cell.\n\n"
       "--deployment creates the global ensemble of a deployment, and --global one of its cells.\n\n"
       "With --from-backup it restores a lost ensemble, and opens no port until the data is in\n"
       "place. All sessions and leases of the backup expire. Stop every old member first.",

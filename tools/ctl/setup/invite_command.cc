@@ -210,6 +210,22 @@ Result<std::string> why_not_invite(const RunningServer& server, const std::strin
       machine, id->value());
 }
 
+Result<void> must_be_new_addresses(const RunningServer& server, Registry cells,
+                                   const std::vector<client::Address>& wanted) {
+  const auto members = TRY(read_members(server.znodes()));
+  cells[std::string(state::kGlobalName)].servers =
+      fmt::to_string(fmt::join(client_addresses(server.settings(), members), ","));
+  for (const auto& [name, entry] : cells) {
+    for (const client::Address& address : wanted) {
+      if (std::ranges::count(split(entry.servers, ','), address.text()) == 0) continue;
+      return failure(ExitCode::kConflict,
+                     address.text() + " is a server of " + name +
+                         ". To let that ensemble serve the cell, use topoctl cell add");
+    }
+  }
+  return {};
+}
+
 // Completes the plan. Returns why the cell needs no invitation; empty if it does.
 Result<std::string> plan_cell(const Context& context, const RunningServer& server, CellPlan& plan) {
   const Deployment deployment = TRY(read_deployment(server.znodes()));
@@ -228,6 +244,7 @@ Result<std::string> plan_cell(const Context& context, const RunningServer& serve
   if (plan.root.empty()) plan.root = join_path(parent_of(plan.global_root), plan.name);
   const auto registered = deployment.cells.find(plan.name);
   if (registered == deployment.cells.end()) {
+    TRY(must_be_new_addresses(server, deployment.cells, *addresses));
     if (!TRY(server.znodes().is_there(cell_info_path(plan.global_root, plan.name)))) return "";
     return failure(ExitCode::kConflict, "cell " + plan.name +
                                             " already exists outside the deployment: " +

@@ -110,7 +110,8 @@ Result<Admission> request_join_once(const std::string& address, const join::Toke
         ExitCode::kForbidden,
         address + " does not know this token: " +
             (request.is_rekey ? "run topoctl rekey there to get a valid one"
-                              : "it is not a member of the ensemble that issued the token"));
+                              : "it is not a member of the ensemble that issued the token, or a "
+                                "rekey has cancelled the token. Run topoctl invite again"));
   }
   return Admission{std::move(*response), connection.own_address()};
 }

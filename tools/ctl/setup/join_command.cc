@@ -296,7 +296,7 @@ Result<int> run_join(Context& context, const JoinOptions& options) {
   const auto is_joining = [&] { return access(place.joining_file().c_str(), F_OK) == 0; };
   if (place.has_server() && options.server.ensures && !is_joining() && !options.runs) {
     return ensure_server(context, place, options.server, [&](const RunningServer& server) {
-      return must_know_member(server, options.member);
+      return must_know_member(server, options.member).map([] { return false; });
     });
   }
   if (!place.has_server() || !(is_joining() || options.runs))

@@ -14,6 +14,7 @@ ctl_sources += files(
 )
 command_sources += files(
   'client_command.cc',
+  'client_list_commands.cc',
   'commands.cc',
   'context_command.cc',
   'deployment_commands.cc',

@@ -23,6 +23,15 @@ CellPlan plan_of(const Json& json) {
           string_of(json, "root"), string_of(json, "globalRoot")};
 }
 
+// Whether they are the same CA, or one is a successor of the other.
+bool are_related(const std::string& one_pem, const std::string& other_pem) {
+  const auto one = tls::Authority::parse(one_pem);
+  const auto other = tls::Authority::parse(other_pem);
+  return one && other &&
+         (one->descends_from(*other->trusted().certificates.front()) ||
+          other->descends_from(*one->trusted().certificates.front()));
+}
+
 void forget_new_cell(const Installation& place) {
   std::error_code ignored;
   std::filesystem::remove(place.new_cell_file(), ignored);
@@ -47,17 +56,16 @@ Result<std::optional<NewCell>> NewCell::interrupted(const Installation& place) {
   cell.id_ = string_of(saved, "id");
   cell.global_servers_ = string_of(saved, "globalServers");
   cell.authority_ = string_of(saved, "authority");
+  cell.has_data_ = string_of(saved, "hasData") == "true";
   if (ClusterIdentity::parse(cell.identity().text()).is_cell()) return cell;
   return failure(ExitCode::kFailed,
                  place.new_cell_file() + " is corrupt: delete it, and use a new token");
 }
 
 Result<NewCell> NewCell::request(const Installation& place, const std::string& member,
-                                 const std::string& token,
-                                 const std::optional<Failure>& if_no_token) {
-  const join::Token parsed = TRY(token_from(token, if_no_token));
+                                 const join::Token& token, const ClusterIdentity& existing) {
   const join::JoinResponse response =
-      TRY(request_join(member, parsed, {.token_id = "", .creates_cell = true}, "",
+      TRY(request_join(member, token, {.token_id = "", .creates_cell = true}, "",
                        kGlobalQuorumWait))
           .response;
   const auto members = state::parse_configuration(response.members);
@@ -68,13 +76,39 @@ Result<NewCell> NewCell::request(const Installation& place, const std::string& m
   config::Config ports;
   ports.client_port = response.client_port;
   ports.secure_client_port = response.secure_client_port;
-  const CellPlan plan = plan_of(Json::parse(response.new_cell, nullptr, false));
-  Json saved = plan.to_json();
-  saved["id"] = new_identity(plan.deployment, plan.name).id;
-  saved["globalServers"] = fmt::to_string(fmt::join(client_addresses(ports, *members), ","));
-  saved["authority"] = response.authority.reveal();
-  TRY(place.write(place.new_cell_file(), json_text(saved)));
-  return TRY(interrupted(place)).value_or(NewCell());
+  NewCell cell;
+  cell.plan_ = plan_of(Json::parse(response.new_cell, nullptr, false));
+  cell.id_ = existing.empty() ? new_identity("", "").id : existing.id;
+  cell.global_servers_ = fmt::to_string(fmt::join(client_addresses(ports, *members), ","));
+  cell.authority_ = response.authority.reveal();
+  if (!existing.empty()) {
+    const bool has_name = cell.identity() == existing;
+    if (!has_name ||
+        !are_related(cell.authority_, read_file(place.authority_file()).value_or(""))) {
+      return failure(
+          ExitCode::kConflict,
+          fmt::format(
+              "this machine has a server of {}, but the token is for {}{}. Nothing was changed",
+              existing.full_name(), cell.identity().full_name(),
+              has_name ? " with another CA" : ""));
+    }
+  }
+  TRY(cell.save(place));
+  return cell;
+}
+
+Result<void> NewCell::save(const Installation& place) const {
+  Json saved = plan_.to_json();
+  saved.update({{"id", id_},
+                {"globalServers", global_servers_},
+                {"authority", authority_},
+                {"hasData", has_data_}});
+  return place.write(place.new_cell_file(), json_text(saved));
+}
+
+Result<void> NewCell::note_data(const Installation& place) {
+  has_data_ = true;
+  return save(place);
 }
 
 Result<Znodes> NewCell::connect_global(const Context& context, const Installation& place) const {

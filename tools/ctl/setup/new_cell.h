@@ -14,6 +14,7 @@
 #include <string>
 
 #include "server/join/client_list.h"
+#include "server/join/token.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/setup/installation.h"
 
@@ -34,13 +35,19 @@ class NewCell {
  public:
   // The cell whose creation was interrupted on this machine, if there is one.
   [[nodiscard]] static Result<std::optional<NewCell>> interrupted(const Installation& place);
-  // Uses the token at this peer port. See `token_from` for `token` and `if_no_token`.
+  // Uses the token at this peer port. `existing` is the identity of a cell that is registered
+  // again, and must be the one that the token is for; it is empty for a new cell.
   [[nodiscard]] static Result<NewCell> request(const Installation& place, const std::string& member,
-                                               const std::string& token,
-                                               const std::optional<Failure>& if_no_token);
+                                               const join::Token& token,
+                                               const ClusterIdentity& existing);
 
   [[nodiscard]] ClusterIdentity identity() const { return {plan_.deployment, plan_.name, id_}; }
   [[nodiscard]] const std::string& authority() const { return authority_; }
+
+  [[nodiscard]] const std::string& servers() const { return plan_.servers; }
+  // Whether the first tree is complete.
+  [[nodiscard]] bool has_data() const { return has_data_; }
+  [[nodiscard]] Result<void> note_data(const Installation& place);
 
   // Steps 1 and 2. Drops the retired CAs from `authority`.
   [[nodiscard]] Result<join::ClientList> claim(const Context& context, const Installation& place);
@@ -48,6 +55,7 @@ class NewCell {
   [[nodiscard]] Result<void> publish(Context& context, const Installation& place) const;
 
  private:
+  [[nodiscard]] Result<void> save(const Installation& place) const;
   [[nodiscard]] Result<Znodes> connect_global(const Context& context,
                                               const Installation& place) const;
 
@@ -55,6 +63,7 @@ class NewCell {
   std::string id_;
   std::string global_servers_;
   std::string authority_;
+  bool has_data_ = false;
 };
 
 }  // namespace topod::ctl

@@ -118,7 +118,7 @@ Result<std::string> why_finish_is_early(Context& context, const ClusterIdentity&
                                         const std::string& ca) {
   if (identity.is_cell()) {
     return "only the global ensemble knows whether all clients have new certificates: run topoctl "
-           "rekey --finish on a global member first";
+           "rekey --finish on a global member first, or again if it has missed this cell";
   }
   const std::string lag = identity.is_global() ? TRY(why_cells_lag(context, ca)) : "";
   return lag.empty() ? "" : lag + ": first run topoctl rekey --authority there";
@@ -176,7 +176,7 @@ Result<int> retire_old_cas(Context& context, const RunningServer& server, const 
   Retirement lost{clients_of_old_cas(before, ca)};
   std::vector<uint32_t> others;
   std::string too_early;
-  if (before.sole_authority != ca && authority.has_predecessors()) {
+  if (before.sole_authority != ca && (authority.has_predecessors() || identity.is_cell())) {
     for (const MemberReport& report : member_reports(context, server)) {
       lost.connections += report.number("tls_old_ca_connections").value_or(0);
       if (report.id && *report.id != settings.server_id.value()) others.push_back(*report.id);

@@ -2,9 +2,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/super_znode.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 
@@ -48,33 +46,34 @@ Result<void> change_clients(Znodes& znodes, const std::function<void(join::Clien
   });
 }
 
-Result<void> revoke_client(Znodes& znodes, const std::string& name) {
+Result<void> revoke_client(Znodes& znodes, const Revocation& revocation) {
   return change_clients(znodes, [&](join::ClientList& list) {
-    join::ListedClient& client = list.clients[name];
+    join::ListedClient& client = list.clients[revocation.name];
     // Clocks differ, so a certificate that another member has just issued may date from the future.
     client = {.made_s = client.made_s,
-              .revoked_s = std::max({wall_ms() / 1'000, client.made_s, client.revoked_s}),
+              .revoked_s = std::max({revocation.now_s, client.made_s, client.revoked_s}),
               .digest = "",
               .authority = "",
               .access = client.access};
   });
 }
 
-Result<std::string> built_in_ca_of(Context& context) {
-  const Servers servers = TRY(find_servers(context));
-  const auto reports = ask_members(servers.addresses, servers.asking);
-  for (const MemberReport& report : reports) {
-    if (std::string name = report.text("tls_ca"); !name.empty()) return name;
+Result<MemberReport> report_with_ca(const Context& context, const Znodes& znodes) {
+  const auto addresses = client::parse_addresses(znodes.addresses());
+  if (!addresses) return failure(ExitCode::kUsage, addresses.error());
+  for (const MemberReport& report : ask_members(*addresses, {context.timeout_ms(), znodes.tls()})) {
+    if (!report.text("tls_ca").empty()) return report;
   }
   return failure(ExitCode::kUsage,
                  "the servers report no built-in CA: they use your own CA, are "
                  "older than this topoctl, or do not answer mntr");
 }
 
-Result<SyncReport> sync_revocations(Context& context) {
+Result<SyncReport> sync_revocations(Context& context, const std::optional<Revocation>& added) {
   auto clusters = TRY(find_clusters(context));
   // The global revocations go out first, so that a cell that does not answer delays no other.
   join::ClientList known;
+  if (added) known.clients[added->name].revoked_s = added->now_s;
   Result<Exchanged> global = failure(ExitCode::kUnreachable, "no server is available");
   if (!TRY(context.deployment())->is_cached) global = exchange_revocations(context, known);
   if (!global && global.error().code == ExitCode::kForbidden) return tl::unexpected(global.error());
@@ -84,7 +83,11 @@ Result<SyncReport> sync_revocations(Context& context) {
     return &one == &clusters.front() ? global : exchange_revocations(one.context, known);
   });
   for (const auto& result : results) {
-    if (result) known.merge_revocations(result->list);
+    if (!result) continue;
+    known.merge_revocations(result->list);
+    if (!added || !result->list.clients.contains(added->name)) continue;
+    int64_t& revoked_s = known.clients[added->name].revoked_s;
+    revoked_s = std::max(revoked_s, result->list.clients.at(added->name).made_s);
   }
   SyncReport report;
   std::vector<int> codes;
@@ -101,6 +104,7 @@ Result<SyncReport> sync_revocations(Context& context) {
     if (!result || cluster.is_unregistered) report.missed.push_back(cluster.name);
     if (!result) context.warn(cluster.name + " was not reached: " + result.error().what);
   }
+  report.reached = clusters.size() - report.missed.size();
   report.code = code_of_all(context, clusters, codes);
   return report;
 }

@@ -3,30 +3,39 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "server/join/client_list.h"
 #include "tools/ctl/cli/clusters.h"
+#include "tools/ctl/cli/member.h"
 
 namespace topod::ctl {
+
+struct Revocation {
+  std::string name;
+  int64_t now_s = 0;  // by a server's clock if possible, because the servers date the certificates
+};
 
 // These need the superuser.
 [[nodiscard]] Result<join::ClientList> read_clients(Znodes& znodes);
 [[nodiscard]] Result<void> change_clients(Znodes& znodes,
                                           const std::function<void(join::ClientList&)>& change);
-[[nodiscard]] Result<void> revoke_client(Znodes& znodes, const std::string& name);
+[[nodiscard]] Result<void> revoke_client(Znodes& znodes, const Revocation& revocation);
 
-// The name of the built-in CA, as the servers of `context` report it. Fails if they have none.
-[[nodiscard]] Result<std::string> built_in_ca_of(Context& context);
+// The report of one of these servers, with the name of its built-in CA. Fails if they have none.
+[[nodiscard]] Result<MemberReport> report_with_ca(const Context& context, const Znodes& znodes);
 
 struct SyncReport {
-  int code = 0;                      // as `code_of_all`
+  int code = 0;  // as `code_of_all`
+  size_t reached = 0;
   std::vector<std::string> updated;  // the ensembles that lacked a revocation
   std::vector<std::string> missed;   // those that failed or are not registered
 };
 // Warns of each ensemble that it misses. `context` must connect to the global ensemble of a
-// deployment.
-[[nodiscard]] Result<SyncReport> sync_revocations(Context& context);
+// deployment. `added` is spread too, and covers every certificate that any ensemble has issued.
+[[nodiscard]] Result<SyncReport> sync_revocations(Context& context,
+                                                  const std::optional<Revocation>& added = {});
 
 }  // namespace topod::ctl

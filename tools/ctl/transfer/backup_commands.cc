@@ -244,9 +244,8 @@ std::vector<Command> backup_commands() {
        "every row is verified. Any member with a quorum is enough, and it keeps running.\n\n"
        "By default the data directory of this machine's server is read, which needs write access\n"
        "to it. The backup of a running server is about a second old; that of a stopped server\n"
-       "holds its whole log. With --servers, --context, --cell or --cells, the backup is taken "
-       "over\n"
-       "the network, with a certificate from `topoctl client NAME --backup` or `--admin`.\n\n"
+       "holds its whole log. With --servers, --context, --cell or --cells, the backup is taken\n"
+       "over the network, with a certificate from `topoctl client NAME --backup` or --admin.\n\n"
        "The result is one compressed file. With --data-dir, a name that does not end in .topod\n"
        "gets a directory instead, which older versions can restore too.",
        "topoctl backup /backup/$(date +%F).topod\n"

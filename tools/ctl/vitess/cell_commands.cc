@@ -4,6 +4,7 @@
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/message.h"
+#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/super_znode.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/vitess/cell_members.h"
@@ -144,6 +145,19 @@ Result<std::string> cell_path(Context& context, const std::string& name) {
   return cell_info_path(root, name);
 }
 
+// A session shows only one of the servers.
+Result<void> must_be_one_ensemble(Context& context, const std::string& cell,
+                                  const std::string& list) {
+  Context of_cell = context.for_cell(cell, list);
+  if (of_cell.expected_identity().empty()) return {};
+  const Servers servers = TRY(find_servers(of_cell));
+  for (const MemberReport& report : ask_members(servers.addresses, servers.asking)) {
+    if (report.is_foreign)
+      return failure(ExitCode::kConflict, report.address + ": " + report.unreachable);
+  }
+  return {};
+}
+
 Result<void> must_answer(Context& context, const CellOptions& options, const Json& record) {
   const std::string root = string_of(record, "root");
   if (!root.starts_with('/')) {
@@ -152,9 +166,11 @@ Result<void> must_answer(Context& context, const CellOptions& options, const Jso
   if (options.force) return {};
   const std::string servers = string_of(record, "server_address");
   const auto znodes = context.cell(options.name, servers);
-  if (znodes) return {};
-  return failure(znodes.error().code,
-                 znodes.error().what + " Nothing was written; use --force to write it anyway");
+  const auto usable = znodes.and_then(
+      [&](Znodes*) { return must_be_one_ensemble(context, options.name, servers); });
+  if (usable) return {};
+  return failure(usable.error().code,
+                 usable.error().what + ". Nothing was written; use --force to write it anyway");
 }
 
 // Gives the registry of a deployment the cell's new addresses. Returns whether it has changed.
