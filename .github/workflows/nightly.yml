@@ -13,7 +13,7 @@ jobs:
       matrix:
         stages:
           - source transcripts wire libraries differential sim unit clients released upgrade
-          - topoctl page tls identity joining etcd monitoring deploy
+          - topoctl page tls identity joining deployment etcd monitoring deploy
           - incidents crashes locks memory
           - ensemble
           - members
