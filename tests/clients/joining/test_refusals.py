@@ -43,7 +43,8 @@ class Refusals(MachinesCase):
         other_door, other_token = self.machine().init()
         self.assertEqual(self.refused([door, other_token], 5),
                          f'{door} does not know this token: it is not a member of the ensemble '
-                         'that issued the token')
+                         'that issued the token, or a rekey has cancelled the token. '
+                         'Run topoctl invite again')
         self.assertIn('does not know this token',
                       first.tool('rekey', other_door, other_token, code=5).err)
         self.assertIn('server 7 is not a member', first.tool('invite', '--replace', 7, code=4).err)

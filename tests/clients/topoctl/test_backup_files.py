@@ -146,9 +146,11 @@ class UnfinishedDownloads(WithFolder):
              '--request-timeout', str(timeout), 'backup', self.folder / 'b.topod'],
             env={'HOME': '/nonexistent'}, stderr=stderr, text=True))
         self.addCleanup(self.tool.kill)
-        with listener.accept()[0] as probe:
-            self.assertEqual(probe.recv(4), b'srvr')
-            probe.sendall(b'Mode: standalone\n')
+        for word, answer in ((b'srvr', b'Mode: standalone\n'),
+                             (b'mntr', b'zk_server_state\tstandalone\n')):
+            with listener.accept()[0] as probe:
+                self.assertEqual(probe.recv(4), word)
+                probe.sendall(answer)
         self.connection = self.enterContext(listener.accept()[0])
         self.assertIn(b'Connection: close', self.connection.recv(4096))
         line = json.dumps({'result': {'blob': base64.b64encode(bytes(2048)).decode()}}).encode()

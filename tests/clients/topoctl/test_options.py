@@ -14,6 +14,7 @@ COMMANDS = {
     'cell delete': ['z'], 'keyspaces': [], 'shards': [], 'tablets': [], 'show': ['k'],
     'validate': [], 'locks': [], 'locks break': ['/x'], 'lock': ['/x', '--', 'true'],
     'init': [], 'join': [], 'invite': [], 'client': [], 'leave': [], 'rekey': [],
+    'save-context': ['x'], 'cells adopt': ['z'], 'cells sync': [],
     'ui': [], 'member list': [], 'member can-stop': ['1'], 'leader move': [],
     'elect': ['x'], 'status': [], 'doctor': [], 'record': [], 'top': [],
     'sessions': [], 'watches': [], 'history': ['/x'], 'revert': ['/x', '--at', '5m'],
@@ -39,6 +40,7 @@ class Options(ToolCase):
         for arguments in (
                 ['put', '/x', 'value', '--file', '/dev/null'],
                 ['put', '/x', '--create', '--update'],
+                ['init', '--secrets', '/nonexistent', '--deployment', 'prod'],
                 ['put', '/x', '--create', '--version', '1'],
                 ['put', '/x', '--sequential', '--version', '1'],
                 ['put', '/x', '--sequential', '--update'],

@@ -70,13 +70,12 @@ void declare_init(CLI::App& app, InitOptions& options) {
   app.add_option("--deployment", options.deployment,
                  "create the global ensemble of a deployment with this name")
       ->type_name("NAME")
-      ->check(trouble_with_deployment_name)
-      ->excludes("--secrets");
+      ->check(trouble_with_deployment_name);
   CLI::Option* global =
       app.add_option("--global", options.global,
                      "create a cell; `topoctl invite --new-cell` prints the address")
           ->type_name("ADDRESS")
-          ->excludes("--deployment", "--secrets", "--authority", "--from-backup", "--key-store");
+          ->excludes("--deployment", "--authority", "--from-backup", "--key-store");
   app.add_option("token", options.token, "the cell's token (default: prompt for it without echo)")
       ->type_name("TOKEN")
       ->needs(global);
@@ -291,6 +290,10 @@ Result<Json> install_first_server(Context& context, const InitOptions& options,
 
 Result<int> run_init(Context& context, const InitOptions& options) {
   if (!options.secrets.empty()) {
+    if (!options.deployment.empty() || !options.global.empty()) {
+      return failure(ExitCode::kUsage,
+                     "--secrets creates no ensemble, so it excludes --deployment and --global");
+    }
     return write_secrets(context, options.secrets, TRY(authority_for(context, options)));
   }
   const auto place = TRY(Installation::at(options.server.where));
