@@ -15,7 +15,7 @@
 
 namespace topod::state {
 
-struct State;
+class State;
 
 inline constexpr std::string_view kClusterPath = "/zookeeper/config/cluster";
 inline constexpr std::string_view kGlobalName = "global";

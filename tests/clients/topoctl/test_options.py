@@ -40,6 +40,7 @@ class Options(ToolCase):
         for arguments in (
                 ['put', '/x', 'value', '--file', '/dev/null'],
                 ['put', '/x', '--create', '--update'],
+                ['client', 'app', '--revoke', '--save-context'],
                 ['init', '--secrets', '/nonexistent', '--deployment', 'prod'],
                 ['put', '/x', '--create', '--version', '1'],
                 ['put', '/x', '--sequential', '--version', '1'],

@@ -85,7 +85,7 @@ void declare_client(CLI::App& app, ClientOptions& options) {
                                       "also add the client to ~/.config/topoctl/config");
   CLI::Option* revoke =
       app.add_flag("--revoke", options.revokes, "revoke all certificates and the password of NAME")
-          ->excludes(days, out, password, context);
+          ->excludes(days, out, password);
   app.add_flag("--cells", options.needs_all_cells,
                "exit with 7 unless the revocation has reached every cell")
       ->needs(revoke);
@@ -461,6 +461,9 @@ Result<int> run_client_remotely(Context& context, const ClientOptions& options) 
 }
 
 Result<int> run_client(Context& context, const ClientOptions& options) {
+  if (options.revokes && options.adds_context) {
+    return failure(ExitCode::kUsage, "--revoke excludes --save-context: remove one of them");
+  }
   if (is_for_other_servers(context, options)) return run_client_remotely(context, options);
   const auto place = TRY(installation_meant(context, options.where));
   const auto settings = TRY(settings_of(place));
