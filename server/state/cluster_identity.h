@@ -18,6 +18,8 @@ namespace topod::state {
 class State;
 
 inline constexpr std::string_view kClusterPath = "/zookeeper/config/cluster";
+// The global ensemble lists its cells here, see tools/ctl/cli/deployment.h.
+inline constexpr std::string_view kRegistryPath = "/zookeeper/config/cells";
 inline constexpr std::string_view kGlobalName = "global";
 inline constexpr size_t kClusterNameLengthMax = 64;
 

@@ -217,7 +217,7 @@ class EtcdClients {
   void keep_alive(const EtcdStream& stream, SessionId lease);
   void show_lease(const Read& read);
   void list_leases(const EtcdStream& stream);
-  void list_members(const EtcdStream& stream);
+  void list_members(const EtcdStream& stream, bool with_deployment);
   [[nodiscard]] state::EtcdReader reader_of(const EtcdStream& stream) const;
   [[nodiscard]] bool is_restricted(const EtcdStream& stream) const {
     return connections_.find(stream.connection)->is_restricted;

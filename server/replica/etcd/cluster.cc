@@ -7,6 +7,7 @@
 #include "proto/base/address.h"
 #include "proto/etcd_status.h"
 #include "server/replica/etcd/calls.h"
+#include "server/state/cluster_identity.h"
 #include "server/state/configuration.h"
 
 namespace topod::replica {
@@ -62,6 +63,15 @@ etcd::MemberListResponse members_of(const ReplicaConfig& config, const state::St
     alone.add_client_urls(own_url);
   }
   return response;
+}
+
+void add_deployment(const state::State& state, etcd::MemberListResponse& response) {
+  const auto data_of = [&](std::string_view path) {
+    const state::NodeSlot slot = state.tree.find(path);
+    return std::string(slot == state::kNoNode ? "" : state.tree.data(slot).value_or(""));
+  };
+  response.set_identity(data_of(state::kClusterPath));
+  response.set_registry(data_of(state::kRegistryPath));
 }
 
 etcd::StatusResponse status_of(const ReplicaConfig& config, const state::State& state,

@@ -13,6 +13,8 @@ namespace topod::replica {
 [[nodiscard]] etcd::MemberListResponse members_of(const ReplicaConfig& config,
                                                   const state::State& state,
                                                   const std::string& own_url);
+// Adds the ensemble's identity and the registry of its cells, which every client may read.
+void add_deployment(const state::State& state, etcd::MemberListResponse& response);
 [[nodiscard]] etcd::StatusResponse status_of(const ReplicaConfig& config, const state::State& state,
                                              const zab::Zab& zab);
 // One, while this server refuses writes for want of space.

@@ -98,7 +98,7 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
         if (request->linearizable()) {
           wait(stream, method, bytes);
         } else {
-          list_members(stream);
+          list_members(stream, request->with_deployment());
         }
       }
       break;
@@ -219,7 +219,7 @@ void EtcdClients::execute(const Read& read) {
     case EtcdMethod::kLeaseKeepAlive: keep_alive(read.stream, read.lease); break;
     case EtcdMethod::kLeaseTimeToLive: show_lease(read); break;
     case EtcdMethod::kLeaseLeases: list_leases(read.stream); break;
-    case EtcdMethod::kMemberList: list_members(read.stream); break;
+    case EtcdMethod::kMemberList: list_members(read.stream, false); break;
     case EtcdMethod::kSnapshot: end(read.stream, {}); break;
     default: break;
   }
@@ -302,10 +302,12 @@ void EtcdClients::txn(const EtcdStream& stream, std::string_view bytes) {
              bytes);
 }
 
-void EtcdClients::list_members(const EtcdStream& stream) {
+void EtcdClients::list_members(const EtcdStream& stream, bool with_deployment) {
   const auto url = urls_.find(stream.connection);
   if (url == urls_.end()) return;  // the client has gone
-  answer<etcd::MemberListResponse>(stream, members_of(parts_.config, parts_.state, url->second));
+  etcd::MemberListResponse response = members_of(parts_.config, parts_.state, url->second);
+  if (with_deployment) add_deployment(parts_.state, response);
+  answer<etcd::MemberListResponse>(stream, std::move(response));
 }
 
 // ---- locks -------------------------------------------------------------------------------------

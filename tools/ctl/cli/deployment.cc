@@ -37,16 +37,6 @@ Result<bool> change_registry(Znodes& global, const std::function<Result<void>(Re
   return has_changed;
 }
 
-// Empty if the user has no home directory.
-std::string cache_file(const std::string& servers) {
-  const char* named = std::getenv("XDG_CACHE_HOME");
-  const bool is_named = named != nullptr && *named == '/';
-  std::error_code ignored;
-  if (!is_named && !std::filesystem::is_directory(home_directory(), ignored)) return "";
-  return fmt::format("{}/topoctl/cells-{}", is_named ? named : home_directory() + "/.cache",
-                     to_hex(tls::hmac_sha256("", servers).substr(0, kClusterIdBytes)));
-}
-
 }  // namespace
 
 Registry parse_registry(std::string_view text) {
@@ -154,8 +144,17 @@ Result<bool> unregister_cell(Znodes& global, const std::string& cell) {
   });
 }
 
+std::string cache_file(std::string_view kind, const std::string& servers) {
+  const char* named = std::getenv("XDG_CACHE_HOME");
+  const bool is_named = named != nullptr && *named == '/';
+  std::error_code ignored;
+  if (!is_named && !std::filesystem::is_directory(home_directory(), ignored)) return "";
+  return fmt::format("{}/topoctl/{}-{}", is_named ? named : home_directory() + "/.cache", kind,
+                     to_hex(tls::hmac_sha256("", servers).substr(0, kClusterIdBytes)));
+}
+
 void cache_deployment(const std::string& servers, const Deployment& deployment) {
-  const std::string path = cache_file(servers);
+  const std::string path = cache_file("cells", servers);
   if (path.empty()) return;
   std::error_code ignored;
   if (!deployment.identity.is_global()) {
@@ -169,7 +168,7 @@ void cache_deployment(const std::string& servers, const Deployment& deployment) 
 }
 
 std::optional<Deployment> cached_deployment(const std::string& servers) {
-  const std::string text = config::read_small_file(cache_file(servers)).value_or("");
+  const std::string text = config::read_small_file(cache_file("cells", servers)).value_or("");
   Deployment cached{ClusterIdentity::parse(text), parse_registry(text), true};
   if (!cached.identity.is_global()) return std::nullopt;
   return cached;

@@ -20,8 +20,7 @@
 namespace topod::ctl {
 
 using state::ClusterIdentity;
-
-inline constexpr std::string_view kRegistryPath = "/zookeeper/config/cells";
+using state::kRegistryPath;
 
 struct RegisteredCell {
   std::string cluster;
@@ -62,6 +61,9 @@ struct Deployment {
                                          const RegisteredCell& entry, bool may_move);
 [[nodiscard]] Result<bool> unregister_cell(Znodes& global, const std::string& cell);
 
+// A file in the user's cache directory, whose name depends on `servers`. Empty if the user has no
+// such directory.
+[[nodiscard]] std::string cache_file(std::string_view kind, const std::string& servers);
 // A copy in the user's cache directory keeps the cells reachable while the global ensemble is down.
 // `servers` are those of the global ensemble. A cache that cannot be written is ignored.
 void cache_deployment(const std::string& servers, const Deployment& deployment);
