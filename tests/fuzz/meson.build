@@ -18,6 +18,7 @@ fuzz_sources = [
   'peer_link_fuzz.cc',
   'peer_message_fuzz.cc',
   'peer_tls_fuzz.cc',
+  'proxy_fuzz.cc',
   'record_fuzz.cc',
   'snapshot_rows_fuzz.cc',
   'tls_fuzz.cc',

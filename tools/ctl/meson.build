@@ -10,6 +10,7 @@ subdir('locks')
 subdir('members')
 subdir('mirror')
 subdir('nodes')
+subdir('proxy')
 subdir('setup')
 subdir('top')
 subdir('transfer')
@@ -20,7 +21,11 @@ ctl_needs = [client_dep, core_dep, topodata_dep, snappy_dep]
 ctl_lib = static_library('ctl', zookeeper_sources, ctl_sources,
   kwargs : cold_code,
   dependencies : ctl_needs)
-ctl_dep = declare_dependency(link_with : ctl_lib, dependencies : ctl_needs)
+proxy_needs = [ctl_needs, nghttp2_dep, prometheus_dep]
+proxy_lib = static_library('proxy', proxy_sources,
+  kwargs : hot_code,
+  dependencies : proxy_needs)
+ctl_dep = declare_dependency(link_with : [proxy_lib, ctl_lib], dependencies : proxy_needs)
 
 commands_lib = static_library('commands', command_sources, 'main.cc',
   kwargs : cold_code,
@@ -29,5 +34,5 @@ commands_lib = static_library('commands', command_sources, 'main.cc',
 # The linker keeps the first copy of an inline function, so the hot code comes first.
 topoctl = executable('topoctl',
   dependencies : ctl_dep,
-  link_whole : [core_lib, storage_lib, client_lib, commands_lib, commit],
+  link_whole : [core_lib, storage_lib, client_lib, proxy_lib, commands_lib, commit],
   install : true)

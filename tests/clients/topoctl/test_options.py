@@ -15,7 +15,7 @@ COMMANDS = {
     'validate': [], 'locks': [], 'locks break': ['/x'], 'lock': ['/x', '--', 'true'],
     'init': [], 'join': [], 'invite': [], 'client': [], 'leave': [], 'rekey': [],
     'save-context': ['x'], 'cells adopt': ['z'], 'cells sync': [],
-    'ui': [], 'member list': [], 'member can-stop': ['1'], 'leader move': [],
+    'ui': [], 'proxy': [], 'member list': [], 'member can-stop': ['1'], 'leader move': [],
     'elect': ['x'], 'status': [], 'doctor': [], 'record': [], 'top': [],
     'sessions': [], 'watches': [], 'history': ['/x'], 'revert': ['/x', '--at', '5m'],
     'backup': ['/tmp/x', '--data-dir', '/nonexistent'],

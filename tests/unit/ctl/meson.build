@@ -19,6 +19,8 @@ ctl_tests = files(
   'members/newcomers_test.cc',
   'members/roles_test.cc',
   'members/status_text_test.cc',
+  'proxy/route_test.cc',
+  'proxy/session_test.cc',
   'top/view_test.cc',
   'transfer/compare_test.cc',
   'transfer/etcd_export_test.cc',

@@ -114,6 +114,7 @@ CLI::Option* add_path(CLI::App& app, std::string& path);
 [[nodiscard]] Command doctor_command();
 [[nodiscard]] Command record_command();
 [[nodiscard]] Command top_command();
+[[nodiscard]] Command proxy_command();
 [[nodiscard]] std::vector<Command> listing_commands();
 [[nodiscard]] std::vector<Command> member_commands();
 [[nodiscard]] Command recover_command();

@@ -147,6 +147,7 @@ std::vector<Command> all_commands() {
   add_group(all, cell_commands());
   add_group(all, topology_commands());
   add_group(all, ui_commands());
+  all.push_back(proxy_command());
   add_group(all, lock_commands());
   add_group(all, setup_commands());
   add_group(all, ensemble_commands());

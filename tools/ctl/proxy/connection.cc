@@ -1,0 +1,233 @@
+#include "tools/ctl/proxy/connection.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "tools/client/connection.h"
+#include "tools/client/core/tls_end.h"
+
+namespace topod::ctl::proxy {
+
+namespace {
+
+// The highest value of jute.maxbuffer. The members apply their own.
+constexpr int32_t kRequestBytesMax = 32 * 1024 * 1024;
+constexpr auto kReplyBytesMax = static_cast<int32_t>(limits::kUnsentCloseBytes);
+// Beyond this, the proxy stops reading from the side that sends faster than the other one takes.
+constexpr size_t kBufferedBytesMax = size_t{256} * 1024;
+constexpr auto kFirstBytesTimeout = std::chrono::milliseconds(limits::kSessionlessTimeoutMs);
+// A client waits for a member, because a refused one would back off. Most give up sooner.
+constexpr auto kMemberTimeout = 60s;
+constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+constexpr size_t kCommandBytes = 4;
+
+}  // namespace
+
+Connection::Connection(tcp::socket socket, const Parts& parts)
+    : parts_(parts),
+      client_(std::make_unique<Stream>(
+          std::move(socket),
+          Stream::Handlers{.received = [this](std::string_view bytes) { from_client(bytes); },
+                           .drained = [this] { flush(); },
+                           .ended = [this](const std::string& /*why*/) { client_ended(); }})),
+      deadline_(parts.dialer.io),
+      retry_(parts.dialer.io),
+      requests_(kRequestBytesMax),
+      replies_(kReplyBytesMax) {
+  deadline_.start(kFirstBytesTimeout, [this] { close("the client has sent no request"); });
+}
+
+void Connection::close(const std::string& reason) {
+  if (!client_) return;
+  if (!reason.empty()) {
+    if (session_id() != 0) parts_.metrics.sessions_disconnected.Increment();
+    parts_.log.log(client::monotonic_ms(), system::LogLevel::kWarn, "closed a client's connection",
+                   {{"cell", parts_.cluster.route().cell},
+                    {"session", system::hex(session_id())},
+                    {"why", reason}});
+  }
+  client_->linger();
+  client_.reset();
+  member_.reset();
+  deadline_.cancel();
+  retry_.cancel();
+  handlers.closed();
+}
+
+// ---- the client's side -------------------------------------------------------------------------
+
+void Connection::from_client(std::string_view bytes) {
+  if (session_) {
+    take_frames(requests_, bytes, true);
+  } else if (is_established_) {
+    member_->send(bytes);
+  } else {
+    held_ += bytes;
+    if (greeting_bytes_ == 0 && !detect_protocol()) return;
+    if (session_) take_frames(requests_, std::exchange(held_, {}), true);
+  }
+  const bool is_new = client_ && waiting_since_ == Clock::time_point();
+  if (is_new && (!session_ || session_->has_connect_request())) {
+    if (session_id() != 0) handlers.claimed(session_id(), session_->password());
+    await_member();
+  }
+  flush();
+}
+
+// Returns whether the protocol is known and served.
+bool Connection::detect_protocol() {
+  if (held_.size() < kCommandBytes) return false;
+  const auto is_lower_case = [](char letter) { return letter >= 'a' && letter <= 'z'; };
+  if (held_.front() == '\0') {
+    if (JuteReader(held_).read_int() <= limits::kMaxConnectFrameBytes) {
+      session_ = std::make_unique<Session>();
+    }
+  } else if (std::all_of(held_.begin(), held_.begin() + kCommandBytes, is_lower_case)) {
+    greeting_bytes_ = held_.size();
+  } else if (held_.starts_with(kHttp2Preface)) {
+    greeting_bytes_ = kHttp2Preface.size();
+  } else if (kHttp2Preface.starts_with(held_)) {
+    return false;
+  }
+  if (session_ || greeting_bytes_ > 0) return true;
+  parts_.metrics.refused_connections.Increment();
+  // With HTTP/1, any program that fetches URLs for others could use the proxy's certificate.
+  close(client::is_tls(held_) ? "the client uses TLS; connect to the proxy in plain text"
+                              : "the proxy serves only the ZooKeeper protocol and gRPC");
+  return false;
+}
+
+// A client that has only shut down its side still gets its replies, but its session does not move.
+void Connection::client_ended() {
+  has_client_ended_ = true;
+  const bool is_command = greeting_bytes_ > 0 && !held_.starts_with(kHttp2Preface);
+  if (!session_ && !is_command) return close();
+  if (session_ && !is_established_) return close();
+  flush();
+}
+
+// ---- the member's side -------------------------------------------------------------------------
+
+void Connection::await_member() {
+  waiting_since_ = Clock::now();
+  deadline_.start(kMemberTimeout, [this] {
+    close("no member has accepted the connection" +
+          (last_error_.empty() ? "" : ": " + last_error_));
+  });
+  may_dial_ = true;
+  dial();
+}
+
+void Connection::cluster_changed() {
+  if (member_ && generation_ != parts_.cluster.generation()) {
+    drop_member("");
+  } else if (!session_ && is_established_ && parts_.cluster.lacks_quorum()) {
+    // Calls would fail at once. Without a connection, an etcd client waits for the quorum.
+    close();
+  } else {
+    dial();
+  }
+}
+
+void Connection::dial() {
+  const Target* const target = parts_.cluster.member();
+  if (!client_ || member_ || !may_dial_ || target == nullptr) return;
+  generation_ = parts_.cluster.generation();
+  member_ = std::make_unique<Stream>(
+      parts_.dialer.io, target->endpoint,
+      Stream::Handlers{.connected =
+                           [this, dialled = *target] {
+                             parts_.dialer.secure(*member_, dialled);
+                             member_connected();
+                           },
+                       .received = [this](std::string_view bytes) { from_member(bytes); },
+                       .drained = [this] { flush(); },
+                       .ended = [this](const std::string& why) { drop_member(why); }});
+}
+
+void Connection::member_connected() {
+  if (session_) {
+    session_->connected();
+  } else {
+    member_->send(std::string_view(held_).substr(0, greeting_bytes_));
+  }
+  flush();
+}
+
+void Connection::from_member(std::string_view bytes) {
+  if (session_) {
+    take_frames(replies_, bytes, false);
+    if (!client_) return;
+  } else {
+    client_->send(bytes);
+  }
+  if (!is_established_ && (!session_ || session_->is_serving())) {
+    is_established_ = true;
+    deadline_.cancel();
+    if (!session_) member_->send(std::string_view(held_).substr(greeting_bytes_));
+    held_.resize(greeting_bytes_);
+  }
+  flush();
+}
+
+// `why` is empty if another member has been chosen.
+void Connection::drop_member(const std::string& why) {
+  member_.reset();
+  last_error_ = why;
+  const bool is_command = !session_ && !held_.starts_with(kHttp2Preface);
+  if (has_client_ended_ || is_command || (!session_ && is_established_)) return close();
+  if (session_) {
+    replies_ = FrameReader(kReplyBytesMax);
+    session_->disconnected();
+    flush();
+    if (!client_) return;
+  }
+  if (std::exchange(is_established_, false)) return await_member();
+  if (why.empty()) return dial();
+  may_dial_ = false;
+  retry_.start(retry_pause(waiting_since_), [this] {
+    may_dial_ = true;
+    dial();
+  });
+}
+
+// ---- both sides --------------------------------------------------------------------------------
+
+void Connection::take_frames(FrameReader& reader, std::string_view bytes, bool is_client) {
+  std::ranges::copy(bytes, reader.writable(bytes.size()).begin());
+  reader.filled(bytes.size());
+  FrameReader::Next next = reader.next();
+  for (; next.verdict == FrameReader::Verdict::kFrame; next = reader.next()) {
+    is_client ? session_->from_client(next.frame) : session_->from_server(next.frame);
+  }
+  if (next.verdict == FrameReader::Verdict::kNeedMore) return;
+  flush();
+  close(std::string(is_client ? "a request" : "a reply") + " has the invalid length " +
+        std::to_string(next.length));
+}
+
+void Connection::flush() {
+  if (!client_) return;
+  size_t upstream_bytes = held_.size();
+  if (session_) {
+    Session::Output& output = session_->output();
+    if (member_) member_->send(std::exchange(output.to_server, {}));
+    client_->send(std::exchange(output.to_client, {}));
+    ClusterMetrics& metrics = parts_.metrics;
+    for (const Session::Event event : std::exchange(output.events, {})) {
+      if (event == Session::Event::kResumed) metrics.sessions_resumed.Increment();
+      if (event == Session::Event::kWriteApplied) metrics.writes_applied.Increment();
+      if (event == Session::Event::kWriteResent) metrics.writes_resent.Increment();
+      if (event == Session::Event::kWriteUnknown) metrics.writes_unknown.Increment();
+    }
+    if (const auto& reason = session_->close_reason()) return close(*reason);
+    upstream_bytes = session_->pending_bytes();
+    if (has_client_ended_ && upstream_bytes == 0) return close();
+  } else if (member_) {
+    upstream_bytes += member_->unsent_bytes();
+  }
+  client_->set_paused(upstream_bytes > kBufferedBytesMax);
+  if (member_) member_->set_paused(client_->unsent_bytes() > kBufferedBytesMax);
+}
+
+}  // namespace topod::ctl::proxy

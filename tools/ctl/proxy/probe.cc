@@ -1,0 +1,157 @@
+#include "tools/ctl/proxy/probe.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "proto/base/address.h"
+#include "proto/etcd.pb.h"
+#include "tools/ctl/cli/message.h"
+#include "tools/ctl/cli/text.h"
+
+namespace topod::ctl::proxy {
+
+namespace {
+
+constexpr auto kViewInterval = 5s;
+// Long enough for a member with a queue of handshakes. The cluster leaves a silent one far sooner.
+constexpr auto kProbeTimeout = 10s;
+constexpr auto kCertificateReloadInterval = 1s;
+constexpr std::string_view kHealthServing("\x08\x01", 2);
+constexpr std::string_view kStatusDenied = "7";
+
+// A member with both kinds of port lists only one. The other is assumed to be the same everywhere.
+std::optional<client::Address> address_in(const std::string& url, bool uses_tls, uint16_t port) {
+  const size_t scheme_end = url.find("://");
+  if (scheme_end == std::string::npos) return std::nullopt;
+  auto parsed = client::parse_addresses(url.substr(scheme_end + 3));
+  if (!parsed || parsed->size() != 1 || !is_host(parsed->front().host)) return std::nullopt;
+  if (url.starts_with("https") != uses_tls) parsed->front().port = std::to_string(port);
+  return parsed->front();
+}
+
+}  // namespace
+
+Clock::duration retry_pause(Clock::time_point since) {
+  return std::clamp<Clock::duration>((Clock::now() - since) / 8, 50ms, 1s);
+}
+
+void Timer::start(Clock::duration after, std::function<void()> function) {
+  function_ = std::make_shared<std::function<void()>>(std::move(function));
+  timer_.expires_after(after);
+  timer_.async_wait([weak = std::weak_ptr(function_)](asio::error_code /*aborted*/) {
+    if (const auto current = weak.lock()) (*current)();
+  });
+}
+
+void Dialer::secure(Stream& stream, const Target& target) {
+  if (!tls_) return;
+  if (Clock::now() - reloaded_ >= kCertificateReloadInterval) {
+    tls_->refresh();
+    reloaded_ = Clock::now();
+  }
+  stream.start_tls(*tls_, target.host);
+}
+
+Probe::Probe(Dialer& dialer, Target target, Handlers handlers)
+    : dialer_(dialer),
+      target_(std::move(target)),
+      handlers_(std::move(handlers)),
+      timer_(dialer.io),
+      deadline_(dialer.io),
+      stream_(dialer.io, target_.endpoint,
+              {.connected =
+                   [this] {
+                     timer_.start(handlers_.connected() - Clock::now(), [this] {
+                       dialer_.secure(stream_, target_);
+                       check_health();
+                     });
+                   },
+               .received = [this](std::string_view bytes) { received(bytes); },
+               .ended = [this](const std::string& why) { fail(why); }}) {
+  // The kernel would repeat a lost SYN with ever longer pauses.
+  deadline_.start(kProbeTimeout / 3, [this] { fail("connect: timed out"); });
+}
+
+void Probe::call(std::string_view path, const std::string& message, Step next) {
+  next_ = next;
+  grpc_.call(path, message);
+  stream_.send(grpc_.take_output());
+  deadline_.start(kProbeTimeout, [this] { fail("the member does not answer"); });
+}
+
+void Probe::received(std::string_view bytes) {
+  if (bytes.starts_with("\x15\x03")) return fail("the member uses TLS: give its CA with --tls-ca");
+  if (!grpc_.receive(bytes)) return fail("the member is stopping, or does not speak gRPC");
+  stream_.send(grpc_.take_output());
+  const auto response = grpc_.take_response();
+  if (response && next_ != nullptr) (this->*std::exchange(next_, nullptr))(*response);
+}
+
+void Probe::check_health() {
+  asked_ = Clock::now();
+  call("/grpc.health.v1.Health/Check", "", &Probe::health_checked);
+}
+
+void Probe::health_checked(const GrpcClient::Response& response) {
+  round_trip_ = Clock::now() - asked_;
+  // A member that requires a login does not tell. Its clients log in through the proxy.
+  if (response.message != kHealthServing && response.status != kStatusDenied) return report(false);
+  if (Clock::now() < view_due_) return report(true);
+  view_due_ = Clock::now() + kViewInterval;
+  etcd::MemberListRequest request;
+  request.set_with_deployment(true);
+  call("/etcdserverpb.Cluster/MemberList", request.SerializeAsString(), &Probe::members_listed);
+}
+
+void Probe::members_listed(const GrpcClient::Response& response) {
+  etcd::MemberListResponse list;
+  if (!response.message || !list.ParseFromString(*response.message)) {
+    view_due_ = {};
+    if (response.status == kStatusDenied) view_.emplace();
+    return report(view_.has_value());
+  }
+  View& view = view_.emplace();
+  view.identity = ClusterIdentity::parse(list.identity());
+  view.cluster_id = std::to_string(list.header().cluster_id());
+  for (const etcd::Member& member : list.members()) {
+    for (const std::string& url : member.client_urls()) {
+      const auto address = address_in(url, dialer_.uses_tls(), target_.endpoint.port());
+      if (address) view.members.push_back(*address);
+    }
+  }
+  if (view.identity.is_global()) view.registry = parse_registry(list.registry());
+  if (view.registry.empty()) return report(true);
+  etcd::RangeRequest records;
+  records.set_key(join_path(dialer_.root, "cells/"));
+  records.set_range_end(join_path(dialer_.root, "cells0"));
+  records.set_serializable(true);
+  call("/etcdserverpb.KV/Range", records.SerializeAsString(), &Probe::records_read);
+}
+
+void Probe::records_read(const GrpcClient::Response& response) {
+  etcd::RangeResponse range;
+  if (view_ && response.message && range.ParseFromString(*response.message)) {
+    auto& records = view_->records.emplace();
+    for (const etcd::KeyValue& entry : range.kvs()) {
+      const std::string cell(name_in(parent_of(entry.key())));
+      if (entry.key() != join_path(dialer_.root, "cells/" + cell + "/CellInfo")) continue;
+      const auto record = decode_record("CellInfo", entry.value());
+      if (record) records[cell] = record->value("server_address", "");
+    }
+  }
+  report(true);
+}
+
+void Probe::report(bool has_quorum) {
+  if (has_quorum) healthy_ = Clock::now();
+  timer_.start(has_quorum ? kProbeInterval : retry_pause(healthy_), [this] { check_health(); });
+  const auto answered = handlers_.answered;
+  answered(has_quorum, std::exchange(view_, {}));
+}
+
+void Probe::fail(const std::string& why) const {
+  const auto failed = handlers_.failed;
+  failed(why);
+}
+
+}  // namespace topod::ctl::proxy

@@ -1,0 +1,105 @@
+// Watches one member over gRPC, which needs no session: asks for its health again and again, and
+// now and then for its view of the ensemble. One thread. Handlers may destroy the probe.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <asio/io_context.hpp>
+#include <asio/steady_timer.hpp>
+
+#include "tools/client/tls.h"
+#include "tools/ctl/proxy/grpc_client.h"
+#include "tools/ctl/proxy/route.h"
+#include "tools/ctl/proxy/stream.h"
+
+namespace topod::ctl::proxy {
+
+using Clock = std::chrono::steady_clock;
+using namespace std::chrono_literals;
+
+// The pause after a good answer.
+inline constexpr auto kProbeInterval = 500ms;
+
+// The pause before the next try, if the first one failed at `since`. It grows, so that thousands of
+// proxies do not keep an ensemble from recovering.
+[[nodiscard]] Clock::duration retry_pause(Clock::time_point since);
+
+// A timer whose function never runs after `cancel`, the next `start`, or the destructor.
+class Timer {
+ public:
+  explicit Timer(asio::io_context& io) : timer_(io) {}
+  void start(Clock::duration after, std::function<void()> function);
+  void cancel() { function_.reset(); }
+
+ private:
+  asio::steady_timer timer_;
+  std::shared_ptr<std::function<void()>> function_;
+};
+
+// What all connections to members share.
+class Dialer {
+ public:
+  // `tls` may be null. `root` is that of the global topology.
+  Dialer(asio::io_context& context, std::shared_ptr<client::Tls> tls, std::string global_root)
+      : io(context), root(std::move(global_root)), tls_(std::move(tls)) {}
+
+  // Starts TLS, if it is used, with the current contents of the certificate files.
+  void secure(Stream& stream, const Target& target);
+  [[nodiscard]] bool uses_tls() const { return tls_ != nullptr; }
+
+  asio::io_context& io;
+  const std::string root;
+
+ private:
+  const std::shared_ptr<client::Tls> tls_;
+  Clock::time_point reloaded_ = Clock::now();
+};
+
+class Probe {
+ public:
+  struct Handlers {
+    // TCP has connected. Returns when the probe may go on with the TLS handshake.
+    std::function<Clock::time_point()> connected;
+    // The first good answer has a view.
+    std::function<void(bool has_quorum, const std::optional<View>&)> answered;
+    std::function<void(const std::string& why)> failed;
+  };
+
+  Probe(Dialer& dialer, Target target, Handlers handlers);
+
+  [[nodiscard]] const Target& target() const { return target_; }
+  // Of the last health check.
+  [[nodiscard]] Clock::duration round_trip() const { return round_trip_; }
+
+ private:
+  using Step = void (Probe::*)(const GrpcClient::Response&);
+
+  void call(std::string_view path, const std::string& message, Step next);
+  void received(std::string_view bytes);
+  void check_health();
+  void health_checked(const GrpcClient::Response& response);
+  void members_listed(const GrpcClient::Response& response);
+  void records_read(const GrpcClient::Response& response);
+  void report(bool has_quorum);
+  void fail(const std::string& why) const;
+
+  Dialer& dialer_;
+  const Target target_;
+  const Handlers handlers_;
+  Timer timer_;
+  Timer deadline_;
+  GrpcClient grpc_;
+  Stream stream_;
+  Step next_ = nullptr;
+  std::optional<View> view_;  // while it is being read
+  Clock::time_point view_due_;
+  Clock::time_point asked_;
+  Clock::time_point healthy_ = Clock::now();  // when the member last had a quorum
+  Clock::duration round_trip_{};
+};
+
+}  // namespace topod::ctl::proxy
