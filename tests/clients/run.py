@@ -4,7 +4,7 @@
 A suite is a package here (every test_*.py in it) or a dotted name of a module, class or test.
 The environment: TOPOD names the server to test; SERVER=apache tests Apache ZooKeeper instead;
 VIA=leader, follower, observer or all tests an ensemble through such a member, VIA=tls a server
-through its port for TLS; KEEP=1 keeps the servers' folders.
+through its port for TLS, VIA=proxy one through `topoctl proxy`; KEEP=1 keeps the servers' folders.
 """
 
 import argparse

@@ -49,6 +49,7 @@ features = {
   'replacing a server' : [
     'joining.test_joining.Joining.test_a_lost_server_is_replaced_and_another_one_leaves'],
   'a deployment of nine servers' : ['deployment.test_manual.Manual'],
+  'proxy' : ['proxy.test_sessions', 'proxy.test_guards'],
   'mutual TLS and identities' : ['tls.test_clients.Kazoo', 'identity.test_certificates.Enforced'],
   'zoo.cfg' : [
     'deploy.test_configurations.Samples.test_every_ensemble_is_accepted_on_each_of_its_machines'],
@@ -103,6 +104,7 @@ client_suites = {
   'memory' : {'suites' : ['memory', 'extended']},
   'joining' : {'suites' : ['joining', 'extended']},
   'deployment' : {'suites' : ['deployment', 'extended']},
+  'proxy' : {'suites' : ['proxy', 'extended', sanitized]},
   'ui' : {'suites' : ['page', 'extended']},
   'tls' : {'suites' : ['tls', 'extended']},
   'identity' : {'suites' : ['identity', 'extended', sanitized]},

@@ -269,6 +269,6 @@ def chosen_way():
     are to reach a single server.
     """
     way = os.environ.get('VIA', '')
-    if way not in ('', 'leader', 'follower', 'observer', 'all', 'tls'):
-        raise ServerError(f'VIA={way}: expected leader, follower, observer, all or tls')
-    return '' if way == 'tls' else way
+    if way not in ('', 'leader', 'follower', 'observer', 'all', 'tls', 'proxy'):
+        raise ServerError(f'VIA={way}: expected leader, follower, observer, all, tls or proxy')
+    return '' if way in ('tls', 'proxy') else way

@@ -89,6 +89,13 @@ class Network:
             self.cut(number, other)
             self.cut(other, number)
 
+    def unplug(self, number):
+        """Drops all packets from and to this member. Unlike with `cut`, no sender gets an error."""
+        _ip('-n', self._hub, 'link', 'set', f'member{number}', 'nomaster')
+
+    def plug(self, number):
+        _ip('-n', self._hub, 'link', 'set', f'member{number}', 'master', 'bridge')
+
     def interrupt(self, links, seconds):
         """Cuts these ways, each (sender, receiver), for so long."""
         for link in links:

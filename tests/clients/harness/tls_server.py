@@ -7,6 +7,7 @@ be without TLS.
 import os
 import ssl
 
+from .proxy import TopodBehindProxy
 from .server import LOOPBACK, Topod
 from .tls_forwarder import Forwarder
 from local_certificates import Authority
@@ -53,5 +54,6 @@ class TopodWithTls(Topod):
 
 
 def chosen_topod(**arguments):
-    """A single server, with TLS if the tests are to go through it."""
-    return (TopodWithTls if os.environ.get('VIA') == 'tls' else Topod)(**arguments)
+    """A single server, with TLS or a proxy if the tests are to go through one."""
+    kinds = {'tls': TopodWithTls, 'proxy': TopodBehindProxy}
+    return kinds.get(os.environ.get('VIA'), Topod)(**arguments)

@@ -1,0 +1,1 @@
+"""topoctl proxy."""
