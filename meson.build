@@ -139,7 +139,7 @@ endforeach
 install_data('conf/systemd/topod.service', 'conf/systemd/topod@.service',
   'conf/systemd/topod-backup@.service', 'conf/systemd/topod-backup@.timer',
   'conf/systemd/topod-sync@.service', 'conf/systemd/topod-sync@.timer',
-  'conf/systemd/topod-disks.target',
+  'conf/systemd/topod-disks.target', 'conf/systemd/topod-proxy.service',
   install_dir : 'lib/systemd/system')
 foreach mounts : ['var-lib-topod-', 'var-lib-topod\\x2dlog-']
   # Not joined with the operator /, which turns the backslash into a slash.

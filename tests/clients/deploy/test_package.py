@@ -1,5 +1,6 @@
 """The Debian package: what is in it, and how it is installed, upgraded, removed and purged."""
 
+import fnmatch
 import os
 import pathlib
 import re
@@ -8,6 +9,7 @@ import tempfile
 import unittest
 
 from crashes.test_stack_trace import crash, output_of
+from deployment.machines import manual
 from harness.server import REPOSITORY, topod_binary
 
 BUILD = topod_binary().parents[1]
@@ -70,6 +72,23 @@ case $4 in topod@*)
 esac
 END
 chmod +x /run/bin/systemctl
+PATH=/run/bin:$PATH
+"""
+# Here systemctl runs the command of the proxy's unit, and the package's requests are recorded.
+WITH_PROXY_UNIT = """
+mount -t tmpfs tmpfs /run
+mkdir -p /run/systemd/system /run/bin
+cat > /run/bin/systemctl <<'END'
+#!/bin/sh -e
+[ "$1" = enable ] || exit 0
+value() { sed -n "s/^$1=//p" $2; }
+unit=/usr/lib/systemd/system/$3.service
+OPTIONS=$(value OPTIONS "$(value EnvironmentFile $unit)")
+eval setpriv --reuid "$(value User $unit)" --regid "$(value Group $unit)" --clear-groups \\
+  "$(value ExecStart $unit)" >&2 &
+END
+printf '#!/bin/sh\\necho "$@" >> /run/invoked\\n' > /run/bin/deb-systemd-invoke
+chmod +x /run/bin/*
 PATH=/run/bin:$PATH
 """
 
@@ -185,6 +204,29 @@ class Package(unittest.TestCase):
             done
             """)
         self.assertEqual((done.returncode, done.stdout), (0, 'topod/us-east1\n'), done.stderr)
+
+    def test_the_proxy_starts_as_the_manual_says_and_an_upgrade_leaves_it_running(self):
+        if os.geteuid() != 0 or run_on_a_machine(self.package, 'dpkg -l dpkg').returncode:
+            self.skipTest('this needs root, and leave to mount folders')
+        steps = manual('Setting it up', 'proxy.md')[0].replace('g1:', '127.0.0.1:')
+        done = run_on_a_machine(self.package, """
+            install
+            useradd vitess
+            cd /tmp
+            topoctl init --address 127.0.0.1 > /dev/null
+            topoctl client vitess > /dev/null
+            """ + WITH_PROXY_UNIT + steps.replace('install ', '/usr/bin/install ') + """
+            as() { setpriv --reuid $1 topoctl --servers 127.0.0.1:2180 --request-timeout $2 ls /; }
+            as vitess 60
+            as nobody 1 || echo refused
+            install
+            cat /run/invoked
+            """)
+        *said, invoked = done.stdout.splitlines() or ['']
+        self.assertEqual((done.returncode, said), (0, ['zookeeper', 'refused']), done.stderr)
+        verb, *patterns = invoked.split()
+        self.assertEqual(verb, 'try-restart')
+        self.assertFalse([one for one in patterns if fnmatch.fnmatch('topod-proxy.service', one)])
 
     def test_it_is_installed_serves_and_goes_without_the_data(self):
         if os.geteuid() != 0 or run_on_a_machine(self.package, 'dpkg -l dpkg').returncode:

@@ -54,6 +54,15 @@ class Units(unittest.TestCase):
                             str(unit.with_suffix('.service')))
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
+    def test_the_proxy_is_valid_and_exposes_little(self):
+        unit = self.folder / 'topod-proxy.service'
+        unit.write_text((UNITS / unit.name).read_text().replace(
+            'ExecStart=topoctl ', f'ExecStart={topoctl_binary()} '))
+        done = self.analyze('verify', '--man=no', str(unit))
+        self.assertEqual((done.returncode, done.stdout + done.stderr), (0, ''))
+        done = self.analyze('security', '--offline=true', '--no-pager', '--threshold=20', str(unit))
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
     def test_a_fault_would_be_found(self):
         unit = self.copy('topod.service')
         unit.write_text(unit.read_text().replace('ProtectSystem=strict', 'ProtectSytem=strict'))
