@@ -39,6 +39,7 @@ std::optional<RecordType> record_type_of(std::string_view path) {
   const std::string_view file = path.substr(path.rfind('/') + 1);
   const auto* const record = std::find(kRecords.begin(), kRecords.end(), file);
   if (record != kRecords.end()) return *record;
+  if (path.ends_with("/routing_rules/keyspace/Rules")) return "KeyspaceRoutingRules";
   const size_t clusters = path.find(kExternalClusters);
   if (clusters != std::string_view::npos &&
       path.find('/', clusters + kExternalClusters.size()) == std::string_view::npos) {

@@ -29,8 +29,20 @@ TEST(Record, IsKnownByTheLastComponentOfItsPath) {
   EXPECT_EQ(record_type_of("/vitess/global/cells/zone1/CellInfo"), "CellInfo");
   EXPECT_EQ(record_type_of("/any/root/keyspaces/ks/shards/-80/Shard"), "Shard");
   EXPECT_EQ(record_type_of("/g/ExternalClusters/vitess/other"), "ExternalVitessCluster");
+  EXPECT_EQ(record_type_of("/g/routing_rules/keyspace/Rules"), "KeyspaceRoutingRules");
+  EXPECT_EQ(record_type_of("/g/metadata/Rules"), std::nullopt);
   EXPECT_EQ(record_type_of("/g/keyspaces/ks/locks/0000000001"), std::nullopt);
   EXPECT_EQ(record_type_of("/g/metadata/Shardy"), std::nullopt);
+}
+
+TEST(Record, OfAVSchemaHasTheNewestFieldsAndColumnTypes) {
+  EXPECT_EQ(decoded("VSchema", "\x38\x01"), Json({{"prevent_cross_keyspace_reads", true}}));
+  const auto type_in = [](const std::string& bytes) {
+    return decoded("VSchema", bytes)["multi_tenant_spec"]["tenant_id_column_type"];
+  };
+  EXPECT_EQ(type_in("\x32\x03\x10\xa3\x10"), "VECTOR");
+  EXPECT_EQ(type_in("\x32\x03\x10\xa4\x10"), "RAW");
+  EXPECT_EQ(type_in("\x32\x03\x10\xa5\x10"), "ROW_TUPLE");
 }
 
 TEST(Record, OfATabletIsDecodedWithMapsAndEnumerations) {
