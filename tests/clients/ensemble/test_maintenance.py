@@ -17,7 +17,7 @@ from harness.ensemble import Ensemble
 from harness.server import Apache, Topod
 from harness.wire import WireClient
 from joining.machines import MachinesCase
-from topoctl.tool import PATIENT, run_tool, topoctl_binary
+from topoctl.tool import PATIENT, make_path, run_tool, topoctl_binary
 
 from .changing import CONFIG_PATH, SUPER, SUPER_DIGEST
 from .writer import WINDOW, Writer
@@ -191,6 +191,24 @@ class Stopping(MaintenanceCase):
             self.tool('doctor', '--wait')
             self.ensemble.await_links()
             self.assertEqual(epoch_at(leader), epoch + 1)
+
+    def test_the_vitess_locks_of_a_members_clients_are_named(self):
+        leader = self.begin()
+        first, second = self.ensemble.others(leader)
+        shard = '/vitess/global/keyspaces/shop/shards/0'
+        holder, waiter = (self.enterContext(WireClient(member)) for member in (first, second))
+        for directory in (f'{shard}/locks', '/vitess/global/elections/vtctld'):
+            make_path(holder, directory)
+            for client in (holder, waiter):
+                client.create2(f'{directory}/', flags=Flags.EPHEMERAL | Flags.SEQUENTIAL)
+
+        def ask(member):
+            return self.tool('member', 'can-stop', member.number, '--wait', DEADLINE_S,
+                             '-o', 'json')
+        answer = ask(first)
+        self.assertEqual([lock['path'] for lock in answer.json['locks']], [shard])
+        self.assertIn(f'holds the lock of {shard}.', answer.err)
+        self.assertNotIn('locks', ask(second).json)
 
     def test_ask_stop_and_wait(self):
         leader = self.begin(3, 1)
