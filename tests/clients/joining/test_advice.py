@@ -80,15 +80,19 @@ class Advice(MachinesCase):
             return self.as_client(second, files, *words, **named)
 
         def advice(code):
-            return [(one['severity'], one['advice'])
+            return [(one['severity'], one['advice'].split('Vitess processes: ')[1])
                     for one in admin('validate', '-o', 'json', code=code).json]
 
         def update(*members):
             servers = ','.join(one.address for one in members)
             return f'topoctl cell update --cell-servers {servers} zone1'
 
+        # Vitess's zk2 with TLS exits when one address becomes a list.
         admin('cell', 'add', 'zone1', '--cell-root', '/vitess/zone1', '--cell-servers',
-              f'{first.address},localhost:{second.port}')
+              first.address)
+        self.assertEqual(advice(0), [])
+        second.address = f'localhost:{second.port}'
+        self.assertIn('restart every Vitess process', admin(*pasted(update(first, second))[1:]).err)
         self.assertEqual(advice(0), [('note', update(*machines))])
         admin(*pasted(update(*machines))[1:])
         self.assertEqual(advice(0), [])
@@ -99,13 +103,17 @@ class Advice(MachinesCase):
         self.assertEqual([one['cell'] for one in second.tool('member', 'list', '-o', 'json').json],
                          ['zone1'] * 3)
         self.assertIn('":observer" below is not this server\'s role', fourth.config.read_text())
-        self.assertIn(update(second, third, fourth) + '\n', said)
+        self.assertIn(f'{third.address},{fourth.address}\n', said)
+        self.assertNotIn('cell update', said)
         self.assertEqual(advice(7), [('warning', update(second, third, fourth))])
-        self.assertIn(f'not in its ensemble: {first.address}.',
+        self.assertIn(f'not in its ensemble: {first.address};',
                       admin('cells', '--check', code=7).err)
         admin(*pasted(update(second, third, fourth))[1:])
+        self.assertEqual(advice(0), [])
         admin('cells', '--check')
-        self.assertIn(update(second, fourth) + '\n', third.tool('leave', '--yes').err)
+        said = third.tool('leave', '--yes').err
+        self.assertIn(f':{second.port},{fourth.address}\n', said)
+        self.assertNotIn('cell update', said)
 
     def test_a_join_at_the_client_port_is_told_so(self):
         for options in ((), ('--passwords',)):

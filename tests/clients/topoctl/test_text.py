@@ -176,8 +176,9 @@ class Commands(ToolCase):
             serving = f'/vitess/zone1/keyspaces/gone {name}/SrvKeyspace'
             for path in (keyspace, tablet + '/Tablet', serving):
                 make_path(client, path)
-            expected += [['topoctl', 'rm', '-r', keyspace], ['topoctl', 'rm', '-r', tablet],
-                         ['topoctl', 'rm', serving]]
+            expected += [['topoctl', 'rm', '-r', keyspace],
+                         ['topoctl', 'rm', '-r', '--cell=zone1', tablet],
+                         ['topoctl', 'rm', '--cell=zone1', serving]]
         self.assertCountEqual(self.advice('validate', 'topoctl rm'), expected)
 
     def test_a_suggested_command_works_for_any_name(self):
@@ -213,8 +214,8 @@ class Commands(ToolCase):
         make_path(client, f'/vitess/zone1/keyspaces/{name}/shards')
         make_path(client, '/vitess/zone1/tablets/zone1-0000000999/Tablet',
                   field(5, name) + field(6, '0'))
-        self.assertIn(['RebuildKeyspaceGraph', '--', name],
-                      self.advice('validate', 'RebuildKeyspaceGraph'))
+        self.assertIn(['vtctldclient', 'RebuildKeyspaceGraph', '--', name],
+                      self.advice('validate', 'vtctldclient'))
         self.assertIn(['reparent', f'{name}/0'], self.advice('validate', 'reparent'))
 
 

@@ -27,7 +27,7 @@ def decoded(data):
 def pasted(command):
     """The words that bash passes on when the command is typed, which must have no other effect."""
     programs = ''.join(f'{name}() {{ printf "%s\\0" {name} "$@"; }}\n'
-                       for name in ('topoctl', 'RebuildKeyspaceGraph', 'reparent'))
+                       for name in ('topoctl', 'vtctldclient', 'reparent'))
     with tempfile.TemporaryDirectory() as directory:
         open(f'{directory}/for-patterns', 'w').close()
         shell = subprocess.run(

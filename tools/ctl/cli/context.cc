@@ -381,7 +381,7 @@ Result<Context::CellAddress> Context::cell_address(const std::string& name) {
             " names no servers; to set them: topoctl cell update --cell-servers HOST:PORT,... " +
             shell_operand(name));
   }
-  return CellAddress{servers, record->value("root", "/")};
+  return CellAddress{direct_servers(known.cells, name, servers), record->value("root", "/")};
 }
 
 Result<std::map<std::string, std::string>> Context::listed_cells() {

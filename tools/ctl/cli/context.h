@@ -87,9 +87,9 @@ class Context {
     std::string servers;
     Result<std::string> root;  // only a CellInfo has it
   };
-  // From its CellInfo, or else from the registry.
+  // From its CellInfo, or from the registry if that is missing or has a loopback address.
   [[nodiscard]] Result<CellAddress> cell_address(const std::string& name);
-  // The addresses in every valid CellInfo, by cell.
+  // The addresses in every valid CellInfo, by cell, as they are recorded.
   [[nodiscard]] Result<std::map<std::string, std::string>> listed_cells();
 
   // As the global servers tell it, or from the cache if they are down. It is read once.

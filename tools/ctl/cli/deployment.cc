@@ -65,6 +65,27 @@ std::string addresses_text(const std::vector<client::Address>& addresses) {
   return text;
 }
 
+std::string loopback_port(const std::string& recorded) {
+  const auto addresses = client::parse_addresses(recorded);
+  if (!addresses || addresses->size() != 1) return "";
+  const client::Address& only = addresses->front();
+  return only.host == "127.0.0.1" || only.host == "localhost" ? only.port : "";
+}
+
+std::string direct_servers(const Registry& registry, const std::string& cell,
+                           const std::string& recorded) {
+  const auto found = registry.find(cell);
+  return found == registry.end() || loopback_port(recorded).empty() ? recorded
+                                                                    : found->second.servers;
+}
+
+bool names_proxy(const std::string& recorded, const std::string& servers) {
+  const std::string port = loopback_port(recorded);
+  return !port.empty() && std::ranges::none_of(split(servers, ','), [&](const std::string& one) {
+    return loopback_port(one) == port;
+  });
+}
+
 ClusterIdentity Deployment::identity_of(const std::string& cell) const {
   const auto found = cells.find(cell);
   if (found == cells.end()) return {};
@@ -140,6 +161,16 @@ Result<bool> register_cell(Znodes& global, const std::string& cell, const Regist
 Result<bool> unregister_cell(Znodes& global, const std::string& cell) {
   return change_registry(global, [&](Registry& registry) {
     registry.erase(cell);
+    return Result<void>();
+  });
+}
+
+Result<bool> replace_registered_servers(Znodes& global, const RegisteredCell& before,
+                                        const std::string& servers) {
+  return change_registry(global, [&](Registry& registry) {
+    for (auto& [cell, entry] : registry) {
+      if (entry == before) entry.servers = servers;
+    }
     return Result<void>();
   });
 }

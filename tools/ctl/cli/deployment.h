@@ -36,6 +36,15 @@ using Registry = std::map<std::string, RegisteredCell>;
 // As the registry has them: each with its port, separated by commas.
 [[nodiscard]] std::string addresses_text(const std::vector<client::Address>& addresses);
 
+// The port of a CellInfo address that is one address on 127.0.0.1 or localhost; otherwise empty.
+[[nodiscard]] std::string loopback_port(const std::string& recorded);
+// The addresses at which topoctl reaches a cell whose CellInfo has `recorded`. A loopback address
+// leads to a proxy that only Vitess's machines have, so the registered addresses replace it.
+[[nodiscard]] std::string direct_servers(const Registry& registry, const std::string& cell,
+                                         const std::string& recorded);
+// Whether `recorded` is a loopback address, and not one of the cell's `servers`.
+[[nodiscard]] bool names_proxy(const std::string& recorded, const std::string& servers);
+
 struct Deployment {
   ClusterIdentity identity;  // of the servers that were asked; empty if they are in no deployment
   Registry cells;            // only a global ensemble has any
@@ -55,11 +64,14 @@ struct Deployment {
 [[nodiscard]] Result<ClusterIdentity> read_identity(Znodes& znodes);
 [[nodiscard]] Result<Deployment> read_deployment(Znodes& znodes);
 
-// These two need the superuser. With `may_move`, a cell that is registered with another ensemble
+// These three need the superuser. With `may_move`, a cell that is registered with another ensemble
 // gets the new one; otherwise that is a conflict. They return whether the registry has changed.
 [[nodiscard]] Result<bool> register_cell(Znodes& global, const std::string& cell,
                                          const RegisteredCell& entry, bool may_move);
 [[nodiscard]] Result<bool> unregister_cell(Znodes& global, const std::string& cell);
+// Gives `servers` to every cell whose entry still equals `before`.
+[[nodiscard]] Result<bool> replace_registered_servers(Znodes& global, const RegisteredCell& before,
+                                                      const std::string& servers);
 
 // A file in the user's cache directory, whose name depends on `servers`. Empty if the user has no
 // such directory.

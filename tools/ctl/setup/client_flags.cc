@@ -26,10 +26,11 @@ constexpr const char* kCertificateFlags =
     R"(Vitess   --topo-implementation=etcd2 --topo-global-root={root}
          --topo-global-server-address={servers}
          --topo-etcd-tls-ca={ca} --topo-etcd-tls-cert={own} --topo-etcd-tls-key={own}
+         # with a list, one silent server fails calls for minutes: in production, see vitess.md
 zk2      --topo-implementation=zk2 --topo-global-root={root}
          --topo-global-server-address={shared}
          --topo-zk-tls-ca={ca} --topo-zk-tls-cert={own} --topo-zk-tls-key={own}
-         # zk2 takes one address with TLS: use a DNS name for all servers (init --names)
+         # zk2 takes one address with TLS: use a load balancer (init --names) or topoctl proxy
 etcdctl  --endpoints={urls} --cacert={ca}
          --cert={own} --key={own}
 kazoo    KazooClient({py_servers}, use_ssl=True, ca={py_ca},

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <array>
 
 #include "proto/base/codecs.h"
@@ -126,14 +125,9 @@ void tell_new_addresses(Context& context, const config::Config& settings,
                         const state::Configuration& ensemble) {
   const std::string servers =
       fmt::format("{}", fmt::join(client_addresses(settings, ensemble), ","));
-  const std::string cell = ensemble.members.empty() ? "" : ensemble.members.front().cell;
-  const bool is_one_cell = !cell.empty() && std::ranges::all_of(ensemble.members, [&](auto& one) {
-    return one.cell == cell;
-  });
   context.out().note("Update the server lists of the clients and of Prometheus: " + servers);
   context.out().note(
-      "For a Vitess cell, run this on the global topology: topoctl cell update --cell-servers " +
-      shell_word(servers) + " " + (is_one_cell ? shell_operand(cell) : "CELL"));
+      "Do not change a cell's record while Vitess runs: see vitess.md in the manual.");
 }
 
 }  // namespace topod::ctl

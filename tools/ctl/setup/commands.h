@@ -60,7 +60,7 @@ using ServerCheck = std::function<Result<bool>(const RunningServer&)>;
 // Where other members reach this one. Empty: its file does not say it.
 [[nodiscard]] std::string peer_address_of(const config::Config& settings);
 
-// After a member was removed: says what still names it, and the command that updates a CellInfo.
+// After a member was removed: prints the addresses that the clients need now.
 void tell_new_addresses(Context& context, const config::Config& settings,
                         const state::Configuration& ensemble);
 

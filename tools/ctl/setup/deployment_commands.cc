@@ -1,14 +1,16 @@
-// topoctl cells adopt and cells sync: existing ensembles become a deployment, and share their
-// revocations.
+// topoctl cells adopt and cells sync: existing ensembles become a deployment, share their
+// revocations, and keep the addresses in the registry current.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
+#include "tools/ctl/vitess/cell_members.h"
 
 namespace topod::ctl {
 
@@ -93,8 +95,9 @@ Result<bool> opt_in(Context& context, const RunningServer& server, const AdoptOp
 // Returns whether the registry has changed. Any client can write a CellInfo, so this trusts only
 // servers that have opted in. A registered cell gets another id only at its registered addresses.
 Result<bool> adopt_cell(Context& context, const RunningServer& server, const std::string& cell,
-                        const std::string& servers) {
+                        const std::string& recorded) {
   const Deployment& known = *TRY(context.deployment());
+  const std::string servers = direct_servers(known.cells, cell, recorded);
   const std::string& deployment = known.identity.deployment;
   Znodes& znodes = *TRY(context.servers(servers));
   const ClusterIdentity found = TRY(read_identity(znodes));
@@ -182,18 +185,56 @@ Result<int> run_adopt(Context& context, const AdoptOptions& options) {
 
 // ---- cells sync --------------------------------------------------------------------------------
 
+// The addresses that a registry entry should have, if its ensemble has other members by now.
+std::optional<std::string> current_servers(const RegisteredCell& entry,
+                                           const state::Configuration& ensemble) {
+  // A cell that is still being set up has fewer members than addresses, and keeps them.
+  constexpr size_t kCompleteEnsemble = 3;
+  const size_t listed = split(entry.servers, ',').size();
+  if (ensemble.members.size() < std::min(listed, kCompleteEnsemble)) return std::nullopt;
+  const auto mismatch = compare_with_members(entry.servers, ensemble);
+  return mismatch ? std::optional(mismatch->corrected) : std::nullopt;
+}
+
+// Lets the registry follow the members of each ensemble that answers. No CellInfo is changed.
+// Returns the cells that have new addresses.
+Result<std::vector<std::string>> refresh_registry(Context& context) {
+  const Deployment& deployment = *TRY(context.deployment());
+  std::vector<std::string> refreshed;
+  if (deployment.is_cached) return refreshed;
+  auto clusters = TRY(find_clusters(context));
+  std::erase_if(clusters, [](const Cluster& one) { return one.is_unregistered; });
+  const auto members = for_each_cluster(clusters, [](Cluster& one) {
+    return one.context.znodes().and_then([](Znodes* znodes) { return read_members(*znodes); });
+  });
+  Znodes& global = *TRY(context.global());
+  for (size_t i = 0; i < clusters.size(); ++i) {
+    for (const auto& [cell, entry] : deployment.cells) {
+      if (!members[i] || entry.id != clusters[i].identity.id) continue;
+      const auto servers = current_servers(entry, *members[i]);
+      if (!servers) continue;
+      TRY(replace_registered_servers(global, entry, *servers));
+      context.out().note("Cell " + cell + " is now registered at " + *servers);
+      refreshed.push_back(cell);
+    }
+  }
+  return refreshed;
+}
+
 Result<int> run_sync(Context& context, const NoOptions& /*options*/) {
   if (TRY(context.deployment())->identity.empty()) {
     return failure(ExitCode::kUsage,
                    "these servers belong to no deployment: see topoctl cells adopt --help");
   }
   const SyncReport report = TRY(sync_revocations(context));
+  const std::vector<std::string> refreshed = TRY(refresh_registry(context));
   const std::string updated =
       fmt::format("revocations were copied to {}", fmt::join(report.updated, ", "));
-  context.out().print_done(!report.updated.empty() ? updated
-                           : report.missed.empty() ? "all ensembles have the same revocations"
-                                                   : "no revocation was copied",
-                           {{"updated", report.updated}, {"missed", report.missed}});
+  context.out().print_done(
+      !report.updated.empty() ? updated
+      : report.missed.empty() ? "all ensembles have the same revocations"
+                              : "no revocation was copied",
+      {{"updated", report.updated}, {"missed", report.missed}, {"refreshed", refreshed}});
   return report.code;
 }
 
@@ -215,15 +256,17 @@ Command adopt_command() {
 }
 
 Command sync_command() {
-  return {
-      "cells sync",
-      group::kTopology,
-      "copy client revocations between all ensembles",
-      "Every ensemble of the deployment gets the latest revocation of each client. Under systemd,\n"
-      "global members run this every minute. It needs root on a global member, or an admin\n"
-      "certificate. The exit code is 7 if an ensemble was missed.",
-      "topoctl cells sync",
-      with_options(declare_nothing, run_sync)};
+  return {"cells sync",
+          group::kTopology,
+          "copy revocations between ensembles, and update the registry",
+          "Every ensemble of the deployment gets the latest revocation of each client, and the "
+          "registry\n"
+          "gets the addresses of each cell's current members. No CellInfo record is changed.\n\n"
+          "Under systemd, global members run this every minute. It needs root on a global member, "
+          "or an\n"
+          "admin certificate. The exit code is 7 if an ensemble was missed.",
+          "topoctl cells sync",
+          with_options(declare_nothing, run_sync)};
 }
 
 }  // namespace topod::ctl

@@ -252,7 +252,9 @@ Result<std::string> plan_cell(const Context& context, const RunningServer& serve
   }
   const std::string exists =
       "cell " + plan.name + " already exists, at " + registered->second.servers;
-  if (registered->second.servers != plan.servers) {
+  // `cells sync` changes the registered addresses as the cell's servers come and go.
+  const std::vector<std::string> known = split(registered->second.servers, ',');
+  if (std::ranges::find_first_of(known, split(plan.servers, ',')) == known.end()) {
     return failure(ExitCode::kConflict, exists + ". To change its addresses: topoctl cell update");
   }
   return exists + ". To create it anew, restore its backup, or first run topoctl cell delete " +

@@ -166,6 +166,9 @@ bool ToposphereMonitor::look_at_global() {
   const std::vector<Znode> znodes = global_->tree->below(root_);
   topology_ = {};
   add_global(topology_, root_, znodes);
+  if (const auto registry = global_->tree->find(std::string(kRegistryPath))) {
+    bypass_proxies(topology_, parse_registry(registry->data.value_or("")));
+  }
   board_.put("keyspaces", keyspaces_message(topology_));
   changes_.take("records", facts_of(topology_), wall_ms());
   // Without Vitess there may be locks all the same, as `topoctl locks` finds them.

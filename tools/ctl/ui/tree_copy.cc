@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "tools/ctl/cli/deployment.h"
 #include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
@@ -28,7 +29,8 @@ constexpr size_t kCopiedZnodesMax = 100'000;
 constexpr size_t kCopiedBytesMax = size_t{32} << 20;
 
 bool keeps_data(const Znode& znode) {
-  return znode.stat.ephemeral_owner != 0 || record_type_of(znode.path).has_value();
+  return znode.stat.ephemeral_owner != 0 || record_type_of(znode.path).has_value() ||
+         znode.path == kRegistryPath;
 }
 
 size_t copied_bytes(const Znode& znode) {

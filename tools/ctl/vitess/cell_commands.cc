@@ -1,4 +1,6 @@
 // Commands on the cells of a topology: cells, cell add, cell update, cell delete.
+#include <fmt/format.h>
+
 #include <chrono>
 
 #include "tools/ctl/cli/clusters.h"
@@ -59,9 +61,10 @@ Result<int> run_cells(Context& context, const CellsOptions& options) {
   bool all_answer = true;
   std::vector<Finding> mismatches;
   for (const auto& [name, cell] : topology.cells) {
-    std::vector<Cell> row = {name, cell.servers, cell.root, std::to_string(cell.info.stat.version),
+    const std::string servers = cell.recorded_servers();
+    std::vector<Cell> row = {name, servers, cell.root, std::to_string(cell.info.stat.version),
                              aliases_of(topology, name)};
-    Json entry = {{"cell", name}, {"servers", cell.servers}, {"root", cell.root}};
+    Json entry = {{"cell", name}, {"servers", servers}, {"root", cell.root}};
     entry["version"] = cell.info.stat.version;
     const std::string aliases = aliases_of(topology, name);
     entry["aliases"] = aliases.empty() ? std::vector<std::string>() : split(aliases, ',');
@@ -82,17 +85,21 @@ Result<int> run_cells(Context& context, const CellsOptions& options) {
   context.out().print(table, json);
   if (table.empty()) context.out().note("there are no cells in " + topology.root);
   for (const Finding& found : mismatches) {
-    context.warn(found.what + ". To update the record: " + found.advice);
+    context.warn(found.what + "; " + found.advice);
   }
   return all_answer && !any_trouble(mismatches) ? kDone : kFound;
 }
 
 // ---- cell add, update, delete ------------------------------------------------------------------
 
+// A local proxy serves the global ensemble on this port.
+constexpr uint16_t kGlobalProxyPort = 2180;
+
 struct CellOptions {
   std::string name;
   std::string servers;
   std::string root;
+  uint16_t proxy_port = 0;
   int32_t version = kAnyVersion;
   bool force = false;
   bool ensure = false;
@@ -107,12 +114,19 @@ void declare_cell_version(CLI::App& app, CellOptions& options) {
       ->type_name("N");
 }
 
+void declare_proxy_port(CLI::App& app, CellOptions& options) {
+  app.add_option("--proxy-port", options.proxy_port,
+                 "give Vitess 127.0.0.1:PORT, and keep the servers' addresses in the registry")
+      ->type_name("PORT")
+      ->check(CLI::Range(1, 65'535).description(""));
+}
+
 void declare_cell_add(CLI::App& app, CellOptions& options) {
   declare_cell_name(app, options);
   app.add_option("--cell-servers", options.servers,
                  "comma-separated addresses of the cell's servers")
-      ->type_name("HOST:PORT,...")
-      ->required();
+      ->type_name("HOST:PORT,...");
+  declare_proxy_port(app, options);
   app.add_option("--cell-root", options.root, "root path of the cell's topology on those servers")
       ->type_name(kPathType)
       ->required();
@@ -124,10 +138,12 @@ void declare_cell_update(CLI::App& app, CellOptions& options) {
   declare_cell_name(app, options);
   app.add_option("--cell-servers", options.servers, "new addresses of the cell's servers")
       ->type_name("HOST:PORT,...");
+  declare_proxy_port(app, options);
   app.add_option("--cell-root", options.root, "new root path of the cell's topology")
       ->type_name(kPathType);
   declare_cell_version(app, options);
-  app.add_flag("--force", options.force, "proceed even if the cell's servers do not respond");
+  app.add_flag("--force", options.force,
+               "proceed even if the servers do not respond, or if they replace a proxy");
 }
 
 void declare_cell_delete(CLI::App& app, CellOptions& options) {
@@ -158,38 +174,134 @@ Result<void> must_be_one_ensemble(Context& context, const std::string& cell,
   return {};
 }
 
-Result<void> must_answer(Context& context, const CellOptions& options, const Json& record) {
+// Checks --proxy-port, and returns the address for the record. `servers` are the cell's own.
+Result<std::string> proxy_address(Context& context, const CellOptions& options,
+                                  const std::string& servers) {
+  const std::string port = std::to_string(options.proxy_port);
+  const std::string address = "127.0.0.1:" + port;
+  if (options.proxy_port == kGlobalProxyPort) {
+    return failure(ExitCode::kUsage, "the proxy serves the global ensemble on port " + port +
+                                         ": choose another --proxy-port");
+  }
+  const Deployment& deployment = *TRY(context.deployment());
+  if (!deployment.identity.is_global()) {
+    return failure(ExitCode::kUsage,
+                   "--proxy-port needs the registry of a deployment, and these servers have none: "
+                   "see topoctl cells adopt --help");
+  }
+  if (!deployment.cells.contains(options.name) && options.servers.empty()) {
+    return failure(ExitCode::kUsage,
+                   "cell " + options.name +
+                       " is not in the registry of the deployment: also give --cell-servers");
+  }
+  if (!names_proxy(address, servers)) {
+    return failure(ExitCode::kConflict, address + " is a server of cell " + options.name +
+                                            ": choose another --proxy-port");
+  }
+  return address;
+}
+
+// The ensemble at these addresses. Servers that do not answer are taken to be the registered one.
+Result<ClusterIdentity> identity_at(Context& context, const std::string& cell,
+                                    const std::string& servers) {
+  const ClusterIdentity registered = TRY(context.deployment())->identity_of(cell);
+  return context.servers(servers)
+      .and_then([](Znodes* znodes) { return read_identity(*znodes); })
+      .value_or(registered);
+}
+
+// Cells may share a port only if one ensemble serves them.
+Result<void> must_have_own_port(Context& context, const CellOptions& options,
+                                const ClusterIdentity& identity) {
+  const Deployment& deployment = *TRY(context.deployment());
+  const std::string port = std::to_string(options.proxy_port);
+  for (const auto& [other, recorded] : TRY(context.listed_cells())) {
+    if (other == options.name || loopback_port(recorded) != port) continue;
+    if (deployment.identity_of(other).id == identity.id) continue;
+    return failure(ExitCode::kConflict,
+                   fmt::format("cell {} uses port {} for another ensemble: choose another "
+                               "--proxy-port",
+                               other, port));
+  }
+  return {};
+}
+
+// Puts the options into the record, and checks the result. Returns the cell's own addresses.
+Result<std::string> fill_record(Context& context, const CellOptions& options, Json& record) {
+  if (!options.root.empty()) record["root"] = options.root;
   const std::string root = string_of(record, "root");
   if (!root.starts_with('/')) {
     return failure(ExitCode::kUsage, "the root of a cell must start with /: " + root);
   }
-  if (options.force) return {};
-  const std::string servers = string_of(record, "server_address");
-  const auto znodes = context.cell(options.name, servers);
-  const auto usable = znodes.and_then(
-      [&](Znodes*) { return must_be_one_ensemble(context, options.name, servers); });
-  if (usable) return {};
+  const std::string recorded = string_of(record, "server_address");
+  const Registry& registry = TRY(context.deployment())->cells;
+  const std::string before = direct_servers(registry, options.name, recorded);
+  std::string servers = options.servers.empty() ? before : options.servers;
+  if (options.proxy_port != 0) {
+    if (options.servers.empty() && registry.contains(options.name)) {
+      servers = registry.at(options.name).servers;
+    }
+    record["server_address"] = TRY(proxy_address(context, options, servers));
+  } else if (!options.servers.empty()) {
+    if (names_proxy(recorded, before) && !options.force) {
+      return failure(ExitCode::kConflict,
+                     fmt::format("nothing was written, because Vitess reaches cell {} through a "
+                                 "proxy at {}. To keep the proxy, add --proxy-port {}; to let "
+                                 "Vitess connect directly, add --force",
+                                 options.name, recorded, loopback_port(recorded)));
+    }
+    record["server_address"] = servers;
+  }
+  if (options.force) return servers;
+  const auto usable = context.cell(options.name, servers).and_then([&](Znodes*) {
+    return must_be_one_ensemble(context, options.name, servers);
+  });
+  if (usable) return servers;
   return failure(usable.error().code,
                  usable.error().what + ". Nothing was written; use --force to write it anyway");
 }
 
-// Gives the registry of a deployment the cell's new addresses. Returns whether it has changed.
-Result<bool> follow_in_registry(Context& context, const std::string& cell,
+// With --proxy-port, the registry is the only way to the cell, so it is written before the record.
+// Returns whether it has changed.
+Result<bool> register_for_proxy(Context& context, const CellOptions& options,
                                 const std::string& servers) {
+  if (options.proxy_port == 0) return false;
   const Deployment& deployment = *TRY(context.deployment());
-  if (!deployment.identity.is_global()) return false;
   const std::string& name = deployment.identity.deployment;
+  const ClusterIdentity found = options.servers.empty()
+                                    ? deployment.identity_of(options.name)
+                                    : TRY(identity_at(context, options.name, servers));
+  if (found.deployment != name) {
+    return failure(ExitCode::kConflict, "nothing was written, because the servers of cell " +
+                                            options.name + " are down or not part of deployment " +
+                                            name + ": " + how_to_register(name, options.name));
+  }
+  TRY(must_have_own_port(context, options, found));
+  if (options.servers.empty()) return false;
+  auto changed =
+      register_cell(*TRY(context.global()), options.name, {found.name, found.id, servers}, true);
+  if (changed || changed.error().code != ExitCode::kForbidden) return changed;
+  return failure(ExitCode::kForbidden,
+                 "nothing was written, because only an administrator can update the registry of "
+                 "the deployment: run this on a global member, or with an admin certificate");
+}
+
+// Without --proxy-port, the registry of a deployment follows the record. Returns whether it has
+// changed.
+Result<bool> follow_in_registry(Context& context, const CellOptions& options) {
+  const Deployment& deployment = *TRY(context.deployment());
+  if (!deployment.identity.is_global() || options.servers.empty() || options.proxy_port != 0)
+    return false;
+  const std::string& name = deployment.identity.deployment;
+  const std::string& cell = options.name;
   Znodes& global = *TRY(context.global());
-  // Servers that do not answer are taken to be those of the same ensemble as before.
-  const ClusterIdentity found = context.servers(servers)
-                                    .and_then([](Znodes* znodes) { return read_identity(*znodes); })
-                                    .value_or(deployment.identity_of(cell));
+  const ClusterIdentity found = TRY(identity_at(context, cell, options.servers));
   if (found.deployment != name) {
     context.warn("the servers of cell " + cell + " are not part of deployment " + name +
                  ", so revocations do not reach them: " + how_to_register(name, cell));
     return false;
   }
-  auto changed = register_cell(global, cell, {found.name, found.id, servers}, true);
+  auto changed = register_cell(global, cell, {found.name, found.id, options.servers}, true);
   if (changed || changed.error().code != ExitCode::kForbidden) return changed;
   context.warn(
       "only an administrator can update the registry of the deployment: run `topoctl cells adopt " +
@@ -198,16 +310,23 @@ Result<bool> follow_in_registry(Context& context, const std::string& cell,
 }
 
 Result<int> run_cell_add(Context& context, const CellOptions& options) {
-  const auto path = TRY(cell_path(context, options.name));
-  const Json record = {{"server_address", options.servers}, {"root", options.root}};
-  const auto znodes = TRY(context.global());
-  TRY(must_answer(context, options, record));
-  const bool is_new = TRY(create_cell_info(context, *znodes, path, record));
-  if (!is_new && !options.ensure) {
-    return failure(ExitCode::kConflict, "cell " + options.name + " already exists: " + path +
-                                            "; see `topoctl cell update`");
+  if (options.servers.empty() && options.proxy_port == 0) {
+    return failure(ExitCode::kUsage, "--cell-servers or --proxy-port is required");
   }
-  const bool is_changed = TRY(follow_in_registry(context, options.name, options.servers)) || is_new;
+  const auto path = TRY(cell_path(context, options.name));
+  const auto znodes = TRY(context.global());
+  Json record = {{"server_address", ""}};
+  const std::string servers = TRY(fill_record(context, options, record));
+  const auto exists =
+      failure(ExitCode::kConflict,
+              "cell " + options.name + " already exists: " + path + "; see `topoctl cell update`");
+  if (const auto node = znodes->get_if_there(path).value_or(std::nullopt)) {
+    if (!options.ensure || encode_record("CellInfo", record) != node->bytes()) return exists;
+  }
+  const bool was_registered = TRY(register_for_proxy(context, options, servers));
+  const bool is_new = TRY(create_cell_info(context, *znodes, path, record));
+  if (!is_new && !options.ensure) return exists;
+  const bool is_changed = TRY(follow_in_registry(context, options)) || was_registered || is_new;
   const std::string done = is_changed ? "added" : "unchanged";
   Json json = {{"cell", options.name}, {"done", done}, {"record", record}};
   if (options.ensure) json["changed"] = is_changed;
@@ -221,22 +340,36 @@ Result<int> run_cell_update(Context& context, const CellOptions& options) {
   const auto node = znodes->get(path);
   if (!node && node.error().code == ExitCode::kNotFound) return no_cell(options.name);
   if (!node) return tl::unexpected(node.error());
-  auto record = decode_record("CellInfo", node->bytes());
-  if (!record) return failure(ExitCode::kFailed, path + ": " + record.error());
-  if (options.servers.empty() && options.root.empty()) {
-    return failure(ExitCode::kUsage, "nothing to change: give --cell-servers or --cell-root");
+  const auto before = decode_record("CellInfo", node->bytes());
+  if (!before) return failure(ExitCode::kFailed, path + ": " + before.error());
+  if (options.servers.empty() && options.root.empty() && options.proxy_port == 0) {
+    return failure(ExitCode::kUsage,
+                   "nothing to change: give --cell-servers, --proxy-port or --cell-root");
   }
-  if (!options.servers.empty()) (*record)["server_address"] = options.servers;
-  if (!options.root.empty()) (*record)["root"] = options.root;
-  TRY(must_answer(context, options, *record));
-  const auto bytes = encode_record("CellInfo", *record);
+  Json record = *before;
+  const std::string servers = TRY(fill_record(context, options, record));
+  const auto bytes = encode_record("CellInfo", record);
   if (!bytes) return failure(ExitCode::kUsage, bytes.error());
-  const int32_t version = options.version == kAnyVersion ? node->stat.version : options.version;
-  const auto stat = TRY(znodes->set(path, *bytes, version));
-  if (!options.servers.empty()) TRY(follow_in_registry(context, options.name, options.servers));
-  context.out().print_done(
-      "cell " + options.name + " updated, version " + std::to_string(stat.version),
-      {{"cell", options.name}, {"done", "updated"}, {"version", stat.version}});
+  int32_t version = node->stat.version;
+  if (options.version != kAnyVersion && options.version != version) {
+    return tl::unexpected(Failure(client::Error{.code = ErrorCode::kBadVersion, .path = path}));
+  }
+  const bool was_registered = TRY(register_for_proxy(context, options, servers));
+  const bool is_rewritten = record != *before;
+  if (is_rewritten) {
+    version = TRY(znodes->set(path, *bytes, version)).version;
+    context.warn("restart every Vitess process that uses cell " + options.name +
+                 ". When a cell's record changes, a running vtgate stops watching that cell, and "
+                 "logs no error");
+  }
+  const bool is_changed = TRY(follow_in_registry(context, options)) || was_registered;
+  context.out().print_done("cell " + options.name +
+                               (is_rewritten ? " updated, version " + std::to_string(version)
+                                : is_changed ? " updated in the registry; its record is unchanged"
+                                             : " unchanged"),
+                           {{"cell", options.name},
+                            {"done", is_rewritten || is_changed ? "updated" : "unchanged"},
+                            {"version", version}});
   return kDone;
 }
 
@@ -287,12 +420,20 @@ std::vector<Command> cell_commands() {
        "topoctl cells --check && echo all cells answer",
        reading_with_gaps(declare_cells, run_cells)},
       {"cell add", group::kTopology, "add a cell",
-       "The cell's servers must respond, unless you give --force.",
+       "The cell's servers must respond, unless you give --force. With --proxy-port, Vitess "
+       "reaches\n"
+       "the cell through a proxy on its own machine, so the record never has to change. The cell\n"
+       "must then be in the registry of the deployment, or --cell-servers must register it.",
        "topoctl cell add zone3 --cell-servers topo7:2181,topo8:2181 --cell-root /vitess/zone3",
        with_options(declare_cell_add, run_cell_add)},
       {"cell update", group::kTopology, "change a cell's servers or root",
+       "Restart all Vitess processes after the record has changed: a running vtgate stops "
+       "watching\n"
+       "the cell. With --proxy-port, --cell-servers changes only the registry of the "
+       "deployment.\n\n"
        "A concurrent change is not overwritten (exit code 6). To edit the record as JSON, use\n"
        "`topoctl edit ROOT/cells/CELL/CellInfo`.",
+       "topoctl cell update zone3 --proxy-port 2193\n"
        "topoctl cell update zone3 --cell-servers topo7:2181,topo9:2181",
        with_options(declare_cell_update, run_cell_update)},
       {"cell delete", group::kTopology, "delete a cell",

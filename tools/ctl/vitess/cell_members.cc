@@ -72,42 +72,49 @@ std::vector<std::string> stale_addresses(const std::vector<client::Address>& lis
 
 }  // namespace
 
-std::optional<Finding> compare_with_members(const std::string& name, const CellView& cell,
-                                            const state::Configuration& ensemble) {
-  const auto listed = client::parse_addresses(cell.servers);
+std::optional<AddressMismatch> compare_with_members(const std::string& servers,
+                                                    const state::Configuration& ensemble) {
+  const auto listed = client::parse_addresses(servers);
   if (!listed) return std::nullopt;
   for (const bool is_secure : {true, false}) {
     std::vector<PublishedMember> members = members_with_address(ensemble, is_secure);
     if (members.empty()) continue;
-    const std::vector<std::string> stale = stale_addresses(*listed, members);
-    if (stale.size() == listed->size()) continue;
+    AddressMismatch found{stale_addresses(*listed, members), {}, {}};
+    if (found.stale.size() == listed->size()) continue;
     std::vector<std::string> wanted;
-    std::vector<std::string> missing;
-    for (const PublishedMember& member : members) {
-      if (member.votes || member.is_listed) wanted.push_back(member.address);
-      if (member.votes && !member.is_listed) missing.push_back(member.address);
+    for (const client::Address& address : *listed) {
+      if (std::ranges::count(found.stale, address.text()) == 0) wanted.push_back(address.text());
     }
-    if (stale.empty() && missing.empty()) break;
-    const std::string what =
-        stale.empty() ? fmt::format("cell {} does not list all voters of its ensemble: {}", name,
-                                    fmt::join(missing, ", "))
-                      : fmt::format("cell {} lists servers that are not in its ensemble: {}", name,
-                                    fmt::join(stale, ", "));
-    return Finding{stale.empty() ? Finding::Severity::kNote : Finding::Severity::kWarning,
-                   cell.info.path, what,
-                   "topoctl cell update --cell-servers " +
-                       shell_word(fmt::format("{}", fmt::join(wanted, ","))) + " " +
-                       shell_operand(name)};
+    for (const PublishedMember& member : members) {
+      if (!member.votes || member.is_listed) continue;
+      found.missing.push_back(member.address);
+      wanted.push_back(member.address);
+    }
+    if (found.stale.empty() && found.missing.empty()) break;
+    found.corrected = fmt::to_string(fmt::join(wanted, ","));
+    return found;
   }
   return std::nullopt;
 }
 
 std::optional<Finding> check_members(Context& context, const std::string& name,
                                      const CellView& cell) {
+  if (cell.recorded_servers().find(',') == std::string::npos) return std::nullopt;
   const auto ensemble = servers_of(context, name, cell).and_then([](Znodes* znodes) {
     return read_members(*znodes);
   });
-  return ensemble ? compare_with_members(name, cell, *ensemble) : std::nullopt;
+  const auto found = ensemble ? compare_with_members(cell.servers, *ensemble) : std::nullopt;
+  if (!found) return std::nullopt;
+  const bool is_stale = !found->stale.empty();
+  return Finding{is_stale ? Finding::Severity::kWarning : Finding::Severity::kNote, cell.info.path,
+                 is_stale ? fmt::format("cell {} lists servers that are not in its ensemble: {}",
+                                        name, fmt::join(found->stale, ", "))
+                          : fmt::format("cell {} does not list all voters of its ensemble: {}",
+                                        name, fmt::join(found->missing, ", ")),
+                 "a change of the record ends the watches of running vtgates, so run this only "
+                 "just before you restart all Vitess processes: topoctl cell update "
+                 "--cell-servers " +
+                     shell_word(found->corrected) + " " + shell_operand(name)};
 }
 
 std::vector<Finding> validate_topology(Context& context, const Topology& topology) {

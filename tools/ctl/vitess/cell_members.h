@@ -1,4 +1,5 @@
-// Compares the addresses in a CellInfo with the members of the cell's ensemble. One thread.
+// Compares the addresses in a CellInfo or in the registry with the members of the cell's ensemble.
+// One thread.
 #pragma once
 
 #include <optional>
@@ -12,13 +13,18 @@
 
 namespace topod::ctl {
 
-// A warning if the record lists a server that is not a member, or else a note if it omits a voter.
-// There is no finding if no address leads to a member, as behind a proxy. Host names are resolved.
-[[nodiscard]] std::optional<Finding> compare_with_members(const std::string& name,
-                                                          const CellView& cell,
-                                                          const state::Configuration& ensemble);
+struct AddressMismatch {
+  std::vector<std::string> stale;    // addresses that lead to no member
+  std::vector<std::string> missing;  // voters to which no address leads
+  std::string corrected;             // the list without the former, and with the latter
+};
+// Empty if the list is correct, or if no address leads to a member, as with a load balancer. Host
+// names are resolved.
+[[nodiscard]] std::optional<AddressMismatch> compare_with_members(
+    const std::string& servers, const state::Configuration& ensemble);
 
-// The same after asking the cell's servers. There is no finding if they do not list their members.
+// A warning if the record lists a server that is not a member, or else a note if it omits a voter.
+// A single address is not compared: Vitess's zk2 plug-in with TLS exits when it reads a list.
 [[nodiscard]] std::optional<Finding> check_members(Context& context, const std::string& name,
                                                    const CellView& cell);
 

@@ -14,9 +14,6 @@ namespace topod::ctl {
 
 namespace {
 
-// Vitess's own client cannot write more than this, and servers usually take no more than 1 MiB.
-constexpr int32_t kLongBytes = 512 * 1024;
-
 // The components of a path below the root.
 std::vector<std::string> components(const std::string& root, const std::string& path) {
   if (!is_below(path, root)) return {};
@@ -49,20 +46,16 @@ std::vector<Unrecorded> find_unrecorded(const std::string& root, const std::vect
   return found;
 }
 
-std::optional<Record> record_of(Topology& topology, const Znode& znode) {
-  if (znode.stat.data_length > kLongBytes) {
-    topology.troubles.push_back({Finding::Severity::kWarning, znode.path,
-                                 "the znode holds " +
-                                     size_text(static_cast<uint64_t>(znode.stat.data_length)) +
-                                     "; above 1 MiB (jute.maxbuffer) it can no longer be written",
-                                 "raise jute.maxbuffer on all servers, or split the keyspace"});
-  }
+std::optional<Record> record_of(Topology& topology, const Znode& znode,
+                                const std::string& cell = "") {
   const auto type = record_type_of(znode.path);
   if (!type) return std::nullopt;
   auto value = decode_record(*type, znode.data ? std::string_view(*znode.data) : "");
   if (!value) {
-    topology.troubles.push_back({Finding::Severity::kProblem, znode.path, value.error(),
-                                 "inspect it with `topoctl get`, then rewrite it"});
+    topology.troubles.push_back(
+        {Finding::Severity::kProblem, znode.path, value.error(),
+         "revert it from the history or a backup, or write it again from a JSON file: " +
+             command_in(cell, "put --json -f FILE") + " " + shell_operand(znode.path)});
     return std::nullopt;
   }
   return Record{znode.path, std::move(*value), znode.stat};
@@ -93,7 +86,7 @@ void add_global(Topology& topology, const std::string& root, const std::vector<Z
     if (parts.size() == 3 && parts[0] == "cells" && parts[2] == "CellInfo") {
       CellView& cell = topology.cells[parts[1]];
       if (auto record = record_of(topology, znode)) cell.info = std::move(*record);
-      cell.servers = string_of(cell.info.value, "server_address");
+      cell.servers = cell.recorded_servers();
       cell.root = without_slash(string_of(cell.info.value, "root"));
     } else if (parts.size() == 3 && parts[0] == "cells_aliases") {
       if (auto record = record_of(topology, znode)) topology.aliases[parts[1]] = *record;
@@ -115,7 +108,7 @@ void add_cell(Topology& topology, const std::string& name, const std::vector<Zno
                        (depth == 3 && (parts[2] == "Tablet" || parts[2] == "SrvKeyspace")) ||
                        (depth == 5 && parts[4] == "ShardReplication");
     if (!known) continue;
-    auto record = record_of(topology, znode);
+    auto record = record_of(topology, znode, name);
     if (!record) continue;
     if (depth == 1) {
       cell.srv_vschema = std::move(*record);
@@ -127,6 +120,16 @@ void add_cell(Topology& topology, const std::string& name, const std::vector<Zno
       cell.srv_keyspaces[parts[1]] = std::move(*record);
     }
   }
+}
+
+void bypass_proxies(Topology& topology, const Registry& registry) {
+  for (auto& [name, cell] : topology.cells) {
+    cell.servers = direct_servers(registry, name, cell.recorded_servers());
+  }
+}
+
+std::string command_in(const std::string& cell, const std::string& command) {
+  return "topoctl " + command + (cell.empty() ? "" : " --cell=" + shell_word(cell));
 }
 
 // ---- reading -----------------------------------------------------------------------------------
@@ -172,6 +175,12 @@ Result<Topology> read_topology(Context& context, const TopologyParts& parts) {
     }
   }
   add_global(topology, root, all);
+  const auto has_loopback = [](const auto& cell) {
+    return !loopback_port(cell.second.servers).empty();
+  };
+  if (std::ranges::any_of(topology.cells, has_loopback)) {
+    bypass_proxies(topology, TRY(context.deployment())->cells);
+  }
   for (const std::string& name : parts.only) {
     if (!topology.cells.contains(name)) return no_cell(name);
   }

@@ -31,7 +31,7 @@ struct Unrecorded {
 
 struct CellView {
   Record info;
-  std::string servers;
+  std::string servers;  // as recorded, until `bypass_proxies`
   std::string root;
   std::string unreadable;                      // why it could not be read; empty: it was
   std::map<std::string, Record> tablets;       // by alias, "zone1-0000000100"
@@ -39,6 +39,11 @@ struct CellView {
   std::map<std::string, Record> srv_keyspaces;
   std::optional<Record> srv_vschema;
   std::vector<Unrecorded> unrecorded;
+
+  // The addresses that Vitess uses.
+  [[nodiscard]] std::string recorded_servers() const {
+    return info.value.value("server_address", "");
+  }
 };
 
 struct KeyspaceView {
@@ -53,12 +58,17 @@ struct Topology {
   std::map<std::string, Record> aliases;  // of groups of cells
   std::map<std::string, KeyspaceView> keyspaces;
   std::vector<Unrecorded> unrecorded;  // in the global topology
-  std::vector<Finding> troubles;       // what could not be decoded, or is too long
+  std::vector<Finding> troubles;       // records that could not be decoded
 };
 
 // Takes what it knows from the znodes below `root`, which were read with their data.
 void add_global(Topology& topology, const std::string& root, const std::vector<Znode>& znodes);
 void add_cell(Topology& topology, const std::string& cell, const std::vector<Znode>& znodes);
+// Gives each cell its `direct_servers`.
+void bypass_proxies(Topology& topology, const Registry& registry);
+
+// A topoctl command with the option that selects the servers of `cell`, unless that is empty.
+[[nodiscard]] std::string command_in(const std::string& cell, const std::string& command);
 
 struct TopologyParts {
   bool keyspaces = true;
@@ -82,7 +92,7 @@ struct TopologyParts {
 [[nodiscard]] tl::unexpected<Failure> no_shard(const std::string& keyspace,
                                                const std::string& shard);
 
-// The cell's own servers, which its CellInfo names.
+// A connection to the cell's own servers.
 [[nodiscard]] Result<Znodes*> servers_of(Context& context, const std::string& name,
                                          const CellView& cell);
 

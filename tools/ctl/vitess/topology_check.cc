@@ -30,6 +30,48 @@ std::string place_of(const Json& tablet) {
   return string_of(tablet, "keyspace") + "/" + string_of(tablet, "shard");
 }
 
+// Vitess ignores trailing zero bytes in the bound of a key range, which is given in hex.
+std::string normalized(std::string bound) {
+  while (bound.ends_with("00")) bound.resize(bound.size() - 2);
+  return bound;
+}
+
+std::string how_to_reach(const std::string& name, const CellView& cell) {
+  if (cell.info.path.empty()) return "write a valid CellInfo record for it";
+  const bool has_root = cell.root.starts_with('/');
+  const bool needs_servers = has_root || cell.servers.empty();
+  const bool keeps_record = has_root && names_proxy(cell.recorded_servers(), cell.servers);
+  std::string advice = has_root && !cell.servers.empty() ? "start its servers, or " : "";
+  advice += keeps_record ? "correct the registry: topoctl cell update --proxy-port " +
+                               shell_word(loopback_port(cell.recorded_servers()))
+                         : "correct the record and then restart Vitess: topoctl cell update";
+  if (needs_servers) advice += " --cell-servers HOST:PORT,...";
+  if (!has_root) advice += " --cell-root PATH";
+  return advice + " " + shell_operand(name);
+}
+
+// The command that adds all unlisted tablets of a shard to its ShardReplication in this cell. It
+// fails if that record has changed meanwhile.
+std::string how_to_list_tablets(const std::string& name, const CellView& cell, const Json& tablet) {
+  const auto found = cell.replications.find(place_of(tablet));
+  const bool exists = found != cell.replications.end();
+  Json record = exists ? found->second.value : Json::object();
+  Json& nodes = record["nodes"];
+  for (const auto& [alias, other] : cell.tablets) {
+    if (place_of(other.value) != place_of(tablet) || alias_of(other.value, "alias") != alias)
+      continue;
+    const Json node = {{"tablet_alias", other.value["alias"]}};
+    if (std::find(nodes.begin(), nodes.end(), node) == nodes.end()) nodes.push_back(node);
+  }
+  const std::string path =
+      join_path(cell.root, "keyspaces/" + string_of(tablet, "keyspace") + "/shards/" +
+                               string_of(tablet, "shard") + "/ShardReplication");
+  const std::string guard =
+      exists ? "--version " + std::to_string(found->second.stat.version) : "--create";
+  return command_in(name, "put --json " + guard) + " " + shell_operand(path) + " " +
+         shell_word(record.dump(-1, ' ', false, Json::error_handler_t::replace));
+}
+
 class Check {
  public:
   explicit Check(const Topology& topology) : topology_(topology), findings_(topology.troubles) {}
@@ -56,13 +98,12 @@ class Check {
     findings_.push_back({Severity::kWarning, where, what, advice});
   }
 
-  void add_unrecorded(const Unrecorded& one) {
+  void add_unrecorded(const Unrecorded& one, const std::string& cell = "") {
     const std::string record(one.record);
-    problem(
-        one.path, "the directory has no " + record + " record: Vitess lists it, and then fails",
-        "write its " + record +
-            " record again; if it was deleted on purpose, remove the leftovers: topoctl rm -r " +
-            shell_operand(one.path));
+    problem(one.path, "the directory has no " + record + " record: Vitess lists it, and then fails",
+            "write its " + record +
+                " record again; if it was deleted on purpose, remove the leftovers: " +
+                command_in(cell, "rm -r") + " " + shell_operand(one.path));
   }
 
   void check_cell(const std::string& name, const CellView& cell) {
@@ -70,9 +111,7 @@ class Check {
       problem(cell.info.path.empty() ? "cell " + name : cell.info.path,
               "cell " + name + (cell.servers.empty() ? "" : " at " + cell.servers) +
                   " cannot be read: " + cell.unreadable,
-              "start its servers, or correct the address: topoctl cell update --cell-servers "
-              "HOST:PORT,... " +
-                  shell_operand(name));
+              how_to_reach(name, cell));
       findings_.back().unreadable_cell = name;
     }
     for (const auto& [other_name, other] : topology_.cells) {
@@ -103,7 +142,8 @@ class Check {
     for (const auto& [shard, record] : keyspace.shards) {
       if (!record.value.value("is_primary_serving", false)) continue;
       const Json range = record.value.value("key_range", Json::object());
-      ranges.emplace_back(string_of(range, "start"), string_of(range, "end"));
+      ranges.emplace_back(normalized(string_of(range, "start")),
+                          normalized(string_of(range, "end")));
     }
     if (ranges.empty()) return;
     std::sort(ranges.begin(), ranges.end());
@@ -164,16 +204,20 @@ class Check {
 
   void check_contents(const std::string& name, const CellView& cell) {
     for (const auto& [alias, tablet] : cell.tablets) check_tablet(name, cell, alias, tablet);
-    for (const auto& [place, record] : cell.replications) check_replication(cell, place, record);
-    for (const auto& [keyspace, record] : cell.srv_keyspaces) check_serving(keyspace, record);
+    for (const auto& [place, record] : cell.replications) {
+      check_replication(name, cell, place, record);
+    }
+    for (const auto& [keyspace, record] : cell.srv_keyspaces) {
+      check_serving(name, keyspace, record);
+    }
     for (const Unrecorded& one : cell.unrecorded) {
       if (one.record != "SrvKeyspace") {
-        add_unrecorded(one);
+        add_unrecorded(one, name);
       } else if (has_tablets(cell, std::string(name_in(one.path)))) {
         problem(one.path,
                 "the keyspace has no SrvKeyspace record: vtgates in " + name +
                     " do not know the keyspace, which has tablets there",
-                "run RebuildKeyspaceGraph " + shell_operand(name_in(one.path)));
+                "run vtctldclient RebuildKeyspaceGraph " + shell_operand(name_in(one.path)));
       }
     }
     check_vschema(name, cell);
@@ -195,7 +239,7 @@ class Check {
                                      string_of(tablet.value, "shard"));
     if (shard == nullptr) {
       problem(tablet.path, "its shard " + place + " does not exist",
-              "remove the record if the tablet is gone: topoctl rm -r " +
+              "remove the record if the tablet is gone: " + command_in(name, "rm -r") + " " +
                   shell_operand(parent_of(tablet.path)));
       return;
     }
@@ -206,10 +250,11 @@ class Check {
         listed = listed || alias_of(node, "tablet_alias") == alias;
       }
     }
-    if (!listed) {
+    if (!listed && own == alias) {
       warning(tablet.path,
               "the ShardReplication of " + place + " in " + name + " does not list this tablet",
-              "restart the tablet, or run ShardReplicationFix");
+              "restart the tablet, or add it as Vitess's ShardReplicationAdd does: " +
+                  how_to_list_tablets(name, cell, tablet.value));
     }
     const std::string primary = alias_of(shard->value, "primary_alias");
     if (string_of(tablet.value, "type") == "PRIMARY" && primary != alias) {
@@ -221,21 +266,25 @@ class Check {
     }
   }
 
-  void check_replication(const CellView& cell, const std::string& place, const Record& record) {
+  void check_replication(const std::string& name, const CellView& cell, const std::string& place,
+                         const Record& record) {
     if (!record.value.contains("nodes")) return;
     for (const Json& node : record.value["nodes"]) {
       const std::string alias = alias_of(node, "tablet_alias");
       if (!cell.tablets.contains(alias)) {
+        // The tablet may be starting, so the fix must check again, as this command does.
         warning(record.path, "the record lists " + alias + " in " + place + ", which has no record",
-                "run ShardReplicationFix");
+                "run vtctldclient ShardReplicationFix " +
+                    std::string(name.starts_with('-') || place.starts_with('-') ? "-- " : "") +
+                    shell_word(name) + " " + shell_word(place));
       }
     }
   }
 
-  void check_serving(const std::string& keyspace, const Record& record) {
+  void check_serving(const std::string& cell, const std::string& keyspace, const Record& record) {
     if (!topology_.keyspaces.contains(keyspace)) {
       warning(record.path, "keyspace " + keyspace + " no longer exists",
-              "topoctl rm " + shell_operand(record.path));
+              command_in(cell, "rm") + " " + shell_operand(record.path));
       return;
     }
     if (!record.value.contains("partitions")) return;
@@ -245,7 +294,7 @@ class Check {
         if (find_shard(topology_, keyspace, shard) != nullptr) continue;
         problem(record.path,
                 "the record routes queries to shard " + shard + ", which does not exist",
-                "run RebuildKeyspaceGraph " + shell_operand(keyspace));
+                "run vtctldclient RebuildKeyspaceGraph " + shell_operand(keyspace));
         return;
       }
     }
@@ -255,14 +304,13 @@ class Check {
     if (!cell.srv_vschema) {
       if (!cell.tablets.empty()) {
         warning("cell " + name, "the cell has tablets but no SrvVSchema",
-                "run RebuildVSchemaGraph");
+                "run vtctldclient RebuildVSchemaGraph");
       } else if (!topology_.keyspaces.empty() && cell.srv_keyspaces.empty() &&
                  cell.replications.empty()) {
-        warning(
-            "cell " + name,
-            "the cell has no records at " + cell.root + ", although keyspaces exist",
-            "if they were deleted, find out how with topoctl history on a member of the cell, and "
-            "revert that; if the cell is new, run RebuildVSchemaGraph");
+        warning("cell " + name,
+                "the cell has no records at " + cell.root + ", although keyspaces exist",
+                "if they were deleted, revert that from the cell's history or a backup; if the "
+                "cell is new, run vtctldclient RebuildVSchemaGraph");
       }
       return;
     }
@@ -276,13 +324,13 @@ class Check {
       warning(cell.srv_vschema->path,
               "the record has " + std::string(there.is_null() ? "no" : "a different") +
                   " VSchema for keyspace " + keyspace + "; compare " + view.vschema->path,
-              "run RebuildVSchemaGraph");
+              "run vtctldclient RebuildVSchemaGraph");
     }
     for (const auto& [keyspace, ignored] : served.items()) {
       if (topology_.keyspaces.contains(keyspace)) continue;
       warning(cell.srv_vschema->path,
               "the record has a VSchema for keyspace " + keyspace + ", which does not exist",
-              "run RebuildVSchemaGraph");
+              "run vtctldclient RebuildVSchemaGraph");
     }
   }
 

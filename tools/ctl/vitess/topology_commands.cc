@@ -336,7 +336,7 @@ std::vector<Command> topology_commands() {
        reading_with_gaps(declare_show, run_show)},
       {"validate", group::kTopology, "check the Vitess records for consistency, and suggest fixes",
        "Checks shards and their primaries, tablets, replication and serving graphs, VSchemas,\n"
-       "cells with their roots and servers, record sizes, and missing records. The exit code is 7\n"
+       "cells with their roots and servers, and missing records. The exit code is 7\n"
        "if there is a problem or a warning.",
        "topoctl validate\n"
        "topoctl validate -o json | jq -r '.[] | select(.severity == \"problem\").what'",

@@ -159,6 +159,30 @@ TEST(Validate, FindsGapsBetweenShardsThatServe) {
           "keyspace k: the serving shards do not cover each keyspace id exactly once: -80, c0-"));
 }
 
+TEST(Validate, IgnoresTrailingZeroBytesInKeyRanges) {
+  World world;
+  world.remove("/g/keyspaces/k/shards/80-/Shard");
+  world.set("/g/keyspaces/k/shards/8000-/Shard",
+            R"({"key_range": {"start": "8000"}, "is_primary_serving": true})");
+  EXPECT_THAT(world.findings(), testing::Not(Contains(HasSubstr("do not cover"))));
+  world.set("/g/keyspaces/k/shards/8000-/Shard",
+            R"({"key_range": {"start": "8001"}, "is_primary_serving": true})");
+  EXPECT_THAT(world.findings(), Contains(HasSubstr("exactly once: -80, 8001-")));
+}
+
+TEST(Validate, AcceptsALargeRecord) {
+  World world;
+  world.set("/g/keyspaces/k/Keyspace",
+            R"({"base_keyspace": ")" + std::string(600'000, 'x') + R"("})");
+  EXPECT_THAT(world.findings(), IsEmpty());
+}
+
+TEST(Validate, ChecksTheKeyspaceRoutingRules) {
+  World world;
+  world.set_bytes("/g/routing_rules/keyspace/Rules", "\xff\xff");
+  EXPECT_THAT(world.findings(), Contains(HasSubstr("not a valid KeyspaceRoutingRules")));
+}
+
 TEST(Validate, FindsServingGraphsOfWhatIsGone) {
   World world;
   world.remove("/g/keyspaces/k/shards/80-/Shard");
