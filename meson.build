@@ -128,10 +128,11 @@ alias_target('installed', topod, topoctl, topobench, client_archive, generated_d
 # Samples to start from, also where the manual has them, and the units that run it.
 samples = get_option('datadir') / 'topod'
 install_data('conf/topod.cfg', install_dir : samples)
-foreach folder : ['ansible', 'cells', 'grafana', 'kubernetes', 'prometheus', 'systemd']
+sample_folders = ['ansible', 'cells', 'grafana', 'haproxy', 'kubernetes', 'prometheus', 'systemd']
+foreach folder : sample_folders
   install_subdir('conf' / folder, install_dir : samples)
 endforeach
-foreach sample : ['topod.cfg', 'ansible', 'cells', 'grafana', 'kubernetes', 'prometheus', 'systemd']
+foreach sample : ['topod.cfg'] + sample_folders
   install_symlink(sample,
     install_dir : documents / 'conf',
     pointing_to : '../../../topod' / sample)

@@ -43,7 +43,7 @@ class Install(unittest.TestCase):
     def test_programs_samples_and_units_arrive(self):
         conf = REPOSITORY / 'conf'
         samples = {f'share/topod/{path.relative_to(conf)}'
-                   for folder in ('cells', 'grafana', 'kubernetes', 'prometheus', 'systemd')
+                   for folder in ('cells', 'grafana', 'haproxy', 'kubernetes', 'prometheus', 'systemd')
                    for path in (conf / folder).rglob('*') if path.is_file()}
         self.assertLessEqual(samples | {
             'bin/topod', 'bin/topoctl', 'bin/topobench', 'share/topod/topod.cfg',
