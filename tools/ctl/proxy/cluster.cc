@@ -130,7 +130,10 @@ void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& v
   healthy_ = heard_ = Clock::now();
   // One slow answer must not delay the next search for long.
   const auto round_trip = std::min<Clock::duration>(probe.round_trip(), kSilence);
-  timer_.start(kProbeInterval + round_trip + kSilence, [this] { search(); });
+  timer_.start(kProbeInterval + round_trip + kSilence, [this] {
+    complain(member_.text(), "it has not confirmed its quorum in time");
+    search();
+  });
   if (endpoint != member_.endpoint) {
     member_ = probe.target();
     if (++generation_ > 1) metrics_.member_changes.Increment();

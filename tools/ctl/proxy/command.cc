@@ -81,7 +81,8 @@ Result<int> run_proxy(Context& context, const ProxyOptions& given) {
   const std::string servers = TRY(context.global_addresses());
   auto addresses = client::parse_addresses(servers);
   if (!addresses) return failure(ExitCode::kUsage, addresses.error());
-  if (std::ranges::any_of(*addresses, &client::Address::is_local)) {
+  if (context.local_server() != nullptr ||
+      std::ranges::any_of(*addresses, &client::Address::is_local)) {
     return failure(ExitCode::kUsage,
                    "the socket of a server would make every client the superuser: give HOST:PORT");
   }

@@ -5,6 +5,7 @@
 
 #include "proto/base/address.h"
 #include "proto/etcd.pb.h"
+#include "tools/client/core/tls_end.h"
 #include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
 
@@ -67,7 +68,12 @@ Probe::Probe(Dialer& dialer, Target target, Handlers handlers)
                      });
                    },
                .received = [this](std::string_view bytes) { received(bytes); },
-               .ended = [this](const std::string& why) { fail(why); }}) {
+               .ended =
+                   [this](const std::string& why) {
+                     const bool may_need_tls =
+                         !dialer_.uses_tls() && !has_answered_ && next_ != nullptr;
+                     fail(may_need_tls ? client::why_unanswered("") : why);
+                   }}) {
   // The kernel would repeat a lost SYN with ever longer pauses.
   deadline_.start(kProbeTimeout / 3, [this] { fail("connect: timed out"); });
 }
@@ -80,7 +86,10 @@ void Probe::call(std::string_view path, const std::string& message, Step next) {
 }
 
 void Probe::received(std::string_view bytes) {
-  if (bytes.starts_with("\x15\x03")) return fail("the member uses TLS: give its CA with --tls-ca");
+  if (!dialer_.uses_tls() && !has_answered_ && client::is_tls(bytes)) {
+    return fail(client::why_unanswered(bytes));
+  }
+  has_answered_ = true;
   if (!grpc_.receive(bytes)) return fail("the member is stopping, or does not speak gRPC");
   stream_.send(grpc_.take_output());
   const auto response = grpc_.take_response();

@@ -95,6 +95,7 @@ class Probe {
   GrpcClient grpc_;
   Stream stream_;
   Step next_ = nullptr;
+  bool has_answered_ = false;
   std::optional<View> view_;  // while it is being read
   Clock::time_point view_due_;
   Clock::time_point asked_;

@@ -66,6 +66,7 @@ class Port : public std::enable_shared_from_this<Port> {
         pause_(shared.io) {}
   ~Port() {
     metrics_.connections.Decrement(static_cast<double>(connections_.size()));
+    metrics_.listening.Set(0);
     cluster_.set_active(false);
   }
   Port(const Port&) = delete;

@@ -39,18 +39,15 @@ std::vector<Route> cell_routes(const View& global) {
   if (!global.records) return routes;
   for (const auto& [cell, record] : *global.records) {
     const auto registered = global.registry.find(cell);
-    const std::vector<client::Address> listed = network_addresses(record);
     if (registered == global.registry.end() || cell == state::kGlobalName) continue;
-    if (listed.size() != 1 || listed.front().host != "127.0.0.1") continue;
     const RegisteredCell& entry = registered->second;
-    const std::vector<client::Address> seeds = network_addresses(entry.servers);
-    const uint16_t port = parse_port(listed.front().port).value_or(0);
-    if (port == 0 || std::ranges::find(seeds, listed.front()) != seeds.end()) continue;
+    const uint16_t port = parse_port(loopback_port(record)).value_or(0);
+    if (port == 0 || !names_proxy(record, entry.servers)) continue;
     routes.push_back({.port = port,
                       .cell = cell,
                       .name = global.identity.deployment + "/" + entry.cluster,
                       .id = entry.id,
-                      .seeds = seeds});
+                      .seeds = network_addresses(entry.servers)});
   }
   return routes;
 }
