@@ -54,8 +54,7 @@ class ProxyInDeployment(DeploymentCase):
         proxy = self.start_proxy()
         await_that(lambda: proxy.metric('listening', 'zone1'), 'the cell is served')
         lost.kill()
-        shutil.rmtree(lost.folder)
-        self.create_cell(lost, self.invite_cell('zone2', lost).stdout)
+        self.cell('zone2').restart_with(f'etcdPort={lost.port}')
         with RawConnection(front) as waiting:
             waiting.send_frame(connect_request())
             await_log(proxy, 'it serves prod/zone2, not prod/zone1')
