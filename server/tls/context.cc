@@ -8,6 +8,7 @@
 
 #include "proto/base/check.h"
 #include "server/tls/access.h"
+#include "server/tls/chain_cache.h"
 
 namespace topod::tls {
 
@@ -46,6 +47,12 @@ tl::expected<void, std::string> use_trusted(SSL_CTX* context, const TrustStore& 
   }
   // A trust store may name an intermediate CA, or a leaf, without the root above it; so does Java.
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+  // For a key store without a chain, OpenSSL builds one from the trust store in every handshake,
+  // and verifies it. That is only useful for an intermediate CA: the peer must have the root.
+  const auto is_root = [](const auto& one) { return X509_self_signed(one.get(), 0) == 1; };
+  if (std::ranges::all_of(trusted.certificates, is_root)) {
+    SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
+  }
   return {};
 }
 
@@ -148,6 +155,7 @@ tl::expected<ContextPtr, std::string> make_context(const ContextOptions& options
   // Idle connections keep no buffers.
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_verify(context.get(), verify_mode(options.peer), nullptr);
+  add_chain_cache(*context);
   if (options.with_weak_certificates) SSL_CTX_set_security_level(context.get(), 0);
   if (options.with_http2) SSL_CTX_set_alpn_select_cb(context.get(), choose_http2, nullptr);
   if (auto done = use_ciphers(context.get(), options.ciphers); !done)

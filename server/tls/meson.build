@@ -2,6 +2,7 @@
 tls_session_lib = static_library('tls_session',
   'access.cc',
   'authority.cc',
+  'chain_cache.cc',
   'context.cc',
   'expiry.cc',
   'openssl.cc',

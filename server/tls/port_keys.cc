@@ -7,6 +7,7 @@
 #include "proto/base/text.h"
 #include "server/config/machine.h"
 #include "server/config/text_file.h"
+#include "server/tls/chain_cache.h"
 #include "server/tls/context.h"
 #include "server/tls/stores.h"
 
@@ -225,9 +226,10 @@ std::optional<Rotation> PortKeys::rotation() const {
   return rotation;
 }
 
-// Within the handshake, so that the client is told why.
+// Within the handshake, so that the client is told why. Revocations change without a reload, so
+// their result is never cached.
 int PortKeys::verify(X509_STORE_CTX* check, void* self) {
-  if (X509_verify_cert(check) != 1) return 0;
+  if (verify_chain(check) != 1) return 0;
   const int why = static_cast<const PortKeys*>(self)->objection(
       *X509_STORE_CTX_get0_cert(check), X509_STORE_CTX_get0_untrusted(check));
   if (why == X509_V_OK) return 1;

@@ -10,6 +10,7 @@
 #include <ctime>
 
 #include "proto/base/check.h"
+#include "server/tls/chain_cache.h"
 
 namespace topod::tls {
 
@@ -18,6 +19,8 @@ constexpr size_t kRecordBytes = size_t{16} * 1024;
 constexpr size_t kLengthBytes = 4;
 // Clients change their keys after millions of requests; each change costs more than a request does.
 constexpr int kKeyUpdatesMax = 16;
+// The size of a Certificate message of TLS 1.3 without a certificate; that of TLS 1.2 is shorter.
+constexpr size_t kEmptyCertificateBytes = 8;
 constexpr std::string_view kBindingLabel = "EXPORTER-topod-channel-binding";
 
 int64_t thread_cpu_us() {
@@ -72,12 +75,18 @@ void Session::attach() {
   SSL_set_msg_callback_arg(ssl_.get(), this);
 }
 
-// OpenSSL would change the keys as often as the other end likes, within one call.
-void Session::on_message(int is_sent, int, int type, const void* bytes, size_t length, SSL*,
+// OpenSSL calls this function before it processes a received message.
+void Session::on_message(int is_sent, int, int type, const void* bytes, size_t length, SSL* ssl,
                          void* self) {
   if (type != SSL3_RT_HANDSHAKE || is_sent == 1 || length == 0) return;
-  if (*static_cast<const uint8_t*>(bytes) != SSL3_MT_KEY_UPDATE) return;
+  const uint8_t message = *static_cast<const uint8_t*>(bytes);
   auto& session = *static_cast<Session*>(self);
+  if (message == SSL3_MT_CERTIFICATE && length > kEmptyCertificateBytes &&
+      !session.is_established_) {
+    defer_public_keys(*ssl);
+  }
+  // OpenSSL would change the keys as often as the other end likes, within one call.
+  if (message != SSL3_MT_KEY_UPDATE) return;
   if (++session.key_updates_ <= kKeyUpdatesMax) return;
   session.error_ = "too many key updates without data";
   session.input_ = {};
@@ -129,6 +138,7 @@ Session::Status Session::receive(std::string_view bytes, std::string& plaintext)
   if (!is_established_) {
     const int64_t began_us = thread_cpu_us();
     const int result = SSL_do_handshake(ssl_.get());
+    resume_public_keys();  // A malformed Certificate message never reaches the verification.
     handshake_cpu_us_ += thread_cpu_us() - began_us;
     if (result != 1) return fail(result);
     is_established_ = true;

@@ -7,6 +7,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "server/tls/context.h"
+#include "server/tls/session.h"
 #include "tests/unit/storage/temporary_folder.h"
 #include "tests/unit/tls/certificates.h"
 
@@ -170,6 +172,36 @@ TEST_F(PortKeysTest, TheOwnCertificateFollowsStepsOfTheClock) {
   ASSERT_TRUE(keys->read(now_s));
   EXPECT_LT(keys->expiry().valid_from_s, now_s);
   EXPECT_FALSE(keys->needs_renewal(now_s - 1));
+}
+
+TEST_F(PortKeysTest, RevocationsAndReloadsApplyToTheNextHandshake) {
+  const Authority first = Authority::make();
+  options_ = {};
+  options_.authority_file = write("authority.pem", first.pem());
+  const auto keys = PortKeys::load(options_, "ssl.").value();
+  const std::time_t made_s = std::time(nullptr);
+  const KeyStore tablet = *first.sign_client("tablet", 1, made_s);
+  const ContextPtr context =
+      *make_context({.keys = &tablet, .peer = config::PeerCertificate::kNone});
+  const auto verdict = [&] {
+    Session server(*keys->context());
+    Session client(*context, "localhost");
+    std::string unused;
+    client.receive({}, unused);
+    while (!client.output().empty()) {
+      server.receive(std::exchange(client.output(), {}), unused);
+      client.receive(std::exchange(server.output(), {}), unused);
+    }
+    return server.is_established() ? "accepted" : server.error();
+  };
+  EXPECT_EQ(verdict(), "accepted");
+  keys->withdraw({.made_until_s = {{"tablet", made_s}}});
+  EXPECT_EQ(verdict(), "certificate revoked");
+  keys->withdraw({});
+  EXPECT_EQ(verdict(), "accepted");
+  write("authority.pem", Authority::make().pem());
+  ASSERT_TRUE(keys->read());
+  EXPECT_EQ(verdict(), "unable to get local issuer certificate");
 }
 
 TEST_F(PortKeysTest, AFileWithoutARevocationListIsRefused) {

@@ -214,8 +214,26 @@ TEST_F(TlsSession, TellsWhomAnotherContextWouldRefuse) {
   EXPECT_EQ(client_->distrust(*client_context_), "");
   const TrustStore others = trust(make_certificate({.common_name = "other authority"}));
   const ContextPtr later = *make_context({.keys = &server_keys_, .trusted = &others});
-  EXPECT_THAT(server_->distrust(*later), HasSubstr("self-signed certificate in certificate chain"));
-  EXPECT_THAT(client_->distrust(*later), HasSubstr("self-signed certificate in certificate chain"));
+  EXPECT_THAT(server_->distrust(*later), HasSubstr("unable to get local issuer certificate"));
+  EXPECT_THAT(client_->distrust(*later), HasSubstr("unable to get local issuer certificate"));
+}
+
+TEST_F(TlsSession, SendsNoRootFromTheTrustStore) {
+  connect();
+  // A server's list leaves out the client's own certificate.
+  EXPECT_EQ(sk_X509_num(server_->peer_chain()), 0);
+  EXPECT_EQ(sk_X509_num(client_->peer_chain()), 1);
+}
+
+TEST_F(TlsSession, SendsAnIntermediateFromTheTrustStore) {
+  const KeyStore middle =
+      make_certificate({.common_name = "middle", .is_authority = true}, &authority_);
+  server_keys_ = make_certificate({.common_name = "zk1.example.com"}, &middle);
+  TrustStore both = trust(authority_);
+  both.certificates.push_back(std::move(trust(middle).certificates.front()));
+  server_options_.trusted = &both;
+  connect();
+  EXPECT_TRUE(client_->is_established()) << client_->error();
 }
 
 // A client whose CA stands below the one that the server trusts.
