@@ -21,6 +21,9 @@ namespace {
 
 // From accept until the client may send its first request. Java gives up after 10 s.
 constexpr int64_t kHandshakeMaxMs = 8'000;
+// A handshake begins only if it has time to finish. Under overload every client at the head of the
+// queue is close to the timeout, and the thread would work on one doomed handshake after another.
+constexpr int64_t kQueuedMaxMs = kHandshakeMaxMs - 1'000;
 // For a refused client to read why.
 constexpr int64_t kRefusedLingerMs = 2'000;
 // Who was answered later than this had a reason to leave.
@@ -135,7 +138,8 @@ void ClientHandshake::read() {
 }
 
 void ClientHandshake::take(std::string_view bytes) {
-  if (system::coarse_ms() - accepted_ms_ >= kHandshakeMaxMs) {
+  const int64_t age_max_ms = session_ == nullptr ? kQueuedMaxMs : kHandshakeMaxMs;
+  if (system::coarse_ms() - accepted_ms_ >= age_max_ms) {
     refuse(HandshakeFailure::kServerBusy, "the handshake timed out while queued on this server");
     return;
   }

@@ -14,6 +14,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/write.hpp>
 
+#include "server/net/client/handshake.h"
 #include "server/net/client/listener.h"
 #include "server/system/clock.h"
 #include "server/tls/context.h"
@@ -350,6 +351,49 @@ TEST_F(ClientTlsPort, HandshakesBeyondTheLimitWaitAndAddressesTakeTurns) {
   clients.front().close();
   io_.run();
   EXPECT_THAT(ended, ElementsAre("stalled", "flood", "other", "flood", "flood"));
+}
+
+// One handshake whose turn comes after it has waited in the queue.
+class QueuedHandshake : public ClientTlsPort {
+ protected:
+  HandshakeResult run(int64_t waited_ms, bool client_leaves) {
+    start();
+    tcp::acceptor acceptor(io_, {asio::ip::address_v4::loopback(), 0});
+    client_.emplace(io_, acceptor.local_endpoint().port(), client_options_, "");
+    tcp::socket socket = acceptor.accept();
+    std::string hello(size_t{16} * 1024, '\0');
+    hello.resize(socket.read_some(asio::buffer(hello)));
+    if (client_leaves) {
+      client_.reset();
+      socket.wait(tcp::socket::wait_read);
+    }
+    socket.non_blocking(true);
+    std::optional<HandshakeResult> result;
+    const auto handshake = std::make_shared<ClientHandshake>(
+        std::move(socket), NewClient{"127.0.0.1", 0, system::coarse_ms() - waited_ms, hello},
+        options_.tls, queue_, io_, [&](HandshakeResult ended) { result = std::move(ended); });
+    handshake->start(0);
+    EXPECT_TRUE(run_until([&] { return result.has_value(); }));
+    return std::move(result).value();
+  }
+
+  ClientHandshakeQueue queue_{io_, options_.tls};
+};
+
+TEST_F(QueuedHandshake, IsCompletedForAClientThatWaits) {
+  EXPECT_NE(run(0, false).session, nullptr);
+}
+
+TEST_F(QueuedHandshake, CostsNoCryptographyIfTheClientHasLeft) {
+  const HandshakeResult result = run(0, true);
+  EXPECT_EQ(result.failure, std::nullopt);
+  EXPECT_EQ(result.cpu_us, std::nullopt);
+}
+
+TEST_F(QueuedHandshake, CostsNoCryptographyInTheLastSecondBeforeItsTimeout) {
+  const HandshakeResult result = run(7'000, false);
+  EXPECT_EQ(result.failure, HandshakeFailure::kServerBusy);
+  EXPECT_EQ(result.cpu_us, std::nullopt);
 }
 
 TEST_F(ClientTlsPort, ClosesWhoSendsGarbageAfterTheHandshake) {
