@@ -164,6 +164,14 @@ class Topod(ZooKeeper):
                 'leader', 'move', str(successor)]
 
 
+def etcd_identity(address: str) -> tuple[int, int, int]:
+    """The member's id, its leader's id and the term."""
+    with contextlib.closing(Connection(address)) as connection:
+        reply = connection.call('Maintenance/Status', b'')
+    header, status = numbers_in(reply[2:2 + reply[1]]), numbers_in(reply)
+    return header[2], status.get(4, 0), status.get(6, 0)
+
+
 class Etcd(System):
     name = 'etcd'
     closes_connections = False
@@ -178,15 +186,8 @@ class Etcd(System):
                 f'--initial-advertise-peer-urls={peers[member]}',
                 f'--advertise-client-urls={clients}']
 
-    def _identity(self, member: int) -> tuple[int, int, int]:
-        """The member's id, its leader's id and the term."""
-        with contextlib.closing(Connection(self.endpoint(member).address)) as connection:
-            reply = connection.call('Maintenance/Status', b'')
-        header, status = numbers_in(reply[2:2 + reply[1]]), numbers_in(reply)
-        return header[2], status.get(4, 0), status.get(6, 0)
-
     def status(self, member: int) -> Status:
-        own, leader, term = self._identity(member)
+        own, leader, term = etcd_identity(self.endpoint(member).address)
         if not leader:
             raise ConnectionError('the member has no leader')
         return Status(own == leader, term)
@@ -204,7 +205,7 @@ class Etcd(System):
 
     def move_command(self, leader: int, successor: int) -> list[str] | None:
         with self.network.inside(successor):
-            successor_id = self._identity(successor)[0]
+            successor_id = etcd_identity(self.endpoint(successor).address)[0]
         return ['etcdctl', f'--endpoints={self.endpoint(leader).address}', 'move-leader',
                 f'{successor_id:x}']
 

@@ -9,8 +9,11 @@ and what somebody else's reads wait meanwhile; also for clients that show no cer
 from __future__ import annotations
 
 import concurrent.futures
+import os
 import pathlib
+import re
 import statistics
+import subprocess
 import tempfile
 import time
 from typing import Any
@@ -22,7 +25,56 @@ from harness.server import free_port
 ARRIVING = 10_000
 IDLE = 2_000
 HERD_SECONDS = 1
+# `openssl req` takes the extensions of a CA from the same file.
+GROUP_CONFIG = '''openssl_conf = modules
+modules::ssl_conf = ssl
+ssl::system_default = policy
+policy::Groups = {group}
+req::x509_extensions = authority
+authority::basicConstraints = critical,CA:TRUE
+'''
 Values = dict[str, float]
+
+
+def add_secure_port(server: Any, certificate: local_certificates.Certificate, ca: pathlib.Path,
+                    client_auth: str) -> int:
+    """Configures a TLS port for a topod or ZooKeeper that has not started, and returns it."""
+    port: int = free_port()
+    server.config |= {
+        'secureClientPort': port, 'secureClientPortAddress': server.host,
+        'ssl.clientAuth': client_auth, 'ssl.keyStore.location': certificate.store,
+        'ssl.keyStore.password': certificate.password, 'ssl.trustStore.location': ca}
+    if server.is_apache:
+        server.config |= {
+            'serverCnxnFactory': 'org.apache.zookeeper.server.NettyServerCnxnFactory',
+            'ssl.trustStore.type': 'PEM', 'ssl.keyStore.type': 'PKCS12',
+            # Its default, TLS 1.2, cannot use a P-256 certificate if only another group is allowed.
+            'ssl.protocol': 'TLSv1.3', 'ssl.enabledProtocols': 'TLSv1.3',
+            'ssl.ciphersuites': 'TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384'}
+    return port
+
+
+def select_group(setting: Any, group: str) -> None:
+    """Gives the benchmark's processes an openssl.cnf that allows only this key exchange group."""
+    path = setting.directory / 'openssl.cnf'
+    path.write_text(GROUP_CONFIG.format(group=group))
+    os.environ['OPENSSL_CONF'] = str(path)
+
+
+def key_exchange_group(setting: Any) -> str:
+    """The group that an OpenSSL client and topod agree on under this host's openssl.cnf."""
+    with tempfile.TemporaryDirectory() as folder:
+        authority = local_certificates.Authority(pathlib.Path(folder))
+        server = setting.server('topod')
+        port = add_secure_port(server, authority.issue('server'), authority.certificate, 'none')
+        with server:
+            report = subprocess.run(
+                ['openssl', 's_client', '-brief', '-connect', f'{server.host}:{port}'],
+                stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False).stderr
+    group = re.search(r'(?:Temp Key: (?:ECDH, )?|Negotiated TLS1.3 group: )(\w+)', report)
+    if group is None:
+        raise compare_servers.BenchmarkError(f'openssl s_client names no group:\n{report}')
+    return group[1]
 
 
 class Side:
@@ -31,17 +83,9 @@ class Side:
     def __init__(self, setting: Any, name: str, server: Any,
                  certificate: local_certificates.Certificate, ca: pathlib.Path) -> None:
         self.setting, self.name, self.server = setting, name, server
-        self.secure_port = free_port()
+        self.secure_port = add_secure_port(server, certificate, ca, 'want')
         self.authority = ['--tls-ca', ca]
         self.certificate = ['--tls-cert', certificate.certificate, '--tls-key', certificate.key]
-        server.config |= {
-            'secureClientPort': self.secure_port, 'secureClientPortAddress': server.host,
-            'ssl.clientAuth': 'want', 'ssl.keyStore.location': certificate.store,
-            'ssl.keyStore.password': certificate.password, 'ssl.trustStore.location': ca}
-        if server.is_apache:
-            server.config |= {
-                'serverCnxnFactory': 'org.apache.zookeeper.server.NettyServerCnxnFactory',
-                'ssl.trustStore.type': 'PEM', 'ssl.keyStore.type': 'PKCS12'}
 
     def bench(self, by_tls: bool, *arguments: object, with_certificate: bool = True) -> Any:
         address = f'{self.server.host}:{self.secure_port if by_tls else self.server.port}'
@@ -128,4 +172,5 @@ def table(setting: Any, found: dict[tuple[str, bool], list[Values]]) -> str:
 
 
 def run(setting: Any, rounds: int) -> None:
+    print(f'Key exchange: {key_exchange_group(setting)}\n')
     print(table(setting, measure(setting, rounds, setting.server)))
