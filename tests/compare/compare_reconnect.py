@@ -35,7 +35,7 @@ SESSION_SECONDS = 30
 MEMBERS = 3
 ROLES = ('follower', 'leader')
 TICKS = {'tickTime': 2000, 'initLimit': 10, 'syncLimit': 5}
-# Without this limit ZooKeeper begins all handshakes at once, and finishes none in time.
+# ZooKeeper's own setting against a storm of handshakes is off by default.
 APACHE_CONFIG = {'netty.server.outstandingHandshake.limit': 100}
 # The IANA numbers of the groups that every supported version of Go has.
 GROUPS = {'X25519': 29, 'prime256v1': 23, 'secp384r1': 24, 'secp521r1': 25}
@@ -61,7 +61,7 @@ class Result(NamedTuple):
 
 TITLES = {'last_s': 'all of its clients are served again after, s',
           'median_s': 'half of them after, s', 'cpu_s': 'CPU time of the other two members, s',
-          'expired': 'expired sessions', 'elections': 'elections'}
+          'expired': 'sessions lost', 'elections': 'elections'}
 
 
 class Keys(NamedTuple):
