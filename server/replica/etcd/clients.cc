@@ -92,7 +92,8 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
   }
   const bool is_probe = method == EtcdMethod::kHealth || method == EtcdMethod::kHealthWatch ||
                         method == EtcdMethod::kStatus;
-  if (!deletions_due_ms_ && !is_probe) {
+  // `topoctl proxy` lists the members for ZooKeeper clients too, who need no list of deletions.
+  if (!deletions_due_ms_ && !is_probe && method != EtcdMethod::kMemberList) {
     deletions_due_ms_ = now.monotonic_ms();
     ask_for_deletions();
   }
