@@ -148,9 +148,10 @@ def measure(setting: Any, rounds: int, make: Any) -> dict[tuple[str, bool], list
                 for _ in range(rounds):
                     for by_tls in (False, True):
                         compare_servers.pause()
-                        values = side.rates(by_tls) | side.idle_bytes(by_tls)
+                        values = side.rates(by_tls)
+                        # ZooKeeper needs minutes to accept that many clients with a slow group.
                         if not side.server.is_apache:
-                            values |= side.arrivals(by_tls)
+                            values |= side.idle_bytes(by_tls) | side.arrivals(by_tls)
                         found.setdefault((name, by_tls), []).append(values)
     return found
 
