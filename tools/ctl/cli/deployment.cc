@@ -147,7 +147,9 @@ Result<bool> register_cell(Znodes& global, const std::string& cell, const Regist
   }
   return change_registry(global, [&](Registry& registry) -> Result<void> {
     for (const auto& [name, known] : registry) {
-      const bool is_taken = name == cell ? !may_move : known.cluster == entry.cluster;
+      // Cells that share an ensemble get its new id one after another.
+      const bool moves_too = may_move && known.servers == written.servers;
+      const bool is_taken = name == cell ? !may_move : known.cluster == entry.cluster && !moves_too;
       if (!is_taken || known.id == entry.id) continue;
       return failure(ExitCode::kConflict,
                      fmt::format("cell {} is already served by an ensemble named {}, at {}", name,
