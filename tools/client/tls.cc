@@ -115,15 +115,16 @@ tl::expected<std::shared_ptr<Tls>, std::string> Tls::of(TlsFiles files, const st
   return made;
 }
 
-void Tls::refresh() {
-  if (!keys_->has_files) return;
+std::string Tls::refresh() {
+  if (!keys_->has_files) return {};
   for (const std::string& path : {files_.ca, files_.certificate, files_.key}) {
-    if (!can_be_read_again(path)) return;
+    if (!can_be_read_again(path)) return path + " is missing, or is not a regular file";
   }
   auto context = read_context(files_);
-  if (!context) return;
+  if (!context) return context.error();
   const std::scoped_lock lock(keys_->mutex);
   keys_->context.swap(*context);
+  return {};
 }
 
 // The session keeps a reference of its own to the context.

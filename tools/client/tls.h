@@ -35,8 +35,8 @@ class Tls {
   Tls& operator=(const Tls&) = delete;
 
   // Reads the files again, for a certificate that has been renewed. What cannot be read now, or
-  // only once as a pipe, stays as it was.
-  void refresh();
+  // only once as a pipe, stays as it was. Returns why the files cannot be used; empty if they can.
+  std::string refresh();
   [[nodiscard]] bool has_certificate() const { return !files_.certificate.empty(); }
 
   // For this library: begins a connection to this host.

@@ -1,5 +1,6 @@
 """The proxy with ensembles that topoctl has set up: cells, new members, new certificates."""
 
+import contextlib
 import shutil
 import types
 
@@ -7,7 +8,7 @@ from deployment.test_guards import DeploymentCase
 from harness.awaiting import await_log, await_that
 from harness.codes import Flags
 from harness.proxy import Proxy
-from harness.server import LOOPBACK, free_port
+from harness.server import LOOPBACK, Topod, free_port
 from harness.wire import RawConnection, WireClient, connect_request
 
 
@@ -60,6 +61,74 @@ class ProxyInDeployment(DeploymentCase):
             await_log(proxy, 'it serves prod/zone2, not prod/zone1')
             self.assertFalse(waiting.has_unread())
         self.assertIsNone(proxy.member('zone1'))
+
+    def test_a_port_is_not_given_to_another_cell_under_its_clients(self):
+        self.top.init('--deployment', 'prod')
+        _, front = self.proxied_cell('zone1')
+        self.proxied_cell('zone2')
+        proxy = self.start_proxy()
+        WireClient(proxy).close()
+        with WireClient(front) as old:
+            self.top.tool('cell', 'update', 'zone1', '--proxy-port', free_port())
+            self.top.tool('cell', 'update', 'zone2', '--proxy-port', front.port)
+            await_log(proxy, 'clients of cell zone1 still use the port')
+            self.assertEqual(old.get_data('/name')[0], b'zone1')
+            self.assertRaises(ConnectionRefusedError, WireClient, front)
+        await_that(lambda: proxy.metric('listening', 'zone2') == 2, 'the port is open again')
+        self.assertEqual(self.name_at(front), 'zone2')
+
+    def test_a_new_global_ensemble_of_the_same_name_is_not_used(self):
+        self.top.init('--deployment', 'prod')
+        proxy = self.start_proxy()
+        WireClient(proxy).close()
+        self.top.kill()
+        authority = shutil.copy(self.top.folder / 'authority.pem', self.folder)
+        shutil.rmtree(self.top.folder)
+        self.top.init('--deployment', 'prod', '--authority', authority)
+        await_log(proxy, 'it serves another ensemble than prod/global')
+        self.assertEqual(proxy.metric('searching'), 1)
+
+    def test_an_ensemble_outside_a_deployment_may_be_replaced_once_it_is_gone(self):
+        with Topod() as server, Proxy(server.address) as proxy:
+            WireClient(proxy).close()
+            server.kill()
+            shutil.rmtree(server.data_dir)
+            server.start()
+            await_log(proxy, 'it serves another ensemble')
+            await_log(proxy, 'the known ensemble is gone')
+            WireClient(proxy).close()
+
+    def test_unusable_certificates_are_reported(self):
+        self.top.init()
+        revoked = self.files(self.top, 'revoked') / 'revoked.pem'
+        self.top.tool('client', 'revoked', '--revoke')
+        self.await_refused(self.top, revoked.parent)
+        proxy = self.start_proxy()
+        client = self.enterContext(WireClient(proxy))
+        (self.keys / 'vitess.pem').write_text('junk')
+        await_log(proxy, 'keeping the old certificates')
+        WireClient(proxy).close()
+        shutil.copy(revoked, self.keys / 'vitess.pem')
+
+        def is_reported():
+            with RawConnection(proxy) as new, contextlib.suppress(TimeoutError):
+                new.send_frame(connect_request())
+                new.receive_frame(1)
+            return 'it has been revoked' in proxy.log_text()
+        await_that(is_reported, 'a new connection shows the cause')
+        self.assertEqual(proxy.metric('searching'), 1)
+        client.ping()
+
+    def test_cells_that_share_an_ensemble_follow_its_new_id(self):
+        self.top.init('--deployment', 'prod')
+        machine, front = self.proxied_cell('zone1')
+        self.top.tool('cell', 'add', 'more', '--cell-servers', machine.address,
+                      '--cell-root', '/more', '--proxy-port', front.port)
+        machine.tool('cells', 'adopt', 'prod', '--undo', '--yes')
+        machine.tool('cells', 'adopt', 'prod', '--as', 'zone1', '--yes')
+        self.top.tool('cells', 'adopt', 'prod', '--yes')
+        WireClient(self.start_proxy()).close()
+        self.assertEqual(self.name_at(front), 'zone1')
 
     def test_a_session_outlives_every_server_that_the_proxy_was_given(self):
         line = self.top.init()

@@ -109,6 +109,16 @@ class Moving(ProxyCase):
             if 'san.so' not in maps.read():
                 self.assertLess(peak, 40 * 1024, 'KiB, for 200 MB of replies')
 
+    def test_a_client_that_ends_with_unread_replies_is_forgotten(self):
+        self.client.create('/large', bytes(1_000_000))
+        greedy = self.connect()
+        greedy.send_all([records.get_data('/large')] * 200)
+        greedy.receive_reply()
+        for _ in range(200):
+            self.assert_holds_lock()
+        greedy.close()
+        await_that(lambda: self.proxy.metric('connections') == 1, 'the connection is freed')
+
     def test_four_letter_commands_and_a_half_closed_client_are_answered(self):
         self.assertEqual(four_letter(self.proxy, 'ruok'), 'imok')
         xid = self.client.send(records.create('/last'))

@@ -20,6 +20,7 @@ constexpr auto kGrace = 100ms;
 constexpr auto kHandshakeSpacing = 100ms;
 // Less than the default of failoverHoldMs, after which the member fails the calls of etcd clients.
 constexpr auto kNoQuorum = 1500ms;
+constexpr auto kEnsembleGone = 10s;
 
 }  // namespace
 
@@ -45,7 +46,7 @@ void Cluster::set_active(bool is_active) {
 
 void Cluster::search() {
   is_healthy_ = false;
-  search_began_ = Clock::now();
+  search_began_ = any_heard_ = Clock::now();
   metrics_.searching.Set(1);
   try_all();
 }
@@ -86,7 +87,7 @@ void Cluster::try_endpoints(const client::Address& address) {
     if (probes_.contains(endpoint)) continue;
     const auto answer = [this, endpoint, is_seed](bool has_quorum,
                                                   const std::optional<View>& view) {
-      const std::string objection = view ? route_.objection_to(*view, is_seed) : "";
+      const std::string objection = view ? objection_to(*view, is_seed) : "";
       objection.empty() ? answered(endpoint, has_quorum, view) : failed(endpoint, objection);
     };
     probes_[endpoint] = std::make_unique<Probe>(
@@ -94,6 +95,14 @@ void Cluster::try_endpoints(const client::Address& address) {
         Probe::Handlers{[this, endpoint] { return handshake_time(endpoint); }, answer,
                         [this, endpoint](const std::string& why) { failed(endpoint, why); }});
   }
+}
+
+// Outside a deployment, an ensemble has no id that survives a restore. A given server may therefore
+// bring a new one, but only once the known ensemble has stopped answering.
+std::string Cluster::objection_to(const View& view, bool is_seed) const {
+  const bool may_be_restored = is_seed && route_.is_global() && route_.id.empty() && !is_healthy_ &&
+                               Clock::now() - any_heard_ > kEnsembleGone;
+  return may_be_restored ? "" : route_.objection_to(view);
 }
 
 Clock::time_point Cluster::handshake_time(const tcp::endpoint& endpoint) {
@@ -111,6 +120,7 @@ void Cluster::answered(const tcp::endpoint& endpoint, bool has_quorum,
   if (is_current) heard_ = Clock::now();
   if (!has_quorum) {
     if (is_healthy_) return;
+    any_heard_ = Clock::now();
     complain(probes_.at(endpoint)->target().text(), "it has no quorum");
     if (is_current && heard_ - healthy_ > kNoQuorum && !std::exchange(lacks_quorum_, true)) {
       handlers_.changed();
@@ -141,6 +151,9 @@ void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& v
                      {{"cell", route_.cell}, {"address", member_.text()}});
   }
   if (view && !view->cluster_id.empty()) {
+    if (!route_.objection_to(*view).empty()) {
+      system::log_warn("proxy", "the known ensemble is gone; using the one at --servers");
+    }
     route_.name = view->identity.full_name();
     route_.id = view->identity.id;
     route_.cluster_id = view->cluster_id;
@@ -153,7 +166,7 @@ void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& v
   handlers_.changed();
 }
 
-void Cluster::failed(tcp::endpoint endpoint, const std::string& why) {
+void Cluster::failed(const tcp::endpoint& endpoint, const std::string& why) {
   complain(probes_.at(endpoint)->target().text(), why);
   probes_.erase(endpoint);
   if (successor_ == endpoint) {
@@ -163,6 +176,10 @@ void Cluster::failed(tcp::endpoint endpoint, const std::string& why) {
   if (endpoint != member_.endpoint) return;
   heard_ = Clock::now();
   if (is_healthy_) search();
+}
+
+void Cluster::certificate_refused(const std::string& why) {
+  if (is_healthy_) failed(member_.endpoint, why);
 }
 
 void Cluster::complain(const std::string& address, const std::string& why) {

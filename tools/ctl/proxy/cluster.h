@@ -31,6 +31,8 @@ class Cluster {
 
   // The cluster only probes while it is active.
   void set_active(bool is_active);
+  // A new connection has failed for a certificate. The probe must then prove itself again.
+  void certificate_refused(const std::string& why);
   void set_seeds(std::vector<client::Address> seeds) { route_.seeds = std::move(seeds); }
 
   [[nodiscard]] const Route& route() const { return route_; }
@@ -51,10 +53,11 @@ class Cluster {
   void try_all();
   void resolve(const client::Address& address);
   void try_endpoints(const client::Address& address);
+  [[nodiscard]] std::string objection_to(const View& view, bool is_seed) const;
   [[nodiscard]] Clock::time_point handshake_time(const tcp::endpoint& endpoint);
   void answered(const tcp::endpoint& endpoint, bool has_quorum, const std::optional<View>& view);
   void choose(const tcp::endpoint& endpoint, const std::optional<View>& view);
-  void failed(tcp::endpoint endpoint, const std::string& why);
+  void failed(const tcp::endpoint& endpoint, const std::string& why);
   void complain(const std::string& address, const std::string& why);
   void stop_searching();
 
@@ -78,6 +81,7 @@ class Cluster {
   // The member in use, and during a search all others.
   std::map<tcp::endpoint, std::unique_ptr<Probe>> probes_;
   Clock::time_point search_began_;
+  Clock::time_point any_heard_;  // the last answer without a quorum in this search, or its start
   Clock::time_point next_handshake_;
   tcp::resolver resolver_;
   // By address. Shared with the resolver's handlers, which may outlive the cluster.

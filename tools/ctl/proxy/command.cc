@@ -34,7 +34,7 @@ Result<HostPort> listening_address(const std::string& option, std::string_view t
   const std::optional<std::string> host = take_host(text);
   const auto port = text.starts_with(':') ? parse_port(text.substr(1)) : std::nullopt;
   if (!host || !port || *port == 0) {
-    return failure(ExitCode::kUsage, option + " needs an IP address and a port, as 127.0.0.1:2180");
+    return failure(ExitCode::kUsage, option + " needs an IP address and a port, as IP:PORT");
   }
   return HostPort{*host == "localhost" ? "127.0.0.1" : *host, *port};
 }
@@ -89,7 +89,7 @@ Result<int> run_proxy(Context& context, const ProxyOptions& given) {
   options.servers = std::move(*addresses);
   options.tls = TRY(context.tls());
   options.root = TRY(context.root());
-  options.cache_file = cache_file("proxy", to_string(options.listen) + " " + servers);
+  options.cache_file = cache_file("proxy", to_string(options.listen));
   // Each client takes two descriptors.
   if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) {
     files.rlim_cur = files.rlim_max;

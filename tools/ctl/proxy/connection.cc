@@ -41,10 +41,7 @@ void Connection::close(const std::string& reason) {
   if (!client_) return;
   if (!reason.empty()) {
     if (session_id() != 0) parts_.metrics.sessions_disconnected.Increment();
-    parts_.log.log(client::monotonic_ms(), system::LogLevel::kWarn, "closed a client's connection",
-                   {{"cell", parts_.cluster.route().cell},
-                    {"session", system::hex(session_id())},
-                    {"why", reason}});
+    log(system::LogLevel::kWarn, "closed a client's connection", reason);
   }
   client_->linger();
   client_.reset();
@@ -52,6 +49,13 @@ void Connection::close(const std::string& reason) {
   deadline_.cancel();
   retry_.cancel();
   handlers.closed();
+}
+
+void Connection::log(system::LogLevel level, std::string_view sentence, const std::string& why) {
+  parts_.log.log(client::monotonic_ms(), level, sentence,
+                 {{"cell", parts_.cluster.route().cell},
+                  {"session", system::hex(session_id())},
+                  {"why", why}});
 }
 
 // ---- the client's side -------------------------------------------------------------------------
@@ -102,7 +106,9 @@ void Connection::client_ended() {
   has_client_ended_ = true;
   const bool is_command = greeting_bytes_ > 0 && !held_.starts_with(kHttp2Preface);
   if (!session_ && !is_command) return close();
-  if (session_ && !is_established_) return close();
+  if (session_ && !is_established_) {
+    return close(session_id() == 0 ? "" : "the client gave up while it waited for a member");
+  }
   flush();
 }
 
@@ -172,6 +178,7 @@ void Connection::from_member(std::string_view bytes) {
 
 // `why` is empty if another member has been chosen.
 void Connection::drop_member(const std::string& why) {
+  if (member_->is_refused()) parts_.cluster.certificate_refused(why);
   member_.reset();
   last_error_ = why;
   const bool is_command = !session_ && !held_.starts_with(kHttp2Preface);
@@ -182,7 +189,10 @@ void Connection::drop_member(const std::string& why) {
     flush();
     if (!client_) return;
   }
-  if (std::exchange(is_established_, false)) return await_member();
+  if (std::exchange(is_established_, false)) {
+    if (!why.empty()) log(system::LogLevel::kInfo, "resuming a session", why);
+    return await_member();
+  }
   if (why.empty()) return dial();
   may_dial_ = false;
   retry_.start(retry_pause(waiting_since_), [this] {
@@ -208,6 +218,7 @@ void Connection::take_frames(FrameReader& reader, std::string_view bytes, bool i
 
 void Connection::flush() {
   if (!client_) return;
+  if (client_->is_broken()) return close();
   size_t upstream_bytes = held_.size();
   if (session_) {
     Session::Output& output = session_->output();

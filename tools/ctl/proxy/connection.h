@@ -47,6 +47,7 @@ class Connection {
 
  private:
   [[nodiscard]] int64_t session_id() const { return session_ ? session_->id() : 0; }
+  void log(system::LogLevel level, std::string_view sentence, const std::string& why);
   void from_client(std::string_view bytes);
   [[nodiscard]] bool detect_protocol();
   void client_ended();

@@ -25,7 +25,7 @@ prometheus::Counter& writes(prometheus::Registry& registry, const std::string& c
 
 ClusterMetrics::ClusterMetrics(prometheus::Registry& registry, const std::string& cell)
     : listening(gauge(registry, {{"cell", cell}}, "topod_proxy_listening",
-                      "1 if the proxy listens on the port of this ensemble.")),
+                      "Open ports of this ensemble.")),
       searching(gauge(registry, {{"cell", cell}}, "topod_proxy_searching",
                       "1 while the proxy needs a member with a quorum and has none.")),
       connections(

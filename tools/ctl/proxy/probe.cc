@@ -5,6 +5,7 @@
 
 #include "proto/base/address.h"
 #include "proto/etcd.pb.h"
+#include "server/system/logging.h"
 #include "tools/client/core/tls_end.h"
 #include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
@@ -44,13 +45,18 @@ void Timer::start(Clock::duration after, std::function<void()> function) {
   });
 }
 
+void Dialer::reload() {
+  if (!tls_ || Clock::now() - reloaded_ < kCertificateReloadInterval) return;
+  const std::string error = tls_->refresh();
+  reloaded_ = Clock::now();
+  if (std::exchange(reload_error_, error) == error || error.empty()) return;
+  system::log_warn("proxy", "keeping the old certificates; fix the file before the next start",
+                   {{"why", error}});
+}
+
 void Dialer::secure(Stream& stream, const Target& target) {
-  if (!tls_) return;
-  if (Clock::now() - reloaded_ >= kCertificateReloadInterval) {
-    tls_->refresh();
-    reloaded_ = Clock::now();
-  }
-  stream.start_tls(*tls_, target.host);
+  reload();
+  if (tls_) stream.start_tls(*tls_, target.host);
 }
 
 Probe::Probe(Dialer& dialer, Target target, Handlers handlers)

@@ -47,6 +47,8 @@ class Dialer {
   Dialer(asio::io_context& context, std::shared_ptr<client::Tls> tls, std::string global_root)
       : io(context), root(std::move(global_root)), tls_(std::move(tls)) {}
 
+  // Reads the certificate files again, at most once a second, and warns if they are unusable.
+  void reload();
   // Starts TLS, if it is used, with the current contents of the certificate files.
   void secure(Stream& stream, const Target& target);
   [[nodiscard]] bool uses_tls() const { return tls_ != nullptr; }
@@ -57,6 +59,7 @@ class Dialer {
  private:
   const std::shared_ptr<client::Tls> tls_;
   Clock::time_point reloaded_ = Clock::now();
+  std::string reload_error_;
 };
 
 class Probe {

@@ -27,6 +27,8 @@ namespace {
 constexpr size_t kConnectionsMax = 10'000;
 // After a failed accept, which usually means that the process is out of descriptors.
 constexpr auto kAcceptPause = 100ms;
+// For the summary of the log, and to notice a broken certificate file without a new connection.
+constexpr auto kTickInterval = 10s;
 
 Result<void> listen_at(tcp::acceptor& acceptor, const HostPort& address) {
   asio::error_code error;
@@ -66,7 +68,7 @@ class Port : public std::enable_shared_from_this<Port> {
         pause_(shared.io) {}
   ~Port() {
     metrics_.connections.Decrement(static_cast<double>(connections_.size()));
-    metrics_.listening.Set(0);
+    stop_listening();
     cluster_.set_active(false);
   }
   Port(const Port&) = delete;
@@ -74,6 +76,12 @@ class Port : public std::enable_shared_from_this<Port> {
 
   // Does nothing if the port is open already.
   Result<void> open(const std::string& host);
+  void stop_listening() {
+    if (acceptor_.is_open()) metrics_.listening.Decrement();
+    asio::error_code ignored;
+    acceptor_.close(ignored);
+  }
+  [[nodiscard]] bool has_clients() const { return !connections_.empty(); }
   [[nodiscard]] Cluster& cluster() { return cluster_; }
 
  private:
@@ -94,7 +102,7 @@ Result<void> Port::open(const std::string& host) {
   const Route& route = cluster_.route();
   const HostPort address{host, route.port};
   TRY(listen_at(acceptor_, address));
-  metrics_.listening.Set(1);
+  metrics_.listening.Increment();
   system::log_info("proxy", "listening", {{"cell", route.cell}, {"address", to_string(address)}});
   accept();
   return {};
@@ -103,7 +111,7 @@ Result<void> Port::open(const std::string& host) {
 void Port::accept() {
   acceptor_.async_accept(
       [this, alive = weak_from_this()](asio::error_code error, tcp::socket socket) {
-        if (alive.expired()) return;
+        if (alive.expired() || !acceptor_.is_open()) return;
         if (error) {
           shared_.log.log(client::monotonic_ms(), system::LogLevel::kWarn,
                           "cannot accept a connection", {{"why", error.message()}});
@@ -166,14 +174,14 @@ class Proxy {
   void open_cell(const Route& route);
   void follow(const View& view);
   void save_routes();
-  void tick_log();
+  void tick();
 
   Shared shared_;
   std::map<uint16_t, std::shared_ptr<Port>> ports_;
   std::set<uint16_t> listed_;  // the ports of the current records; only they are cached
   std::set<std::string> errors_;
   std::string cached_;
-  Timer log_timer_{shared_.io};
+  Timer timer_{shared_.io};
   Worker cache_writer_{"cache-writer"};
 };
 
@@ -183,9 +191,9 @@ Result<void> Proxy::run() {
   signals.async_wait([this](asio::error_code /*error*/, int /*signal*/) { shared_.io.stop(); });
 
   cached_ = config::read_small_file(options.cache_file).value_or("");
-  const std::vector<Route> cached = parse_routes(cached_);
-  const auto known = std::ranges::find_if(cached, &Route::is_global);
-  Route global = known != cached.end() ? *known : Route{.cell = std::string(state::kGlobalName)};
+  const std::vector<Route> cached = cached_routes(cached_, options.servers);
+  Route global = cached.empty() ? Route{.cell = std::string(state::kGlobalName)}
+                                : *std::ranges::find_if(cached, &Route::is_global);
   global.port = options.listen.port;
   global.seeds = options.servers;
   TRY(open(global));
@@ -203,7 +211,7 @@ Result<void> Proxy::run() {
                       .body = prometheus::TextSerializer().Serialize(shared_.registry.Collect())};
                 }});
   }
-  tick_log();
+  tick();
   system::log_info("proxy", "started");
   system::ServiceManager::of_environment().tell("READY=1");
   shared_.io.run();
@@ -213,7 +221,19 @@ Result<void> Proxy::run() {
 
 Result<void> Proxy::open(const Route& route) {
   std::shared_ptr<Port>& port = ports_[route.port];
-  if (port && port->cluster().route().id != route.id) port.reset();
+  if (port && port->cluster().route().id != route.id) {
+    const Route& old = port->cluster().route();
+    // Its clients would reconnect, and write to the wrong cell.
+    if (old.name != route.name && port->has_clients()) {
+      port->stop_listening();
+      listed_.erase(route.port);
+      return failure(ExitCode::kConflict,
+                     "clients of cell " + old.cell + " still use the port; restart them");
+    }
+    system::log_warn("proxy", "a port now leads to another ensemble",
+                     {{"port", route.port}, {"before", old.name}, {"now", route.name}});
+    port.reset();
+  }
   if (!port) {
     port = std::make_shared<Port>(shared_, route,
                                   [this, is_global = route.is_global()](const View& view) {
@@ -265,9 +285,10 @@ void Proxy::save_routes() {
   });
 }
 
-void Proxy::tick_log() {
+void Proxy::tick() {
   shared_.log.tick(client::monotonic_ms());
-  log_timer_.start(10s, [this] { tick_log(); });
+  shared_.dialer.reload();
+  timer_.start(kTickInterval, [this] { tick(); });
 }
 
 }  // namespace

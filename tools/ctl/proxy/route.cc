@@ -22,16 +22,15 @@ std::vector<client::Address> network_addresses(std::string_view text) {
 
 }  // namespace
 
-std::string Route::objection_to(const View& view, bool is_seed) const {
+std::string Route::objection_to(const View& view) const {
   if (!id.empty() && view.identity.id == id) return "";
-  if (is_global() && !cluster_id.empty() && view.cluster_id == cluster_id) return "";
-  // The given servers may have been set up anew.
-  if (is_global() && is_seed && (name.empty() || view.identity.full_name() == name)) return "";
-  const std::string expected = name.empty() ? "the ensemble of --servers" : name;
+  if (is_global() && (cluster_id.empty() || view.cluster_id == cluster_id)) return "";
+  const std::string expected = name.empty() ? "the ensemble that the proxy knows" : name;
   if (view.cluster_id.empty()) return "it does not let the proxy check that it serves " + expected;
   const std::string found = view.identity.full_name();
-  return "it serves " + (found.empty() || found == name ? "another ensemble" : found) + ", not " +
-         expected;
+  if (!found.empty() && found != name) return "it serves " + found + ", not " + expected;
+  return "it serves another ensemble than " + expected +
+         (is_global() ? ". If that was set up anew, delete the proxy's cache and restart it" : "");
 }
 
 std::vector<Route> cell_routes(const View& global) {
@@ -76,6 +75,17 @@ std::vector<Route> parse_routes(std::string_view text) {
     routes.push_back({port, words[2], words[3], words[4], words[5], network_addresses(words[6]),
                       network_addresses(words[7])});
   }
+  return routes;
+}
+
+std::vector<Route> cached_routes(std::string_view text,
+                                 const std::vector<client::Address>& servers) {
+  std::vector<Route> routes = parse_routes(text);
+  const auto overlaps = [&](const std::vector<client::Address>& known) {
+    return std::ranges::find_first_of(known, servers) != known.end();
+  };
+  const auto global = std::ranges::find_if(routes, &Route::is_global);
+  if (global == routes.end() || !(overlaps(global->seeds) || overlaps(global->members))) return {};
   return routes;
 }
 

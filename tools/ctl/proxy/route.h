@@ -42,7 +42,7 @@ struct Route {
 
   [[nodiscard]] bool is_global() const { return cell == state::kGlobalName; }
   // Why the member with this view is not one of this route; empty if it is.
-  [[nodiscard]] std::string objection_to(const View& view, bool is_seed) const;
+  [[nodiscard]] std::string objection_to(const View& view) const;
   bool operator==(const Route&) const = default;
 };
 
@@ -52,5 +52,8 @@ struct Route {
 [[nodiscard]] std::string routes_text(const std::vector<Route>& routes);
 // Skips lines that it does not understand.
 [[nodiscard]] std::vector<Route> parse_routes(std::string_view text);
+// The same if the global route knows one of these servers, and otherwise nothing.
+[[nodiscard]] std::vector<Route> cached_routes(std::string_view text,
+                                               const std::vector<client::Address>& servers);
 
 }  // namespace topod::ctl::proxy

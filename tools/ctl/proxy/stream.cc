@@ -49,6 +49,7 @@ struct Stream::State : std::enable_shared_from_this<State> {
   bool may_read = false;  // connected, not ended, and no read is under way
   bool is_paused = false;
   bool lingers = false;
+  bool is_broken = false;
 };
 
 void Stream::State::read() {
@@ -80,12 +81,14 @@ void Stream::State::received(asio::error_code error, size_t bytes) {
 }
 
 void Stream::State::write() {
+  // After a failed write, asio would wait for ever for the socket to become writable.
+  if (is_broken) output().clear();
   if (!sending.empty() || output().empty()) return;
   sending.swap(output());
   asio::async_write(socket, asio::buffer(sending),
                     [self = shared_from_this()](asio::error_code error, size_t /*bytes*/) {
                       // Reading reports the error, after what the peer sent before it.
-                      if (error) self->output().clear();
+                      if (error) self->is_broken = true;
                       self->sending.clear();
                       if (self->sending.capacity() > kSendBufferKeptBytes) {
                         self->sending.shrink_to_fit();
@@ -147,6 +150,10 @@ void Stream::send(std::string_view bytes) {
 }
 
 size_t Stream::unsent_bytes() const { return state_->sending.size() + state_->output().size(); }
+
+bool Stream::is_broken() const { return state_->is_broken; }
+
+bool Stream::is_refused() const { return state_->tls && state_->tls->ending().is_refused; }
 
 void Stream::set_paused(bool is_paused) {
   state_->is_paused = is_paused;

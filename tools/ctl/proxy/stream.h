@@ -46,6 +46,10 @@ class Stream {
   void start_tls(const client::Tls& tls, const std::string& host);
   void send(std::string_view bytes);
   [[nodiscard]] size_t unsent_bytes() const;
+  // A write has failed, and further bytes are discarded.
+  [[nodiscard]] bool is_broken() const;
+  // The stream has ended because one side does not accept the other's certificate.
+  [[nodiscard]] bool is_refused() const;
   // One read that is under way may still deliver its bytes.
   void set_paused(bool is_paused);
   // The destructor then leaves the connection open until everything has been sent.

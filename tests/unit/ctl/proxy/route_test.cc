@@ -38,21 +38,26 @@ TEST(ProxyRoutes, OnlyARegisteredCellWithALoopbackRecordGetsAPort) {
   EXPECT_EQ(cell_routes(global), routes);
 }
 
-TEST(ProxyRoutes, AMemberOfACellNeedsTheRegisteredId) {
-  const Route cell{2191, "zone1", "prod/zone1", "z", "7"};
-  EXPECT_EQ(cell.objection_to(view_of("zone1", "z", "8"), false), "");
-  EXPECT_EQ(cell.objection_to(view_of("zone2", "y", "7"), true),
-            "it serves prod/zone2, not prod/zone1");
-  EXPECT_NE(cell.objection_to(view_of("zone1", "y", "8"), true), "");
-  EXPECT_NE(cell.objection_to({}, true), "");
+TEST(ProxyRoutes, TheCacheIsOnlyUsedForTheSameServers) {
+  const std::string stored = "route 2180 global - - 1 g1:2181 g1:2181,g2:2181\n";
+  EXPECT_EQ(cached_routes(stored, {{"g4"}, {"g2"}}).size(), 1);
+  EXPECT_EQ(cached_routes(stored, {{"other"}}).size(), 0);
 }
 
-TEST(ProxyRoutes, OnlyAGivenServerMayBringAnotherGlobalEnsemble) {
+TEST(ProxyRoutes, AMemberOfACellNeedsTheRegisteredId) {
+  const Route cell{2191, "zone1", "prod/zone1", "z", "7"};
+  EXPECT_EQ(cell.objection_to(view_of("zone1", "z", "8")), "");
+  EXPECT_EQ(cell.objection_to(view_of("zone2", "y", "7")), "it serves prod/zone2, not prod/zone1");
+  EXPECT_NE(cell.objection_to(view_of("zone1", "y", "8")), "");
+  EXPECT_NE(cell.objection_to({}), "");
+}
+
+TEST(ProxyRoutes, TheGlobalEnsembleIsKnownByEitherOfItsIds) {
   const Route global{2180, "global", "prod/global", "g", "7"};
-  EXPECT_EQ(global.objection_to(view_of("global", "new", "8"), true), "");
-  EXPECT_NE(global.objection_to(view_of("global", "new", "8"), false), "");
-  EXPECT_NE(global.objection_to(view_of("zone1", "z", "8"), true), "");
-  EXPECT_EQ(global.objection_to(view_of("", "", "7"), false), "");
+  EXPECT_EQ(global.objection_to(view_of("global", "g", "restored")), "");
+  EXPECT_EQ(global.objection_to(view_of("", "", "7")), "");
+  EXPECT_NE(global.objection_to(view_of("global", "new", "8")), "");
+  EXPECT_EQ((Route{2180, "global"}).objection_to(view_of("global", "new", "8")), "");
 }
 
 }  // namespace
