@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import compare_servers
+import compare_tls
 from compare_goals import print_header, print_row, verdict
 from harness import network
 from harness.proxy import Proxy
@@ -94,13 +95,15 @@ def lose(scene: Scene, kind: str, member: Any) -> list[tuple[float, float, int]]
 def measure_failures(rounds: int) -> None:
     with Scene() as scene:
         locks = scene.start(DEFAULTS).locks(scene.ensemble[1])
-        losses, leaders = [], 0
+        losses, restarts, leaders = [], [], 0
         for number in range(rounds):
             member = scene.used_member()
             leaders += member is scene.ensemble.leader()
             losses.append(lose(scene, ('silent', 'frozen')[number % 2], member))
-        restarts = [lose(scene, 'stopped', member)
-                    for _ in range(rounds) for member in scene.ensemble.members]
+            # A restart also makes a member forget its evictions. From the second one in a minute
+            # on, each doubles the time for which the members wait for a silent leader.
+            order = random.sample(scene.ensemble.members, len(scene.ensemble.members))
+            restarts += [lose(scene, 'stopped', one) for one in order]
         kept = scene.locks(scene.ensemble[1])
         print_header('client', 'event', 'longest call', 'longest watch gap', 'failed calls',
                      'session and lock', '')
@@ -117,6 +120,7 @@ def measure_failures(rounds: int) -> None:
 
 
 def run(setting: Any, arguments: Any) -> None:
+    print(f'key exchange {compare_tls.key_exchange_group(setting)}\n')
     measure_cost(setting)
     print()
     if not network.available():
