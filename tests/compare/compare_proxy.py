@@ -1,8 +1,8 @@
 """`tools/compare proxy`: what clients of `topoctl proxy` see when a member is lost, and its cost.
 
-The four holders of tests/clients/proxy write without a pause, over TLS, while another client changes
-a znode that they watch every 10 ms. The failures need root, for network namespaces. A missed target
-does not change the exit status.
+The four holders of tests/clients/proxy write without a pause, over TLS, while another client
+changes a znode that they watch every 10 ms. The failures need root, for network namespaces. A
+missed target does not change the exit status.
 """
 
 import contextlib

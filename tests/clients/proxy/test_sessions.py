@@ -16,10 +16,10 @@ HTTP2_START = b'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0'
 
 class ProxyCase(unittest.TestCase):
 
-    config = {}
+    voters, config = 3, {}
 
     def setUp(self):
-        self.ensemble = self.enterContext(Ensemble(config=self.config))
+        self.ensemble = self.enterContext(Ensemble(self.voters, config=self.config))
         self.proxy = self.enterContext(Proxy(self.ensemble.hosts))
         self.client = self.connect()
         self.lock = self.client.create('/lock-', flags=Flags.EPHEMERAL_SEQUENTIAL)
@@ -28,7 +28,8 @@ class ProxyCase(unittest.TestCase):
         return self.enterContext(WireClient(server or self.proxy, **arguments))
 
     def used(self):
-        return next(one for one in self.ensemble.members if one.address == self.proxy.member())
+        address = await_that(self.proxy.member, 'the log names a member')
+        return next(one for one in self.ensemble.members if one.address == address)
 
     def assert_holds_lock(self, client=None):
         client = client or self.client
@@ -43,8 +44,11 @@ class ProxyCase(unittest.TestCase):
 class Moving(ProxyCase):
 
     def test_changes_during_a_move_fire_the_watches(self):
+        # On a busy machine the proxy may move at any time, and a write through it could fail.
+        direct = self.connect(self.ensemble[1])
         for path in ('/data', '/parent', '/quiet'):
-            self.client.create(path)
+            direct.create(path)
+        self.client.sync()
         self.client.get_data('/data', watch=True)
         self.client.get_data('/quiet', watch=True)
         self.client.get_children('/parent', watch=True)
@@ -87,6 +91,11 @@ class Moving(ProxyCase):
         self.assert_holds_lock(self.connect(**self.client.credentials))
         self.assertEqual(self.proxy.metric('sessions_disconnected_total'), 1)
         await_log(self.proxy, 'a session that has used addWatch cannot move')
+
+
+class OneMember(ProxyCase):
+
+    voters = 1
 
     def test_an_oversized_write_fails_and_the_session_stays(self):
         with self.assertRaises(RequestFailed) as failure:
