@@ -45,7 +45,8 @@ class Records(ProxiedCase):
     def test_only_a_change_of_the_record_asks_for_a_restart(self):
         self.assertIn('restart every Vitess process', self.update('--proxy-port', self.port).err)
         again = self.update('--proxy-port', self.port, '-o', 'json')
-        self.assertEqual((again.json['done'], again.err), ('unchanged', ''))
+        self.assertEqual((again.json['done'], again.json['changed'], again.err),
+                         ('updated', False, ''))
         self.update('--proxy-port', self.port, '--version', 0, code=6)
         renamed = f'localhost:{self.zone1.port}'
         moved = self.update('--proxy-port', self.port, '--cell-servers', renamed, '-o', 'json')

@@ -58,7 +58,7 @@ class ProxyInDeployment(DeploymentCase):
         self.cell('zone2').restart_with(f'etcdPort={lost.port}')
         with RawConnection(front) as waiting:
             waiting.send_frame(connect_request())
-            await_log(proxy, 'it serves prod/zone2, not prod/zone1')
+            await_log(proxy, 'the member serves prod/zone2, not prod/zone1')
             self.assertFalse(waiting.has_unread())
         self.assertIsNone(proxy.member('zone1'))
 
@@ -85,7 +85,7 @@ class ProxyInDeployment(DeploymentCase):
         authority = shutil.copy(self.top.folder / 'authority.pem', self.folder)
         shutil.rmtree(self.top.folder)
         self.top.init('--deployment', 'prod', '--authority', authority)
-        await_log(proxy, 'it serves another ensemble than prod/global')
+        await_log(proxy, 'the member serves another ensemble than prod/global')
         self.assertEqual(proxy.metric('searching'), 1)
 
     def test_an_ensemble_outside_a_deployment_may_be_replaced_once_it_is_gone(self):
@@ -94,7 +94,7 @@ class ProxyInDeployment(DeploymentCase):
             server.kill()
             shutil.rmtree(server.data_dir)
             server.start()
-            await_log(proxy, 'it serves another ensemble')
+            await_log(proxy, 'the member serves another ensemble')
             await_log(proxy, 'the known ensemble is gone')
             WireClient(proxy).close()
 

@@ -20,6 +20,7 @@ constexpr auto kGrace = 100ms;
 constexpr auto kHandshakeSpacing = 100ms;
 // Less than the default of failoverHoldMs, after which the member fails the calls of etcd clients.
 constexpr auto kNoQuorum = 1500ms;
+// An ensemble whose members have all been silent for this long counts as gone.
 constexpr auto kEnsembleGone = 10s;
 
 }  // namespace
@@ -121,7 +122,7 @@ void Cluster::answered(const tcp::endpoint& endpoint, bool has_quorum,
   if (!has_quorum) {
     if (is_healthy_) return;
     any_heard_ = Clock::now();
-    complain(probes_.at(endpoint)->target().text(), "it has no quorum");
+    complain(probes_.at(endpoint)->target().text(), "the member has no quorum");
     if (is_current && heard_ - healthy_ > kNoQuorum && !std::exchange(lacks_quorum_, true)) {
       handlers_.changed();
     }
@@ -141,7 +142,7 @@ void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& v
   // One slow answer must not delay the next search for long.
   const auto round_trip = std::min<Clock::duration>(probe.round_trip(), kSilence);
   timer_.start(kProbeInterval + round_trip + kSilence, [this] {
-    complain(member_.text(), "it has not confirmed its quorum in time");
+    complain(member_.text(), "the member has not confirmed its quorum in time");
     search();
   });
   if (endpoint != member_.endpoint) {

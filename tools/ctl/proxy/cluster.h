@@ -31,7 +31,7 @@ class Cluster {
 
   // The cluster only probes while it is active.
   void set_active(bool is_active);
-  // A new connection has failed for a certificate. The probe must then prove itself again.
+  // Restarts the probe, because a new connection has failed on a certificate.
   void certificate_refused(const std::string& why);
   void set_seeds(std::vector<client::Address> seeds) { route_.seeds = std::move(seeds); }
 

@@ -101,11 +101,14 @@ bool Connection::detect_protocol() {
   return false;
 }
 
+bool Connection::is_four_letter_command() const {
+  return greeting_bytes_ > 0 && !held_.starts_with(kHttp2Preface);
+}
+
 // A client that has only shut down its side still gets its replies, but its session does not move.
 void Connection::client_ended() {
   has_client_ended_ = true;
-  const bool is_command = greeting_bytes_ > 0 && !held_.starts_with(kHttp2Preface);
-  if (!session_ && !is_command) return close();
+  if (!session_ && !is_four_letter_command()) return close();
   if (session_ && !is_established_) {
     return close(session_id() == 0 ? "" : "the client gave up while it waited for a member");
   }
@@ -181,8 +184,8 @@ void Connection::drop_member(const std::string& why) {
   if (member_->is_refused()) parts_.cluster.certificate_refused(why);
   member_.reset();
   last_error_ = why;
-  const bool is_command = !session_ && !held_.starts_with(kHttp2Preface);
-  if (has_client_ended_ || is_command || (!session_ && is_established_)) return close();
+  if (has_client_ended_ || is_four_letter_command() || (!session_ && is_established_))
+    return close();
   if (session_) {
     replies_ = FrameReader(kReplyBytesMax);
     session_->disconnected();

@@ -50,6 +50,7 @@ class Connection {
   void log(system::LogLevel level, std::string_view sentence, const std::string& why);
   void from_client(std::string_view bytes);
   [[nodiscard]] bool detect_protocol();
+  [[nodiscard]] bool is_four_letter_command() const;
   void client_ended();
   void dial();
   void member_connected();

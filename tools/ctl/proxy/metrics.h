@@ -9,7 +9,7 @@
 
 namespace topod::ctl::proxy {
 
-// Those of one ensemble. They stay in the registry for as long as it lives.
+// The metrics of one ensemble. They are never removed from the registry.
 struct ClusterMetrics {
   ClusterMetrics(prometheus::Registry& registry, const std::string& cell);
 

@@ -109,7 +109,7 @@ void Probe::check_health() {
 
 void Probe::health_checked(const GrpcClient::Response& response) {
   round_trip_ = Clock::now() - asked_;
-  // A member that requires a login does not tell. Its clients log in through the proxy.
+  // A member that requires a login denies the check, and then counts as healthy.
   if (response.message != kHealthServing && response.status != kStatusDenied) return report(false);
   if (Clock::now() < view_due_) return report(true);
   view_due_ = Clock::now() + kViewInterval;

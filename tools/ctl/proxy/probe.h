@@ -40,7 +40,7 @@ class Timer {
   std::shared_ptr<std::function<void()>> function_;
 };
 
-// What all connections to members share.
+// The settings and certificates that all connections to members share.
 class Dialer {
  public:
   // `tls` may be null. `root` is that of the global topology.
@@ -75,7 +75,7 @@ class Probe {
   Probe(Dialer& dialer, Target target, Handlers handlers);
 
   [[nodiscard]] const Target& target() const { return target_; }
-  // Of the last health check.
+  // The duration of the last health check.
   [[nodiscard]] Clock::duration round_trip() const { return round_trip_; }
 
  private:

@@ -23,7 +23,7 @@ namespace topod::ctl::proxy {
 
 namespace {
 
-// Of one port. Each may buffer one request and one reply of the largest size.
+// The limit for one port. Each connection may buffer one request and one reply of the largest size.
 constexpr size_t kConnectionsMax = 10'000;
 // After a failed accept, which usually means that the process is out of descriptors.
 constexpr auto kAcceptPause = 100ms;
@@ -43,7 +43,7 @@ Result<void> listen_at(tcp::acceptor& acceptor, const HostPort& address) {
   return failure(ExitCode::kFailed, "cannot listen on " + to_string(address) + ": " + why);
 }
 
-// What all ports share.
+// The objects that all ports share.
 struct Shared {
   const Options& options;
   asio::io_context io{1};
@@ -127,9 +127,10 @@ bool Port::admits(const tcp::socket& socket) {
   std::string why;
   if (!user) {
     if (user.error().empty()) return false;
-    why = "its user cannot be determined: " + user.error();
+    why = "the client's user cannot be determined: " + user.error();
   } else if (!shared_.options.users.contains(*user)) {
-    why = "its user is not allowed; to admit it, add --allow-user " + std::to_string(*user);
+    why =
+        "the client's user is not allowed; to admit it, add --allow-user " + std::to_string(*user);
   } else if (connections_.size() >= kConnectionsMax) {
     why = "the port has " + std::to_string(kConnectionsMax) + " connections";
   } else {

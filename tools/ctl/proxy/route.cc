@@ -26,10 +26,10 @@ std::string Route::objection_to(const View& view) const {
   if (!id.empty() && view.identity.id == id) return "";
   if (is_global() && (cluster_id.empty() || view.cluster_id == cluster_id)) return "";
   const std::string expected = name.empty() ? "the ensemble that the proxy knows" : name;
-  if (view.cluster_id.empty()) return "it does not let the proxy check that it serves " + expected;
+  if (view.cluster_id.empty()) return "the member refuses to confirm that it serves " + expected;
   const std::string found = view.identity.full_name();
-  if (!found.empty() && found != name) return "it serves " + found + ", not " + expected;
-  return "it serves another ensemble than " + expected +
+  if (!found.empty() && found != name) return "the member serves " + found + ", not " + expected;
+  return "the member serves another ensemble than " + expected +
          (is_global() ? ". If that was set up anew, delete the proxy's cache and restart it" : "");
 }
 

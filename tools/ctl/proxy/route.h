@@ -19,7 +19,7 @@
 
 namespace topod::ctl::proxy {
 
-// What a member says of its ensemble.
+// The identity, members and cells of an ensemble, as one member reports them.
 struct View {
   ClusterIdentity identity;  // empty outside a deployment
   std::string cluster_id;    // that of the etcd API; empty if the member has refused to tell

@@ -368,7 +368,8 @@ Result<int> run_cell_update(Context& context, const CellOptions& options) {
                                 : is_changed ? " updated in the registry; its record is unchanged"
                                              : " unchanged"),
                            {{"cell", options.name},
-                            {"done", is_rewritten || is_changed ? "updated" : "unchanged"},
+                            {"done", "updated"},
+                            {"changed", is_rewritten || is_changed},
                             {"version", version}});
   return kDone;
 }

@@ -47,7 +47,8 @@ TEST(ProxyRoutes, TheCacheIsOnlyUsedForTheSameServers) {
 TEST(ProxyRoutes, AMemberOfACellNeedsTheRegisteredId) {
   const Route cell{2191, "zone1", "prod/zone1", "z", "7"};
   EXPECT_EQ(cell.objection_to(view_of("zone1", "z", "8")), "");
-  EXPECT_EQ(cell.objection_to(view_of("zone2", "y", "7")), "it serves prod/zone2, not prod/zone1");
+  EXPECT_EQ(cell.objection_to(view_of("zone2", "y", "7")),
+            "the member serves prod/zone2, not prod/zone1");
   EXPECT_NE(cell.objection_to(view_of("zone1", "y", "8")), "");
   EXPECT_NE(cell.objection_to({}), "");
 }
