@@ -15,6 +15,7 @@ struct Status {
 };
 
 enum Code : int32_t {
+  kUnknown = 2,
   kInvalidArgument = 3,
   kNotFound = 5,
   kPermissionDenied = 7,
@@ -68,6 +69,8 @@ inline constexpr Refusal kLockName{
     kInvalidArgument, "in a queue of locks, a key with a lease has the number of that lease"};
 inline constexpr Refusal kNeedsLevel4{
     kUnimplemented, "this request needs featureLevelMax=4 in the configurations of all members"};
+inline constexpr Refusal kNeedsLevel5{
+    kUnimplemented, "this request needs featureLevelMax=5 in the configurations of all members"};
 inline constexpr Refusal kLeaseStays{kFailedPrecondition,
                                      "a lock and an ephemeral znode keep their lease, and so does "
                                      "every key until all members have featureLevelMax=4"};

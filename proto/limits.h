@@ -74,6 +74,10 @@ inline constexpr uint32_t kMaxWatchesPerConnection = 0;
 // ---- etcd's clients ------------------------------------------------------------------------
 // Changes that are remembered for watches which come back.
 inline constexpr size_t kEtcdHistoryBytes = size_t{16} * 1024 * 1024;
+// Operations in each list of an etcd transaction, including those of nested transactions: the
+// default of "maxTxnOps", which is etcd's, and its highest value.
+inline constexpr int32_t kEtcdTxnOps = 128;
+inline constexpr int32_t kEtcdTxnOpsMax = 100'000;
 // Watches that want to hear how far they are hear it as often.
 inline constexpr int64_t kEtcdProgressMs = 600'000;
 

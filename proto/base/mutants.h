@@ -123,6 +123,8 @@ namespace topod {
   X(EtcdKeysStay, "keys outlive their lease")                                                   \
   X(EtcdComparesLate, "a transaction has written before it compares")                           \
   X(EtcdWatchSkips, "a watch that goes on elsewhere is not told what it has missed")            \
+  X(EtcdGapUnreported, "a watch with prev_kv resumes before the history without an error")      \
+  X(EtcdHistoryIgnored, "a watch that resumes before the history skips the events in it")       \
   X(EtcdDeletionUnlisted, "a deleted key is not listed for watches that come back")             \
   X(EtcdLeaseKeepsKey, "a lease takes a key along that has left it")                            \
   X(EtcdReadUnconfirmed, "a range shows what is applied, whatever the leader has committed")    \

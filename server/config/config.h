@@ -102,6 +102,7 @@ struct Config : ConnectionLimits {
   // ---- who may do what ---------------------------------------------------------------------
   bool skip_acl = false;
   bool enforce_quota = false;
+  int32_t max_txn_ops = limits::kEtcdTxnOps;
   bool extended_types = true;  // TTL nodes
   bool digest_enabled = true;
   std::string digest_algorithm = "SHA1";

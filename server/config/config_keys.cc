@@ -71,6 +71,7 @@ constexpr AppliedKey kAppliedKeys[] = {
     {"nio.sessionlessCnxnTimeout", number<&Config::sessionless_timeout_ms, 1, kDayMs>},
     // ---- who may do what
     {"skipACL", only_yes<&Config::skip_acl>, doubt_about_yes},
+    {"maxTxnOps", number<&Config::max_txn_ops, 1, limits::kEtcdTxnOpsMax>},
     {"enforceQuota", truth<&Config::enforce_quota>},
     {"extendedTypesEnabled", truth<&Config::extended_types>},
     {"DigestAuthenticationProvider.superDigest", super_digest, doubt_about_super},

@@ -56,6 +56,7 @@ replica::ReplicaConfig replica_config(const config::Config& config,
   }
   replica.skip_acl = config.skip_acl;
   replica.enforce_quota = config.enforce_quota;
+  replica.max_txn_ops = config.max_txn_ops;
   replica.ttl_nodes_enabled = config.extended_types;
   if (config.enforce_auth) replica.required_schemes = config.enforce_auth_schemes;
   if (config.requires_sasl) replica.required_schemes = {std::string(state::kSchemeSasl)};

@@ -81,6 +81,7 @@ struct ReplicaConfig : zab::Config {
   // Of the watch events of one entry, and of the answer to one range.
   size_t max_event_bytes = limits::kEventBytesMax;
   size_t etcd_history_bytes = limits::kEtcdHistoryBytes;
+  int32_t max_txn_ops = limits::kEtcdTxnOps;
   MemoryAllowance memory;  // changes while the server runs
   uint32_t watch_limit_per_connection = limits::kMaxWatchesPerConnection;
   int64_t container_check_interval_ms = limits::kContainerCheckIntervalMs;

@@ -31,10 +31,16 @@ enum class EtcdMethod : uint8_t {
   kAlarm,
   kHealth,  // of gRPC's own service, as probes ask it
   kHealthWatch,
-  kNothing,  // a change that topod does not need, such as a compaction
+  kNothing,  // a change that topod does not need, such as a defragmentation
   kMoveLeader,
   kEmptyList,  // of users or roles
   kSnapshot,   // one request and many responses; the client port serves those who may ask for it
+  kCompact,
+  kCampaign,
+  kProclaim,
+  kResign,
+  kLeader,
+  kObserve,
 };
 
 // Clients enable features by this version, such as requests for the progress of watches.
@@ -44,12 +50,17 @@ inline constexpr std::string_view kEtcdVersion = "3.6.0";
 // and the end, or with the end alone.
 [[nodiscard]] constexpr bool is_streaming(EtcdMethod method) {
   return method == EtcdMethod::kWatch || method == EtcdMethod::kLeaseKeepAlive ||
-         method == EtcdMethod::kHealthWatch;
+         method == EtcdMethod::kHealthWatch || method == EtcdMethod::kObserve;
+}
+
+// These put a key into a queue, and are answered when that key is the first.
+[[nodiscard]] constexpr bool waits_in_queue(EtcdMethod method) {
+  return method == EtcdMethod::kLock || method == EtcdMethod::kCampaign;
 }
 
 // These may go on for ever, so nobody waits for their end.
 [[nodiscard]] constexpr bool is_endless(EtcdMethod method) {
-  return is_streaming(method) || method == EtcdMethod::kLock || method == EtcdMethod::kSnapshot;
+  return is_streaming(method) || waits_in_queue(method) || method == EtcdMethod::kSnapshot;
 }
 
 // One call. Streams are numbered within their connection, and no number is used twice.
