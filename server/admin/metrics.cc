@@ -129,9 +129,10 @@ void add_clients(const Stats& stats, MetricFamilies& families) {
   families.gauge("topod_sessions", "Open sessions in the whole ensemble.", number(stats.sessions));
   families.counter("topod_sessions_established_total", "Sessions opened or resumed on this server.",
                    number(stats.requests.sessions_begun));
-  families.counter("topod_sessions_lost_total",
-                   "Sessions that expired while this server was the leader.",
-                   number(stats.requests.sessions_expired));
+  families.counter(
+      "topod_sessions_lost_total",
+      "Sessions, and etcd leases with a lock, that expired while this server was the leader.",
+      number(stats.requests.sessions_expired));
   families.gauge("topod_watches", "Watches registered by this server's clients.",
                  number(stats.watches));
   families.counter("topod_watch_events_total", "Watch events sent to clients.",

@@ -43,6 +43,11 @@ const std::vector<JsonRoute>& routes() {
       served<LeaseLeasesRequest, LeaseLeasesResponse>("/kv/lease/leases", EtcdMethod::kLeaseLeases),
       served<LockRequest, LockResponse>("/lock/lock", EtcdMethod::kLock),
       served<UnlockRequest, LeaseRevokeResponse>("/lock/unlock", EtcdMethod::kDeleteRange),
+      served<CampaignRequest, CampaignResponse>("/election/campaign", EtcdMethod::kCampaign),
+      served<ProclaimRequest, LeaseRevokeResponse>("/election/proclaim", EtcdMethod::kProclaim),
+      served<ResignRequest, LeaseRevokeResponse>("/election/resign", EtcdMethod::kResign),
+      served<LeaderRequest, LeaderResponse>("/election/leader", EtcdMethod::kLeader),
+      served<LeaderRequest, LeaderResponse>("/election/observe", EtcdMethod::kObserve),
       served<MemberListRequest, MemberListResponse>("/cluster/member/list",
                                                     EtcdMethod::kMemberList),
       served<StatusRequest, StatusResponse>("/maintenance/status", EtcdMethod::kStatus),
@@ -51,7 +56,7 @@ const std::vector<JsonRoute>& routes() {
                                                     EtcdMethod::kMoveLeader),
       served<LeaseLeasesRequest, LeaseRevokeResponse>("/maintenance/defragment",
                                                       EtcdMethod::kNothing),
-      served<LeaseLeasesRequest, LeaseRevokeResponse>("/kv/compaction", EtcdMethod::kNothing),
+      served<CompactionRequest, LeaseRevokeResponse>("/kv/compaction", EtcdMethod::kCompact),
       served<SnapshotRequest, SnapshotResponse>("/maintenance/snapshot", EtcdMethod::kSnapshot),
       served<StatusRequest, LeaseRevokeResponse>("/auth/disable", EtcdMethod::kNothing),
       served<StatusRequest, LeaseRevokeResponse>("/auth/status", EtcdMethod::kEmptyList),
@@ -67,13 +72,12 @@ const std::vector<JsonRoute>& routes() {
 }
 
 // The start of a route, and a gRPC path that is refused in the same way.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kUnservedRoutes{{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kUnservedRoutes{{
     {"/auth/", "/etcdserverpb.Auth/Authenticate"},
     {"/cluster/member/add", "/etcdserverpb.Cluster/MemberAdd"},
     {"/cluster/member/remove", "/etcdserverpb.Cluster/MemberRemove"},
     {"/cluster/member/update", "/etcdserverpb.Cluster/MemberUpdate"},
     {"/cluster/member/promote", "/etcdserverpb.Cluster/MemberPromote"},
-    {"/election/", "/v3electionpb.Election/Campaign"},
     {"/kv/rangestream", "/etcdserverpb.KV/RangeStream"},
     {"/maintenance/downgrade", "/etcdserverpb.Maintenance/Downgrade"},
     {"/maintenance/hashkv", "/etcdserverpb.Maintenance/HashKV"},

@@ -16,7 +16,7 @@ struct Served {
   std::string_view path;
   EtcdMethod method;
 };
-constexpr std::array<Served, 25> kServed{{
+constexpr std::array<Served, 30> kServed{{
     {"/etcdserverpb.KV/Range", EtcdMethod::kRange},
     {"/etcdserverpb.KV/Put", EtcdMethod::kPut},
     {"/etcdserverpb.KV/DeleteRange", EtcdMethod::kDeleteRange},
@@ -29,6 +29,11 @@ constexpr std::array<Served, 25> kServed{{
     {"/etcdserverpb.Lease/LeaseLeases", EtcdMethod::kLeaseLeases},
     {"/v3lockpb.Lock/Lock", EtcdMethod::kLock},
     {"/v3lockpb.Lock/Unlock", EtcdMethod::kDeleteRange},
+    {"/v3electionpb.Election/Campaign", EtcdMethod::kCampaign},
+    {"/v3electionpb.Election/Proclaim", EtcdMethod::kProclaim},
+    {"/v3electionpb.Election/Resign", EtcdMethod::kResign},
+    {"/v3electionpb.Election/Leader", EtcdMethod::kLeader},
+    {"/v3electionpb.Election/Observe", EtcdMethod::kObserve},
     {"/etcdserverpb.Cluster/MemberList", EtcdMethod::kMemberList},
     {"/etcdserverpb.Maintenance/Status", EtcdMethod::kStatus},
     {"/etcdserverpb.Maintenance/Alarm", EtcdMethod::kAlarm},
@@ -37,7 +42,7 @@ constexpr std::array<Served, 25> kServed{{
     {"/grpc.health.v1.Health/Check", EtcdMethod::kHealth},
     {"/grpc.health.v1.Health/Watch", EtcdMethod::kHealthWatch},
     // History is cut, and space freed, by itself. There are no users and roles.
-    {"/etcdserverpb.KV/Compact", EtcdMethod::kNothing},
+    {"/etcdserverpb.KV/Compact", EtcdMethod::kCompact},
     {"/etcdserverpb.Maintenance/Defragment", EtcdMethod::kNothing},
     {"/etcdserverpb.Auth/AuthStatus", EtcdMethod::kEmptyList},
     {"/etcdserverpb.Auth/AuthDisable", EtcdMethod::kNothing},
@@ -52,7 +57,7 @@ struct Refused {
 constexpr std::string_view kMembers = "topoctl member changes the members of an ensemble";
 constexpr std::string_view kCompares =
     "the servers compare their states by themselves, and topoctl doctor tells of a difference";
-constexpr std::array<Refused, 9> kRefused{{
+constexpr std::array<Refused, 8> kRefused{{
     {"/etcdserverpb.KV/RangeStream", "Range answers however much there is"},
     {"/etcdserverpb.Cluster/MemberAdd", kMembers},
     {"/etcdserverpb.Cluster/MemberRemove", kMembers},
@@ -62,7 +67,6 @@ constexpr std::array<Refused, 9> kRefused{{
     {"/etcdserverpb.Maintenance/HashKV", kCompares},
     {"/etcdserverpb.Maintenance/Downgrade",
      "until its feature level is raised an ensemble can go back to the version before"},
-    {"/v3electionpb.Election/Campaign", "locks and the client's own elections work"},
 }};
 // Clients that are told this go on without a token.
 constexpr std::string_view kAuthService = "/etcdserverpb.Auth/";
@@ -93,6 +97,7 @@ tl::expected<EtcdMethod, EtcdStatus> method_of(std::string_view path) {
 
 std::string_view name_of(EtcdMethod method) {
   if (method == EtcdMethod::kHealthWatch) method = EtcdMethod::kHealth;  // it is no watch of keys
+  if (method == EtcdMethod::kNothing) method = EtcdMethod::kCompact;     // these share one series
   for (const Served& served : kServed) {
     if (served.method == method) return served.path.substr(served.path.rfind('/') + 1);
   }

@@ -116,8 +116,9 @@ MemoryBudget memory_budget(size_t usable_bytes, const MemoryUse& use, size_t con
   return {.allowance = {.space = space,
                         .watch_bytes = watch_bytes_for(percent, use.watches, connections, space),
                         .scratch_bytes = free_bytes,
-                        .reserve_bytes = std::max(reserve_bytes / kReserveShares,
-                                                  replica::kReserveRequestBytes)},
+                        .reserve_bytes =
+                            std::max(reserve_bytes / kReserveShares, replica::kReserveRequestBytes),
+                        .quota_bytes = percent * kMemoryFullPercent},
           .checkpoint_bytes = checkpoint_bytes_for(percent, free_bytes, use.resident)};
 }
 

@@ -58,6 +58,12 @@ std::string_view name_of_op(int64_t op) {
     case EtcdMethod::kLeaseLeases: return "LeaseLeases";
     case EtcdMethod::kLock: return "Lock";
     case EtcdMethod::kMoveLeader: return "MoveLeader";
+    case EtcdMethod::kCampaign: return "Campaign";
+    case EtcdMethod::kProclaim: return "Proclaim";
+    case EtcdMethod::kResign: return "Resign";
+    case EtcdMethod::kLeader: return "Leader";
+    case EtcdMethod::kObserve: return "Observe";
+    case EtcdMethod::kCompact:
     case EtcdMethod::kNothing: return "Compact";
     case EtcdMethod::kSnapshot: return "Snapshot";
     default: return "Status";  // of the server, in one of its forms

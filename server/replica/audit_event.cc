@@ -153,6 +153,9 @@ AuditEvent audited_refusal(const Connection& connection, EtcdMethod method,
     case EtcdMethod::kLeaseRevoke: record.operation = "leaseRevoke"; break;
     case EtcdMethod::kLeaseKeepAlive: record.operation = "leaseKeepAlive"; break;
     case EtcdMethod::kLock: record.operation = "lock"; break;
+    case EtcdMethod::kCampaign: record.operation = "campaign"; break;
+    case EtcdMethod::kProclaim: record.operation = "proclaim"; break;
+    case EtcdMethod::kResign: record.operation = "resign"; break;
     case EtcdMethod::kMoveLeader: record.operation = "moveLeader"; break;
     case EtcdMethod::kSnapshot: record.operation = "backup"; break;
     default: record.operation = "maintenance"; break;

@@ -28,6 +28,8 @@ struct MemoryAllowance {
   size_t scratch_bytes = SIZE_MAX;
   // How much of the reserve one connection may hold.
   size_t reserve_bytes = kReserveRequestBytes;
+  // Writes are refused when the server uses so much; 0: there is no limit.
+  size_t quota_bytes = 0;
 
   bool operator==(const MemoryAllowance&) const = default;
 };

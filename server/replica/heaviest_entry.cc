@@ -15,6 +15,7 @@ std::string_view etcd_write_name(state::EtcdWrite write) {
     case state::EtcdWrite::kLeaseGrant: return "LeaseGrant";
     case state::EtcdWrite::kLeaseRevoke: return "LeaseRevoke";
     case state::EtcdWrite::kLock: return "Lock";
+    case state::EtcdWrite::kCampaign: return "Campaign";
     case state::EtcdWrite::kListDeletions: break;
   }
   return "internal";

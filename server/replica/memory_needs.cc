@@ -159,6 +159,7 @@ MemoryNeed memory_need(const state::State& state, state::EtcdWrite write, std::s
       for_each_put(txn, [&](const etcd::PutRequest& put) { need.add_put(state, put); });
       return need.total();
     }
+    case state::EtcdWrite::kCampaign:
     case state::EtcdWrite::kLock: need.add_create(true, 0, message.size()); return need.total();
     case state::EtcdWrite::kLeaseGrant: return MemoryNeed::kReserve;
     case state::EtcdWrite::kDeleteRange:

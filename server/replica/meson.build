@@ -19,6 +19,7 @@ replica_sources = files(
   'write_times.cc',
   'etcd/clients.cc',
   'etcd/cluster.cc',
+  'etcd/elections.cc',
   'etcd/history.cc',
   'etcd/locks.cc',
   'etcd/methods.cc',

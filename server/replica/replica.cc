@@ -39,6 +39,7 @@ bool Replica::replay(Zxid zxid, std::string_view entry_bytes) {
     return false;
   }
   evaluate(zxid);
+  etcd_.replayed(effects_);
   return true;
 }
 
@@ -402,7 +403,7 @@ void Replica::confirm_change() {
 }
 
 void Replica::evaluate(Zxid zxid) {
-  effects_.keeps_past = etcd_.is_active();
+  effects_.keeps_past = etcd_.prepare_history();
   if (!effects_.needs_past) {
     effects_.needs_past = [this](std::string_view key) {
       return etcd_.watches().wants_past_of(key);

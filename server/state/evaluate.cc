@@ -130,7 +130,8 @@ class EntryEvaluation {
   void etcd_write(const entry::ClientWrite& write);
   void grant_lease(const etcd::LeaseGrantRequest& request);
   void revoke_lease(const etcd::LeaseRevokeRequest& request);
-  void lock(const etcd::LockRequest& request);
+  void lock(const etcd::LockRequest& request) { campaign(as_campaign(request)); }
+  void campaign(const etcd::CampaignRequest& request);
   [[nodiscard]] SessionId free_id() const;
   void begin_session(Session session);
   void end_session(const Session& session);
@@ -244,8 +245,9 @@ void EntryEvaluation::etcd_write(const entry::ClientWrite& write) {
     case EtcdWrite::kLeaseRevoke:
       run(etcd::LeaseRevokeRequest(), &EntryEvaluation::revoke_lease);
       break;
-    case EtcdWrite::kListDeletions: begin_listing_deletions(state_, entry_.time_ms()); break;
+    case EtcdWrite::kListDeletions: begin_listing_deletions(state_, zxid_, entry_.time_ms()); break;
     case EtcdWrite::kLock: run(etcd::LockRequest(), &EntryEvaluation::lock); break;
+    case EtcdWrite::kCampaign: run(etcd::CampaignRequest(), &EntryEvaluation::campaign); break;
     default: evaluate_etcd(state_, zxid_, entry_.time_ms(), write, effects_); break;
   }
 }
@@ -271,9 +273,9 @@ void EntryEvaluation::grant_lease(const etcd::LeaseGrantRequest& request) {
   begin_session(std::move(lease));
 }
 
-// Only takes the place. The server of its client answers when it is the first.
-void EntryEvaluation::lock(const etcd::LockRequest& request) {
-  etcd::LockRequest leased = request;
+// Only puts the key into the queue. The client's server answers when that key is the first.
+void EntryEvaluation::campaign(const etcd::CampaignRequest& request) {
+  etcd::CampaignRequest leased = request;
   if (request.lease() == 0) {
     etcd::LeaseGrantRequest grant;
     grant.set_ttl(kLockLeaseSeconds);

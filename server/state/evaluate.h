@@ -26,7 +26,7 @@ struct TreeEvent {
   EventType type = EventType::kNone;
   bool had_data = false;      // not null, before the change or deletion
   bool is_directory = false;  // it was created with null data
-  uint8_t lock_base = 0;      // of an etcd lock key that was deleted (etcd/keys.h)
+  uint8_t lock_spelling = 0;  // of an etcd lock key that was deleted (etcd/keys.h)
   uint32_t path_offset = 0;
   uint32_t path_size = 0;
   AclId acl;             // only watchers with READ permission on it are told

@@ -60,6 +60,7 @@ void Evaluation::remove_at(NodeSlot slot, size_t path_offset, size_t path_size) 
   effects_.may_delete = true;
   if (fields.kind == NodeKind::kEphemeral) {
     effects_.events.back().owner = SessionId(fields.owner_or_ttl_ms);
+    effects_.events.back().lock_spelling = static_cast<uint8_t>(spelling_of(fields));
   }
   tell(EventType::kNodeChildrenChanged, path_offset, path_size - 1 - state_.tree.name(slot).size(),
        state_.tree.acl(parent));

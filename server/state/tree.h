@@ -38,7 +38,7 @@ struct NodeFields {
   // Children ever created: sequence numbers and the visible cversion
   // (2 * created - present, low 32 bits) come from it. Signed: the root starts at 0 with one
   // child that was never counted. The znode of an etcd lock key has no children, and stores the
-  // base of the key's name here (etcd/keys.h).
+  // spelling of the key's name here (etcd/keys.h).
   int64_t children_created = 0;
   int64_t owner_or_ttl_ms = 0;  // session of an ephemeral, time to live of a TTL node, else 0
   AclId acl;

@@ -130,6 +130,7 @@ void EtcdClient::watch() {
   request.mutable_create_request()->set_key(watched_);
   if (watched_ == kEtcdDirectory) request.mutable_create_request()->set_range_end("/etcd0");
   request.mutable_create_request()->set_start_revision(told_->value() + 1);
+  request.mutable_create_request()->set_prev_kv(wants_past());
   call(Method::kWatch, request);
   watch_call_ = last_call_;
   calls_.erase(watch_call_);
@@ -201,7 +202,11 @@ void EtcdClient::take(const Call& call, const std::string& message) {
 }
 
 void EtcdClient::take_watched(const etcd::WatchResponse& response) {
-  oracle_.heard(watched_, *told_, response);
+  if (wants_past()) {
+    oracle_.heard_exactly(watched_, *told_, response);
+  } else {
+    oracle_.heard(watched_, *told_, response);
+  }
   told_ = std::max(*told_, Zxid(response.header().revision()));
   if (response.compact_revision() != 0) {
     told_.reset();

@@ -61,6 +61,7 @@ class EtcdClient final : public StreamHandler {
   void take(const Call& call, const std::string& message);
   void take_watched(const etcd::WatchResponse& response);
   void watch();
+  [[nodiscard]] bool wants_past() const { return place_ % 4 >= 2; }
   [[nodiscard]] std::string some_key();
 
   World& world_;

@@ -42,8 +42,10 @@ void EtcdOracle::note_changes(Zxid zxid, const state::Effects& effects) {
   for (const state::TreeEvent& event : effects.events) {
     const std::string key(effects.path_of(event));
     if (!key.starts_with(kEtcdDirectory)) continue;
-    changes_.push_back({zxid, key, event.type == EventType::kNodeDeleted});
-    if (!changes_.back().is_deletion) continue;
+    const bool is_deletion = event.type == EventType::kNodeDeleted;
+    changes_.push_back(
+        {zxid, key, is_deletion, std::exchange(revisions_[key], is_deletion ? Zxid{} : zxid)});
+    if (!is_deletion) continue;
     const int64_t lease = std::exchange(leases_[key], 0);
     if (effects.closed_session != SessionId{} && effects.closed_session.value() != lease) {
       world_.violated("leases", key + " goes at " + text_of(zxid) + " with another's lease");
@@ -128,6 +130,30 @@ void EtcdOracle::heard(const std::string& prefix, Zxid told, const etcd::WatchRe
     if (one.zxid.value() > response.header().revision()) break;
     const bool matters = one.is_deletion ? one.zxid > listed_after_ : one.zxid == last[one.key];
     if (matters) wrong(" is not told of " + one.key + " at ", one.zxid);
+  }
+}
+
+void EtcdOracle::heard_exactly(const std::string& prefix, Zxid told,
+                               const etcd::WatchResponse& response) {
+  heard(prefix, response.compact_revision() != 0 ? Zxid{} : told, response);
+  const std::string watch = "a watch of " + prefix + " with prev_kv after " + text_of(told);
+  const std::vector<Change> untold = changes_after(prefix, told);
+  if (const Zxid oldest(response.compact_revision()); oldest != Zxid{}) {
+    if (told >= listed_after_ && (untold.empty() || untold.front().zxid >= oldest)) {
+      world_.violated("watches",
+                      watch + " is compacted, but has missed nothing before " + text_of(oldest));
+    }
+    return;
+  }
+  for (const Change& one : untold) {
+    if (one.zxid.value() > response.header().revision()) break;
+    const auto is_its_event = [&](const etcd::Event& event) {
+      return event.kv().key() == one.key && event.kv().mod_revision() == one.zxid.value() &&
+             event.prev_kv().mod_revision() == one.previous.value();
+    };
+    if (std::none_of(response.events().begin(), response.events().end(), is_its_event)) {
+      world_.violated("watches", watch + " lacks the whole event at " + text_of(one.zxid));
+    }
   }
 }
 

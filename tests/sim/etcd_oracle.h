@@ -1,7 +1,7 @@
 // What etcd's clients were promised, compared with the entries that were committed: each write
 // happens once and where its answer says, a read shows its revision and nothing older than what
-// anybody was answered before, a watch misses no deletion and no last value, and a lease ends no
-// sooner than it should and with just its keys. One thread.
+// anybody was answered before, a watch misses no deletion and no last value, one with `prev_kv`
+// misses nothing, and a lease ends no sooner than it should and with just its keys. One thread.
 #pragma once
 
 #include <cstdint>
@@ -35,6 +35,8 @@ class EtcdOracle {
   // A watch of the keys that begin so, which has been told everything up to `told`, hears this
   // next.
   void heard(const std::string& prefix, Zxid told, const etcd::WatchResponse& response);
+  // The same for a watch with `prev_kv`.
+  void heard_exactly(const std::string& prefix, Zxid told, const etcd::WatchResponse& response);
   // Whether it has been told everything that has happened.
   [[nodiscard]] bool knows_all(const std::string& prefix, Zxid told) const;
   // The answer to a renewal that was sent at this time.
@@ -48,7 +50,10 @@ class EtcdOracle {
     Zxid zxid;
     std::string key;
     bool is_deletion = false;
-    bool operator==(const Change&) const = default;
+    Zxid previous = {};  // of the value before; 0: there was none
+    bool operator==(const Change& other) const {
+      return zxid == other.zxid && key == other.key && is_deletion == other.is_deletion;
+    }
   };
 
   void note_changes(Zxid zxid, const state::Effects& effects);
@@ -60,6 +65,7 @@ class EtcdOracle {
   std::map<int64_t, int64_t> alive_until_us_;        // leases
   std::map<int64_t, int64_t> expired_us_;            // leases
   std::vector<Change> changes_;
+  std::map<std::string, Zxid> revisions_;  // of the keys' values
   std::map<std::string, int64_t> leases_;  // of the keys, as they were put last
   Zxid listed_after_{INT64_MAX};           // deletions are listed from here on
   Zxid floor_;

@@ -24,6 +24,8 @@ constexpr uint64_t kEditedFilePerMille = 200;
 constexpr uint64_t kFileOfItsOwnPerMille = 200;
 // A start changes the log's disk about so often.
 constexpr uint64_t kStartCallsMax = 16;
+// About a dozen events.
+constexpr size_t kShortEtcdHistoryBytes = 4'096;
 }  // namespace
 
 replica::ReplicaConfig Member::replica_config(const recovery::OpenedData& data) const {
@@ -31,6 +33,8 @@ replica::ReplicaConfig Member::replica_config(const recovery::OpenedData& data) 
   config.can_be_called = true;  // there are no strangers here, and so no secret
   config.feature_level = feature_level_;
   config.apply_budget = ensemble_.apply_budget.value_or(config.apply_budget);
+  // Watches then resume before the history without a restart, too.
+  if (id_.value() % 2 == 0) config.etcd_history_bytes = kShortEtcdHistoryBytes;
   if (feature_level_ >= state::kConfigurationLevel) {
     config.newly_listed = recovery::newly_listed(config_, data).value();
   }

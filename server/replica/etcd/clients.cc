@@ -29,6 +29,10 @@ bool always_changes(EtcdMethod method) {
     case EtcdMethod::kLeaseRevoke:
     case EtcdMethod::kLeaseKeepAlive:
     case EtcdMethod::kLock:
+    case EtcdMethod::kCampaign:
+    case EtcdMethod::kProclaim:
+    case EtcdMethod::kResign:
+    case EtcdMethod::kCompact:
     case EtcdMethod::kNothing:
     case EtcdMethod::kMoveLeader: return true;
     default: return false;
@@ -55,7 +59,7 @@ EtcdClients::EtcdClients(const Parts& parts)
 
 void EtcdClients::opened(ConnectionId id, std::string_view address, uint16_t port,
                          std::string url) {
-  if (!std::exchange(is_active_, true)) watches_.begin();
+  is_active_ = true;
   Connection& connection = connections_.add(id);
   connection.address = address;
   connection.port = port;
@@ -92,8 +96,10 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
   }
   const bool is_probe = method == EtcdMethod::kHealth || method == EtcdMethod::kHealthWatch ||
                         method == EtcdMethod::kStatus;
-  // `topoctl proxy` lists the members for ZooKeeper clients too, who need no list of deletions.
-  if (!deletions_due_ms_ && !is_probe && method != EtcdMethod::kMemberList) {
+  // `topoctl proxy` reads the members and cells for ZooKeeper clients too, who need no history.
+  if (!deletions_due_ms_ && !is_probe && method != EtcdMethod::kMemberList &&
+      !(method == EtcdMethod::kRange && proxies_.contains(stream.connection))) {
+    if (!keeps_history_) begin_history();
     deletions_due_ms_ = now.monotonic_ms();
     ask_for_deletions();
   }
@@ -104,6 +110,11 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
   take(stream, method, bytes);
 }
 
+void EtcdClients::begin_history() {
+  keeps_history_ = true;
+  watches_.begin();
+}
+
 void EtcdClients::sync_for_backup(const EtcdStream& stream) {
   calls_[stream].method = EtcdMethod::kSnapshot;
   wait(stream, EtcdMethod::kSnapshot, {});
@@ -111,14 +122,19 @@ void EtcdClients::sync_for_backup(const EtcdStream& stream) {
 
 // Until the first leader has stamped the mark of a rewind, the revision may be lower than the ones
 // that clients saw after an earlier restore of the same backup. A new ensemble cannot serve etcd
-// until it has raised its feature level.
+// until it has raised its feature level. A watch cannot resume from a revision that was given out
+// before deletions were listed.
 bool EtcdClients::must_hold() const {
   return state::pending_rewind(parts_.state) != SessionId{} ||
-         (parts_.forwarding.awaits_founding() && !is_hopeless_);
+         (parts_.forwarding.awaits_founding() && !is_hopeless_) ||
+         (parts_.state.deletions == NodeId{} && deletions_awaited_ms_ &&
+          now_.monotonic_ms() < *deletions_awaited_ms_);
 }
 
 void EtcdClients::release_held() {
-  if (held_.empty() || must_hold()) return;
+  if (held_.empty()) return;
+  ask_for_deletions();
+  if (must_hold()) return;
   for (const Read& held : std::exchange(held_, {})) {
     if (calls_.contains(held.stream)) take(held.stream, held.method, held.message);
   }
@@ -167,7 +183,8 @@ void EtcdClients::cancelled(const EtcdStream& stream) {
   const auto call = calls_.find(stream);
   if (call == calls_.end()) return;
   if (call->second.method == EtcdMethod::kWatch) watches_.remove(stream);
-  if (call->second.method == EtcdMethod::kLock) locks_.give_up(stream, now_);
+  if (call->second.method == EtcdMethod::kObserve) observers_.remove(stream);
+  if (waits_in_queue(call->second.method)) locks_.give_up(stream, now_);
   if (call->second.method == EtcdMethod::kMoveLeader) moves_.erase(stream);
   if (call->second.write != 0) forget_write(call->second.write);
   calls_.erase(call);
@@ -179,6 +196,7 @@ void EtcdClients::closed(ConnectionId id) {
     cancelled((next++)->first);
   }
   full_.erase(id);
+  proxies_.erase(id);
   urls_.erase(id);
   reserve_.closed(id);
   connections_.remove(id);
@@ -303,10 +321,11 @@ void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effec
     }
     if (effects.closed_session != SessionId{}) parts_.tracker.forget(effects.closed_session);
   }
+  if (keeps_history_) watches_.applied(effects);
   if (!is_active_) return;
   now_ = now;
   reserve_.applied(parts_.state, parts_.forwarding.memory_space());
-  watches_.applied(effects);
+  if (watches_.has_observed()) answer_observers();
   if (entry.has_etcd_write() && !effects.ignored) answer_write(entry, effects);
   if (effects.may_delete) answer_locks();
 }
@@ -314,8 +333,9 @@ void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effec
 void EtcdClients::answer_write(const entry::Entry& entry, const state::Effects& effects) {
   if (!parts_.forwarding.is_ours(entry.origin())) return;
   const auto found = writes_.find(entry.origin().forward_number());
+  const auto op = static_cast<state::EtcdWrite>(entry.etcd_write().op());
   const bool is_queued = effects.etcd_code == 0 &&
-                         entry.etcd_write().op() == static_cast<int32_t>(state::EtcdWrite::kLock);
+                         (op == state::EtcdWrite::kLock || op == state::EtcdWrite::kCampaign);
   if (found == writes_.end()) {
     if (is_queued) locks_.queued(std::nullopt, entry.etcd_write(), effects.body, now_);
     return;
@@ -339,19 +359,22 @@ void EtcdClients::answer_write(const entry::Entry& entry, const state::Effects& 
   }
   if (effects.etcd_code != 0) {
     answers_.end(stream, {effects.etcd_code, effects.body});
+  } else if (call.method == EtcdMethod::kProclaim || call.method == EtcdMethod::kResign) {
+    answer_as_leader(stream, call.method, effects.body);
   } else {
     answers_.answer_with(stream, effects.body);
   }
   answered(stream);
 }
 
-// Who has no clients of etcd pays nothing for the list, so a server that has some asks for it.
+// A cluster without etcd clients pays nothing for the list, so a server that has some asks for it.
 void EtcdClients::ask_for_deletions() {
   if (!deletions_due_ms_ || now_.monotonic_ms() < *deletions_due_ms_) return;
   if (parts_.state.feature_level < state::kWholeEtcdLevel || !parts_.forwarding.is_serving())
     return;
   deletions_due_ms_ = now_.monotonic_ms() + kAskForDeletionsMs;
   if (state::lists_deletions(parts_.state) || why_not_write(false)) return;
+  if (!deletions_awaited_ms_) deletions_awaited_ms_ = deletions_due_ms_;
   entry_.Clear();
   parts_.forwarding.number(entry_);
   entry_.mutable_etcd_write()->set_op(static_cast<int32_t>(state::EtcdWrite::kListDeletions));
@@ -447,6 +470,7 @@ void EtcdClients::answer_reads() {
   if (!is_active_ && confirmed_.empty()) return;
   if (!confirmed_.empty() || !ranges_.empty() || !postponed_.empty()) answer_confirmed();
   if (watches_.are_behind()) watches_.catch_up();
+  if (watches_.has_observed()) answer_observers();
   if (!moves_.empty()) answer_moves();
   if (!unchecked_.empty()) resume_one_check();
 }

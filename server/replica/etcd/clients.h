@@ -27,6 +27,7 @@
 #include "server/replica/connection_table.h"
 #include "server/replica/etcd/answers.h"
 #include "server/replica/etcd/calls.h"
+#include "server/replica/etcd/elections.h"
 #include "server/replica/etcd/locks.h"
 #include "server/replica/etcd/range.h"
 #include "server/replica/etcd/watches.h"
@@ -75,6 +76,16 @@ class EtcdClients {
   void closed(ConnectionId id);
 
   // ---- what happens to the replica -----------------------------------------------------------
+  // Called before each entry is evaluated. Returns whether the history needs its old values. Once
+  // any member has had an etcd client, all keep a history, because that client may come to them.
+  [[nodiscard]] bool prepare_history() {
+    if (!keeps_history_ && parts_.state.deletions != NodeId{}) begin_history();
+    return keeps_history_;
+  }
+  // An entry of the WAL has been evaluated again at the start.
+  void replayed(const state::Effects& effects) {
+    if (keeps_history_) watches_.applied(effects);
+  }
   void applied(const entry::Entry& entry, const state::Effects& effects, Moment now);
   // There is a leader again, who has heard of nothing that waits.
   void resume();
@@ -93,7 +104,9 @@ class EtcdClients {
   // Ends all calls. What they have asked to write may still happen.
   void end_all(const etcd::Refusal& why, bool with_watches = true);
   // The state was replaced by a later one.
-  void state_replaced() { watches_.begin(); }
+  void state_replaced() {
+    if (keeps_history_) watches_.begin();
+  }
 
   void collect(std::vector<EtcdAnswer>& answers);
   // The writes that were refused since the last call, if the server audits.
@@ -127,8 +140,7 @@ class EtcdClients {
   [[nodiscard]] bool has_more_reads() const {
     return has_more_reads_ || !unchecked_.empty() || watches_.are_behind();
   }
-  // There has been a client of etcd, so there is a history.
-  [[nodiscard]] bool is_active() const { return is_active_; }
+  [[nodiscard]] bool keeps_history() const { return keeps_history_; }
   [[nodiscard]] const EtcdWatches& watches() const { return watches_; }
 
  private:
@@ -167,7 +179,8 @@ class EtcdClients {
     int64_t arrived_us = 0;
   };
 
-  // etcd_clients.cc
+  // clients.cc
+  void begin_history();
   void write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
              bool makes_space, size_t deep_bytes = 0);
   [[nodiscard]] bool must_hold() const;
@@ -191,7 +204,7 @@ class EtcdClients {
   // An answer has been given to one message of the call.
   void answered(const EtcdStream& stream);
 
-  // etcd_methods.cc
+  // methods.cc
   void take(const EtcdStream& stream, EtcdMethod method, std::string_view bytes);
   // Asks the leader before it is carried out.
   void wait(const EtcdStream& stream, EtcdMethod method, std::string_view bytes,
@@ -213,7 +226,17 @@ class EtcdClients {
   void range(const EtcdStream& stream, std::string_view bytes);
   void txn(const EtcdStream& stream, std::string_view bytes);
   void grant(const EtcdStream& stream, std::string_view bytes);
+  void compact(const EtcdStream& stream, std::string_view bytes, bool is_confirmed);
   void lock(const EtcdStream& stream, std::string_view bytes);
+  void campaign(const EtcdStream& stream, std::string_view bytes);
+  // Proclaim and Resign.
+  template <class Request>
+  void write_as_leader(const EtcdStream& stream, std::string_view bytes);
+  // Leader and Observe.
+  void read_leader(const EtcdStream& stream, EtcdMethod method, std::string_view bytes);
+  void answer_leader(const EtcdStream& stream, const state::EtcdBody& range, Zxid revision);
+  void answer_as_leader(const EtcdStream& stream, EtcdMethod method, const std::string& txn);
+  void answer_observers();
   void keep_alive(const EtcdStream& stream, SessionId lease);
   void show_lease(const Read& read);
   void list_leases(const EtcdStream& stream);
@@ -237,6 +260,7 @@ class EtcdClients {
   EtcdAnswers answers_;
   EtcdWatches watches_;
   EtcdLocks locks_;
+  EtcdObservers observers_{watches_, answers_};
   MemoryReserve reserve_{parts_.config};
   std::map<EtcdStream, Call> calls_;
   std::map<EtcdStream, Move> moves_;
@@ -253,15 +277,18 @@ class EtcdClients {
   std::deque<Unchecked> unchecked_;
   size_t unchecked_bytes_ = 0;  // of their messages
   std::set<ConnectionId> full_;
+  std::set<ConnectionId> proxies_;            // over which `topoctl proxy` checks this server
   std::map<ConnectionId, std::string> urls_;  // where each of them has reached this server
   HeaviestEntry heaviest_txn_;
   bool has_more_reads_ = false;
   uint64_t last_number_;
-  bool is_active_ = false;
+  bool is_active_ = false;  // a client has connected, if only to probe this server
+  bool keeps_history_ = false;
   // When to look whether deletions are listed; nothing: no client has needed them yet.
   std::optional<int64_t> deletions_due_ms_;
-  bool is_hopeless_ = false;  // there has been no leader for too long
-  int64_t ended_ms_ = 0;      // when watches were last ended for that
+  std::optional<int64_t> deletions_awaited_ms_;  // calls wait so long for the first list
+  bool is_hopeless_ = false;                     // there has been no leader for too long
+  int64_t ended_ms_ = 0;                         // when watches were last ended for that
   Moment now_;
   entry::Entry entry_;
 };

@@ -83,6 +83,8 @@ etcd::StatusResponse status_of(const ReplicaConfig& config, const state::State& 
   const auto bytes = std::max<int64_t>(static_cast<int64_t>(state.tree.data_bytes()), 1);
   response.set_db_size(bytes);
   response.set_db_size_in_use(bytes);
+  response.set_db_size_quota(static_cast<int64_t>(config.memory.quota_bytes));
+  response.mutable_downgrade_info();
   if (const auto leader = zab.leader()) response.set_leader(leader->value());
   const auto applied = static_cast<uint64_t>(state.applied.value());
   response.set_raft_index(applied);

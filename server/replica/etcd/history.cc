@@ -40,6 +40,7 @@ EtcdEvent event_of(const state::State& state, const state::Effects& effects,
   event.is_new = change.is_new;
   if (change.past != 0) {
     const state::PastNode& past = effects.past[change.past - 1];
+    event.past_zxid = past.fields.mzxid;
     state::append_key(etcd::Event::kPrevKvFieldNumber,
                       state::shown_as(event.key, past.data, past.fields), event.past.own);
   }

@@ -52,6 +52,7 @@ struct EtcdEvent {
   ToldBytes bytes;      // a serialized etcd::Event
   // What it has besides for those who ask for `prev_kv`; empty: there was no such key.
   ToldBytes past = {};
+  Zxid past_zxid = {};  // the revision of that previous value
   // Who may see it; null: everybody. The ACL is borrowed until the history takes the event.
   const state::Acl* acl = nullptr;
 };

@@ -7,9 +7,8 @@ namespace topod::replica {
 
 namespace {
 
-// That all keys in the queue of this one are at least as young.
-etcd::Compare none_is_older(const std::string& key, Zxid created) {
-  const std::string name = key.substr(0, key.rfind('/'));
+// Holds if no key in this queue was created earlier.
+etcd::Compare none_is_older(const std::string& name, Zxid created) {
   etcd::Compare compare;
   compare.set_key(name + '/');
   compare.set_range_end(name + '0');
@@ -25,10 +24,15 @@ void EtcdLocks::queued(std::optional<EtcdStream> stream, const entry::ClientWrit
                        const std::string& answer, Moment now) {
   Waiter waiter{.answer = {}, .asker = write, .put = state_.changed, .own = {}};
   waiter.asker.clear_body();
-  waiter.answer.ParseFromString(answer);
-  const state::NodeSlot slot = state::find_key(state_, waiter.answer.key());
-  if (slot != state::kNoNode) {
-    waiter.own = {state_.tree.id(slot), state_.tree.fields(slot).czxid};
+  etcd::LockResponse put;
+  put.ParseFromString(answer);
+  waiter.answer.set_key(put.key());
+  waiter.answer.set_name(put.key().substr(0, put.key().rfind('/')));
+  if (const state::NodeSlot slot = state::find_key(state_, put.key()); slot != state::kNoNode) {
+    const state::NodeFields fields = state_.tree.fields(slot);
+    waiter.own = {fields.id, fields.czxid};
+    waiter.answer.set_rev(fields.czxid.value());
+    waiter.answer.set_lease(state::lease_of(fields));
   }
   if (stream) {
     waiters_.emplace(*stream, std::move(waiter));
@@ -53,7 +57,7 @@ void EtcdLocks::leave(const Waiter& waiter, Moment now) {
   etcd::RequestOp* deletion = txn.add_success();
   if (waiter.own.created != waiter.put) {
     etcd::TxnRequest& unless = *deletion->mutable_request_txn();
-    *unless.add_compare() = none_is_older(waiter.answer.key(), waiter.own.created);
+    *unless.add_compare() = none_is_older(waiter.answer.name(), waiter.own.created);
     deletion = unless.add_failure();
   }
   deletion->mutable_request_delete_range()->set_key(waiter.answer.key());
@@ -87,8 +91,7 @@ bool EtcdLocks::exists(const Place& place) const {
 }
 
 EtcdLocks::Place EtcdLocks::ahead_of(const Waiter& waiter) const {
-  const std::string& key = waiter.answer.key();
-  const std::string name = key.substr(0, key.rfind('/'));
+  const std::string& name = waiter.answer.name();
   std::optional<Place> ahead;
   const state::KeyRange queue(name + '/', name + '0');
   state::for_each_key(state_, queue, [&](const std::string& /*key*/, state::NodeSlot slot) {

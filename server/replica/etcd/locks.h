@@ -1,6 +1,6 @@
-// Calls of etcd's service Lock that have their place in a queue and wait to be the first. The queue
-// is that of etcd's own recipe: the keys below the name of the lock, by the revisions of their
-// creation. Pure; one thread.
+// Lock and Campaign calls that have their key in a queue and wait for it to be the first. The queue
+// is that of etcd's own recipes: the keys below the name, by their create revisions. Pure; one
+// thread.
 #pragma once
 
 #include <map>
@@ -22,13 +22,13 @@ namespace topod::replica {
 
 class EtcdLocks {
  public:
-  using Decided = std::vector<std::pair<EtcdStream, state::EtcdResult<etcd::LockResponse>>>;
+  using Decided = std::vector<std::pair<EtcdStream, state::EtcdResult<etcd::LeaderKey>>>;
 
   EtcdLocks(const state::State& state, Forwarding& forwarding)
       : state_(state), forwarding_(forwarding) {}
 
-  // This write has just put its key, and `answer` is what its client is to be told in the end.
-  // Without a stream, that client has given up already.
+  // This write has just put its key, and `answer` is a LockResponse with that key. Without a
+  // stream, the client has given up already.
   void queued(std::optional<EtcdStream> stream, const entry::ClientWrite& write,
               const std::string& answer, Moment now);
   // If the call waits here, its key is deleted.
@@ -44,7 +44,7 @@ class EtcdLocks {
     Zxid created;
   };
   struct Waiter {
-    etcd::LockResponse answer;
+    etcd::LeaderKey answer;
     entry::ClientWrite asker;  // without a request
     Zxid put;
     Place own;

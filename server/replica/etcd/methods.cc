@@ -24,6 +24,16 @@ constexpr etcd::Refusal kSnapshotDenied{
     etcd::kPermissionDenied,
     "permission denied: a snapshot needs the superuser's certificate, or one made by `topoctl "
     "client NAME --backup`; on the server's machine, run `topoctl backup`"};
+constexpr etcd::Refusal kLargeTxnNeedsLevel5{
+    etcd::kInvalidArgument,
+    "too many operations in txn request: more than 128 need featureLevelMax=5 in the "
+    "configurations of all members"};
+// etcd's Election service gives these texts without a prefix.
+constexpr std::string_view kNoLeaderKey = "\"leader\" field must be provided";
+constexpr std::string_view kNotElected = "election: not leader";
+constexpr std::string_view kNobodyElected = "election: no leader";
+
+EtcdStatus election_error(std::string_view text) { return {etcd::kUnknown, std::string(text)}; }
 }  // namespace
 
 template <class Request>
@@ -73,7 +83,13 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
         wait(stream, method, {}, SessionId(request->id()));
       }
       break;
+    case EtcdMethod::kCompact: compact(stream, bytes, false); break;
     case EtcdMethod::kLock: lock(stream, bytes); break;
+    case EtcdMethod::kCampaign: campaign(stream, bytes); break;
+    case EtcdMethod::kProclaim: write_as_leader<etcd::ProclaimRequest>(stream, bytes); break;
+    case EtcdMethod::kResign: write_as_leader<etcd::ResignRequest>(stream, bytes); break;
+    case EtcdMethod::kLeader:
+    case EtcdMethod::kObserve: read_leader(stream, method, bytes); break;
     case EtcdMethod::kStatus:
       answer<etcd::StatusResponse>(stream, status_of(parts_.config, parts_.state, parts_.zab));
       break;
@@ -216,6 +232,7 @@ void EtcdClients::execute(const Read& read) {
         answered(read.stream);
       }
       break;
+    case EtcdMethod::kCompact: compact(read.stream, read.message, true); break;
     case EtcdMethod::kLeaseKeepAlive: keep_alive(read.stream, read.lease); break;
     case EtcdMethod::kLeaseTimeToLive: show_lease(read); break;
     case EtcdMethod::kLeaseLeases: list_leases(read.stream); break;
@@ -241,6 +258,8 @@ void EtcdClients::step(EtcdRange range) {
     }
   } else if (!*answer) {
     refuse(stream, answer->error());
+  } else if (calls_.at(stream).method != EtcdMethod::kRange) {
+    answer_leader(stream, **answer, range.revision());
   } else {
     answers_.answer_with(stream, std::move(**answer), range.revision());
     answered(stream);
@@ -286,6 +305,12 @@ void EtcdClients::range(const EtcdStream& stream, std::string_view bytes) {
 void EtcdClients::txn(const EtcdStream& stream, std::string_view bytes) {
   const auto request = parse<etcd::TxnRequest>(stream, bytes);
   if (!request) return;
+  const int operations = state::operations_in(*request);
+  if (operations > parts_.config.max_txn_ops) return refuse(stream, etcd::kTooManyOperations);
+  if (operations > state::kEtcdOperationsMax &&
+      parts_.state.feature_level < state::kLargeTxnLevel) {
+    return refuse(stream, kLargeTxnNeedsLevel5);
+  }
   const auto known = state::objection_to(*request, parts_.state.feature_level);
   if (const auto objection = known ? known : state::objection_to_depth(*request)) {
     return refuse(stream, *objection);
@@ -302,26 +327,117 @@ void EtcdClients::txn(const EtcdStream& stream, std::string_view bytes) {
              bytes);
 }
 
+// The history limits itself, so a compaction only checks its revision. Another member may have
+// given out a revision that is not applied here yet.
+void EtcdClients::compact(const EtcdStream& stream, std::string_view bytes, bool is_confirmed) {
+  const auto request = parse<etcd::CompactionRequest>(stream, bytes);
+  if (!request) return;
+  if (Zxid(request->revision()) <= state::revision_of(parts_.state)) {
+    answer<etcd::LeaseRevokeResponse>(stream, {});
+  } else if (is_confirmed) {
+    refuse(stream, etcd::kFutureRevision);
+  } else {
+    wait(stream, EtcdMethod::kCompact, bytes);
+  }
+}
+
 void EtcdClients::list_members(const EtcdStream& stream, bool with_deployment) {
   const auto url = urls_.find(stream.connection);
   if (url == urls_.end()) return;  // the client has gone
   etcd::MemberListResponse response = members_of(parts_.config, parts_.state, url->second);
-  if (with_deployment) add_deployment(parts_.state, response);
+  if (with_deployment) {
+    add_deployment(parts_.state, response);
+    proxies_.insert(stream.connection);
+  }
   answer<etcd::MemberListResponse>(stream, std::move(response));
 }
 
-// ---- locks -------------------------------------------------------------------------------------
+// ---- locks and elections -----------------------------------------------------------------------
 
 void EtcdClients::lock(const EtcdStream& stream, std::string_view bytes) {
   const auto request = parse<etcd::LockRequest>(stream, bytes);
   if (!request) return;
   if (parts_.state.feature_level < state::kWholeEtcdLevel)
     return refuse(stream, etcd::kNeedsLevel4);
-  put_if_sound(stream, state::EtcdWrite::kLock, state::place_in(*request), bytes);
+  put_if_sound(stream, state::EtcdWrite::kLock, state::place_in(state::as_campaign(*request)),
+               bytes);
+}
+
+void EtcdClients::campaign(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = parse<etcd::CampaignRequest>(stream, bytes);
+  if (!request) return;
+  if (parts_.state.feature_level < state::kElectionLevel) return refuse(stream, etcd::kNeedsLevel5);
+  put_if_sound(stream, state::EtcdWrite::kCampaign, state::place_in(*request), bytes);
 }
 
 void EtcdClients::answer_locks() {
-  for (auto& [stream, result] : locks_.take_decided()) answer(stream, std::move(result));
+  for (auto& [stream, place] : locks_.take_decided()) {
+    if (!place) {
+      refuse(stream, place.error());
+    } else if (calls_.at(stream).method == EtcdMethod::kCampaign) {
+      etcd::CampaignResponse response;
+      *response.mutable_leader() = std::move(*place);
+      answer<etcd::CampaignResponse>(stream, std::move(response));
+    } else {
+      etcd::LockResponse response;
+      response.set_key(place->key());
+      answer<etcd::LockResponse>(stream, std::move(response));
+    }
+  }
+}
+
+template <class Request>
+void EtcdClients::write_as_leader(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = parse<Request>(stream, bytes);
+  if (!request) return;
+  if (!request->has_leader()) return end(stream, election_error(kNoLeaderKey));
+  txn(stream, txn_of(*request).SerializeAsString());
+}
+
+// A candidate that has lost its key may resign, but not proclaim.
+void EtcdClients::answer_as_leader(const EtcdStream& stream, EtcdMethod method,
+                                   const std::string& txn) {
+  etcd::TxnResponse response;
+  response.ParseFromString(txn);
+  if (response.succeeded() || method == EtcdMethod::kResign) {
+    answers_.answer_with(stream, std::string());
+  } else {
+    answers_.end(stream, election_error(kNotElected));
+  }
+}
+
+void EtcdClients::read_leader(const EtcdStream& stream, EtcdMethod method, std::string_view bytes) {
+  const auto request = parse<etcd::LeaderRequest>(stream, bytes);
+  if (!request) return;
+  if (method == EtcdMethod::kObserve && !observers_.add(stream, request->name())) {
+    return refuse(stream, {etcd::kInvalidArgument, "Observe takes only one request"});
+  }
+  wait(stream, EtcdMethod::kRange, leader_range(request->name()).SerializeAsString());
+}
+
+void EtcdClients::answer_leader(const EtcdStream& stream, const state::EtcdBody& range,
+                                Zxid revision) {
+  std::string bytes;
+  for (const std::string& piece : range) bytes += piece;
+  etcd::RangeResponse found;
+  found.ParseFromString(bytes);
+  etcd::LeaderResponse leader;
+  if (found.kvs_size() > 0) *leader.mutable_kv() = std::move(*found.mutable_kvs(0));
+  if (calls_.at(stream).method == EtcdMethod::kObserve) {
+    if (const auto why = observers_.take_leader(stream, leader, revision)) refuse(stream, *why);
+  } else if (leader.has_kv()) {
+    answers_.answer_with(stream, leader.SerializeAsString(), revision);
+    answered(stream);
+  } else {
+    end(stream, election_error(kNobodyElected));
+  }
+}
+
+void EtcdClients::answer_observers() {
+  for (const auto& [stream, range] : observers_.take_events()) {
+    confirmed_.push_back({stream, EtcdMethod::kRange, range.SerializeAsString(), {}, -1});
+    has_more_reads_ = true;
+  }
 }
 
 // ---- leases ------------------------------------------------------------------------------------

@@ -20,6 +20,9 @@ constexpr size_t kResponseRevisions = 1'000;
 constexpr size_t kResponseBytes = size_t{1} * 1024 * 1024;
 // Passing an event takes about as long as writing so many bytes.
 constexpr size_t kEventWorkBytes = 32;
+constexpr etcd::Refusal kTooManyWatches{etcd::kResourceExhausted, "too many watches"};
+constexpr etcd::Refusal kWatchesNeedMemory{etcd::kResourceExhausted,
+                                           "too many watches for the memory limit of this server"};
 
 // A watch with a bucket of its own: three nodes of maps, its range, and the prefix.
 size_t memory_of_watch(const state::KeyRange& range) {
@@ -96,9 +99,6 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
       request.key().empty() ? std::string_view("\0", 1) : std::string_view(request.key());
   Watch watch{.range = state::KeyRange(key, request.range_end()), .from = {}};
   const WatchId id{stream, number_for(stream, request.watch_id())};
-  const uint32_t limit = config_.watch_limit_per_connection != 0
-                             ? config_.watch_limit_per_connection
-                             : kWatchesPerConnection;
   if (watch.range.is_empty()) {
     refuse(stream, "etcdserver: the range of the watch is empty");
     return;
@@ -107,19 +107,11 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
     refuse(stream, "etcdserver: the id of the watch is taken");
     return;
   }
-  const auto found = counts_.find(stream.connection);
-  const Held held = found == counts_.end() ? Held{} : found->second;
-  if (held.watches >= limit) {
-    refuse(stream, "etcdserver: too many watches");
-    return;
-  }
-  if (held.bytes >= config_.memory.watch_bytes) {
-    refuse(stream, "etcdserver: too many watches for the memory limit of this server");
-    return;
-  }
+  if (request.start_revision() < 0) return refuse(stream, etcd::kCompacted.status().text);
+  if (const auto why = why_too_many(stream.connection)) return refuse(stream, why->status().text);
   const int64_t revision = state::revision_of(state_).value();
-  const Zxid start(request.start_revision());
-  watch.from = start > Zxid(0) ? start : Zxid(revision + 1);
+  const Zxid asked(request.start_revision());
+  watch.from = asked > Zxid(0) ? asked : Zxid(revision + 1);
   for (const int filter : request.filters()) {
     if (filter == etcd::WatchCreateRequest::NOPUT) watch.wants_puts = false;
     if (filter == etcd::WatchCreateRequest::NODELETE) watch.wants_deletions = false;
@@ -132,16 +124,40 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
   created.set_watch_id(id.number);
   created.set_created(true);
   // Some clients go on from its revision if they are cut off before the events come.
-  answers_.tell(stream, std::move(created), Zxid(watch.from.value() - 1));
+  answers_.tell(stream, std::move(created), Zxid(std::min(watch.from.value() - 1, revision)));
   // The client may hold values that a rewind has undone, unless it starts with no values at all.
   if (const Zxid floor = state::rewind_floor(state_);
-      start > state::kFirstRevision && start < floor) {
+      asked > state::kFirstRevision && asked < floor) {
     return cancel_as_compacted(id, floor);
   }
-  const size_t bytes = memory_of_watch(watch.range);
-  counts_[stream.connection] = {held.watches + 1, held.bytes + bytes};
-  memory_bytes_ += bytes;
   if (MUTANT(EtcdWatchSkips)) watch.from = std::max(watch.from, Zxid(revision + 1));
+  start(id, std::move(watch));
+}
+
+std::optional<etcd::Refusal> EtcdWatches::observe(const EtcdStream& stream, state::KeyRange range,
+                                                  Zxid from) {
+  if (const auto why = why_too_many(stream.connection)) return why;
+  start({stream, 0}, {.range = std::move(range), .from = from, .is_observer = true});
+  return std::nullopt;
+}
+
+std::optional<etcd::Refusal> EtcdWatches::why_too_many(ConnectionId id) const {
+  const uint32_t limit = config_.watch_limit_per_connection != 0
+                             ? config_.watch_limit_per_connection
+                             : kWatchesPerConnection;
+  const auto found = counts_.find(id);
+  const Held held = found == counts_.end() ? Held{} : found->second;
+  if (held.watches >= limit) return kTooManyWatches;
+  if (held.bytes >= config_.memory.watch_bytes) return kWatchesNeedMemory;
+  return std::nullopt;
+}
+
+void EtcdWatches::start(const WatchId& id, Watch watch) {
+  const size_t bytes = memory_of_watch(watch.range);
+  Held& held = counts_[id.stream.connection];
+  ++held.watches;
+  held.bytes += bytes;
+  memory_bytes_ += bytes;
   // Most have missed little, and do not wait for those that have the tree searched.
   Watch& added = watches_.emplace(id, std::move(watch)).first->second;
   if (added.from > history_.after()) tell_of_history(id, added);
@@ -227,21 +243,48 @@ void EtcdWatches::tell_of_history(const WatchId& id, Watch& watch) {
 
 void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
   if (!watch.missed) {
-    watch.missed = std::make_unique<state::MissedChanges>(state_, watch.range, watch.from);
+    watch.missed =
+        std::make_unique<state::MissedChanges>(state_, watch.range, watch.from, history_.after());
   }
+  const state::MissedChanges& missed = *watch.missed;
+  if (missed.is_searching()) {
+    return answers_.count_work(watch.missed->search(limits::kTurnWorkBytes));
+  }
+  const auto cancel = [&](Zxid oldest) {
+    if (watch.is_observer) {
+      observed_.push_back({.stream = id.stream, .zxid = oldest, .key = {}, .is_deletion = true});
+    } else {
+      cancel_as_compacted(id, oldest);
+    }
+    erase(id);
+  };
+  // The history moves on during the search, so its start is read only now.
+  const Zxid last =
+      MUTANT(EtcdHistoryIgnored) ? missed.until() : std::min(missed.until(), history_.after());
+  if (watch.wants_past && !MUTANT(EtcdGapUnreported)) {
+    if (!tell_creations(id, watch, last)) return cancel(Zxid(history_.after().value() + 1));
+  } else if (missed.compacted()) {
+    return cancel(*missed.compacted());
+  } else if (!tell_latest_values(id, watch, last)) {
+    return;
+  }
+  // Thousands of quiet watches may resume at once, and need not read the whole history each.
+  watch.from = Zxid((missed.is_quiet_after(last) ? missed.until() : last).value() + 1);
+  watch.missed.reset();
+  // The next entry may already evict the oldest events.
+  if (watch.from > history_.after()) tell_of_history(id, watch);
+}
+
+bool EtcdWatches::tell_latest_values(const WatchId& id, Watch& watch, Zxid last) {
   state::MissedChanges& missed = *watch.missed;
-  if (missed.is_searching()) return answers_.count_work(missed.search(limits::kTurnWorkBytes));
-  if (missed.compacted()) {
-    cancel_as_compacted(id, *missed.compacted());
-    return erase(id);
-  }
+  const auto has_more = [&] { return !missed.empty() && missed.front().zxid <= last; };
   Response response;
-  for (; !missed.empty() && !response.ends_before(missed.front().zxid); missed.pop()) {
+  for (; has_more() && !response.ends_before(missed.front().zxid); missed.pop()) {
     answers_.count_work(kEventWorkBytes);
     const state::MissedChanges::Change& change = missed.front();
     const state::NodeSlot slot =
         change.is_deletion ? state::kNoNode : state::find_key(state_, change.key);
-    // Of what has become of it meanwhile, the history will tell.
+    // The history has the later changes of such a key.
     const bool is_stale = slot == state::kNoNode || state_.tree.fields(slot).mzxid != change.zxid;
     if (!change.is_deletion && is_stale) continue;
     EtcdEvent event = event_of(state_, change.zxid, change.key, slot);
@@ -249,9 +292,47 @@ void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
     add(id, watch, event, response);
   }
   send(id, response);
-  if (!missed.empty()) return;
-  watch.from = Zxid(missed.until().value() + 1);
-  watch.missed.reset();
+  return !has_more();
+}
+
+// A creation has no previous value, so its event is complete. All must fit into one response,
+// because they are checked against one state.
+bool EtcdWatches::tell_creations(const WatchId& id, Watch& watch, Zxid last) {
+  state::MissedChanges& missed = *watch.missed;
+  if (!missed.has_all_deletions() || last < history_.after()) return false;
+  std::map<NodeId, EtcdEvent> created;  // in the order of the operations
+  size_t bytes = 0;
+  for (size_t count = 0; !missed.empty() && missed.front().zxid <= last; missed.pop()) {
+    if (++count > kResponseRevisions || bytes > kResponseBytes) return false;
+    answers_.count_work(kEventWorkBytes);
+    const state::MissedChanges::Change& change = missed.front();
+    if (change.is_deletion && may_see(id, &change.acl)) return false;
+    if (change.is_deletion || !watch.wants_puts) continue;
+    const state::NodeSlot slot = state::find_key(state_, change.key);
+    if (slot == state::kNoNode) return false;
+    const state::NodeFields fields = state_.tree.fields(slot);
+    if (!may_see(id, &state_.checked_acl(fields.acl))) continue;
+    if (fields.czxid != change.zxid || fields.mzxid != change.zxid) return false;
+    // A directory that has become a key is older than its creation says.
+    if (fields.version != 0) return false;
+    const auto added = created.emplace(fields.id, event_of(state_, change.zxid, change.key, slot));
+    bytes += added.first->second.bytes.size();
+  }
+  if (!missed.is_quiet_after(last) && has_overwritten_gap(id, watch, last)) return false;
+  Response response;
+  for (const auto& [znode, event] : created) add(id, watch, event, response);
+  send(id, response);
+  return true;
+}
+
+// Whether the watch has missed a put up to `last` that the state no longer shows.
+bool EtcdWatches::has_overwritten_gap(const WatchId& id, const Watch& watch, Zxid last) {
+  const auto first = history_.first_after(last);
+  answers_.count_work(static_cast<size_t>(history_.end() - first) * kEventWorkBytes);
+  return watch.wants_puts && std::any_of(first, history_.end(), [&](const EtcdEvent& event) {
+           return event.past_zxid >= watch.from && event.past_zxid <= last &&
+                  watch.range.contains(event.key) && may_see(id, event.acl);
+         });
 }
 
 // It begins behind the present: told of progress, its client would go back to this revision.
@@ -281,9 +362,13 @@ void EtcdWatches::tell_awaited_progress() {
 bool EtcdWatches::wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const {
   if (event.zxid < watch.from) return false;
   if (event.is_deletion ? !watch.wants_deletions : !watch.wants_puts) return false;
-  if (event.acl == nullptr || config_.skip_acl) return true;
+  return may_see(id, event.acl);
+}
+
+bool EtcdWatches::may_see(const WatchId& id, const state::Acl* acl) const {
+  if (acl == nullptr || config_.skip_acl) return true;
   const Connection* const connection = connections_.find(id.stream.connection);
-  return connection != nullptr && state::permits(*event.acl, kPermRead, connection->ids);
+  return connection != nullptr && state::permits(*acl, kPermRead, connection->ids);
 }
 
 bool EtcdWatches::Response::ends_before(Zxid next) const {
@@ -293,6 +378,10 @@ bool EtcdWatches::Response::ends_before(Zxid next) const {
 void EtcdWatches::add(const WatchId& id, const Watch& watch, const EtcdEvent& event,
                       Response& response) {
   if (!wants(id, watch, event)) return;
+  if (watch.is_observer) {
+    observed_.push_back({id.stream, event.zxid, event.key, event.is_deletion, event.bytes});
+    return;
+  }
   const size_t bytes = event.bytes.size() + (watch.wants_past ? event.past.size() : 0);
   if (watch.wants_fragments && response.events.size() + bytes > kResponseBytes) {
     send(id, response, event.zxid == response.last);

@@ -1,9 +1,10 @@
 // Watches of etcd's API. A stream has any number of them. Pure; one thread.
 //
 // A client resumes each watch from the revision after the last one that it saw, which may be weeks
-// ago for a quiet key, or before this server started. What the history does not know any more, the
-// state tells (etcd_missed.h). Such a watch catches up in turns with all other work, and only then
-// hears of changes as they come.
+// ago for a quiet key, or before this server started. Changes before the history are derived from
+// the state (state/etcd/missed.h), and later ones come from the history. The state lacks previous
+// values, so a watch with `prev_kv` is "compacted" unless it has missed only creations there. A
+// resumed watch catches up in turns with all other work, and only then gets changes as they come.
 #pragma once
 
 #include <compare>
@@ -11,10 +12,13 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
+#include <vector>
 
 #include "proto/base/moment.h"
 #include "proto/etcd.pb.h"
@@ -37,12 +41,27 @@ class EtcdWatches {
               const ConnectionTable& connections, EtcdAnswers& answers)
       : config_(config), state_(state), connections_(connections), answers_(answers) {
     history_.set_limit(config.etcd_history_bytes);
+    history_.begin(Zxid(INT64_MAX));  // it knows nothing before `begin`
   }
 
   // There are clients of etcd: changes are remembered from now on.
   void begin() { history_.begin(state_.changed); }
 
   void message(const EtcdStream& stream, const etcd::WatchRequest& request);
+  // An event of a watch that the server has for an Observe call. A deletion without a key means
+  // that events may be missing, and that the watch has ended.
+  struct Observed {
+    EtcdStream stream;
+    Zxid zxid;
+    std::string key;
+    bool is_deletion = false;
+    ToldBytes bytes = {};
+  };
+  // Begins such a watch, unless the connection has too many.
+  [[nodiscard]] std::optional<etcd::Refusal> observe(const EtcdStream& stream,
+                                                     state::KeyRange range, Zxid from);
+  [[nodiscard]] bool has_observed() const { return !observed_.empty(); }
+  [[nodiscard]] std::vector<Observed> take_observed() { return std::exchange(observed_, {}); }
   // The stream is over.
   void remove(const EtcdStream& stream);
   // An entry has been evaluated.
@@ -80,6 +99,7 @@ class EtcdWatches {
     bool wants_progress = false;
     bool wants_past = false;
     bool wants_fragments = false;
+    bool is_observer = false;  // its events go into `observed_`
     bool is_behind = true;
     std::unique_ptr<state::MissedChanges> missed = {};  // while the history is too short for it
   };
@@ -110,12 +130,19 @@ class EtcdWatches {
   template <class Visit>
   void for_each_watch_of(std::string_view key, Visit visit) const;
   void create(const EtcdStream& stream, const etcd::WatchCreateRequest& request);
+  [[nodiscard]] std::optional<etcd::Refusal> why_too_many(ConnectionId id) const;
+  void start(const WatchId& id, Watch watch);
   void refuse(const EtcdStream& stream, std::string why);
   void cancel_as_compacted(const WatchId& id, Zxid oldest);
   [[nodiscard]] int64_t number_for(const EtcdStream& stream, int64_t asked);
   // Each makes one response at most.
   void tell_of_history(const WatchId& id, Watch& watch);
   void tell_of_state(const WatchId& id, Watch& watch);
+  // These two send the changes up to `last`. False: more remain, or some cannot be derived.
+  [[nodiscard]] bool tell_latest_values(const WatchId& id, Watch& watch, Zxid last);
+  [[nodiscard]] bool tell_creations(const WatchId& id, Watch& watch, Zxid last);
+  [[nodiscard]] bool has_overwritten_gap(const WatchId& id, const Watch& watch, Zxid last);
+  [[nodiscard]] bool may_see(const WatchId& id, const state::Acl* acl) const;
   [[nodiscard]] bool is_ahead(const Watch& watch) const;
   void erase(WatchId id);  // a copy: callers name it by the key that goes
   [[nodiscard]] bool wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const;
@@ -131,6 +158,7 @@ class EtcdWatches {
   EtcdAnswers& answers_;
   EtcdHistory history_;
   std::map<WatchId, Watch> watches_;
+  std::vector<Observed> observed_;
   std::deque<WatchId> behind_;  // some may be over
   // The others. An event looks up one prefix of its key for each length that is in use.
   std::unordered_map<std::string, Bucket, PrefixHash, std::equal_to<>>

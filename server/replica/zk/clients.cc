@@ -8,6 +8,7 @@
 #include "proto/frame.h"
 #include "proto/limits.h"
 #include "server/replica/zk/long_requests.h"
+#include "server/state/etcd/changes.h"
 #include "server/state/path.h"
 #include "server/state/read.h"
 
@@ -153,7 +154,7 @@ void Clients::applied(const entry::Entry& entry, Zxid zxid, const state::Effects
     case entry::Entry::kAttach: begin(sessions_.attached(entry, effects)); break;
     case entry::Entry::kExpireSession:
       // Only the leader counts it, so that each is counted once in an ensemble.
-      if (effects.closed_session != SessionId{} && tracker_.is_active()) {
+      if (tracker_.is_active() && state::ends_session_or_lock(effects)) {
         ++replies_.requests().sessions_expired;
       }
       sessions_.closed(effects);

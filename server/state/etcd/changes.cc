@@ -89,14 +89,24 @@ void for_each_key_change(const State& state, const Effects& effects,
     const bool is_put = slot != kNoNode && state.tree.data(slot).has_value();
     if (!is_put && !first->had_data) continue;
     const SessionId lease = was_lease(state, effects, last->owner) ? last->owner : SessionId{};
-    std::string key =
-        is_put ? key_of(state, slot, path)
-               : shown_key(state, last->owner == SessionId{} ? std::string(path)
-                                                             : key_of_ephemeral(path, lease));
+    const auto spelling = static_cast<LockSpelling>(last->lock_spelling);
+    std::string key = is_put ? key_of(state, slot, path)
+                             : shown_key(state, last->owner == SessionId{}
+                                                    ? std::string(path)
+                                                    : key_of_ephemeral(path, lease, spelling));
     if (key.empty()) continue;
     if (!visit({std::move(key), is_put ? slot : kNoNode, !first->had_data, first->past, last->acl}))
       return;
   }
+}
+
+bool ends_session_or_lock(const Effects& effects) {
+  const SessionId id = effects.closed_session;
+  if (id == SessionId{}) return false;
+  return !is_lease(effects.closed_attachment) ||
+         std::ranges::any_of(effects.events, [&](const TreeEvent& event) {
+           return event.owner == id && is_lock_of(effects.path_of(event), id);
+         });
 }
 
 // A lease takes its keys along in their order.

@@ -24,6 +24,9 @@ struct KeyChange {
 // it returns false.
 void for_each_key_change(const State& state, const Effects& effects,
                          const std::function<bool(KeyChange&&)>& visit);
+// Whether the entry has ended a ZooKeeper session, or a lease that had a lock key. Clients let
+// other leases expire on purpose, to delete their keys or after they have released their locks.
+[[nodiscard]] bool ends_session_or_lock(const Effects& effects);
 // Brings some of these changes, in the order of their visits, into the order of etcd's events.
 void sort_key_changes(const State& state, const Effects& effects, std::vector<KeyChange>& changes);
 

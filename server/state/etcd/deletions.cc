@@ -90,20 +90,23 @@ class DeletionsWriter {
   DeletionsWriter(State& state, int64_t time_ms)
       : state_(state), tree_(state.tree), writer_(state), time_ms_(time_ms) {}
 
-  // In the place of whatever has its name.
-  void begin() {
+  // Replaces any znode that has the list's name. No deletion after `known_after` is missing.
+  void begin(Zxid known_after) {
     if (const NodeSlot other = tree_.find(kDeletedPath); other != kNoNode) {
       writer_.remove_subtree(other);
     }
     const NodeSlot list = add(tree_.find(kZookeeperPath), last_component(kDeletedPath));
     state_.deletions = tree_.id(list);
     add(list, "0");  // an empty directory could be deleted by anybody
+    NodeFields fields = tree_.fields(list);
+    fields.mzxid = known_after;
+    writer_.set_fields(list, fields);
   }
 
   void append(NodeSlot list, std::string_view lines) {
     while (!lines.empty()) {
       NodeSlot block = block_of(tree_, list, 0);
-      if (block == kNoNode) return begin();
+      if (block == kNoNode) return begin(state_.changed);
       if (tree_.data_length(block) >= kDeletionsBlockBytes) {
         block = add(list, std::to_string(tree_.fields(list).children_created));
       }
@@ -118,7 +121,7 @@ class DeletionsWriter {
     }
     while (tree_.subtree(list).data_bytes > kDeletionsBytesMax) {
       const NodeSlot oldest = block_of(tree_, list, int64_t{tree_.child_count(list)} - 1);
-      if (oldest == kNoNode || tree_.child_count(list) == 1) return begin();
+      if (oldest == kNoNode || tree_.child_count(list) == 1) return begin(state_.changed);
       raise_mzxid(list, tree_.fields(oldest).mzxid);
       writer_.remove_subtree(oldest);
     }
@@ -150,9 +153,15 @@ class DeletionsWriter {
 
 bool lists_deletions(const State& state) { return list_in(state) != kNoNode; }
 
-void begin_listing_deletions(State& state, int64_t time_ms) {
+void begin_listing_deletions(State& state, Zxid zxid, int64_t time_ms) {
   if (state.feature_level < kWholeEtcdLevel || lists_deletions(state)) return;
-  DeletionsWriter(state, time_ms).begin();
+  Zxid known_after = state.changed;
+  if (state.feature_level >= kListRevisionLevel) {
+    const bool has_had_keys = state.tree.fields(state.tree.root()).pzxid != Zxid{};
+    if (!has_had_keys) known_after = Zxid{};
+    state.changed = zxid;
+  }
+  DeletionsWriter(state, time_ms).begin(known_after);
 }
 
 void list_deletions(State& state, int64_t time_ms, const Effects& effects) {

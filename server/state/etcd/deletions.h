@@ -30,8 +30,10 @@ namespace topod::state {
 inline constexpr size_t kDeletionsBytesMax = size_t{8} * 1024 * 1024;
 
 [[nodiscard]] bool lists_deletions(const State& state);
-// Does nothing if it is so already, or below feature level 4.
-void begin_listing_deletions(State& state, int64_t time_ms);
+// Does nothing if the list exists, or below feature level 4. From kListRevisionLevel on, `zxid`
+// becomes the revision, so that a watch may start at the first revision that a client sees: the
+// entry before this one may have deleted keys that are not listed.
+void begin_listing_deletions(State& state, Zxid zxid, int64_t time_ms);
 // Of the entry that has just been evaluated.
 void list_deletions(State& state, int64_t time_ms, const Effects& effects);
 

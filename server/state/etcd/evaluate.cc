@@ -201,8 +201,8 @@ EtcdResult<void> EtcdEvaluation::create(const etcd::PutRequest& request) {
     TRY(may_move(there, lease));
     return change(there, request.value(), lease);
   }
-  const bool is_named_for_it = lock_in(path) == lease || (is_whole() && lock_in(path, 16) == lease);
-  const bool is_lock = lease != SessionId{} && is_named_for_it && !MUTANT(EtcdLocksApart);
+  const auto spelling = lock_spelling(state_.feature_level, path, lease);
+  const bool is_lock = spelling && !MUTANT(EtcdLocksApart);
   const std::string_view directory = is_lock ? queue_of(parent_path(path)) : parent_path(path);
   // The nearest one that exists.
   std::string_view above;
@@ -239,6 +239,11 @@ EtcdResult<void> EtcdEvaluation::create(const etcd::PutRequest& request) {
   const auto created = create_below(parent, is_lock ? below : path,
                                     {.data = std::string_view(request.value())}, mode, acl);
   if (!created) return tl::unexpected(refusal_of(created.error()));
+  if (is_lock && spelling != LockSpelling::kUnknown) {
+    NodeFields fields = tree_.fields(created->slot);
+    fields.children_created = static_cast<int64_t>(*spelling);
+    writer_.set_fields(created->slot, fields);
+  }
   return {};
 }
 
@@ -246,11 +251,11 @@ EtcdResult<void> EtcdEvaluation::create(const etcd::PutRequest& request) {
 
 EtcdResult<EtcdBody> EtcdEvaluation::delete_range(const etcd::DeleteRangeRequest& request) {
   using etcd::DeleteRangeResponse;
-  std::vector<NodeSlot> found;
+  std::vector<NodeId> found;
   EtcdBody response;
   bool is_readable = true;
   const auto visit = [&](const std::string& key, NodeSlot slot) {
-    found.push_back(slot);
+    found.push_back(tree_.id(slot));
     if (!request.prev_kv()) return true;
     state_.work.add_item(tree_.data_length(slot));
     append_key(DeleteRangeResponse::kPrevKvsFieldNumber, shown(key, slot), last_piece(response));
@@ -265,7 +270,10 @@ EtcdResult<EtcdBody> EtcdEvaluation::delete_range(const etcd::DeleteRangeRequest
   // What lies below a key sorts behind it, and must go first. Watchers hear of it in the order of
   // the keys.
   const auto others = static_cast<ptrdiff_t>(effects_.events.size());
-  for (auto one = found.rbegin(); one != found.rend(); ++one) TRY(delete_key(*one));
+  for (auto one = found.rbegin(); one != found.rend(); ++one) {
+    // A lock key without a known spelling has two names, and the range may have found both.
+    if (const NodeSlot slot = tree_.by_id(*one); slot != kNoNode) TRY(delete_key(slot));
+  }
   std::reverse(effects_.events.begin() + others, effects_.events.end());
   return response;
 }

@@ -27,8 +27,9 @@ bool is_sequence_name(std::string_view name) {
   return name.size() == kSequenceDigits && is_digits(name);
 }
 
-// The place of a lease in the queue that is this directory.
-NodeSlot find_place(const State& state, SessionId lease, std::string_view queue) {
+// The znode in this queue for the lock key that has this lease and this name.
+NodeSlot find_place(const State& state, SessionId lease, std::string_view queue,
+                    std::string_view name) {
   const Session* const session = state.sessions.find(lease);
   if (session == nullptr || !is_lease(*session)) return kNoNode;
   const Tree& tree = state.tree;
@@ -37,7 +38,9 @@ NodeSlot find_place(const State& state, SessionId lease, std::string_view queue)
   for (const NodeId id : session->ephemerals) {
     state.work.add(1);
     const NodeSlot slot = tree.by_id(id);
-    if (tree.parent(slot) == directory && is_sequence_name(tree.name(slot))) return slot;
+    if (tree.parent(slot) != directory || !is_sequence_name(tree.name(slot))) continue;
+    const LockSpelling spelling = spelling_of(tree.fields(slot));
+    if (spelling == LockSpelling::kUnknown || lock_name(lease, spelling) == name) return slot;
   }
   return kNoNode;
 }
@@ -92,6 +95,39 @@ bool is_hidden(std::string_view path) {
 
 bool may_be_key(std::string_view path) { return is_valid_path(path) && !is_hidden(path); }
 
+std::string lock_name(SessionId lease, LockSpelling spelling) {
+  const bool is_upper = spelling == LockSpelling::kUpperHex;
+  const int base = is_upper || spelling == LockSpelling::kHex ? 16 : 10;
+  char digits[20];
+  std::string name(digits, std::to_chars(digits, digits + sizeof digits, lease.value(), base).ptr);
+  for (char& digit : name) {
+    if (is_upper && digit >= 'a') digit = static_cast<char>(digit - 'a' + 'A');
+  }
+  return name;
+}
+
+LockSpelling spelling_of(const NodeFields& fields) {
+  return static_cast<LockSpelling>(fields.children_created);
+}
+
+std::optional<LockSpelling> lock_spelling(uint32_t level, std::string_view path, SessionId lease) {
+  using enum LockSpelling;
+  if (lease == SessionId{} ||
+      (lock_in(path) != lease && (level < kWholeEtcdLevel || lock_in(path, 16) != lease))) {
+    return std::nullopt;
+  }
+  if (level < kLockNamesLevel) return kUnknown;
+  for (const LockSpelling spelling : {kDecimal, kHex, kUpperHex}) {
+    if (lock_name(lease, spelling) == last_component(path)) return spelling;
+  }
+  return std::nullopt;
+}
+
+bool is_lock_of(std::string_view path, SessionId lease) {
+  return last_component(path) == lock_name(lease, LockSpelling::kHex) ||
+         key_of_ephemeral(path, lease, LockSpelling::kHex) != path;
+}
+
 SessionId lock_in(std::string_view key, int base) {
   const std::string_view name = last_component(key);
   if (name.empty() || name[0] == '0' || name[0] == '-' || is_sequence_name(name)) {
@@ -117,7 +153,7 @@ std::string_view queue_of(std::string_view directory) {
   return is_election(above) ? above : directory;
 }
 
-std::string key_of_ephemeral(std::string_view path, SessionId lease) {
+std::string key_of_ephemeral(std::string_view path, SessionId lease, LockSpelling spelling) {
   std::string key(path);
   const std::string_view directory = parent_path(path);
   const std::string_view name = last_component(path);
@@ -126,7 +162,7 @@ std::string key_of_ephemeral(std::string_view path, SessionId lease) {
   if (!is_candidate && last_component(directory) != kLocksName) return key;
   key.resize(directory.size() + 1);
   if (is_candidate) key.append(kLocksName).append("/");
-  return lease == SessionId{} ? key.append(name) : key.append(std::to_string(lease.value()));
+  return lease == SessionId{} ? key.append(name) : key.append(lock_name(lease, spelling));
 }
 
 bool is_queue(const Tree& tree, NodeSlot directory) {
@@ -150,7 +186,8 @@ std::string key_of(const State& state, NodeSlot slot, std::string_view path) {
   const SessionId owner(fields.owner_or_ttl_ms);
   const Session* const session = state.sessions.find(owner);
   const bool is_leased = session != nullptr && is_lease(*session);
-  return shown_key(state, key_of_ephemeral(path, is_leased ? owner : SessionId{}));
+  return shown_key(state,
+                   key_of_ephemeral(path, is_leased ? owner : SessionId{}, spelling_of(fields)));
 }
 
 std::string shown_key(const State& state, std::string path) {
@@ -181,7 +218,8 @@ NodeSlot find_at(const State& state, std::string_view key) {
   const std::string_view queue = queue_of(directory);
   for (const int base : {10, 16}) {
     const SessionId lease = lock_in(key, base);
-    const NodeSlot place = lease == SessionId{} ? kNoNode : find_place(state, lease, queue);
+    const NodeSlot place =
+        lease == SessionId{} ? kNoNode : find_place(state, lease, queue, last_component(key));
     if (place != kNoNode) return place;
   }
   if (queue.size() != directory.size()) {

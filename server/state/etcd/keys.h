@@ -5,7 +5,8 @@
 // Locks are the exception. Clients of etcd lock a directory P by the key P/locks/L with their lease
 // L, and the oldest key holds. ZooKeeper's clients wait for names that sort before their own. So
 // that the order of both is the same, such a key is stored as the next sequential ephemeral znode
-// of P/locks, and shown under its own name to clients of etcd alone.
+// of P/locks, and shown under its own name to clients of etcd alone. That name follows from the
+// znode's owner and its `LockSpelling`.
 //
 // So are elections. For etcd's clients they are locks of R/elections/N, and the candidates of
 // ZooKeeper's stand in R/elections/N itself: there stand all, and etcd's clients see every one of
@@ -15,6 +16,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -60,8 +62,23 @@ inline constexpr Zxid kFirstRevision{1};
 // Whether it is a path, and not hidden.
 [[nodiscard]] bool may_be_key(std::string_view path);
 
-// The lease that a key of this form locks with; 0: it has another form. Vitess writes its number in
-// decimal, and etcd's own recipe in hexadecimal: such a lock is shown under the former name, too.
+// How the name of a lock key spells its lease. The numbers are stored.
+enum class LockSpelling : uint8_t {
+  kUnknown = 0,  // created below kLockNamesLevel: found by any spelling, and listed in decimal
+  kDecimal = 1,  // Vitess
+  kHex = 2,      // etcd's recipes and services
+  kUpperHex = 3,
+};
+[[nodiscard]] std::string lock_name(SessionId lease, LockSpelling spelling);
+// The result has a meaning only for the znode of a lock key.
+[[nodiscard]] LockSpelling spelling_of(const NodeFields& fields);
+// The spelling to store for a new key with this lease, or nothing if the key is no lock key.
+[[nodiscard]] std::optional<LockSpelling> lock_spelling(uint32_t level, std::string_view path,
+                                                        SessionId lease);
+// Whether a znode of this lease has the path of a lock key, below `locks` or elsewhere.
+[[nodiscard]] bool is_lock_of(std::string_view path, SessionId lease);
+
+// The lease that a key of this form locks with; 0: the key has another form.
 [[nodiscard]] SessionId lock_in(std::string_view key, int base = 10);
 // Whether this is R/elections/N.
 [[nodiscard]] bool is_election(std::string_view directory);
@@ -69,7 +86,8 @@ inline constexpr Zxid kFirstRevision{1};
 [[nodiscard]] std::string_view queue_of(std::string_view directory);
 
 // The key of an ephemeral znode that has this path. `lease`: its owner; 0: it is another session's.
-[[nodiscard]] std::string key_of_ephemeral(std::string_view path, SessionId lease);
+[[nodiscard]] std::string key_of_ephemeral(std::string_view path, SessionId lease,
+                                           LockSpelling spelling);
 // Whether children of this directory can be renamed.
 [[nodiscard]] bool is_queue(const Tree& tree, NodeSlot directory);
 // Whether the key of this znode is not its path.

@@ -14,6 +14,7 @@ size_t MissedChanges::search(size_t work_bytes) {
     const KeyWalk::Step step = walk_.next();
     if (step == KeyWalk::Step::kKey) {
       const Zxid put = state_.tree.fields(walk_.slot()).mzxid;
+      latest_ = std::max(latest_, put);
       if (put >= from_ && put <= until_) changes_.push({put, walk_.key()});
     } else if (step == KeyWalk::Step::kEnd) {
       is_searching_ = false;
@@ -26,13 +27,17 @@ size_t MissedChanges::search(size_t work_bytes) {
 size_t MissedChanges::add_deletions() {
   const Zxid last_loss = walk_.last_loss();
   if (last_loss < from_) return 0;
-  Deletions listed = find_deletions(state_, walk_.range(), from_, until_);
-  // Who begins with the first revision knows no key that could have gone.
-  if (listed.known_after >= from_ && from_ > kFirstRevision) {
+  Deletions listed = find_deletions(state_, walk_.range(), from_, state_.changed);
+  for (const Deletion& one : listed.found) latest_ = std::max(latest_, one.zxid);
+  std::erase_if(listed.found, [&](const Deletion& one) { return one.zxid > until_; });
+  has_all_deletions_ = listed.known_after < from_;
+  if (!has_all_deletions_) latest_ = std::max(latest_, std::min(last_loss, listed.known_after));
+  // A watch from the first revision knows no key that could have been deleted.
+  if (!has_all_deletions_ && from_ > kFirstRevision) {
     if (!walk_.range().is_single()) {
       compacted_ = Zxid(listed.known_after.value() + 1);
     } else if (listed.found.empty()) {
-      guess_deletion(std::min({last_loss, listed.known_after, until_}));
+      guess_deletion(std::min({last_loss, listed.known_after, last_guess_}));
     }
   }
   for (Deletion& one : listed.found) {

@@ -32,9 +32,14 @@ class MissedChanges {
     }
   };
 
-  // `state` must outlive it. `from`: the first revision that is wanted.
-  MissedChanges(const State& state, const KeyRange& range, Zxid from)
-      : state_(state), walk_(state, range), from_(from), until_(state.changed) {}
+  // `state` must outlive the search. `from` is the first revision that is wanted. The caller knows
+  // all changes after `known_after` from elsewhere, so no deletion is guessed there.
+  MissedChanges(const State& state, const KeyRange& range, Zxid from, Zxid known_after)
+      : state_(state),
+        walk_(state, range),
+        from_(from),
+        until_(state.changed),
+        last_guess_(known_after) {}
 
   // Goes on for about as much work as it is to write so many bytes, and returns that work.
   [[nodiscard]] size_t search(size_t work_bytes);
@@ -43,6 +48,10 @@ class MissedChanges {
   // ---- after the search ----------------------------------------------------------------------
   // Keys may have been deleted that nobody knows of: the first revision that would do instead.
   [[nodiscard]] std::optional<Zxid> compacted() const { return compacted_; }
+  // False if a key may have been deleted that is not listed.
+  [[nodiscard]] bool has_all_deletions() const { return has_all_deletions_; }
+  // Whether the range is known to be unchanged after this revision, up to `until`.
+  [[nodiscard]] bool is_quiet_after(Zxid revision) const { return latest_ <= revision; }
   [[nodiscard]] bool empty() const { return changes_.empty(); }
   [[nodiscard]] const Change& front() const { return changes_.top(); }
   void pop() { changes_.pop(); }
@@ -57,7 +66,10 @@ class MissedChanges {
   KeyWalk walk_;
   Zxid from_;
   Zxid until_;
+  Zxid last_guess_;
+  Zxid latest_;  // of the changes that were seen or are possible, including those after `until_`
   bool is_searching_ = true;
+  bool has_all_deletions_ = true;
   std::optional<Zxid> compacted_;
   // A heap, so that a million are not sorted at once.
   std::priority_queue<Change, std::vector<Change>, std::greater<>> changes_;

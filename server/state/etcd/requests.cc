@@ -1,7 +1,6 @@
 #include "server/state/etcd/requests.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <string>
 #include <vector>
@@ -43,6 +42,16 @@ int count_of(const Operations& operations) {
   return count;
 }
 
+int nested_in(const Operations& operations) {
+  int count = 0;
+  for (const etcd::RequestOp& operation : operations) {
+    if (!operation.has_request_txn()) continue;
+    const etcd::TxnRequest& inner = operation.request_txn();
+    count += 1 + nested_in(inner.success()) + nested_in(inner.failure());
+  }
+  return count;
+}
+
 uint64_t directory_bytes(const etcd::PutRequest& request) {
   const std::string& key = request.key();
   return static_cast<uint64_t>(std::count(key.begin(), key.end(), '/')) * key.size();
@@ -66,11 +75,12 @@ struct Changes {
 
 // False: a key would be put twice, or put and deleted.
 bool add_puts(Changes& all, const std::set<std::string_view>& keys) {
-  return std::all_of(keys.begin(), keys.end(), [&](std::string_view key) {
-    return all.put.insert(key).second &&
-           std::none_of(all.deleted.begin(), all.deleted.end(),
-                        [&](const KeyRange& range) { return range.contains(key); });
-  });
+  const auto deletes_one = [&](const KeyRange& range) {
+    const auto first = keys.lower_bound(range.key());
+    return first != keys.end() && range.contains(*first);
+  };
+  return std::ranges::none_of(all.deleted, deletes_one) &&
+         std::ranges::all_of(keys, [&](auto key) { return all.put.insert(key).second; });
 }
 
 std::optional<Changes> changes_of(const Operations& operations) {
@@ -91,11 +101,13 @@ std::optional<Changes> changes_of(const Operations& operations) {
     all.deleted.insert(all.deleted.end(), inner->deleted.begin(), inner->deleted.end());
     all.deleted.insert(all.deleted.end(), other->deleted.begin(), other->deleted.end());
   }
+  std::set<std::string_view> own;
   for (const etcd::RequestOp& operation : operations) {
-    if (operation.has_request_put() && !add_puts(all, {operation.request_put().key()})) {
+    if (operation.has_request_put() && !own.insert(operation.request_put().key()).second) {
       return std::nullopt;
     }
   }
+  if (!add_puts(all, own)) return std::nullopt;
   return all;
 }
 
@@ -111,8 +123,9 @@ bool all_operations(const etcd::TxnRequest& request, const Test& test) {
 }
 
 EtcdObjection objection_to_txn(const etcd::TxnRequest& request, uint32_t level, int depth) {
-  if (depth > kEtcdTxnDepthMax || std::max({request.compare_size(), count_of(request.success()),
-                                            count_of(request.failure())}) > kEtcdOperationsMax) {
+  if (depth > kEtcdTxnDepthMax ||
+      (level < kLargeTxnLevel && operations_in(request) > kEtcdOperationsMax) ||
+      std::max(nested_in(request.success()), nested_in(request.failure())) > kEtcdOperationsMax) {
     return etcd::kTooManyOperations;
   }
   for (const etcd::Compare& compare : request.compare()) {
@@ -149,7 +162,9 @@ EtcdObjection objection_to(const etcd::PutRequest& request, uint32_t level) {
   const SessionId lease(request.lease());
   if (lease == SessionId{}) return std::nullopt;
   const std::string path = must_be_path ? request.key() : path_of_key(request.key());
-  if (lock_in(path) != lease && key_of_ephemeral(path, lease) != path) return etcd::kLockName;
+  if (lock_in(path) != lease && key_of_ephemeral(path, lease, LockSpelling::kDecimal) != path) {
+    return etcd::kLockName;
+  }
   return std::nullopt;
 }
 
@@ -171,11 +186,22 @@ EtcdObjection objection_to(const etcd::LeaseGrantRequest& request, uint32_t leve
   return std::nullopt;
 }
 
-etcd::PutRequest place_in(const etcd::LockRequest& request) {
-  char digits[17];
-  char* const end = std::to_chars(digits, digits + sizeof digits, request.lease(), 16).ptr;
+int operations_in(const etcd::TxnRequest& request) {
+  return std::max(
+      {request.compare_size(), count_of(request.success()), count_of(request.failure())});
+}
+
+etcd::CampaignRequest as_campaign(const etcd::LockRequest& request) {
+  etcd::CampaignRequest campaign;
+  campaign.set_name(request.name());
+  campaign.set_lease(request.lease());
+  return campaign;
+}
+
+etcd::PutRequest place_in(const etcd::CampaignRequest& request) {
   etcd::PutRequest put;
-  put.set_key(request.name() + '/' + std::string(digits, end));
+  put.set_key(request.name() + '/' + lock_name(SessionId(request.lease()), LockSpelling::kHex));
+  put.set_value(request.value());
   put.set_lease(request.lease());
   return put;
 }

@@ -19,6 +19,14 @@ inline constexpr uint32_t kEtcdLevel = 3;
 // together no longer than the answer to a range may be; and locks of etcd's own recipe stand in one
 // queue with all others.
 inline constexpr uint32_t kWholeEtcdLevel = 4;
+// A lock key keeps the spelling of its name (keys.h).
+inline constexpr uint32_t kLockNamesLevel = 5;
+// The log may hold `EtcdWrite::kCampaign`.
+inline constexpr uint32_t kElectionLevel = 5;
+// Only the server that proposes a transaction limits its operations, by its "maxTxnOps".
+inline constexpr uint32_t kLargeTxnLevel = 5;
+// The entry that begins the list of deletions has a revision of its own (deletions.h).
+inline constexpr uint32_t kListRevisionLevel = 5;
 
 // `op` of an entry's `etcd_write`.
 enum class EtcdWrite : int32_t {
@@ -29,11 +37,13 @@ enum class EtcdWrite : int32_t {
   kLeaseRevoke = 5,
   kListDeletions = 6,  // from now on; no client asks for it
   kLock = 7,
+  kCampaign = 8,
 };
 
 // Of the paths of all directories that one request may have to make.
 inline constexpr uint64_t kEtcdDirectoryBytesMax = 16 << 20;
-// Operations in each list of a txn, with all that the txns within them ask and do.
+// Operations in each list of a txn below kLargeTxnLevel, including those of nested txns. At every
+// level, a list has at most so many nested txns.
 inline constexpr int kEtcdOperationsMax = 128;
 // Txns within each other.
 inline constexpr int kEtcdTxnDepthMax = 8;
@@ -53,8 +63,14 @@ using EtcdObjection = std::optional<etcd::Refusal>;
 [[nodiscard]] EtcdObjection objection_to(const etcd::TxnRequest& request, uint32_t level);
 [[nodiscard]] EtcdObjection objection_to(const etcd::LeaseGrantRequest& request, uint32_t level);
 
-// The place in the queue of a lock, as etcd's own recipe names it.
-[[nodiscard]] etcd::PutRequest place_in(const etcd::LockRequest& request);
+// The number that "maxTxnOps" limits: the comparisons or the operations of the longest list,
+// including those of nested txns.
+[[nodiscard]] int operations_in(const etcd::TxnRequest& request);
+
+// A lock is an election without a value.
+[[nodiscard]] etcd::CampaignRequest as_campaign(const etcd::LockRequest& request);
+// The key in the queue of a lock or an election, as etcd's own recipes name it.
+[[nodiscard]] etcd::PutRequest place_in(const etcd::CampaignRequest& request);
 
 // Checks kEtcdDirectoryBytesMax before a request is put into the log; evaluation does not.
 // size_check.h has the limits on the number of keys.

@@ -53,7 +53,7 @@ void EtcdSizeCheck::add(const etcd::TxnRequest& request) {
   }
 }
 
-// Single keys are left out: kEtcdOperationsMax limits them.
+// Single keys are left out: "maxTxnOps" limits them.
 void EtcdSizeCheck::add(std::string_view key, std::string_view range_end, bool is_deletion,
                         bool returns_values) {
   if (range_end.empty()) return;

@@ -103,7 +103,7 @@ def write_as_etcd(server, root):
         return etcdctl(server.address, *words, check=True).stdout
     run('put', f'{root}/etcd/key', 'by a client of etcd')
     lease = run('lease', 'grant', str(SESSION_TIMEOUT_MS // 1000)).split()[1]
-    for key in ('leased', f'locks/{int(lease, 16)}'):
+    for key in ('leased', f'locks/{int(lease, 16)}', f'recipe/locks/{int(lease, 16):x}'):
         run('put', f'--lease={lease}', f'{root}/etcd/{key}', lease)
 
 

@@ -25,7 +25,7 @@ TEST(EtcdMethods, OneThatIsNotServedIsRefusedWithWhatThereIsInstead) {
 }
 
 TEST(EtcdMethods, ThoseOfClientsThatTidyUpAndOfProbesAreServed) {
-  EXPECT_EQ(method_of("/etcdserverpb.KV/Compact"), replica::EtcdMethod::kNothing);
+  EXPECT_EQ(method_of("/etcdserverpb.KV/Compact"), replica::EtcdMethod::kCompact);
   EXPECT_EQ(method_of("/grpc.health.v1.Health/Check"), replica::EtcdMethod::kHealth);
 }
 

@@ -27,6 +27,7 @@ replica_tests = files(
   'voters_test.cc',
   'write_times_test.cc',
   'etcd/clients_test.cc',
+  'etcd/elections_test.cc',
   'etcd/large_test.cc',
   'etcd/locks_test.cc',
   'etcd/past_test.cc',

@@ -182,6 +182,56 @@ TEST(EtcdLevel, WritesWaitForTheLastMemberThatDoesNotKnowThem) {
   EXPECT_EQ(ensemble.etcd_answers[0].end.value(), etcd::kTooOldMembers.status());
 }
 
+// Only the client's own member applies its limit, and every member evaluates what it has accepted.
+TEST(EtcdLevel, LongTransactionsAndCampaignsWaitForLevel5) {
+  etcd::TxnRequest txn;
+  for (int i = 0; i < 200; ++i) {
+    *txn.add_success()->mutable_request_put() = put_of("/" + std::to_string(i), "1");
+  }
+  etcd::CampaignRequest campaign;
+  campaign.set_name("name");
+  for (const uint32_t level : {4U, 5U}) {
+    EnsembleDriver ensemble;
+    ensemble.config(1).max_txn_ops = 200;
+    ensemble.config(3).feature_level = level;
+    ensemble.start_all();
+    ASSERT_TRUE(ensemble.await_agreement());
+    const auto error_of = [&](int member, EtcdMethod method, const auto& request) {
+      ensemble.etcd_answers.clear();
+      ensemble.call(ensemble.open_etcd(member), method, request.SerializeAsString());
+      EXPECT_TRUE(ensemble.await([&] { return !ensemble.etcd_answers.empty(); }));
+      return ensemble.etcd_answers.at(0).end.value().text;
+    };
+    EXPECT_EQ(error_of(2, EtcdMethod::kTxn, txn), etcd::kTooManyOperations.status().text);
+    for (const std::string& error :
+         {error_of(1, EtcdMethod::kTxn, txn), error_of(1, EtcdMethod::kCampaign, campaign)}) {
+      EXPECT_THAT(error, ::testing::MatchesRegex(level == 4 ? ".*featureLevelMax=5.*" : "^$"));
+    }
+    ASSERT_TRUE(ensemble.await_agreement());
+    EXPECT_EQ(ensemble.replica(3).state().tree.find("/199") != state::kNoNode, level == 5);
+  }
+}
+
+TEST_F(EtcdCalls, ACompactionIsRefusedOnlyBeyondTheLeadersRevision) {
+  Client& client = ensemble_.open_etcd(follower_);
+  put(client, "/a", "0");
+  ensemble_.set_filter([&](int /*from*/, int to, peer::Message&) { return to != follower_; });
+  etcd::CompactionRequest request;
+  request.set_revision(put(ensemble_.open_etcd(leader_), "/a", "1"));
+  ended_.reset();
+  const EtcdStream early =
+      ensemble_.call(client, EtcdMethod::kCompact, request.SerializeAsString());
+  take<etcd::LeaseRevokeResponse>(early);
+  EXPECT_FALSE(ended_) << "this member lags, and must ask the leader";
+  ensemble_.set_filter([](int, int, peer::Message&) { return true; });
+  request.set_revision(request.revision() + 1);
+  ask<etcd::LeaseRevokeResponse>(ensemble_.open_etcd(leader_), EtcdMethod::kCompact, request);
+  EXPECT_EQ(ended_.value(), etcd::kFutureRevision.status());
+  request.set_revision(request.revision() - 1);
+  ask<etcd::LeaseRevokeResponse>(ensemble_.open_etcd(leader_), EtcdMethod::kCompact, request);
+  EXPECT_EQ(ended_.value(), EtcdStatus{});
+}
+
 // ---- leases ----------------------------------------------------------------------------------
 
 class EtcdLeases : public EtcdFixture {
@@ -339,7 +389,8 @@ TEST_F(EtcdCalls, ARestrictedClientReadsAndChangesNothing) {
   of_lease.set_id(lease);
   for (const EtcdMethod method :
        {EtcdMethod::kLeaseGrant, EtcdMethod::kLeaseRevoke, EtcdMethod::kLeaseKeepAlive,
-        EtcdMethod::kLock, EtcdMethod::kNothing, EtcdMethod::kMoveLeader, EtcdMethod::kSnapshot}) {
+        EtcdMethod::kLock, EtcdMethod::kNothing, EtcdMethod::kMoveLeader, EtcdMethod::kSnapshot,
+        EtcdMethod::kCompact, EtcdMethod::kCampaign, EtcdMethod::kProclaim, EtcdMethod::kResign}) {
     expect_denied(method, of_lease);
   }
   etcd::AlarmRequest alarm;
@@ -380,7 +431,12 @@ TEST_F(BackupSync, WaitsForWritesThatTheMemberHasMissed) {
   ASSERT_TRUE(ensemble_.await([&] { return has_ended(); }));
   EXPECT_EQ(ended_, EtcdStatus{});
   EXPECT_GE(ensemble_.replica(follower_).state().applied, written);
-  EXPECT_FALSE(ensemble_.replica(follower_).etcd().is_active());
+}
+
+TEST_F(BackupSync, StartsNoHistory) {
+  begin(follower_);
+  ASSERT_TRUE(ensemble_.await([&] { return has_ended(); }));
+  EXPECT_FALSE(ensemble_.replica(follower_).etcd().keeps_history());
 }
 
 TEST_F(BackupSync, FailsAtALeaderThatWasJustCutOff) {

@@ -91,12 +91,17 @@ class EtcdFixture : public ::testing::Test {
     request.set_ttl(seconds);
     return ask<etcd::LeaseGrantResponse>(client, EtcdMethod::kLeaseGrant, request).id();
   }
-  // The member forgets its history.
-  void restart(int member) {
+  // The member has no checkpoint, so it replays its whole log.
+  void crash_and_replay(int member) {
     ensemble_.crash(member);
     ensemble_.advance(1'000);
     ensemble_.start(member);
     ASSERT_TRUE(ensemble_.await_agreement());
+  }
+  // The member's history begins anew, as after a start from a current checkpoint.
+  void restart(int member) {
+    crash_and_replay(member);
+    ensemble_.replica(member).etcd(ensemble_.now(member)).state_replaced();
   }
 
   EnsembleDriver ensemble_;

@@ -12,6 +12,8 @@ struct Asked {
   std::string range_end = {};
   int64_t start = 0;
   bool fragment = false;
+  bool prev_kv = false;
+  bool only_deletions = false;
 };
 
 class EtcdWatching : public EtcdFixture {
@@ -23,9 +25,12 @@ class EtcdWatching : public EtcdFixture {
     create.set_range_end(asked.range_end);
     create.set_start_revision(asked.start);
     create.set_fragment(asked.fragment);
+    create.set_prev_kv(asked.prev_kv);
+    if (asked.only_deletions) create.add_filters(etcd::WatchCreateRequest::NOPUT);
     return ensemble_.call(client, EtcdMethod::kWatch, request.SerializeAsString());
   }
-  // "PUT key=value" or "DELETE key" of each event; also "created" and "compacted".
+  // "PUT key=value" or "DELETE key" of each event, with " was value" if it has a previous one;
+  // also "created" and "compacted".
   std::vector<std::string> told(const EtcdStream& stream) {
     ensemble_.advance(100);
     std::vector<std::string> all;
@@ -38,9 +43,16 @@ class EtcdWatching : public EtcdFixture {
         all.push_back(event.type() == etcd::Event::PUT
                           ? "PUT " + event.kv().key() + "=" + event.kv().value()
                           : "DELETE " + event.kv().key());
+        if (event.has_prev_kv()) all.back() += " was " + event.prev_kv().value();
       }
     }
     return all;
+  }
+  // What a new client of this member gets for /d/ with `prev_kv`.
+  std::vector<std::string> resumed(int member, int64_t start, bool only_deletions = false) {
+    return told(watch(
+        ensemble_.open_etcd(member), "/d/",
+        {.range_end = "/d0", .start = start, .prev_kv = true, .only_deletions = only_deletions}));
   }
 };
 
@@ -92,20 +104,133 @@ TEST_F(EtcdWatching, AfterARestartAWatchIsToldTheLastValuesAndAllDeletions) {
   EXPECT_THAT(told(all), ElementsAre("PUT /d/quiet=2"));
 }
 
-TEST_F(EtcdWatching, AMemberThatNeverHadAClientOfEtcdKnowsAsMuch) {
+TEST_F(EtcdWatching, AMemberThatNeverHadAnEtcdClientKeepsTheHistoryToo) {
   Client& client = ensemble_.open_etcd(leader_);
   const int64_t first = put(client, "/d/a", "1");
+  put(client, "/d/a", "2");
   remove(client, "/d/a");
   ensemble_.run();
-  EXPECT_THAT(
-      told(watch(ensemble_.open_etcd(follower_), "/d/", {.range_end = "/d0", .start = first})),
-      ElementsAre("created", "DELETE /d/a"));
+  EXPECT_THAT(resumed(follower_, first),
+              ElementsAre("created", "PUT /d/a=1", "PUT /d/a=2 was 1", "DELETE /d/a was 2"));
+}
+
+TEST_F(EtcdWatching, ProbesAndZooKeeperClientsStartNoHistory) {
+  Client& probe = ensemble_.open_etcd(follower_);
+  ask<etcd::StatusResponse>(probe, EtcdMethod::kStatus, etcd::StatusRequest());
+  etcd::MemberListRequest as_proxy;
+  as_proxy.set_with_deployment(true);
+  ask<etcd::MemberListResponse>(probe, EtcdMethod::kMemberList, as_proxy);
+  ensemble_.write(1, "/a");
+  EXPECT_EQ(get(probe, "/missing"), "(none)");
+  ensemble_.advance(2'000);
+  for (const int member : {1, 2, 3}) {
+    EXPECT_FALSE(ensemble_.replica(member).etcd().keeps_history());
+    EXPECT_EQ(ensemble_.replica(member).etcd().watches().history().memory_bytes(), 0U);
+  }
+}
+
+TEST_F(EtcdWatching, TheReplayedLogRefillsTheHistory) {
+  Client& client = ensemble_.open_etcd(1);
+  const int64_t first = put(client, "/d/a", "1");
+  put(client, "/d/a", "2");
+  ensemble_.advance(1'000);
+  crash_and_replay(1);
+  EXPECT_THAT(resumed(1, first), ElementsAre("created", "PUT /d/a=1", "PUT /d/a=2 was 1"));
+}
+
+TEST_F(EtcdWatching, AWatchThatWasQuietBeforeTheHistoryGetsAllOfTheHistory) {
+  const int64_t seen = put(ensemble_.open_etcd(1), "/d/a", "0");
+  put(ensemble_.open_etcd(1), "/other", "0");
+  restart(1);
+  Client& client = ensemble_.open_etcd(1);
+  put(client, "/d/a", "1");
+  put(client, "/d/a", "2");
+  remove(client, "/d/a");
+  EXPECT_THAT(resumed(1, seen + 1),
+              ElementsAre("created", "PUT /d/a=1 was 0", "PUT /d/a=2 was 1", "DELETE /d/a was 2"));
+  EXPECT_THAT(told(watch(client, "/d/a", {.start = seen + 1})),
+              ElementsAre("created", "PUT /d/a=1", "PUT /d/a=2", "DELETE /d/a"));
+}
+
+TEST_F(EtcdWatching, WithPrevKvAnUpdateOrADeletionBeforeTheHistoryIsCompacted) {
+  Client& before = ensemble_.open_etcd(1);
+  put(before, "/d/gone", "0");
+  put(before, "/d/a", "0");
+  remove(before, "/d/gone");
+  const int64_t update = put(before, "/d/a", "1");
+  restart(1);
+  EXPECT_THAT(resumed(1, update), ElementsAre("created", "compacted"));
+  EXPECT_THAT(resumed(1, update, true), ElementsAre("created"));
+  EXPECT_THAT(resumed(1, update - 1, true), ElementsAre("created", "compacted"));
+  EXPECT_THAT(resumed(1, update + 1), ElementsAre("created"));
+}
+
+// The state shows only the later value, but the history knows the revision of the one before.
+TEST_F(EtcdWatching, WithPrevKvAMissedPutThatWasOverwrittenIsCompactedBeforeAnyEvent) {
+  const int64_t missed = put(ensemble_.open_etcd(1), "/d/a", "0");
+  restart(1);
+  Client& client = ensemble_.open_etcd(1);
+  put(client, "/d/b", "0");
+  put(client, "/d/a", "1");
+  EXPECT_THAT(resumed(1, missed), ElementsAre("created", "compacted"));
+  EXPECT_THAT(resumed(1, missed + 1), ElementsAre("created", "PUT /d/b=0", "PUT /d/a=1 was 0"));
+}
+
+TEST_F(EtcdWatching, WithPrevKvCreationsBeforeTheHistoryComeInTheOrderOfTheirOperations) {
+  etcd::TxnRequest txn;
+  for (const char* key : {"/d/z", "/d/a"}) {
+    *txn.add_success()->mutable_request_put() = put_of(key, "0");
+  }
+  const int64_t first =
+      ask<etcd::TxnResponse>(ensemble_.open_etcd(1), EtcdMethod::kTxn, txn).header().revision();
+  restart(1);
+  put(ensemble_.open_etcd(1), "/d/new", "1");
+  EXPECT_THAT(resumed(1, first),
+              ElementsAre("created", "PUT /d/z=0", "PUT /d/a=0", "PUT /d/new=1"));
+}
+
+// etcd's queue recipe and Vitess watch from the revision of a read, not from the one after it.
+TEST_F(EtcdWatching, AWatchFromTheFirstRevisionThatAClientSeesIsComplete) {
+  ensemble_.write(1, "/before");
+  Client& client = ensemble_.open_etcd(follower_);
+  const int64_t first =
+      ask<etcd::RangeResponse>(client, EtcdMethod::kRange, with_key<etcd::RangeRequest>("/d/a"))
+          .header()
+          .revision();
+  put(client, "/d/a", "1");
+  remove(client, "/d/a");
+  ensemble_.run();
+  for (const int member : {1, 2, 3}) {
+    EXPECT_THAT(resumed(member, first), ElementsAre("created", "PUT /d/a=1", "DELETE /d/a was 1"));
+    EXPECT_THAT(told(watch(ensemble_.open_etcd(member), "/d/never", {.start = first})),
+                ElementsAre("created"));
+  }
+}
+
+TEST_F(EtcdWatching, OnANewEnsembleAWatchFromRevisionOneIsComplete) {
+  ensemble_.advance(1'000);  // the first configuration has a revision
+  Client& client = ensemble_.open_etcd(1);
+  put(client, "/d/a", "1");
+  remove(client, "/d/a");
+  EXPECT_THAT(resumed(1, 1), ElementsAre("created", "PUT /d/a=1", "DELETE /d/a was 1"));
+}
+
+TEST_F(EtcdWatching, ANegativeStartIsRefusedAndCreatedIsNeverInTheFuture) {
+  Client& client = ensemble_.open_etcd(1);
+  const int64_t now = put(client, "/a", "1");
+  const auto refused = take<etcd::WatchResponse>(watch(client, "/a", {.start = -1}));
+  ASSERT_EQ(refused.size(), 1U);
+  EXPECT_TRUE(refused[0].canceled());
+  EXPECT_EQ(refused[0].cancel_reason(), etcd::kCompacted.status().text);
+  const EtcdStream future = watch(client, "/a", {.start = now + 100});
+  EXPECT_EQ(take<etcd::WatchResponse>(future).at(0).header().revision(), now);
 }
 
 TEST_F(EtcdWatching, ARangeThatMayHaveLostKeysBeforeTheListIsCompacted) {
   ensemble_.write(1, "/before");
   Client& client = ensemble_.open_etcd(1);
   const EtcdStream stream = watch(client, "/", {.range_end = "0", .start = 2});
+  ensemble_.advance(100);
   const int64_t first = take<etcd::WatchResponse>(stream).at(1).compact_revision();
   EXPECT_GT(first, 2);
   put(client, "/after", "1");
@@ -257,6 +382,7 @@ TEST_F(EtcdWatching, ManyWatchesOfOneStreamEndOneByOne) {
   etcd::WatchRequest cancel;
   cancel.mutable_cancel_request()->set_watch_id(0);
   ensemble_.send(client, stream, EtcdMethod::kWatch, cancel.SerializeAsString());
+  ensemble_.run();  // a cluster's first call waits for the list of deletions
   const auto responses = take<etcd::WatchResponse>(stream);
   ASSERT_EQ(responses.size(), 3u);
   EXPECT_EQ(responses[1].watch_id(), 1);

@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
+#include "server/state/etcd/deletions.h"
 #include "server/state/etcd/key_walk.h"
 #include "server/state/etcd/keys.h"
 #include "tests/unit/state/etcd/driver.h"
@@ -226,6 +228,48 @@ TEST_F(EtcdLeased, LocksOfEtcdsOwnRecipeStandInTheSameOrder) {
   EXPECT_THAT(driver_.children("/p/locks"), ElementsAre("0000000000", "0000000001"));
   EXPECT_EQ(driver_.remove_range(key), 1);
   EXPECT_THAT(driver_.children("/p/locks"), ElementsAre("0000000001"));
+}
+
+TEST_F(EtcdLeased, ALockKeyIsListedAndDeletedUnderTheNameWithWhichItWasWritten) {
+  driver_.state.feature_level = kLockNamesLevel;
+  driver_.write_etcd<etcd::PutResponse>(EtcdWrite::kListDeletions, etcd::PutRequest());
+  const int64_t lease = driver_.grant(30, 0xabc);
+  for (const std::string queue : {"/p/locks/", "/elections/n/locks/", "apart/locks/"}) {
+    const std::vector<std::string> keys = {queue + "2748", queue + "ABC", queue + "abc"};
+    for (const std::string& key : keys) {
+      EXPECT_TRUE(driver_.txn(create_of(key, key, lease)).succeeded()) << key;
+      EXPECT_EQ(driver_.range(range_of(key)).kvs(0).value(), key);
+    }
+    EXPECT_EQ(driver_.keys_below(queue), keys);
+  }
+  EXPECT_THAT(driver_.children("/p/locks"), ElementsAre("0000000000", "0000000001", "0000000002"));
+  EXPECT_EQ(driver_.remove_range("/p/locks/a", "/p/locks/b"), 1);
+  driver_.revoke(lease);
+  std::vector<std::string> deleted;
+  const KeyRange range("/p/", "/p0");
+  for (const Deletion& one :
+       find_deletions(driver_.state, range, {}, driver_.state.changed).found) {
+    deleted.push_back(one.key);
+  }
+  EXPECT_THAT(deleted, ElementsAre("/p/locks/abc", "/p/locks/2748", "/p/locks/ABC"));
+}
+
+TEST_F(EtcdLeased, ALockFromBeforeLevel5IsStillReleasedByItsHolder) {
+  driver_.state.feature_level = kWholeEtcdLevel;
+  const int64_t lease = driver_.grant(30, 0xabc);
+  EXPECT_EQ(driver_.put("/p/locks/abc", "", lease), "");
+  driver_.state.feature_level = kLockNamesLevel;
+  EXPECT_THAT(driver_.keys_below("/p/"), ElementsAre("/p/locks/2748"));
+  EXPECT_EQ(driver_.remove_range("/p/locks/abc"), 1);
+}
+
+TEST_F(EtcdLeased, ARangeThatFindsALockUnderBothOfItsNamesDeletesItOnce) {
+  driver_.state.feature_level = kWholeEtcdLevel;
+  EXPECT_EQ(driver_.put("p/locks/abc", "plain"), "");
+  EXPECT_EQ(driver_.put("p/locks/2748", "lock", driver_.grant(30, 0xabc)), "");
+  driver_.remove_range("p/", "p0");
+  EXPECT_EQ(driver_.error(), "");
+  EXPECT_THAT(driver_.keys(range_of("p/locks/2748")), IsEmpty());
 }
 
 TEST_F(EtcdLeased, CandidatesOfBothKindsOfClientsStandInOneOrder) {

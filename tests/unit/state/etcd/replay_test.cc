@@ -1,7 +1,8 @@
-// Entries of feature level 3 lie in the logs of released servers, and mean for ever what they
-// meant.
+// Entries of feature levels 3 and 4 lie in the logs of released servers, and must always give the
+// same state.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <random>
 #include <string>
 #include <vector>
@@ -49,6 +50,51 @@ TEST(EtcdReplay, ALogOfLevel3GivesTheStateThatItAlwaysGave) {
     driver.put("/sum", std::to_string(driver.state.digest.low()));
   }
   EXPECT_EQ(driver.state.digest.low(), 4383040923786262627U);
+}
+
+// With all that level 5 changes: lock names, the start of the list of deletions, and long txns.
+TEST(EtcdReplay, ALogOfLevel4GivesTheStateThatItAlwaysGave) {
+  EtcdDriver driver;
+  driver.state.feature_level = kWholeEtcdLevel;
+  driver.write_etcd<etcd::PutResponse>(EtcdWrite::kListDeletions, etcd::PutRequest());
+  std::mt19937 random(4);
+  const std::vector<std::string> queues = {"/a/locks", "/elections/n/locks", "b/locks", "/c"};
+  const std::vector<std::string> names = {"/2748", "/abc", "/ABC", "/aBc", "/65", "/101"};
+  const auto some_key = [&] {
+    const std::string& queue = queues[random() % queues.size()];
+    return queue + names[random() % names.size()];
+  };
+  for (int i = 0; i < 20'000; ++i) {
+    const int64_t lease = std::array{0xabc, 0x65, 65}[random() % 3];
+    const std::string key = some_key();
+    switch (random() % 10) {
+      case 0: driver.revoke(lease); break;
+      case 1:
+      case 2: driver.grant(30, lease); break;
+      case 3: driver.remove_range(key); break;
+      case 4: driver.remove_range(key, some_key()); break;
+      case 5: {
+        etcd::LockRequest lock;
+        lock.set_name(key.substr(0, key.rfind('/')));
+        lock.set_lease(lease);
+        driver.write_etcd<etcd::LockResponse>(EtcdWrite::kLock, lock);
+        break;
+      }
+      case 6: {
+        etcd::TxnRequest txn = create_of(key, "txn", lease);
+        txn.add_success()->mutable_request_delete_range()->set_key(some_key());
+        *txn.add_success()->mutable_request_txn() = create_of(some_key(), "nested");
+        for (int left = i % 50 == 0 ? 122 + i % 3 + i % 4 : 0; left > 0; --left) {
+          *txn.add_success()->mutable_request_range() = range_of(key);
+        }
+        driver.txn(txn);
+        break;
+      }
+      default: driver.put(key, std::to_string(i), lease);
+    }
+    driver.put("/sum", std::to_string(driver.state.digest.low()));
+  }
+  EXPECT_EQ(driver.state.digest.low(), 1U);
 }
 
 }  // namespace

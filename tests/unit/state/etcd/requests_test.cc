@@ -73,7 +73,8 @@ TEST_F(Etcd, WhateverIsAskedForIsAnswered) {
     const etcd::RangeRequest asked = range_of(key, end);
     if (!objection_to(asked, kEtcdLevel)) static_cast<void>(driver_.range(asked));
     const KeyRange range(key, end);
-    static_cast<void>(MissedChanges(driver_.state, range, Zxid(2)).search(SIZE_MAX));
+    static_cast<void>(
+        MissedChanges(driver_.state, range, Zxid(2), driver_.state.changed).search(SIZE_MAX));
     etcd::DeleteRangeRequest deletion;
     deletion.set_key(key);
     deletion.set_range_end(end);
@@ -304,6 +305,26 @@ TEST_F(Etcd, TxnsWithinEachOtherHaveABound) {
   EXPECT_FALSE(objection_to(wide, kWholeEtcdLevel));
   *wide.add_success()->mutable_request_range() = range_of("/a");
   EXPECT_EQ(objection_to(wide, kWholeEtcdLevel)->text, etcd::kTooManyOperations.text);
+}
+
+TEST_F(Etcd, FromLevel5OnEvaluationLimitsOnlyTheNestedTxns) {
+  etcd::TxnRequest wide;
+  for (int i = 0; i < 1'000; ++i) {
+    *wide.add_success()->mutable_request_put() = put_of("/put/" + std::to_string(i), "");
+    wide.add_success()->mutable_request_delete_range()->set_key("/gone/" + std::to_string(i));
+  }
+  driver_.state.feature_level = kLargeTxnLevel - 1;
+  EXPECT_FALSE(driver_.txn(wide).succeeded());
+  driver_.state.feature_level = kLargeTxnLevel;
+  EXPECT_EQ(driver_.txn(wide).responses_size(), 2'000);
+  wide.add_success()->mutable_request_delete_range()->set_key("/put/999");
+  EXPECT_EQ(objection_to(wide, kLargeTxnLevel)->text, etcd::kDuplicateKey.text);
+
+  etcd::TxnRequest nested;
+  for (int i = 0; i < kEtcdOperationsMax; ++i) nested.add_success()->mutable_request_txn();
+  EXPECT_FALSE(objection_to(nested, kLargeTxnLevel));
+  nested.add_success()->mutable_request_txn();
+  EXPECT_EQ(objection_to(nested, kLargeTxnLevel)->text, etcd::kTooManyOperations.text);
 }
 
 TEST_F(Etcd, OfAMissingKeyAllNumbersAreZeroAndNoValueCompares) {
