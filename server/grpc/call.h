@@ -33,6 +33,12 @@ struct Call {
   std::optional<std::string> request;  // of a method that takes one message, until it is complete
   bool is_given = false;               // the service knows of it
 
+  // The stream's flow-control window, less the initial window.
+  int64_t credit_bytes = 0;
+  // These are 0 unless a crowded session has admitted the call's current message.
+  size_t admitted_bytes = 0;  // the call may gather so many
+  size_t reserved_bytes = 0;  // the part that had not arrived at its admission
+
   // Set if the request is not gRPC. Its body is then in `request`.
   std::unique_ptr<JsonCall> json;
   size_t converting_bytes = 0;  // of a long answer that is not JSON yet

@@ -94,6 +94,8 @@ class ClientSession {
   [[nodiscard]] virtual bool is_over() const = 0;
   // What the client has done wrong, if that ends the connection.
   [[nodiscard]] virtual const std::string& error() const = 0;
+  // Requests that are incomplete, or that wait for the service.
+  [[nodiscard]] virtual size_t request_bytes() const = 0;
   [[nodiscard]] virtual size_t unsent_bytes() const = 0;
   // Of these, what takes memory for this session alone.
   [[nodiscard]] virtual size_t own_unsent_bytes() const = 0;

@@ -34,6 +34,9 @@ class JsonSession final : public ClientSession {
   [[nodiscard]] bool is_greeted() const override { return number_ > 0; }
   [[nodiscard]] bool is_over() const override { return is_over_ && out_.empty(); }
   [[nodiscard]] const std::string& error() const override { return error_; }
+  [[nodiscard]] size_t request_bytes() const override {
+    return in_.size() + (body_ ? body_->body().size() : 0);
+  }
   [[nodiscard]] size_t unsent_bytes() const override { return out_.size() + converting_bytes_; }
   [[nodiscard]] size_t own_unsent_bytes() const override { return unsent_bytes(); }
   [[nodiscard]] size_t unsent_answers_bytes() const override;

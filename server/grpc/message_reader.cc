@@ -14,7 +14,16 @@ void move_up_to(size_t size, std::string& gathered, std::string_view& bytes) {
   bytes.remove_prefix(count);
 }
 
+uint32_t announced_length(std::string_view prefix) {
+  return static_cast<uint32_t>(JuteReader(prefix.substr(1)).read_int());
+}
+
 }  // namespace
+
+size_t MessageReader::missing_bytes() const {
+  if (gathered_bytes() < kPrefixBytes) return 0;
+  return kPrefixBytes + announced_length(gathered_) - gathered_.size();
+}
 
 void MessageReader::clear() {
   is_given_ = false;
@@ -30,7 +39,7 @@ MessageReader::Verdict MessageReader::next(std::string_view& bytes, std::string_
   const std::string_view prefix = gathered_.empty() ? bytes : std::string_view(gathered_);
   if (prefix.size() < kPrefixBytes) return Verdict::kNeedMore;
   if (prefix.front() != 0) return Verdict::kCompressed;
-  const auto length = static_cast<uint32_t>(JuteReader(prefix.substr(1)).read_int());
+  const uint32_t length = announced_length(prefix);
   if (length > message_bytes_max_) return Verdict::kTooLong;
   const size_t size = kPrefixBytes + length;
   if (gathered_.empty() && bytes.size() >= size) {

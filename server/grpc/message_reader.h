@@ -31,6 +31,8 @@ class MessageReader {
   void clear();
   // Of a message whose end has not come.
   [[nodiscard]] size_t gathered_bytes() const { return is_given_ ? 0 : gathered_.size(); }
+  // The bytes that this message still lacks, or 0 if its length is not known yet.
+  [[nodiscard]] size_t missing_bytes() const;
 
  private:
   size_t message_bytes_max_;

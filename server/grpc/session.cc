@@ -38,10 +38,14 @@ nghttp2_nv header(std::string_view name, std::string_view value) {
 
 // What a client may send before any of it is taken.
 constexpr uint32_t kWindowBytes = 1024 * 1024;
+// The window of each stream in a crowded session. A request of this size never waits for admission.
+constexpr uint32_t kCrowdedWindowBytes = 1024;
 constexpr uint32_t kHeaderBytesMax = 16 * 1024;
 constexpr size_t kHeaderCostBytes = 32;  // of each, as HTTP/2 counts them
-// Messages that come in pieces may together take as much memory as so many of the longest ones.
-constexpr size_t kGatheredMessagesMax = 4;
+// A session is crowded when its incomplete messages exceed so many of the longest ones.
+constexpr size_t kCrowdedMessages = 2;
+// The admitted messages may together lack as many bytes as so many of the longest ones have.
+constexpr size_t kAdmittedMessagesMax = 4;
 // A watcher may be behind by as much as the window of recent events holds, and a little more.
 constexpr size_t kWatcherUnsentBytesMax = size_t{32} * 1024 * 1024;
 // A status may quote a key.
@@ -209,7 +213,13 @@ void Session::received_frame(const nghttp2_frame& frame) {
   if (frame.hd.type == NGHTTP2_HEADERS && frame.headers.cat == NGHTTP2_HCAT_REQUEST) {
     begin_call(stream, *call);
   }
-  if (ends_stream(frame) && !call->end) client_ended(stream, *call);
+  if (ends_stream(frame)) {
+    if (!call->end) client_ended(stream, *call);
+  } else if (frame.hd.type == NGHTTP2_DATA) {
+    call->credit_bytes -= static_cast<int64_t>(frame.hd.length);
+    credit_stream(stream, *call);
+  }
+  regulate_windows();
 }
 
 // When grpc-go closes a connection, its GOAWAY names a stream that this server never opened.
@@ -234,7 +244,7 @@ void Session::begin_call(int32_t stream, Call& call) {
 }
 
 void Session::received_data(int32_t stream, std::string_view bytes) {
-  credit(stream, bytes.size());
+  credit_connection(bytes.size());
   Call* call = find(stream);
   if (call == nullptr || call->end) return;
   gathered_bytes_ -= call->gathered_bytes();
@@ -243,8 +253,7 @@ void Session::received_data(int32_t stream, std::string_view bytes) {
   } else {
     read_messages(stream, *call, bytes);
   }
-  const size_t bytes_max = kGatheredMessagesMax * limits_.message_bytes_max;
-  if (!call->end && gathered_bytes_ + call->gathered_bytes() > bytes_max) {
+  if (!call->end && gathered_bytes_ + call->gathered_bytes() > gathered_bytes_max()) {
     give_up(stream, *call, etcd::kTooManyRequests);
   }
   if (call->end) {
@@ -276,23 +285,108 @@ void Session::take_message(int32_t stream, Call& call, std::string_view message)
     } else {
       call.request = message;  // given when the client has ended its part
     }
-  } else if (may_give()) {
+    return;
+  }
+  end_admission(stream, call);
+  if (may_give()) {
     give(stream, call, message);
   } else {
-    waiting_.push_back({stream, std::string(message)});
+    give_later({stream, std::string(message)});
   }
 }
 
 void Session::client_ended(int32_t stream, Call& call) {
-  if (call.request) gathered_bytes_ -= call.request->size();
+  gathered_bytes_ -= call.gathered_bytes();
+  call.reader.clear();
+  end_admission(stream, call);
   if (!call.request && !is_streaming(*call.method)) {
     end(stream, call, kNotOneMessage.status());
   } else if (may_give()) {
     give(stream, call, call.request);
   } else {
-    waiting_.push_back({stream, std::move(call.request)});
+    give_later({stream, std::move(call.request)});
   }
   call.request.reset();
+}
+
+// ---- flow control of requests -------------------------------------------------------------------
+
+void Session::credit_connection(size_t bytes) {
+  if (may_give()) {
+    nghttp2_session_consume_connection(http_.get(), bytes);
+  } else {
+    owed_bytes_ += bytes;
+  }
+}
+
+// Refills the stream's window when half of it is used, or queues the stream for admission.
+void Session::credit_stream(int32_t stream, Call& call) {
+  if (call.end) return;
+  int64_t wanted = kWindowBytes;
+  if (is_crowded_) {
+    const size_t allowed = std::max<size_t>(call.admitted_bytes, kCrowdedWindowBytes);
+    wanted = static_cast<int64_t>(allowed) - static_cast<int64_t>(call.gathered_bytes());
+  }
+  if (wanted <= 0) {
+    if (call.admitted_bytes == 0) unadmitted_.insert(stream);
+    return;
+  }
+  const int64_t window = call.credit_bytes + (is_crowded_ ? kCrowdedWindowBytes : kWindowBytes);
+  if (window > wanted / 2 || nghttp2_session_get_stream_remote_close(http_.get(), stream) != 0) {
+    return;
+  }
+  call.credit_bytes += wanted - window;
+  nghttp2_submit_window_update(http_.get(), NGHTTP2_FLAG_NONE, stream,
+                               static_cast<int32_t>(wanted - window));
+}
+
+void Session::regulate_windows() {
+  const size_t crowded_bytes = kCrowdedMessages * limits_.message_bytes_max;
+  if (!is_crowded_) {
+    if (gathered_bytes_ <= crowded_bytes) return;
+    set_crowded(true);
+  }
+  admit_requests();
+  if (unadmitted_.empty() && gathered_bytes_ <= crowded_bytes / 2) set_crowded(false);
+}
+
+// A new initial window also changes the windows of all open streams, by the difference.
+void Session::set_crowded(bool is_crowded) {
+  is_crowded_ = is_crowded;
+  const nghttp2_settings_entry window{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+                                      is_crowded ? kCrowdedWindowBytes : kWindowBytes};
+  nghttp2_submit_settings(http_.get(), NGHTTP2_FLAG_NONE, &window, 1);
+  for (auto& [stream, call] : calls_) credit_stream(stream, call);
+}
+
+void Session::admit_requests() {
+  while (!unadmitted_.empty()) {
+    const int32_t stream = *unadmitted_.begin();
+    Call& call = calls_.at(stream);
+    // The length of a JSON body is unknown until it ends.
+    const size_t missing =
+        call.json ? limits_.body_bytes_max() - call.gathered_bytes() : call.reader.missing_bytes();
+    if (reserved_bytes_ + missing > kAdmittedMessagesMax * limits_.message_bytes_max) return;
+    unadmitted_.erase(unadmitted_.begin());
+    reserved_bytes_ += missing;
+    call.reserved_bytes = missing;
+    // Some clients need an open window even for the empty frame that ends their stream.
+    call.admitted_bytes = call.gathered_bytes() + missing + 1;
+    credit_stream(stream, call);
+  }
+}
+
+void Session::end_admission(int32_t stream, Call& call) {
+  reserved_bytes_ -= std::exchange(call.reserved_bytes, 0);
+  call.admitted_bytes = 0;
+  if (is_crowded_) unadmitted_.erase(stream);
+}
+
+// Only a client that ignores the smaller windows can exceed this. Another client sends at most one
+// frame and one window of the connection before it learns of them.
+size_t Session::gathered_bytes_max() const {
+  return (kCrowdedMessages + kAdmittedMessagesMax) * limits_.message_bytes_max +
+         size_t{2} * kWindowBytes + calls_.size() * kCrowdedWindowBytes;
 }
 
 // ---- to the service -----------------------------------------------------------------------------
@@ -321,35 +415,30 @@ void Session::give(int32_t stream, Call& call, const std::optional<std::string_v
   }
 }
 
+void Session::give_later(Waiting waiting) {
+  waiting_bytes_ += waiting.bytes();
+  waiting_.push_back(std::move(waiting));
+}
+
 void Session::give_waiting() {
   std::deque<Waiting> waiting;
   waiting.swap(waiting_);
   while (!waiting.empty() && may_give()) {
     const Waiting next = std::move(waiting.front());
     waiting.pop_front();
+    waiting_bytes_ -= next.bytes();
     Call* call = find(next.stream);
     if (call != nullptr && !call->end) give(next.stream, *call, next.message);
   }
   waiting_.swap(waiting);
-  if (!may_give()) return;
-  for (const auto& [stream, bytes] : std::exchange(owed_, {})) credit(stream, bytes);
-}
-
-void Session::credit(int32_t stream, size_t bytes) {
-  if (may_give()) {
-    nghttp2_session_consume(http_.get(), stream, bytes);
-  } else if (!owed_.empty() && owed_.back().first == stream) {
-    owed_.back().second += bytes;
-  } else {
-    owed_.emplace_back(stream, bytes);
-  }
+  credit_connection(std::exchange(owed_bytes_, 0));
 }
 
 bool Session::step() {
   if (!converting_.empty()) convert_piece();
   bool has_told = !given_up_.empty();
   for (const int32_t stream : std::exchange(given_up_, {})) service_.cancelled(stream);
-  if (!is_paused_ && (!waiting_.empty() || !owed_.empty())) {
+  if (!is_paused_ && (!waiting_.empty() || owed_bytes_ > 0)) {
     const size_t waited = waiting_.size();
     give_waiting();
     has_told |= waiting_.size() < waited;
@@ -502,7 +591,9 @@ void Session::closed_stream(int32_t stream) {
   gathered_bytes_ -= call->gathered_bytes();
   forget_unsent(*call);
   if (call->is_awaited()) given_up_.push_back(stream);
+  end_admission(stream, *call);
   calls_.erase(stream);
+  regulate_windows();
 }
 
 void Session::go_away() {
@@ -512,6 +603,7 @@ void Session::go_away() {
                         nghttp2_session_get_last_proc_stream_id(http_.get()), NGHTTP2_NO_ERROR,
                         nullptr, 0);
   waiting_.clear();
+  waiting_bytes_ = 0;
   for (auto& [stream, call] : calls_) {
     const bool is_worked_on = call.is_given && !is_endless(*call.method);
     if (!call.end && !is_worked_on) give_up(stream, call, etcd::kStopped);

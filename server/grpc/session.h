@@ -6,6 +6,12 @@
 // wait here and the client is given no more credit. The socket is read all the same: pings must be
 // answered, and answers need the credit that the client gives.
 //
+// Large requests: a client may interleave many of them, so that none becomes complete. When they
+// hold too much memory, the session is *crowded*. It then shrinks the window of every stream to the
+// size of a small request, and admits larger ones, oldest first, as far as their rest fits into a
+// budget. Withholding the connection's window instead would also block the requests that could
+// finish. The usual windows return when no request waits any more.
+//
 // One thread at a time. Memory has a bound, whatever the client does.
 #pragma once
 
@@ -16,6 +22,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -52,6 +59,7 @@ class Session final : public ClientSession {
   [[nodiscard]] bool is_greeted() const override { return is_greeted_; }
   [[nodiscard]] bool is_over() const override;
   [[nodiscard]] const std::string& error() const override { return error_; }
+  [[nodiscard]] size_t request_bytes() const override { return gathered_bytes_ + waiting_bytes_; }
   [[nodiscard]] size_t unsent_bytes() const override { return unsent_bytes_; }
   [[nodiscard]] size_t own_unsent_bytes() const override { return own_unsent_bytes_; }
   [[nodiscard]] size_t unsent_answers_bytes() const override { return unsent_answers_bytes_; }
@@ -64,6 +72,8 @@ class Session final : public ClientSession {
   struct Waiting {
     int32_t stream;
     std::optional<std::string> message;  // none: the client has ended its part
+
+    [[nodiscard]] size_t bytes() const { return sizeof(Waiting) + (message ? message->size() : 0); }
   };
 
   static const nghttp2_session_callbacks* callbacks();
@@ -99,13 +109,22 @@ class Session final : public ClientSession {
   }
   void forget_unsent(Call& call);
   void give(int32_t stream, Call& call, const std::optional<std::string_view>& message);
+  void give_later(Waiting waiting);
   void give_waiting();
-  void credit(int32_t stream, size_t bytes);
   void send_messages(int32_t stream, Call& call);
   void end(int32_t stream, Call& call, replica::EtcdStatus status);
   void give_up(int32_t stream, Call& call, const etcd::Refusal& why);
   // Submits the headers of a response whose body is `call.unsent`.
   void respond(int32_t stream, Call& call, std::span<const nghttp2_nv> headers);
+
+  // Flow control of requests.
+  void credit_connection(size_t bytes);
+  void credit_stream(int32_t stream, Call& call);
+  void regulate_windows();
+  void set_crowded(bool is_crowded);
+  void admit_requests();
+  void end_admission(int32_t stream, Call& call);
+  [[nodiscard]] size_t gathered_bytes_max() const;
 
   // Streams that are not gRPC.
   void begin_json(int32_t stream, Call& call, std::string_view target);
@@ -118,18 +137,22 @@ class Session final : public ClientSession {
   SessionLimits limits_;
   std::unordered_map<int32_t, Call> calls_;
   std::deque<Waiting> waiting_;
-  std::vector<std::pair<int32_t, size_t>> owed_;  // credit of what came meanwhile, by stream
-  std::vector<int32_t> given_up_;                 // of which the service does not know yet
-  std::deque<int32_t> converting_;                // streams with a long answer for JSON
+  std::set<int32_t> unadmitted_;    // streams whose large request waits for its window
+  std::vector<int32_t> given_up_;   // of which the service does not know yet
+  std::deque<int32_t> converting_;  // streams with a long answer for JSON
   size_t work_bytes_ = 0;
   std::string* out_ = nullptr;  // where `write` writes to, and until it is so long
   size_t out_bytes_max_ = 0;
   size_t gathered_bytes_ = 0;  // of incomplete messages
+  size_t reserved_bytes_ = 0;  // for admitted messages
+  size_t waiting_bytes_ = 0;
+  size_t owed_bytes_ = 0;  // the connection's credit, which is withheld while messages wait
   size_t unsent_bytes_ = 0;
   size_t own_unsent_bytes_ = 0;
   size_t unsent_answers_bytes_ = 0;
   std::string error_;
   bool is_paused_ = false;  // by the service
+  bool is_crowded_ = false;
   bool is_greeted_ = false;
   bool has_gone_away_ = false;
   bool has_client_left_ = false;  // it has sent GOAWAY without an error

@@ -60,6 +60,7 @@ void test_input(const uint8_t* bytes, size_t size) {
   session.go_away();
   step(session, service);
   CHECK(session.is_over() || session.calls() > 0);
+  CHECK(session.calls() > 0 || session.request_bytes() == 0);
 }
 
 const fuzz::Target kTarget("grpc_session_fuzz", test_input);

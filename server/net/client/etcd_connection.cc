@@ -221,6 +221,7 @@ size_t EtcdConnection::resume_sending(size_t bytes_max) {
   written += session_->take_work_bytes() + continue_download();
   tell_if_full();
   note_unsent();
+  note_request_bytes();
   if (unsent_bytes() > listener_.options().max_unsent_bytes) {
     fail(listener_.slow_reader(*this));
   } else if (is_blocked_) {
@@ -254,6 +255,11 @@ void EtcdConnection::tell_if_full() {
   if (!is_introduced_) return;
   const bool is_full = session_->unsent_answers_bytes() > listener_.options().unsent_pause_bytes;
   if (std::exchange(is_full_, is_full) != is_full) handler().etcd_full(id_, is_full);
+}
+
+void EtcdConnection::note_request_bytes() {
+  const size_t bytes = is_dropped_ ? 0 : session_->request_bytes();
+  listener_.stats().read_buffer_bytes += bytes - std::exchange(noted_request_bytes_, bytes);
 }
 
 void EtcdConnection::stop_reading() {
@@ -307,6 +313,7 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
 void EtcdConnection::drop() {
   if (!is_dropped_) session_->forget_answers();
   ClientSocket::drop();
+  note_request_bytes();
 }
 
 void EtcdConnection::tell_closed(std::string_view reason) {

@@ -75,6 +75,8 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   [[nodiscard]] bool is_all_out() const { return out_.empty() && wire_.unsent_bytes() == 0; }
   // Tells the loop if the client has ceased to take its answers, or has begun again.
   void tell_if_full();
+  // Reports the memory of unfinished requests to the memory budget.
+  void note_request_bytes();
   void finish_sending();
 
   std::unique_ptr<grpc::ClientSession> session_;  // since the start
@@ -85,6 +87,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   std::vector<state::AuthId> ids_;
   std::set<int32_t> syncing_downloads_;  // streams that wait for the leader
   int64_t answering_ms_ = 0;             // when a call was last seen in progress
+  size_t noted_request_bytes_ = 0;
   bool is_introduced_ = false;
   bool is_tool_ = false;  // it has scraped or downloaded
   bool is_full_ = false;  // the loop knows that the client takes no answers

@@ -5,6 +5,7 @@ grpc_tests = files(
   'message_reader_test.cc',
   'methods_test.cc',
   'percent_test.cc',
+  'session_flow_test.cc',
   'session_json_test.cc',
   'session_limits_test.cc',
   'session_test.cc',

@@ -48,19 +48,6 @@ TEST_F(GrpcLimits, ACallOfOneMessageHasOne) {
   EXPECT_THAT(service_.messages, IsEmpty());
 }
 
-// Its memory would have to be ours.
-TEST_F(GrpcLimits, MessagesThatNeverBecomeCompleteTakeLittle) {
-  const std::string begun = framed(std::string(kMessageBytesMax, 'x')).substr(0, kMessageBytesMax);
-  constexpr int kCalls = 10;
-  int refused = 0;
-  for (int i = 0; i < kCalls; ++i) {
-    const int32_t stream = client_.call(kPut, begun, false);
-    talk();
-    if (client_.status(stream) == "8") ++refused;
-  }
-  EXPECT_EQ(refused, kCalls - 4);
-}
-
 TEST_F(GrpcLimits, AClientHasNoMoreCreditThanTheServiceTakesAndPingsAreAnsweredAllTheSame) {
   service_.takes_more = false;
   const int32_t stream = client_.call(kWatch, "", false);
@@ -110,17 +97,6 @@ TEST_F(GrpcLimits, AWatcherThatTakesNothingIsEndedBeforeItTakesAllMemory) {
   EXPECT_THAT(service_.cancelled_streams, IsEmpty());  // the service may be at work
   server_.step();
   EXPECT_THAT(service_.cancelled_streams, ElementsAre(stream));
-}
-
-TEST_F(GrpcLimits, CompleteMessagesOfCallsThatNeverEndTakeLittleToo) {
-  constexpr int kCalls = 10;
-  int refused = 0;
-  for (int i = 0; i < kCalls; ++i) {
-    const int32_t stream = client_.call(kPut, framed(std::string(kMessageBytesMax, 'x')), false);
-    talk();
-    if (client_.status(stream) == "8") ++refused;
-  }
-  EXPECT_EQ(refused, kCalls - 4);
 }
 
 TEST_F(GrpcLimits, ThousandsOfStreamsAreServedOnOneConnection) {

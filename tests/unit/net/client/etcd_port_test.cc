@@ -174,6 +174,14 @@ TEST_F(EtcdClients, WhoIsPausedGoesOnWhenTheLoopSaysSo) {
   EXPECT_THAT(etcd_.messages, SizeIs(3));
 }
 
+TEST_F(EtcdClients, AnIncompleteRequestCountsAsMemoryUntilItsConnectionCloses) {
+  start();
+  client_.call(grpc::kPut, grpc::framed(std::string(20'000, 'x')).substr(0, 10'000), false);
+  EXPECT_TRUE(talk_until([&] { return listener_->port_stats().read_buffer_bytes == 10'000; }));
+  listener_->close_all();
+  EXPECT_EQ(listener_->port_stats().read_buffer_bytes, 0U);
+}
+
 TEST_F(EtcdClients, WhoAsksTooFastWaitsAndNothingIsLost) {
   options_.max_requests_per_second = 50;
   start();
