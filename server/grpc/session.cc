@@ -46,6 +46,10 @@ constexpr size_t kHeaderCostBytes = 32;  // of each, as HTTP/2 counts them
 constexpr size_t kCrowdedMessages = 2;
 // The admitted messages may together lack as many bytes as so many of the longest ones have.
 constexpr size_t kAdmittedMessagesMax = 4;
+// A client ends each watch and each call that times out with a reset, and may end all at once.
+// nghttp2 closes a connection that exceeds these limits; its defaults are 1,000 and 33.
+constexpr uint64_t kResetBurstMax = uint64_t{2} * kCallsPerConnectionMax;
+constexpr uint64_t kResetsPerSecondMax = kCallsPerConnectionMax;
 // A watcher may be behind by as much as the window of recent events holds, and a little more.
 constexpr size_t kWatcherUnsentBytesMax = size_t{32} * 1024 * 1024;
 // A status may quote a key.
@@ -155,6 +159,7 @@ Session::Session(Service& service, const SessionLimits& limits)
   CHECK(nghttp2_option_new(&options) == 0);
   nghttp2_option_set_no_auto_window_update(options, 1);
   nghttp2_option_set_no_closed_streams(options, 1);
+  nghttp2_option_set_stream_reset_rate_limit(options, kResetBurstMax, kResetsPerSecondMax);
   // What a request must have is looked at below. Older clients of etcd, and those whose endpoint is
   // http://host:port, name a host that HTTP/2 does not permit.
   nghttp2_option_set_no_http_messaging(options, 1);
@@ -420,6 +425,18 @@ void Session::give_later(Waiting waiting) {
   waiting_.push_back(std::move(waiting));
 }
 
+// A request without a body uses no window, so a client could otherwise add and reset them without
+// end. The queue is searched only after a number of closed streams that pays for the search.
+void Session::drop_waiting_of_closed() {
+  if (++closed_since_search_ <= waiting_.size() / 2) return;
+  closed_since_search_ = 0;
+  std::erase_if(waiting_, [&](const Waiting& waiting) {
+    if (calls_.contains(waiting.stream)) return false;
+    waiting_bytes_ -= waiting.bytes();
+    return true;
+  });
+}
+
 void Session::give_waiting() {
   std::deque<Waiting> waiting;
   waiting.swap(waiting_);
@@ -593,6 +610,7 @@ void Session::closed_stream(int32_t stream) {
   if (call->is_awaited()) given_up_.push_back(stream);
   end_admission(stream, *call);
   calls_.erase(stream);
+  if (!waiting_.empty()) drop_waiting_of_closed();
   regulate_windows();
 }
 

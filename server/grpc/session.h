@@ -110,6 +110,7 @@ class Session final : public ClientSession {
   void forget_unsent(Call& call);
   void give(int32_t stream, Call& call, const std::optional<std::string_view>& message);
   void give_later(Waiting waiting);
+  void drop_waiting_of_closed();
   void give_waiting();
   void send_messages(int32_t stream, Call& call);
   void end(int32_t stream, Call& call, replica::EtcdStatus status);
@@ -146,6 +147,7 @@ class Session final : public ClientSession {
   size_t gathered_bytes_ = 0;  // of incomplete messages
   size_t reserved_bytes_ = 0;  // for admitted messages
   size_t waiting_bytes_ = 0;
+  size_t closed_since_search_ = 0;  // streams, since `waiting_` was last searched for them
   size_t owed_bytes_ = 0;  // the connection's credit, which is withheld while messages wait
   size_t unsent_bytes_ = 0;
   size_t own_unsent_bytes_ = 0;

@@ -121,6 +121,33 @@ TEST_F(GrpcLimits, TheServiceIsToldWhenAClientHasAllTheCallsThatItMay) {
   EXPECT_THAT(service_.messages, SizeIs(4));
 }
 
+TEST_F(GrpcLimits, ManyCancelledWatchesDoNotEndTheConnection) {
+  constexpr size_t kWatches = 5'000;
+  for (size_t i = 0; i < kWatches && !server_.is_over(); ++i) {
+    const int32_t stream = client_.call(kWatch, framed("create"), false);
+    talk();
+    client_.cancel(stream);
+    talk();
+    ASSERT_FALSE(client_.last_stream()) << "GOAWAY after " << i;
+  }
+  EXPECT_EQ(service_.cancelled_streams.size(), kWatches);
+}
+
+TEST_F(GrpcLimits, CallsThatAreResetWhileTheyWaitDoNotPileUp) {
+  service_.takes_more = false;
+  client_.call(kPut, framed("first"));
+  client_.call(kPut, framed("second"));
+  for (int i = 0; i < 500; ++i) {
+    const int32_t stream = client_.http("GET", "/health");
+    talk();
+    client_.cancel(stream);
+    talk();
+  }
+  EXPECT_LT(server_.request_bytes(), 1'000U);
+  server_.resume();
+  EXPECT_EQ(service_.messages.back().text, "second");
+}
+
 TEST_F(GrpcLimits, HeadersHaveABound) {
   const int32_t stream = client_.call("/" + std::string(20'000, 'x'), framed("x"));
   talk();
