@@ -4,6 +4,7 @@
 #include <google/protobuf/util/json_util.h>
 
 #include <algorithm>
+#include <charconv>
 #include <memory>
 
 namespace topod::grpc {
@@ -18,6 +19,11 @@ constexpr size_t kJsonDepthMax = 256;
 // Of a value that an error quotes.
 constexpr size_t kQuotedBytesMax = 40;
 constexpr std::string_view kJsonSpace = " \t\r\n";
+constexpr std::string_view kNumberCharacters = "0123456789.eE+-";
+// lua-cjson writes 14 significant digits, so it rounds the integers from this one on.
+constexpr double kFirstRoundedByLua = 1e14;
+// The protobuf parser reads a fraction or an exponent as a double, which rounds from 2^53 on.
+constexpr double kFirstRoundedByDouble = 0x1p53;
 
 // An object or array that is open.
 struct JsonLevel {
@@ -63,6 +69,37 @@ std::string enum_error(const FieldDescriptor* field, std::string_view value) {
          field->name() + ": use one of " + names;
 }
 
+bool is_revision_or_lease(const FieldDescriptor* field) {
+  if (field == nullptr || field->type() != FieldDescriptor::TYPE_INT64) return false;
+  const std::string& name = field->name();
+  return name.ends_with("revision") || name == "rev" || name == "lease" || name == "id";
+}
+
+// A large number must spell out its last digit. An omitted zero looks like a digit that was lost.
+bool may_be_rounded(std::string_view number) {
+  if (number.find_first_of(".eE") == std::string_view::npos) return false;
+  double value = 0;  // it stays 0 for a malformed number, which the protobuf parser refuses
+  std::from_chars(number.begin(), number.end(), value);
+  if (value < kFirstRoundedByLua) return false;
+  if (value >= kFirstRoundedByDouble) return true;
+  const size_t mark = number.find_first_of("eE");
+  if (mark == std::string_view::npos) return false;
+  std::string_view power = number.substr(mark + 1);
+  if (power.starts_with('+')) power.remove_prefix(1);
+  int64_t exponent = 0;
+  std::from_chars(power.begin(), power.end(), exponent);
+  const size_t point = number.find('.');
+  return exponent > static_cast<int64_t>(point < mark ? mark - point - 1 : 0);
+}
+
+// Empty: the value is acceptable.
+std::string rounding_error(const FieldDescriptor* field, std::string_view value) {
+  if (!is_revision_or_lease(field) || !may_be_rounded(value)) return {};
+  return "the value " + std::string(value.substr(0, kQuotedBytesMax)) + " for " + field->name() +
+         " may have been rounded, and revisions and lease ids must be exact: send all digits, as "
+         "an integer or a string. With lua-cjson, call encode_number_precision(16)";
+}
+
 // Takes the first object from `text`, and returns it as the protobuf parser needs it. That parser
 // checks the syntax. When it ignores unknown fields, it also ignores unknown enum values.
 tl::expected<std::string, std::string> take_object(std::string_view& text, const Descriptor& type) {
@@ -71,6 +108,14 @@ tl::expected<std::string, std::string> take_object(std::string_view& text, const
   std::vector<JsonLevel> levels;
   do {
     const char c = text.front();
+    if (c >= '0' && c <= '9') {
+      const std::string_view number = text.substr(0, text.find_first_not_of(kNumberCharacters));
+      std::string error = rounding_error(levels.back().field, number);
+      if (!error.empty()) return tl::unexpected(std::move(error));
+      object += number;
+      text.remove_prefix(number.size());
+      continue;
+    }
     text.remove_prefix(1);
     object += c;
     if (c == '{' || c == '[') {
@@ -91,7 +136,9 @@ tl::expected<std::string, std::string> take_object(std::string_view& text, const
       JsonLevel& level = levels.back();
       if (level.expects_name) {
         level.field = field_named(level.type, value);
-      } else if (std::string error = enum_error(level.field, value); !error.empty()) {
+      } else if (std::string error =
+                     enum_error(level.field, value) + rounding_error(level.field, value);
+                 !error.empty()) {
         return tl::unexpected(std::move(error));
       }
       const std::string_view quote = text.substr(0, 1);

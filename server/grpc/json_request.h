@@ -1,5 +1,6 @@
 // Converts the body of a request to the JSON gateway into messages, by the rules of etcd's gateway:
 // unknown fields are ignored, unknown enum values are refused, and base64 may contain line ends.
+// Unlike there, a revision or a lease id that may have been rounded is refused.
 #pragma once
 
 #include <google/protobuf/message.h>

@@ -50,6 +50,44 @@ TEST(JsonRequest, AMisspeltEnumIsRefusedAtAnyDepth) {
       testing::HasSubstr("\"NODEL\""));
 }
 
+TEST(JsonRequest, ARoundedRevisionIsRefusedWithTheCure) {
+  for (const std::string number : {"3.9913442080771e+14", "3.991344208E14", "4e14", "1e+14",
+                                   R"("3.9913442080771e+14")", "9007199254740993.0"}) {
+    EXPECT_THAT(error_of_json<etcd::WatchRequest>(R"({"create_request":{"start_revision":)" +
+                                                  number + "}}"),
+                testing::AllOf(testing::HasSubstr("for start_revision"),
+                               testing::HasSubstr("encode_number_precision(16)")))
+        << number;
+  }
+}
+
+TEST(JsonRequest, EveryRevisionAndLeaseIdIsCheckedForRounding) {
+  const auto rounded = testing::HasSubstr("rounded");
+  EXPECT_THAT(error_of_json<etcd::RangeRequest>(R"({"revision": 4e14})"), rounded);
+  EXPECT_THAT(error_of_json<etcd::RangeRequest>(R"({"minCreateRevision":4e14})"), rounded);
+  EXPECT_THAT(error_of_json<etcd::TxnRequest>(R"({"compare":[{},{"mod_revision":4e14}]})"),
+              rounded);
+  EXPECT_THAT(error_of_json<etcd::TxnRequest>(R"({"success":[{"request_put":{"lease":4e14}}]})"),
+              rounded);
+  EXPECT_THAT(error_of_json<etcd::LeaseKeepAliveRequest>(R"({"ID":4e14})"), rounded);
+  EXPECT_THAT(error_of_json<etcd::ResignRequest>(R"({"leader":{"rev":4e14}})"), rounded);
+  EXPECT_EQ(error_of_json<etcd::RangeRequest>(R"({"limit":4e14,"note":{"revision":4e14}})"), "");
+}
+
+TEST(JsonRequest, AnExactRevisionMayHaveAnyForm) {
+  const auto revision_of = [](const std::string& number) {
+    return request_of_json<etcd::RangeRequest>(R"({"revision":)" + number + "}").revision();
+  };
+  EXPECT_EQ(revision_of("1e3"), 1'000);
+  EXPECT_EQ(revision_of("5.0"), 5);
+  EXPECT_EQ(revision_of("9.9e13"), 99'000'000'000'000);
+  EXPECT_EQ(revision_of("9007199254740993"), 9'007'199'254'740'993);
+  for (const char* number : {"399134420807710", R"("399134420807710")", "399134420807710.0",
+                             "3.99134420807710e+14", "3991344208077100e-1"}) {
+    EXPECT_EQ(revision_of(number), 399'134'420'807'710) << number;
+  }
+}
+
 TEST(JsonRequest, UnknownFieldsAreIgnoredWhateverTheyContain) {
   EXPECT_EQ(request_of_json<etcd::RangeRequest>(
                 R"({"note":{"sort_order":"x","text":["}\"\\n]\\"]},"limit":3})")
