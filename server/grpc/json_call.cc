@@ -5,6 +5,7 @@
 #include <google/protobuf/wire_format_lite.h>
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <utility>
 
@@ -29,6 +30,11 @@ constexpr std::string_view kHealthy = R"({"health":"true","reason":""})";
 constexpr std::string_view kUnhealthy = R"({"health":"false","reason":"there is no leader"})";
 constexpr std::string_view kProbePassed = "ok\n";
 constexpr std::string_view kNotReady = "[-]linearizable_read failed: etcdserver: no leader\n";
+// These checks pass while the server runs. It raises no CORRUPT alarm, and an observer serves all
+// calls, unlike a learner of etcd.
+constexpr std::array<std::string_view, 5> kPassingProbes{
+    "/livez", "/livez/serializable_read", "/readyz/serializable_read", "/readyz/data_corruption",
+    "/readyz/non_learner"};
 // Of a watch or of lease renewals. All of them are converted in one turn.
 constexpr size_t kRequestsPerBodyMax = 1'000;
 // JSON takes several times the memory and the time of the message.
@@ -60,6 +66,7 @@ int http_status_of(int32_t code) {
     case etcd::kPermissionDenied:
     case etcd::kResourceExhausted: return 403;
     case etcd::kFailedPrecondition: return 412;
+    case etcd::kUnknown: return 500;
     case etcd::kUnimplemented: return 501;
     default: return 503;
   }
@@ -128,11 +135,11 @@ std::optional<HttpPart> JsonCall::page_without_service() const {
   HttpPart page{.end = EtcdStatus{}};
   if (path == "/version") {
     const std::string version(replica::kEtcdVersion);
-    page.body = R"({"etcdserver":")" + version + R"(","etcdcluster":")" + version + "\"}";
+    page.body = R"({"etcdserver":")" + version + R"(","etcdcluster":")" + version +
+                R"(","storage":")" + version + "\"}";
   } else if (path == "/health" && has_parameter("serializable=true")) {
     page.body = kHealthy;
-  } else if (path == "/livez" || path == "/livez/serializable_read" ||
-             path == "/readyz/serializable_read" ||
+  } else if (std::ranges::find(kPassingProbes, path) != kPassingProbes.end() ||
              (path == "/readyz" && has_parameter("exclude=linearizable_read"))) {
     page.type = kPlainText;
     page.body = kProbePassed;

@@ -128,27 +128,32 @@ void JsonSession::answer(int32_t stream, std::optional<replica::ClientBytes> mes
   send(std::move(part));
 }
 
-// Some clients take each chunk for one message.
+// Some clients take each chunk for one message. HTTP/1.0 has no chunks, so the end of the
+// connection ends a stream there.
 void JsonSession::send(std::optional<HttpPart> part) {
   converting_bytes_ = call_->converting_bytes();
   if (!part) return;
-  if (!is_chunking_) {
+  const bool has_chunks = call_->request().is_version_1_1;
+  if (!is_streaming_) {
     http::Answer head{.status = part->status, .type = std::string(part->type)};
     if (part->is_gzip) head.headers = "Content-Encoding: gzip\r\n";
     if (part->end) {
       head.body = std::exchange(part->body, {});
     } else {
-      is_chunking_ = true;
-      head.headers += "Transfer-Encoding: chunked\r\n";
+      is_streaming_ = true;
+      keeps_connection_ &= has_chunks;
+      if (has_chunks) head.headers += "Transfer-Encoding: chunked\r\n";
       head.more = [] { return std::optional<std::string>(); };  // so it has no length
     }
     out_ += http::text_of(head, call_->request().is_head, keeps_connection_);
   }
-  if (!part->body.empty()) {
+  if (!has_chunks) {
+    out_ += part->body;
+  } else if (!part->body.empty()) {
     out_.append(fmt::format("{:x}\r\n", part->body.size())).append(part->body).append("\r\n");
   }
   if (!part->end) return;
-  if (std::exchange(is_chunking_, false)) out_ += "0\r\n\r\n";
+  if (std::exchange(is_streaming_, false) && has_chunks) out_ += "0\r\n\r\n";
   is_answering_ = false;
   is_over_ = !keeps_connection_;
 }

@@ -63,7 +63,7 @@ class JsonSession final : public ClientSession {
   size_t converting_bytes_ = 0;
   size_t work_bytes_ = 0;
   bool is_answering_ = false;  // the service has the call
-  bool is_chunking_ = false;   // the head of its response is out
+  bool is_streaming_ = false;  // the head of its response is out
   bool keeps_connection_ = false;
   bool is_paused_ = false;  // by the service
   bool is_over_ = false;

@@ -69,6 +69,7 @@ Parsed take_first_line(std::string_view line, Request& request, bool serves_post
     return refuse(400, "expected a request of HTTP\n");
   }
   request.is_version_1_1 = protocol == "HTTP/1.1";
+  request.keeps_connection = request.is_version_1_1;
   const std::string_view method = line.substr(0, target);
   request.is_head = method == "HEAD";
   request.is_post = serves_post && method == "POST";
@@ -107,9 +108,12 @@ Parsed take_header(std::string_view line, Request& request, Headers& headers) {
   } else if (name == "accept-encoding") {
     request.accepts_gzip = request.accepts_gzip || accepts_gzip(value);
   } else if (name == "user-agent") {
-    request.keeps_connection |= request.is_version_1_1;
+    request.is_hand_written = false;
   } else if (name == "connection") {
-    request.keeps_connection |= names(value, "keep-alive");
+    if (names(value, "keep-alive")) {
+      request.keeps_connection = true;
+      request.is_hand_written = false;
+    }
     headers.is_ended = headers.is_ended || names(value, "close");
   } else if (name == "transfer-encoding") {
     headers.has_other_coding |= request.is_chunked || lower_case(value) != "chunked";
@@ -221,6 +225,7 @@ tl::expected<size_t, Refusal> parse_head(std::string_view bytes, Request& reques
 tl::expected<size_t, Refusal> parse_request(std::string_view bytes, Request& request,
                                             size_t body_bytes_max) {
   const auto head_bytes = parse_head(bytes, request, body_bytes_max > 0);
+  request.keeps_connection &= !request.is_hand_written;
   if (!head_bytes || *head_bytes == 0 || !request.is_post) return head_bytes;
   if (request.is_chunked) return refuse(400, "a body needs a Content-Length\n");
   if (request.body_bytes > body_bytes_max) return refuse(413, "the body is too long\n");

@@ -26,9 +26,10 @@ struct Request {
   std::string body = {};           // of POST
   bool accepts_gzip = false;
   bool is_version_1_1 = false;
-  // The Connection header decides. The default is true for HTTP/1.1 with a User-Agent. A request
-  // without one is usually written by hand, in a script that reads until the connection closes.
+  // The Connection header decides. The default is true for HTTP/1.1.
   bool keeps_connection = false;
+  // The request has neither a User-Agent nor "Connection: keep-alive".
+  bool is_hand_written = true;
   // How the body of a POST is sent.
   size_t body_bytes = 0;
   bool is_chunked = false;
@@ -54,7 +55,8 @@ struct Refusal {
 
 // Takes the request that these bytes begin with, and returns its length; 0: its end has not come
 // yet. After a refusal nobody knows where the next request begins. POST is refused unless it may
-// have a body.
+// have a body. A hand-written request does not keep its connection, because monitoring scripts
+// read until the connection closes.
 [[nodiscard]] tl::expected<size_t, Refusal> parse_request(std::string_view bytes, Request& request,
                                                           size_t body_bytes_max = 0);
 

@@ -20,8 +20,7 @@ class Json(EtcdCase):
 
     def ask(self, path, **request):
         """One call on the connection that all calls share."""
-        self.connection.request('POST', f'/v3{path}', json.dumps(request),
-                                {'Connection': 'keep-alive'})
+        self.connection.request('POST', f'/v3{path}', json.dumps(request))
         return self.connection.getresponse()
 
     def test_a_key_is_the_same_for_both_kinds_of_clients(self):

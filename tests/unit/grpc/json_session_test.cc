@@ -135,6 +135,33 @@ TEST_F(JsonCalls, EachMessageOfAWatchIsAChunk) {
   EXPECT_TRUE(session_.is_over());
 }
 
+TEST_F(JsonCalls, AnHttp11ConnectionStaysOpenUnlessTheClientClosesIt) {
+  session_.receive("GET /version HTTP/1.1\r\nHost: x\r\n\r\n");
+  EXPECT_THAT(read(),
+              EndsWith(R"({"etcdserver":"3.6.0","etcdcluster":"3.6.0","storage":"3.6.0"})"));
+  EXPECT_FALSE(session_.is_over());
+  session_.receive("GET /version HTTP/1.1\r\nConnection: close\r\n\r\n");
+  EXPECT_THAT(read(), StartsWith("HTTP/1.1 200 "));
+  EXPECT_TRUE(session_.is_over());
+}
+
+TEST_F(JsonCalls, AStreamOverHttp10HasNoChunksAndEndsWithItsConnection) {
+  session_.receive("POST /v3/lease/keepalive HTTP/1.0\r\nConnection: keep-alive\r\n\r\n");
+  etcd::LeaseKeepAliveResponse renewed;
+  renewed.set_id(3);
+  answer(renewed, std::nullopt);
+  session_.answer(service_.messages.back().stream, std::nullopt, EtcdStatus{});
+  EXPECT_THAT(read(), AllOf(Not(HasSubstr("chunked")), Not(HasSubstr("Content-Length")),
+                            EndsWith("Connection: close\r\n\r\n{\"result\":{\"ID\":\"3\"}}\n")));
+  EXPECT_TRUE(session_.is_over());
+}
+
+TEST_F(JsonCalls, TheCodeUnknownIsStatus500) {
+  post("/v3/kv/put", "{}");
+  session_.answer(service_.messages.back().stream, std::nullopt, EtcdStatus{etcd::kUnknown, "x"});
+  EXPECT_THAT(read(), StartsWith("HTTP/1.1 500 Internal Server Error\r\n"));
+}
+
 TEST_F(JsonCalls, ARefusalHasAStatusOfHttp) {
   post("/v3/kv/put", "{}");
   session_.answer(service_.messages.back().stream, std::nullopt, etcd::kNoKey.status());
@@ -225,8 +252,9 @@ TEST_F(JsonCalls, OnlyReadinessDependsOnTheQuorum) {
   const auto get = [&](const std::string& path) {
     session_.receive("GET " + path + " HTTP/1.1\r\nConnection: keep-alive\r\n\r\n");
   };
-  for (const char* path : {"/livez", "/livez?verbose", "/health?exclude=NOSPACE&serializable=true",
-                           "/readyz?exclude=linearizable_read"}) {
+  for (const char* path :
+       {"/livez", "/livez?verbose", "/health?exclude=NOSPACE&serializable=true",
+        "/readyz?exclude=linearizable_read", "/readyz/data_corruption", "/readyz/non_learner"}) {
     get(path);
     EXPECT_THAT(read(), StartsWith("HTTP/1.1 200 ")) << path;
   }
