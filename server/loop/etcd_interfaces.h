@@ -62,13 +62,24 @@ class EtcdNet {
   virtual void resume_etcd(ConnectionId id) = 0;
 };
 
+// A backup file ends with its SHA-256.
+inline constexpr size_t kBackupHashBytes = 32;
+
+struct BackupPiece {
+  std::string bytes = {};  // empty: the file is complete
+  bool is_last = false;    // it ends with the hash, and has other bytes before that
+  // The source of the backup, and the last entry that it holds.
+  EnsembleId ensemble = {};
+  ServerId server = {};
+  Zxid zxid = {};
+};
+
 // The bytes of one backup file. It is read and destroyed on a thread of the client port, and may
 // block there. Destroying it cancels the backup.
 class BackupStream {
  public:
   virtual ~BackupStream() = default;
-  // The next piece. Empty: the file is complete.
-  virtual Result<std::string> next() = 0;
+  virtual Result<BackupPiece> next() = 0;
 };
 
 // Called on the loop's thread, so it must not touch files.

@@ -21,11 +21,11 @@ class TreeBackup final : public BackupStream {
   TreeBackup(std::shared_ptr<const storage::Store> store, Zxid applied, std::string data_dir)
       : store_(std::move(store)), applied_(applied), data_dir_(std::move(data_dir)) {}
 
-  Result<std::string> next() override {
+  Result<BackupPiece> next() override {
     std::string bytes;
     if (is_complete_) {
       storage::note_backup(data_dir_, time_ms_);
-      return bytes;
+      return BackupPiece{};
     }
     if (!produce_) TRY(open());
     while (bytes.empty() && !is_complete_) {
@@ -40,7 +40,7 @@ class TreeBackup final : public BackupStream {
       is_complete_ = !has_more;
     }
     if (is_complete_) produce_ = nullptr;
-    return bytes;
+    return BackupPiece{std::move(bytes), is_complete_, meta_.ensemble, meta_.server, meta_.zxid};
   }
 
  private:
@@ -48,7 +48,8 @@ class TreeBackup final : public BackupStream {
     for (int polls = 0;; ++polls) {
       if (polls > 0) std::this_thread::sleep_for(kCheckpointPoll);
       auto snapshot = TRY(store_->snapshot());
-      const Zxid zxid = TRY(snapshot.meta()).zxid;
+      meta_ = TRY(snapshot.meta());
+      const Zxid zxid = meta_.zxid;
       if (zxid < applied_ && polls < kCheckpointPollsMax) continue;
       if (zxid < applied_) {
         return failure(
@@ -67,6 +68,7 @@ class TreeBackup final : public BackupStream {
   const Zxid applied_;
   const std::string data_dir_;
   storage::Producer produce_;  // after the store: it holds a snapshot
+  storage::CheckpointMeta meta_;
   int64_t time_ms_ = 0;
   size_t used_bytes_ = 0;  // of the store, at the beginning
   bool is_complete_ = false;

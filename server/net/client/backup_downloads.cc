@@ -20,6 +20,27 @@ constexpr etcd::Refusal kTooManyDownloads{
     "this server is already sending as many backups as it can; try again later, or ask another "
     "member"};
 constexpr const char* kDownloadCancelled = "the download was cancelled";
+
+// As in etcd, `remaining_bytes` reaches 0 with the last data, and the hash follows as a message of
+// its own. The file is compressed while it is sent, so earlier values are only a lower bound.
+etcd::SnapshotResponse snapshot_message(const loop::BackupPiece& piece, size_t offset) {
+  etcd::SnapshotResponse response;
+  etcd::ResponseHeader& header = *response.mutable_header();
+  header.set_cluster_id(piece.ensemble.value());
+  header.set_member_id(piece.server.value());
+  header.set_revision(piece.zxid.value());
+  header.set_raft_term(epoch_of(piece.zxid).value());
+  response.set_version(std::string(replica::kEtcdVersion));
+  const size_t data_end = piece.bytes.size() - (piece.is_last ? loop::kBackupHashBytes : 0);
+  if (offset == data_end) {
+    response.set_blob(piece.bytes.substr(offset));
+    return response;
+  }
+  const size_t size = std::min(data_end - offset, kBackupMessageBytes);
+  response.set_blob(piece.bytes.substr(offset, size));
+  response.set_remaining_bytes(data_end - offset - size + (piece.is_last ? 0 : 1));
+  return response;
+}
 }  // namespace
 
 std::optional<replica::EtcdStatus> BackupDownloads::begin(const replica::EtcdStream& stream,
@@ -46,7 +67,8 @@ void BackupDownloads::read_piece(const replica::EtcdStream& stream, Download& do
   });
 }
 
-void BackupDownloads::take_piece(const replica::EtcdStream& stream, Result<std::string> piece) {
+void BackupDownloads::take_piece(const replica::EtcdStream& stream,
+                                 Result<loop::BackupPiece> piece) {
   const auto download = downloads_.find(stream);
   if (download == downloads_.end()) return;
   download->second.piece = std::move(piece);
@@ -61,21 +83,20 @@ std::optional<replica::EtcdAnswer> BackupDownloads::next(ConnectionId id, int64_
   if (found == downloads_.end()) return std::nullopt;
   replica::EtcdAnswer answer{found->first, std::nullopt, std::nullopt};
   Download& download = found->second;
-  const Result<std::string>& piece = *download.piece;
-  if (!piece || piece->empty()) {
+  const Result<loop::BackupPiece>& piece = *download.piece;
+  if (!piece || piece->bytes.empty()) {
     answer.end = piece ? replica::EtcdStatus{}
                        : replica::EtcdStatus{etcd::kFailedPrecondition,
                                              "the backup failed: " + piece.error().text()};
     finish(found, answer.end->text);
     return answer;
   }
-  etcd::SnapshotResponse response;
-  response.set_blob(piece->substr(download.taken_bytes, kBackupMessageBytes));
+  const etcd::SnapshotResponse response = snapshot_message(*piece, download.taken_bytes);
   answer.message.emplace(response.SerializeAsString());
   download.taken_bytes += response.blob().size();
   download.total_bytes += response.blob().size();
   download.waits_since_ms = now_ms;
-  if (download.taken_bytes == piece->size()) read_piece(answer.stream, download);
+  if (download.taken_bytes == piece->bytes.size()) read_piece(answer.stream, download);
   return answer;
 }
 

@@ -54,15 +54,15 @@ class BackupDownloads {
   struct Download {
     std::shared_ptr<Source> source;
     std::string client;
-    std::optional<Result<std::string>> piece = {};  // nothing: the worker is reading it
-    size_t taken_bytes = 0;                         // of the piece
+    std::optional<Result<loop::BackupPiece>> piece = {};  // nothing: the worker is reading it
+    size_t taken_bytes = 0;                               // of the piece
     uint64_t total_bytes = 0;
     int64_t waits_since_ms = 0;
   };
   using Downloads = std::map<replica::EtcdStream, Download>;
 
   void read_piece(const replica::EtcdStream& stream, Download& download);
-  void take_piece(const replica::EtcdStream& stream, Result<std::string> piece);
+  void take_piece(const replica::EtcdStream& stream, Result<loop::BackupPiece> piece);
   // `error` is empty if the whole file has been read.
   Downloads::iterator finish(Downloads::iterator download, const std::string& error);
 

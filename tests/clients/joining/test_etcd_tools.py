@@ -1,5 +1,6 @@
 """curl and etcdctl against the TLS client port of an ensemble that `topoctl init` has made."""
 
+import base64
 import hashlib
 import http.client
 import json
@@ -95,6 +96,23 @@ class EtcdTools(MachinesCase):
         response = connection.getresponse()
         self.addCleanup(response.close)
         return response
+
+    def test_a_download_says_when_only_its_hash_remains(self):
+        machine = self.machine()
+        machine.init()
+        self.certificate(machine, 'writer')
+        writer = self.kazoo([machine], self.own.parent, 'writer')
+        stat = writer.create('/large', os.urandom(500_000), include_data=True)[1]
+        self.certificate(machine, 'nightly', '--backup')
+        *data, last = [json.loads(line)['result'] for line in self.begin_download(machine)]
+        self.assertEqual(['remaining_bytes' in message for message in data + [last]],
+                         [True] * (len(data) - 1) + [False, False])
+        content = b''.join(base64.b64decode(message['blob']) for message in data)
+        self.assertEqual(hashlib.sha256(content).digest(), base64.b64decode(last['blob']))
+        self.assertEqual(data[0]['version'], '3.6.0')
+        self.assertEqual(set(data[0]['header']),
+                         {'cluster_id', 'member_id', 'revision', 'raft_term'})
+        self.assertGreaterEqual(int(data[0]['header']['revision']), stat.czxid)
 
     def test_a_download_waits_for_its_reader_and_ends_when_the_reader_goes(self):
         machine = self.machine()

@@ -28,7 +28,7 @@ struct SourceCounts {
 
 class ListedPieces final : public loop::BackupStream {
  public:
-  ListedPieces(std::vector<Result<std::string>> pieces, SourceCounts& counts)
+  ListedPieces(std::vector<Result<loop::BackupPiece>> pieces, SourceCounts& counts)
       : pieces_(std::move(pieces)), counts_(counts) {
     ++counts_.open;
   }
@@ -36,14 +36,14 @@ class ListedPieces final : public loop::BackupStream {
     EXPECT_NE(std::this_thread::get_id(), counts_.loop);
     --counts_.open;
   }
-  Result<std::string> next() override {
+  Result<loop::BackupPiece> next() override {
     EXPECT_NE(std::this_thread::get_id(), counts_.loop);
     ++counts_.reads;
     return pieces_.at(next_++);
   }
 
  private:
-  std::vector<Result<std::string>> pieces_;
+  std::vector<Result<loop::BackupPiece>> pieces_;
   SourceCounts& counts_;
   size_t next_ = 0;
 };
@@ -60,8 +60,11 @@ class BackupDownloading : public testing::Test {
     }
   }
 
-  std::vector<Result<std::string>> pieces_{std::string(200'000, 'a'), std::string("b"),
-                                           std::string()};
+  const std::string hash_ = std::string(loop::kBackupHashBytes, 'h');
+  std::vector<Result<loop::BackupPiece>> pieces_{
+      loop::BackupPiece{.bytes = std::string(200'000, 'a')},
+      loop::BackupPiece{.bytes = std::string(70'000, 'b') + hash_, .is_last = true},
+      loop::BackupPiece{}};
   const replica::EtcdStream stream_{ConnectionId(1), 1};
   SourceCounts counts_;
   asio::io_context io_;
@@ -78,8 +81,23 @@ TEST_F(BackupDownloading, TheMessagesAreTheFile) {
     ASSERT_TRUE(response.ParseFromString(answer.message->text()));
     file += response.blob();
   }
-  EXPECT_TRUE(file == std::string(200'000, 'a') + "b");
+  EXPECT_TRUE(file == std::string(200'000, 'a') + std::string(70'000, 'b') + hash_);
   EXPECT_EQ(answer.end, replica::EtcdStatus{});
+}
+
+TEST_F(BackupDownloading, OnlyTheHashFollowsWhenNoBytesRemain) {
+  ASSERT_FALSE(downloads_.begin(stream_, "a test"));
+  etcd::SnapshotResponse response;
+  size_t data_bytes = 0;
+  do {
+    ASSERT_TRUE(response.ParseFromString(next().message.value().text()));
+    data_bytes += response.blob().size();
+  } while (response.remaining_bytes() > 0);
+  ASSERT_EQ(data_bytes, 270'000U);
+  ASSERT_TRUE(response.ParseFromString(next().message.value().text()));
+  EXPECT_EQ(response.blob(), hash_);
+  EXPECT_EQ(response.remaining_bytes(), 0U);
+  EXPECT_EQ(next().end, replica::EtcdStatus{});
 }
 
 TEST_F(BackupDownloading, AFailureEndsTheCallWithItsReason) {
