@@ -52,6 +52,8 @@ class Service {
   // For stats: a call has got its status. No method: it is none that is served. The only one that
   // is also called from within `answer` and `go_away`.
   virtual void finished(std::optional<replica::EtcdMethod> /*method*/, int32_t /*code*/) {}
+  // A call has arrived that requires a leader. True: it must be refused with "no leader".
+  [[nodiscard]] virtual bool lacks_leader_for(replica::EtcdMethod /*method*/) { return false; }
   // The client has as many calls as it may. HTTP/2 makes it hold back the next until one ends.
   virtual void calls_limit_reached() {}
   // A call has been refused with `kTooLarge`.
@@ -81,6 +83,9 @@ class ClientSession {
                       const std::optional<replica::EtcdStatus>& end) = 0;
   // Takes no new calls, and ends those that the service does not work on, or that would never end.
   virtual void go_away() = 0;
+  // Ends the streams that require a leader with "no leader". Other calls keep waiting for their
+  // result, because a write may still be committed.
+  virtual void end_streams_that_need_leader() = 0;
   // Asks the client whether it lives. False: it cannot be asked.
   virtual bool ping() = 0;
   // The connection is gone, and nothing will be written any more: frees what was to be.

@@ -112,6 +112,9 @@ std::optional<HttpPart> JsonCall::begin(std::string_view body, const SessionLimi
     const auto refusal = request_.is_post ? refusal_of_route(request_.path) : std::nullopt;
     return end(refusal.value_or(EtcdStatus{etcd::kNotFound, "Not Found"}));
   }
+  if (request_.needs_leader && request_.is_post && service_.lacks_leader_for(route_->method)) {
+    return end(etcd::kNoLeader.status());
+  }
   is_scrape_ = route_->form == JsonRoute::Form::kMetrics &&
                service_.scrape(stream_, request_.query, request_.accepts_gzip);
   if (is_scrape_) return std::nullopt;
@@ -224,7 +227,10 @@ std::optional<HttpPart> JsonCall::convert_piece() {
   return end({});
 }
 
-HttpPart JsonCall::end(const EtcdStatus& status) {
+HttpPart JsonCall::end(EtcdStatus status) {
+  if (request_.needs_leader && status == etcd::kLeaderChanged.status()) {
+    status = etcd::kNoLeader.status();
+  }
   std::string().swap(long_answer_);
   if (!is_scrape_) service_.finished(method(), status.code);
   HttpPart part = std::exchange(response_, {});
@@ -243,7 +249,7 @@ HttpPart JsonCall::end(const EtcdStatus& status) {
     }
     part = {.status = http_status_of(status.code), .body = json_of(error)};
   }
-  part.end = status;
+  part.end = std::move(status);
   return part;
 }
 

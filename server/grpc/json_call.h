@@ -41,7 +41,7 @@ class JsonCall {
                                                const std::optional<replica::EtcdStatus>& status);
   // A long message is converted a few fields at a time, while `converting_bytes` is not 0.
   [[nodiscard]] std::optional<HttpPart> convert_piece();
-  [[nodiscard]] HttpPart end(const replica::EtcdStatus& status);
+  [[nodiscard]] HttpPart end(replica::EtcdStatus status);
 
   // Nothing: the path has no route.
   [[nodiscard]] std::optional<replica::EtcdMethod> method() const;

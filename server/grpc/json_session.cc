@@ -107,6 +107,12 @@ void JsonSession::go_away() {
   }
 }
 
+void JsonSession::end_streams_that_need_leader() {
+  if (!is_answering_ || !call_->request().needs_leader || !is_streaming(*call_->method())) return;
+  service_.cancelled(number_);
+  send(call_->end(etcd::kNoLeader.status()));
+}
+
 // ---- what goes out ------------------------------------------------------------------------------
 
 // All at once: an answer is in one piece, and the next one waits until it is out.

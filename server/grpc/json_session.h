@@ -27,6 +27,7 @@ class JsonSession final : public ClientSession {
   void answer(int32_t stream, std::optional<replica::ClientBytes> message,
               const std::optional<replica::EtcdStatus>& end) override;
   void go_away() override;
+  void end_streams_that_need_leader() override;
   bool ping() override { return false; }
   void forget_answers() override;
 

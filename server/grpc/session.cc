@@ -205,7 +205,8 @@ int Session::received_header(const nghttp2_frame& frame, std::string_view name,
   if (name == "accept-encoding") call->accepts_gzip |= http::accepts_gzip(value);
   if (name == "expect") call->expects_continue = value == "100-continue";
   if (name == "content-type") call->is_grpc = is_grpc_type(value);
-  if (name == "hasleader") call->needs_leader = value == "true";
+  if (name == "hasleader" || name == "grpc-metadata-hasleader")
+    call->needs_leader = value == "true";
   return 0;
 }
 
@@ -241,10 +242,10 @@ void Session::begin_call(int32_t stream, Call& call) {
   const std::string path = std::move(call.path);  // frees it
   if (call.verb != Call::Verb::kPost || !call.is_grpc) return begin_json(stream, call, path);
   const auto method = method_of(path);
-  if (method) {
-    call.method = *method;
-  } else {
-    end(stream, call, method.error());
+  if (!method) return end(stream, call, method.error());
+  call.method = *method;
+  if (call.needs_leader && service_.lacks_leader_for(*method)) {
+    end(stream, call, etcd::kNoLeader.status());
   }
 }
 
@@ -560,7 +561,7 @@ int Session::send_answer(nghttp2_session* /*http*/, nghttp2_frame* /*frame*/, co
 }
 
 void Session::end(int32_t stream, Call& call, EtcdStatus status) {
-  if (call.json) return send_part(stream, call, call.json->end(status));
+  if (call.json) return send_part(stream, call, call.json->end(std::move(status)));
   // Its client has asked to be told so, and goes on with another member.
   if (call.needs_leader && status == etcd::kLeaderChanged.status()) {
     status = etcd::kNoLeader.status();
@@ -628,6 +629,14 @@ void Session::go_away() {
   }
 }
 
+void Session::end_streams_that_need_leader() {
+  for (auto& [stream, call] : calls_) {
+    if (call.needs_leader && !call.end && call.method && is_streaming(*call.method)) {
+      give_up(stream, call, etcd::kNoLeader);
+    }
+  }
+}
+
 bool Session::ping() {
   nghttp2_submit_ping(http_.get(), NGHTTP2_FLAG_NONE, nullptr);
   return true;
@@ -649,7 +658,8 @@ void Session::begin_json(int32_t stream, Call& call, std::string_view target) {
   http::Request request{.is_head = call.verb == Call::Verb::kHead,
                         .is_post = call.verb == Call::Verb::kPost,
                         .origin = call.has_origin ? "a web page" : "",
-                        .accepts_gzip = call.accepts_gzip};
+                        .accepts_gzip = call.accepts_gzip,
+                        .needs_leader = call.needs_leader};
   const bool is_valid = call.verb != Call::Verb::kOther && target.size() < kTargetBytesMax &&
                         http::parse_target(target, request).has_value();
   call.json = std::make_unique<JsonCall>(service_, stream, std::move(request));

@@ -107,6 +107,8 @@ Parsed take_header(std::string_view line, Request& request, Headers& headers) {
     request.cookies = value;
   } else if (name == "accept-encoding") {
     request.accepts_gzip = request.accepts_gzip || accepts_gzip(value);
+  } else if (name == "grpc-metadata-hasleader") {
+    request.needs_leader = value == "true";
   } else if (name == "user-agent") {
     request.is_hand_written = false;
   } else if (name == "connection") {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +33,8 @@ class EtcdHandler {
   // connection until `EtcdNet::resume_etcd`.
   virtual bool etcd_message(replica::EtcdStream stream, replica::EtcdMethod method,
                             std::string_view message) = 0;
+  // How long this server has been without a leader, or without a quorum. Nothing: it has both.
+  [[nodiscard]] virtual std::optional<int64_t> etcd_leaderless_ms() const = 0;
   // A client that may download a backup asks for one; its connection need not have been opened. An
   // answer that ends with success means that this server is current, and the download may begin.
   virtual void etcd_backup_asked(replica::EtcdStream stream) = 0;

@@ -192,6 +192,14 @@ bool EventLoop::may_read_etcd(ConnectionId id) const {
          (may_write() && may_take_more(clients.outstanding_bytes_of(id)));
 }
 
+// An outage begins with the last contact, which may be earlier than the loss of the server's role.
+std::optional<int64_t> EventLoop::etcd_leaderless_ms() const {
+  std::optional<int64_t> since_ms = replica_.zab().outage_since_ms();
+  if (!since_ms) since_ms = replica_.leaderless_since_ms();
+  if (!since_ms) return std::nullopt;
+  return clock_.now().monotonic_ms() - *since_ms;
+}
+
 void EventLoop::etcd_backup_asked(replica::EtcdStream stream) { etcd().sync_for_backup(stream); }
 
 void EventLoop::etcd_backup_decided(std::vector<state::AuthId> ids, bool has_begun) {

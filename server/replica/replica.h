@@ -151,6 +151,8 @@ class Replica {
   [[nodiscard]] bool serving() const { return forwarding_.is_serving(); }
   // This server has been without a leader for longer than an election takes.
   [[nodiscard]] bool misses_leader() const;
+  // When this server stopped serving or began to suspect its leader. Nothing: it has a leader.
+  [[nodiscard]] std::optional<int64_t> leaderless_since_ms() const;
   [[nodiscard]] const zab::Zab& zab() const { return zab_; }
   [[nodiscard]] const state::State& state() const { return state_; }
   [[nodiscard]] const Clients& clients() const { return clients_; }
@@ -179,7 +181,6 @@ class Replica {
   void note_activity(SessionId id);
 
   void follow_leader();
-  [[nodiscard]] std::optional<int64_t> leaderless_since_ms() const;
   void become_ready_if_due();
   void check_founding();
   void begin_serving();

@@ -57,6 +57,7 @@ void test_input(const uint8_t* bytes, size_t size) {
     step(session, service);
     if (length % 2 == 0) session.resume();
   }
+  session.end_streams_that_need_leader();
   session.go_away();
   step(session, service);
   CHECK(session.is_over() || session.calls() > 0);

@@ -31,6 +31,12 @@ constexpr size_t kKeptOutBytes = size_t{4} * 1024;
 // A connection that asks nothing for so long is an etcd client's spare one. The server must keep
 // events for it, because the client's watches move here when another member fails.
 constexpr int64_t kSpareConnectionMs = 1'000;
+// A new stream that requires a leader is still accepted this early in an outage. The clients of a
+// leader that has crashed reopen their watches during the election, and a refusal would end them.
+constexpr int64_t kElectionGraceMs = 400;
+// Open streams that require a leader end after this time without one. As in etcd, it is three times
+// the silence after which a follower suspects its leader.
+constexpr int64_t kLeaderlessStreamMs = 1'200;
 // More of a backup is handed to a session only while it has less than this to send.
 constexpr size_t kDownloadUnsentBytes = size_t{128} * 1024;
 }  // namespace
@@ -145,6 +151,11 @@ void EtcdConnection::cancelled(int32_t stream) {
 void EtcdConnection::finished(std::optional<replica::EtcdMethod> method, int32_t code) {
   const std::string_view name = method ? grpc::name_of(*method) : "refused";
   ++listener_.stats().etcd.calls[{name, grpc::code_name(code)}];
+}
+
+bool EtcdConnection::lacks_leader_for(replica::EtcdMethod method) {
+  const std::optional<int64_t> leaderless_ms = handler().etcd_leaderless_ms();
+  return leaderless_ms && (!is_streaming(method) || *leaderless_ms >= kElectionGraceMs);
 }
 
 void EtcdConnection::calls_limit_reached() { listener_.etcd().note_calls_limit(*this); }
@@ -296,7 +307,13 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
   if (listener_.etcd().downloads().has_stalled(id_, now_ms)) {
     return "the client stopped reading its backup";
   }
-  if (session_->calls() > 0) answering_ms_ = now_ms;
+  if (session_->calls() > 0) {
+    answering_ms_ = now_ms;
+    if (handler().etcd_leaderless_ms().value_or(0) >= kLeaderlessStreamMs) {
+      session_->end_streams_that_need_leader();
+      send_in_turn();
+    }
+  }
   if (now_ms - heard_ms_ < kSilentMs) return std::nullopt;
   if (pinged_ms_ < 0) {
     if (!session_->ping()) {

@@ -54,6 +54,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   void ended(int32_t stream) override;
   void cancelled(int32_t stream) override;
   void finished(std::optional<replica::EtcdMethod> method, int32_t code) override;
+  [[nodiscard]] bool lacks_leader_for(replica::EtcdMethod method) override;
   void calls_limit_reached() override;
   void request_too_large() override;
   bool scrape(int32_t stream, const std::string& query, bool with_gzip) override;

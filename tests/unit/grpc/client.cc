@@ -89,9 +89,10 @@ ssize_t Client::read_body(nghttp2_session*, int32_t stream, uint8_t* room, size_
 }
 
 int32_t Client::call(std::string_view path, std::string body, bool ends, std::string_view type) {
-  const std::array headers{header_of(":method", "POST"),    header_of(":scheme", "http"),
-                           header_of(":path", path),        header_of(":authority", kAuthority),
-                           header_of("content-type", type), header_of("te", "trailers")};
+  std::vector headers{header_of(":method", "POST"),    header_of(":scheme", "http"),
+                      header_of(":path", path),        header_of(":authority", kAuthority),
+                      header_of("content-type", type), header_of("te", "trailers")};
+  if (requires_leader_) headers.push_back(header_of("hasleader", "true"));
   return submit(headers, std::move(body), ends);
 }
 

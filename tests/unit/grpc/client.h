@@ -42,6 +42,8 @@ class Client {
   // A request that is not gRPC, perhaps with one more header.
   int32_t http(std::string_view method, std::string_view path, std::string body = {},
                std::string_view name = "accept", std::string_view value = "*/*");
+  // Later gRPC calls carry the metadata of etcd's WithRequireLeader.
+  void require_leader() { requires_leader_ = true; }
   void send(int32_t stream, std::string_view body, bool ends = false);
   void cancel(int32_t stream);
   void ping();
@@ -78,6 +80,7 @@ class Client {
   int pongs_ = 0;
   std::optional<int32_t> last_stream_;  // that the server has worked on, if it goes away
   bool is_taking_ = true;
+  bool requires_leader_ = false;
   std::unique_ptr<nghttp2_session, Free> http_;
 };
 
@@ -95,6 +98,7 @@ class NotingService final : public Service {
   void ended(int32_t stream) override { ended_streams.push_back(stream); }
   void cancelled(int32_t stream) override { cancelled_streams.push_back(stream); }
 
+  bool lacks_leader_for(replica::EtcdMethod) override { return !has_leader; }
   void calls_limit_reached() override { ++limits_reached; }
   void request_too_large() override { ++too_large; }
   bool scrape(int32_t, const std::string& query, bool) override {
@@ -103,6 +107,7 @@ class NotingService final : public Service {
   }
 
   bool takes_more = true;
+  bool has_leader = true;
   bool has_certificate = false;
   int limits_reached = 0;
   int too_large = 0;

@@ -162,6 +162,28 @@ TEST_F(JsonCalls, TheCodeUnknownIsStatus500) {
   EXPECT_THAT(read(), StartsWith("HTTP/1.1 500 Internal Server Error\r\n"));
 }
 
+TEST_F(JsonCalls, ARequestMayRequireALeader) {
+  constexpr std::string_view kRequiresLeader = "Grpc-Metadata-Hasleader: true\r\n";
+  post("/v3/watch", "{}", kRequiresLeader);
+  answer(etcd::WatchResponse(), std::nullopt);
+  session_.end_streams_that_need_leader();
+  EXPECT_THAT(read(), AllOf(HasSubstr("etcdserver: no leader"), EndsWith("\r\n0\r\n\r\n")));
+  EXPECT_THAT(service_.cancelled_streams, SizeIs(1));
+
+  post("/v3/watch", "{}", kRequiresLeader);
+  session_.answer(service_.messages.back().stream, std::nullopt, etcd::kLeaderChanged.status());
+  EXPECT_THAT(read(), HasSubstr("etcdserver: no leader"));
+
+  service_.has_leader = false;
+  post("/v3/kv/put", "{}", kRequiresLeader);
+  EXPECT_THAT(read(), AllOf(StartsWith("HTTP/1.1 503 "), HasSubstr("etcdserver: no leader")));
+  EXPECT_THAT(service_.messages, SizeIs(2));
+
+  post("/v3/watch", "{}");
+  session_.end_streams_that_need_leader();
+  EXPECT_EQ(session_.calls(), 1U);
+}
+
 TEST_F(JsonCalls, ARefusalHasAStatusOfHttp) {
   post("/v3/kv/put", "{}");
   session_.answer(service_.messages.back().stream, std::nullopt, etcd::kNoKey.status());

@@ -44,6 +44,7 @@ class NotingEtcdHandler final : public loop::EtcdHandler {
     messages.emplace_back(message);
     return takes_more;
   }
+  [[nodiscard]] std::optional<int64_t> etcd_leaderless_ms() const override { return leaderless_ms; }
   void etcd_backup_asked(replica::EtcdStream) override {}
   void etcd_backup_decided(std::vector<state::AuthId>, bool) override {}
   void etcd_ended(replica::EtcdStream) override {}
@@ -53,6 +54,7 @@ class NotingEtcdHandler final : public loop::EtcdHandler {
   void etcd_closed(ConnectionId id) override { closed.push_back(id); }
 
   bool takes_more = true;
+  std::optional<int64_t> leaderless_ms;
   std::vector<ConnectionId> opened;
   std::vector<replica::EtcdStream> streams;
   std::vector<std::string> messages;
@@ -180,6 +182,52 @@ TEST_F(EtcdClients, AnIncompleteRequestCountsAsMemoryUntilItsConnectionCloses) {
   EXPECT_TRUE(talk_until([&] { return listener_->port_stats().read_buffer_bytes == 10'000; }));
   listener_->close_all();
   EXPECT_EQ(listener_->port_stats().read_buffer_bytes, 0U);
+}
+
+TEST_F(EtcdClients, ACallThatRequiresALeaderIsRefusedOnArrival) {
+  start();
+  etcd_.leaderless_ms = 400;
+  const int32_t patient = client_.call(grpc::kPut, grpc::framed("patient"));
+  const int32_t json = client_.http("POST", "/v3/kv/put", "{}", "grpc-metadata-hasleader", "true");
+  client_.require_leader();
+  const int32_t put = client_.call(grpc::kPut, grpc::framed("put"));
+  const int32_t silent = client_.call(grpc::kWatch, "", false);
+  for (const int32_t stream : {json, put, silent}) {
+    ASSERT_TRUE(talk_until([&] { return client_.heard(stream).closed.has_value(); }));
+  }
+  for (const int32_t stream : {put, silent}) {
+    EXPECT_EQ(client_.status(stream), "14");
+    EXPECT_EQ(client_.heard(stream).headers.at("grpc-message"), "etcdserver: no leader");
+  }
+  EXPECT_THAT(client_.heard(json).body, HasSubstr("etcdserver: no leader"));
+  EXPECT_EQ(client_.status(patient), "none");
+  EXPECT_THAT(etcd_.messages, ElementsAre("patient"));
+}
+
+TEST_F(EtcdClients, AStreamThatRequiresALeaderSurvivesAnElectionButNoLongOutage) {
+  start();
+  const int32_t patient = client_.call(grpc::kWatch, grpc::framed("create"), false);
+  client_.require_leader();
+  const int32_t put = client_.call(grpc::kPut, grpc::framed("put"));
+  ASSERT_TRUE(talk_until([&] { return etcd_.messages.size() == 2; }));
+  etcd_.leaderless_ms = 10;
+  const int32_t silent = client_.call(grpc::kWatch, "", false);
+  const int32_t watch = client_.call(grpc::kWatch, grpc::framed("create"), false);
+  ASSERT_TRUE(talk_until([&] { return etcd_.messages.size() == 3; }));
+  etcd_.leaderless_ms = 999;
+  EXPECT_FALSE(listener_->find<EtcdConnection>(etcd_.opened[0])->overdue(system::coarse_ms()));
+  client_.ping();
+  ASSERT_TRUE(talk_until([&] { return client_.pongs() == 1; }));
+  EXPECT_THAT(etcd_.cancelled, IsEmpty());
+
+  etcd_.leaderless_ms = 1'200;
+  for (const int32_t stream : {silent, watch}) {
+    ASSERT_TRUE(talk_until([&] { return client_.heard(stream).closed.has_value(); }));
+    EXPECT_EQ(client_.heard(stream).headers.at("grpc-message"), "etcdserver: no leader");
+  }
+  EXPECT_THAT(etcd_.cancelled, ElementsAre(etcd_.streams[2]));
+  EXPECT_EQ(client_.status(patient), "none");
+  EXPECT_EQ(client_.status(put), "none") << "the write may still be committed";
 }
 
 TEST_F(EtcdClients, WhoAsksTooFastWaitsAndNothingIsLost) {
