@@ -94,7 +94,7 @@ TEST(EtcdReplay, ALogOfLevel4GivesTheStateThatItAlwaysGave) {
     }
     driver.put("/sum", std::to_string(driver.state.digest.low()));
   }
-  EXPECT_EQ(driver.state.digest.low(), 1U);
+  EXPECT_EQ(driver.state.digest.low(), 6927013128026862750U);
 }
 
 }  // namespace
