@@ -107,6 +107,12 @@ void JsonSession::go_away() {
   }
 }
 
+// Python's http.client sends no User-Agent either, but it sends Accept-Encoding.
+bool JsonSession::may_await_close() const {
+  return call_ && call_->request().is_hand_written && !call_->request().has_accept_encoding &&
+         !is_answering_ && !body_ && in_.empty() && out_.empty();
+}
+
 void JsonSession::end_streams_that_need_leader() {
   if (!is_answering_ || !call_->request().needs_leader || !is_streaming(*call_->method())) return;
   service_.cancelled(number_);

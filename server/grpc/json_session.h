@@ -29,6 +29,7 @@ class JsonSession final : public ClientSession {
   void go_away() override;
   void end_streams_that_need_leader() override;
   bool ping() override { return false; }
+  [[nodiscard]] bool may_await_close() const override;
   void forget_answers() override;
 
   [[nodiscard]] bool has_output() const override { return unsent_bytes() > 0; }

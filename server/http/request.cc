@@ -106,6 +106,7 @@ Parsed take_header(std::string_view line, Request& request, Headers& headers) {
   } else if (name == "cookie") {
     request.cookies = value;
   } else if (name == "accept-encoding") {
+    request.has_accept_encoding = true;
     request.accepts_gzip = request.accepts_gzip || accepts_gzip(value);
   } else if (name == "grpc-metadata-hasleader") {
     request.needs_leader = value == "true";

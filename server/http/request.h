@@ -25,6 +25,7 @@ struct Request {
   std::string cookies = {};        // "name=value; name=value": secrets
   std::string body = {};           // of POST
   bool accepts_gzip = false;
+  bool has_accept_encoding = false;
   bool needs_leader = false;  // "Grpc-Metadata-Hasleader: true", for etcd's JSON gateway
   bool is_version_1_1 = false;
   // The Connection header decides. The default is true for HTTP/1.1.

@@ -28,6 +28,9 @@ constexpr int64_t kPongMs = 20'000;
 constexpr int64_t kEtcdLingerMs = 2'000;
 // A buffer that has grown beyond this is not kept: idle connections are many.
 constexpr size_t kKeptOutBytes = size_t{4} * 1024;
+// Releases up to 0.1.4 closed the connection after a hand-written HTTP request, and scripts wait
+// for that. Such a connection now stays open so long for another request.
+constexpr int64_t kScriptIdleMs = 2'000;
 // A connection that asks nothing for so long is an etcd client's spare one. The server must keep
 // events for it, because the client's watches move here when another member fails.
 constexpr int64_t kSpareConnectionMs = 1'000;
@@ -313,6 +316,11 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
       session_->end_streams_that_need_leader();
       send_in_turn();
     }
+  }
+  if (now_ms - std::max(heard_ms_, answering_ms_) >= kScriptIdleMs && session_->may_await_close() &&
+      is_all_out()) {
+    session_->go_away();
+    send_in_turn();
   }
   if (now_ms - heard_ms_ < kSilentMs) return std::nullopt;
   if (pinged_ms_ < 0) {

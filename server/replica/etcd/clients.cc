@@ -60,6 +60,8 @@ EtcdClients::EtcdClients(const Parts& parts)
 void EtcdClients::opened(ConnectionId id, std::string_view address, uint16_t port,
                          std::string url) {
   is_active_ = true;
+  // Without the list of deletions, a member does not learn of the other members' clients.
+  if (!keeps_history_ && parts_.config.feature_level < state::kWholeEtcdLevel) begin_history();
   Connection& connection = connections_.add(id);
   connection.address = address;
   connection.port = port;

@@ -3,6 +3,7 @@
 import base64
 import http.client
 import json
+import socket
 
 from .serving import EtcdCase, etcdctl
 
@@ -22,6 +23,16 @@ class Json(EtcdCase):
         """One call on the connection that all calls share."""
         self.connection.request('POST', f'/v3{path}', json.dumps(request))
         return self.connection.getresponse()
+
+    def test_a_hand_written_request_may_be_followed_by_another_or_wait_for_the_end(self):
+        # The timeout is below the minute after which any idle connection is closed.
+        with socket.create_connection((self.connection.host, self.connection.port), 40) as link:
+            answers = link.makefile('rb')
+            for _ in range(2):
+                link.sendall(b'GET /livez HTTP/1.1\r\nHost: topod\r\n\r\n')
+                self.assertIn(b' 200 ', answers.readline())
+                self.assertIn(b'ok\n', iter(answers.readline, b''))
+            self.assertEqual(answers.read(), b'')
 
     def test_a_key_is_the_same_for_both_kinds_of_clients(self):
         put = self.ask('/kv/put', key=coded('/json/key'), value=coded('by JSON'))
