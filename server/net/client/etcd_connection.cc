@@ -31,8 +31,8 @@ constexpr size_t kKeptOutBytes = size_t{4} * 1024;
 // Releases up to 0.1.4 closed the connection after a hand-written HTTP request, and scripts wait
 // for that. Such a connection now stays open so long for another request.
 constexpr int64_t kScriptIdleMs = 2'000;
-// A connection that asks nothing for so long is an etcd client's spare one. The server must keep
-// events for it, because the client's watches move here when another member fails.
+// A connection that asks nothing for so long is an etcd client's spare one. Below feature level 4,
+// only this makes the server keep a history for the watches that may move here.
 constexpr int64_t kSpareConnectionMs = 1'000;
 // A new stream that requires a leader is still accepted this early in an outage. The clients of a
 // leader that has crashed reopen their watches during the election, and a refusal would end them.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/state/etcd/keys.h"
+#include "server/state/path.h"
 
 namespace topod::state {
 
@@ -20,7 +21,8 @@ struct PathChange {
   uint32_t place;  // the last one that was about it as a key, if there is any
 };
 
-std::vector<PathChange> path_changes(const State& state, const Effects& effects) {
+std::vector<PathChange> path_changes(const State& state, const Effects& effects,
+                                     bool splits_locks) {
   const std::vector<TreeEvent>& events = effects.events;
   const auto is_change = [](const TreeEvent& one) {
     return one.type != EventType::kNodeChildrenChanged;
@@ -52,7 +54,13 @@ std::vector<PathChange> path_changes(const State& state, const Effects& effects)
     state.work.add(1);
     Bucket only{};
     Bucket& bucket = buckets.empty() ? only : find_bucket(effects.path_of(events[i]));
-    if (bucket.change == 0) {
+    // A queue that is emptied and created again gives the same path to another lock key.
+    const auto is_reused = [&] {
+      return splits_locks &&
+             events[changes[bucket.change - 1].last].type == EventType::kNodeDeleted &&
+             is_lock_path(effects.path_of(events[i]));
+    };
+    if (bucket.change == 0 || is_reused()) {
       changes.push_back({i, i, i});
       bucket.change = static_cast<uint32_t>(changes.size());
       continue;
@@ -77,8 +85,8 @@ bool was_lease(const State& state, const Effects& effects, SessionId owner) {
 }  // namespace
 
 void for_each_key_change(const State& state, const Effects& effects,
-                         const std::function<bool(KeyChange&&)>& visit) {
-  for (const PathChange& change : path_changes(state, effects)) {
+                         const std::function<bool(KeyChange&&)>& visit, bool splits_locks) {
+  for (const PathChange& change : path_changes(state, effects, splits_locks)) {
     state.work.add(1);
     const TreeEvent* const first = &effects.events[change.first];
     const TreeEvent* const last = &effects.events[change.last];
@@ -103,10 +111,13 @@ void for_each_key_change(const State& state, const Effects& effects,
 bool ends_session_or_lock(const Effects& effects) {
   const SessionId id = effects.closed_session;
   if (id == SessionId{}) return false;
-  return !is_lease(effects.closed_attachment) ||
-         std::ranges::any_of(effects.events, [&](const TreeEvent& event) {
-           return event.owner == id && is_lock_of(effects.path_of(event), id);
-         });
+  if (!is_lease(effects.closed_attachment)) return true;
+  // etcd's recipes name their keys so in any directory.
+  const std::string name = lock_name(id, LockSpelling::kHex);
+  return std::ranges::any_of(effects.events, [&](const TreeEvent& event) {
+    const std::string_view path = effects.path_of(event);
+    return event.owner == id && (is_lock_path(path) || last_component(path) == name);
+  });
 }
 
 // A lease takes its keys along in their order.

@@ -21,9 +21,10 @@ struct KeyChange {
 };
 
 // Calls `visit` once for each key that the entry has changed which has just been evaluated, until
-// it returns false.
+// it returns false. Without `splits_locks`, two lock keys that had the same path count as one key,
+// as they do in the list of deletions below kLockNamesLevel.
 void for_each_key_change(const State& state, const Effects& effects,
-                         const std::function<bool(KeyChange&&)>& visit);
+                         const std::function<bool(KeyChange&&)>& visit, bool splits_locks = true);
 // Whether the entry has ended a ZooKeeper session, or a lease that had a lock key. Clients let
 // other leases expire on purpose, to delete their keys or after they have released their locks.
 [[nodiscard]] bool ends_session_or_lock(const Effects& effects);

@@ -178,7 +178,7 @@ void list_deletions(State& state, int64_t time_ms, const Effects& effects) {
     deleted.push_back(std::move(change));
     return least_bytes <= kDeletionsBytesMax;
   };
-  for_each_key_change(state, effects, std::cref(collect));
+  for_each_key_change(state, effects, std::cref(collect), state.feature_level >= kLockNamesLevel);
   if (least_bytes > kDeletionsBytesMax) return writer.raise_mzxid(list, state.changed);
   sort_key_changes(state, effects, deleted);
   std::string lines;

@@ -123,9 +123,10 @@ std::optional<LockSpelling> lock_spelling(uint32_t level, std::string_view path,
   return std::nullopt;
 }
 
-bool is_lock_of(std::string_view path, SessionId lease) {
-  return last_component(path) == lock_name(lease, LockSpelling::kHex) ||
-         key_of_ephemeral(path, lease, LockSpelling::kHex) != path;
+bool is_lock_path(std::string_view path) {
+  const std::string_view directory = parent_path(path);
+  return is_sequence_name(last_component(path)) && !directory.empty() &&
+         (is_election(directory) || last_component(directory) == kLocksName);
 }
 
 SessionId lock_in(std::string_view key, int base) {
@@ -155,13 +156,11 @@ std::string_view queue_of(std::string_view directory) {
 
 std::string key_of_ephemeral(std::string_view path, SessionId lease, LockSpelling spelling) {
   std::string key(path);
+  if (!is_lock_path(path)) return key;
   const std::string_view directory = parent_path(path);
   const std::string_view name = last_component(path);
-  if (!is_sequence_name(name) || directory.empty()) return key;
-  const bool is_candidate = is_election(directory);
-  if (!is_candidate && last_component(directory) != kLocksName) return key;
   key.resize(directory.size() + 1);
-  if (is_candidate) key.append(kLocksName).append("/");
+  if (is_election(directory)) key.append(kLocksName).append("/");
   return lease == SessionId{} ? key.append(name) : key.append(lock_name(lease, spelling));
 }
 

@@ -75,8 +75,8 @@ enum class LockSpelling : uint8_t {
 // The spelling to store for a new key with this lease, or nothing if the key is no lock key.
 [[nodiscard]] std::optional<LockSpelling> lock_spelling(uint32_t level, std::string_view path,
                                                         SessionId lease);
-// Whether a znode of this lease has the path of a lock key, below `locks` or elsewhere.
-[[nodiscard]] bool is_lock_of(std::string_view path, SessionId lease);
+// Whether this is the path of a sequential znode in the queue of a lock or an election.
+[[nodiscard]] bool is_lock_path(std::string_view path);
 
 // The lease that a key of this form locks with; 0: the key has another form.
 [[nodiscard]] SessionId lock_in(std::string_view key, int base = 10);

@@ -28,7 +28,8 @@ class MissedChanges {
     bool is_deletion = false;
     Acl acl = {};  // who may know of a deletion; empty: everybody
     bool operator>(const Change& other) const {
-      return std::tie(zxid, key) > std::tie(other.zxid, other.key);
+      // A key that one entry has deleted and put again is deleted first.
+      return std::tie(zxid, key, other.is_deletion) > std::tie(other.zxid, other.key, is_deletion);
     }
   };
 

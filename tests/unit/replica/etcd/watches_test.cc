@@ -429,6 +429,24 @@ TEST_F(EtcdWatching, AWaiterSeesTheLockBeforeItGoUnderItsOwnName) {
   EXPECT_THAT(told(waiter), ElementsAre("created", "DELETE " + key));
 }
 
+// The queue is deleted with its last key, so the next key gets the same sequential name.
+TEST_F(EtcdWatching, OneTransactionMayReplaceTheOnlyLockOfAQueue) {
+  Client& client = ensemble_.open_etcd(1);
+  const int64_t leases[] = {grant(client, 600), grant(client, 600)};
+  const std::string old_key = "/d/locks/" + std::to_string(leases[0]);
+  const std::string new_key = "/d/locks/" + std::to_string(leases[1]);
+  const int64_t start = put(client, old_key, "old", leases[0]) + 1;
+  etcd::TxnRequest txn;
+  txn.add_success()->mutable_request_delete_range()->set_key(old_key);
+  *txn.add_success()->mutable_request_put() = put_of(new_key, "new", leases[1]);
+  ask<etcd::TxnResponse>(client, EtcdMethod::kTxn, txn);
+  EXPECT_THAT(resumed(1, start),
+              ElementsAre("created", "DELETE " + old_key + " was old", "PUT " + new_key + "=new"));
+  restart(1);
+  EXPECT_THAT(told(watch(ensemble_.open_etcd(1), old_key, {.start = start})),
+              ElementsAre("created", "DELETE " + old_key));
+}
+
 TEST_F(EtcdWatching, AClientThatWillAskNoMoreIsStillTold) {
   Client& client = ensemble_.open_etcd(1);
   const EtcdStream stream = watch(client, "/a");
