@@ -6,7 +6,7 @@ from harness.ensemble import Ensemble
 from harness.tap import TapCase
 
 from .serving import await_writes
-from .test_go_client import new_program
+from .test_go_client import program_path
 
 
 class Failover(TapCase):
@@ -32,11 +32,11 @@ class Failover(TapCase):
         return super()._take(line)
 
     def test_each_write_happens_once(self):
-        self.run_program(new_program(self).path, self.server.hosts, 'failover')
+        self.run_program(program_path(), self.server.hosts, 'failover')
 
     def test_watches_go_on_wherever_they_were(self):
         self.in_turn = itertools.cycle(self.server.members)
-        self.run_program(new_program(self).path, self.server.hosts, 'resuming')
+        self.run_program(program_path(), self.server.hosts, 'resuming')
 
 
 class EnsembleOfEtcd(Ensemble):

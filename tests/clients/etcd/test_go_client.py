@@ -3,6 +3,8 @@
 The program is built once. Each of its groups of checks is a test.
 """
 
+import atexit
+import functools
 import pathlib
 
 from go_client.build import GoProgram
@@ -13,22 +15,18 @@ from .serving import EtcdCase, EtcdServer
 SOURCES = pathlib.Path(__file__).parent / 'program'
 
 
-def new_program(case):
-    """Builds it; a class or a test removes it at its end."""
+@functools.cache
+def program_path():
+    """Builds the program at the first call. It is removed when the interpreter exits."""
     program = GoProgram(SOURCES)
-    getattr(case, 'addClassCleanup' if isinstance(case, type) else 'addCleanup')(program.remove)
-    return program
+    atexit.register(program.remove)
+    return program.path
 
 
 class GoClient(EtcdCase, TapCase):
 
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.program = new_program(cls)
-
     def run_group(self, group, *others):
-        self.run_program(self.program.path, ' '.join([self.endpoints, *others]), group)
+        self.run_program(program_path(), ' '.join([self.endpoints, *others]), group)
 
     def test_directories(self):
         self.run_group('directories')
@@ -47,7 +45,17 @@ class GoClient(EtcdCase, TapCase):
 
     def test_the_service_lock_is_that_of_etcd(self):
         with EtcdServer() as etcd:
-            self.run_program(self.program.path, etcd.address, 'lockservice')
+            self.run_program(program_path(), etcd.address, 'lockservice')
+
+    def test_lock_keys_keep_their_names(self):
+        self.run_group('locknames')
+
+    def test_lock_keys_keep_their_names_in_etcd(self):
+        with EtcdServer() as etcd:
+            self.run_program(program_path(), etcd.address, 'locknames')
+
+    def test_revisions_that_do_not_exist(self):
+        self.run_group('revisions')
 
     def test_refusals(self):
         self.run_group('refusals')

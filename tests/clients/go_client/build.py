@@ -9,6 +9,10 @@ import tempfile
 GO_SOURCES = '/usr/share/gocode'
 # Our programs import what Debian 12 has. In Debian 13 it lies elsewhere.
 MOVED = {'go.etcd.io/etcd/clientv3': 'go.etcd.io/etcd/client/v3',
+         'go.etcd.io/etcd/contrib/recipes': 'go.etcd.io/etcd/client/v3/experimental/recipes',
+         'go.etcd.io/etcd/mvcc/mvccpb': 'go.etcd.io/etcd/api/mvccpb',
+         'go.etcd.io/etcd/etcdserver/api/v3election':
+             'go.etcd.io/etcd/server/etcdserver/api/v3election',
          'go.etcd.io/etcd/etcdserver/etcdserverpb': 'go.etcd.io/etcd/api/etcdserverpb',
          'go.etcd.io/etcd/etcdserver/api/v3lock': 'go.etcd.io/etcd/server/etcdserver/api/v3lock',
          'go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes': 'go.etcd.io/etcd/api/v3rpc/rpctypes'}

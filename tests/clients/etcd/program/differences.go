@@ -10,6 +10,7 @@ import (
 	"../../go_client/tap"
 	"go.etcd.io/etcd/clientv3"
 	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
+	"go.etcd.io/etcd/mvcc/mvccpb"
 )
 
 // The same random requests go to topod and to etcd, and every answer is compared. Where they differ
@@ -19,18 +20,28 @@ import (
 //     that made them;
 //   - a key that is also a directory goes on counting its versions when it is put again;
 //   - asked for a limit and to sort by something else than the key, without an order, etcd cuts
-//     before it sorts: such requests are not made here.
+//     before it sorts: such requests are not made here;
+//   - a lock key cannot change its lease, so each one is always put with the same lease.
 const (
-	steps  = 3000
-	leases = 3 // their IDs begin with 1
-	seed   = 20
+	steps = 3000
+	seed  = 20
 )
 
 var (
 	directories = []string{"/d", "/d/a", "/e", "d", "/d/"}
 	files       = []string{"/d/a/x", "/d/a/y", "/d/a-b", "/d/b", "/e/long-name", "/e/ä",
-		"d/a", "d-a", "/d//", "/d/../x", "/", "/zookeeper/x", "/%%e", "\xff\x00/\n"}
+		"d/a", "d-a", "/d//", "/d/../x", "/", "/zookeeper/x", "/%%e", "\xff\x00/\n",
+		"/d/locks/3", "/d/locks/1a", "/d/locks/26", "d/locks/26", "d/locks/38",
+		"/e/elections/n/locks/1a", "/e/elections/n/locks/26"}
 	keys = append(append([]string{}, directories...), files...)
+
+	// The first lease is spelled alike in both bases. The name "26" fits each of the other two.
+	leases     = []clientv3.LeaseID{3, 0x1a, 0x26}
+	lockLeases = map[string]clientv3.LeaseID{
+		"/d/locks/3": 3, "/d/locks/1a": 0x1a, "/d/locks/26": 0x1a,
+		"d/locks/26": 0x26, "d/locks/38": 0x26,
+		"/e/elections/n/locks/1a": 0x1a, "/e/elections/n/locks/26": 0x1a,
+	}
 )
 
 // side is one of the two servers, with the requests that made its revisions.
@@ -38,6 +49,10 @@ type side struct {
 	client *clientv3.Client
 	steps  map[int64]int
 	made   []int64 // the revision after each request
+}
+
+func newSide(endpoints string) *side {
+	return &side{client: connect(endpoints), steps: map[int64]int{}}
 }
 
 // revisionAt is 0 for a request that has not been made.
@@ -58,11 +73,24 @@ func (s *side) name(revision int64) string {
 func (s *side) file(file *clientv3.GetResponse) string {
 	text := fmt.Sprintf("at %s count %d more %v:", s.name(file.Header.Revision), file.Count, file.More)
 	for _, kv := range file.Kvs {
-		text += fmt.Sprintf(" %q=%q mod %s made %s lease %d", kv.Key, kv.Value, s.name(kv.ModRevision),
-			s.name(kv.CreateRevision), kv.Lease)
-		if !isDirectory(string(kv.Key)) {
-			text += fmt.Sprintf(" version %d", kv.Version)
-		}
+		text += " " + s.pair(kv)
+	}
+	return text
+}
+
+func (s *side) pair(kv *mvccpb.KeyValue) string {
+	text := fmt.Sprintf("%q=%q mod %s made %s lease %d", kv.Key, kv.Value, s.name(kv.ModRevision),
+		s.name(kv.CreateRevision), kv.Lease)
+	if !isDirectory(string(kv.Key)) {
+		text += fmt.Sprintf(" version %d", kv.Version)
+	}
+	return text
+}
+
+func (s *side) event(event *mvccpb.Event) string {
+	text := fmt.Sprintf("%s %s", event.Type, s.pair(event.Kv))
+	if event.PrevKv != nil {
+		text += " after " + s.pair(event.PrevKv)
 	}
 	return text
 }
@@ -133,14 +161,15 @@ func (s *side) do(step int, request func(*side) clientv3.Op) string {
 }
 
 // change ends a lease, if it exists, and mostly grants it again.
-func (s *side) change(step int, lease int64, grants bool) string {
-	shown, err := s.client.TimeToLive(soon(), clientv3.LeaseID(lease), clientv3.WithAttachedKeys())
+func (s *side) change(step int, lease clientv3.LeaseID, grants bool) string {
+	shown, err := s.client.TimeToLive(soon(), lease, clientv3.WithAttachedKeys())
 	tap.Must(err, "time to live")
 	sort.Slice(shown.Keys, func(a, b int) bool { return string(shown.Keys[a]) < string(shown.Keys[b]) })
-	_, err = s.client.Revoke(soon(), clientv3.LeaseID(lease))
+	_, err = s.client.Revoke(soon(), lease)
 	text := fmt.Sprintf("granted for %d with %q, revoked: %v", shown.GrantedTTL, shown.Keys, err)
 	for again := 0; grants && again < 2; again++ {
-		_, err = clientv3.RetryLeaseClient(s.client).LeaseGrant(soon(), &pb.LeaseGrantRequest{ID: lease, TTL: lease * 1e7})
+		_, err = clientv3.RetryLeaseClient(s.client).LeaseGrant(soon(),
+			&pb.LeaseGrantRequest{ID: int64(lease), TTL: int64(lease) * 1e7})
 		text += fmt.Sprintf(", granted: %v", err)
 	}
 	s.note(step)
@@ -148,6 +177,8 @@ func (s *side) change(step int, lease int64, grants bool) string {
 }
 
 func anyOf(random *rand.Rand, texts []string) string { return texts[random.Intn(len(texts))] }
+
+func anyLease(random *rand.Rand) clientv3.LeaseID { return leases[random.Intn(len(leases))] }
 
 func readOptions(random *rand.Rand) []clientv3.OpOption {
 	var options []clientv3.OpOption
@@ -178,8 +209,11 @@ func operation(random *rand.Rand) clientv3.Op {
 	key := anyOf(random, keys)
 	switch random.Intn(8) {
 	case 0, 1, 2, 3, 4:
-		return clientv3.OpPut(key, anyOf(random, []string{"", "one", "two", "three"}),
-			clientv3.WithLease(clientv3.LeaseID(random.Intn(leases+1))))
+		lease, isLock := lockLeases[key]
+		if !isLock && random.Intn(4) > 0 {
+			lease = anyLease(random)
+		}
+		return clientv3.OpPut(key, anyOf(random, []string{"", "one", "two", "three"}), clientv3.WithLease(lease))
 	case 5:
 		return clientv3.OpDelete(key)
 	case 6:
@@ -222,6 +256,10 @@ func request(random *rand.Rand, step int) func(*side) clientv3.Op {
 		one := operation(random)
 		return func(*side) clientv3.Op { return one }
 	}
+	return transaction(random, step)
+}
+
+func transaction(random *rand.Rand, step int) func(*side) clientv3.Op {
 	condition := comparison(random, step)
 	yes := []clientv3.Op{operation(random), operation(random)}
 	no := []clientv3.Op{operation(random)}
@@ -248,12 +286,7 @@ func (s *side) events(watch clientv3.WatchChan) []string {
 	}
 	var texts []string
 	for _, event := range seen {
-		text := fmt.Sprintf("%s %q=%q at %s lease %d", event.Type, event.Kv.Key, event.Kv.Value,
-			s.name(event.Kv.ModRevision), event.Kv.Lease)
-		if event.PrevKv != nil {
-			text += fmt.Sprintf(" after %s=%q", event.PrevKv.Key, event.PrevKv.Value)
-		}
-		texts = append(texts, text)
+		texts = append(texts, s.event((*mvccpb.Event)(event)))
 	}
 	return texts
 }
@@ -277,7 +310,7 @@ func checkDifferences(both string) {
 	var sides []*side
 	var watches []clientv3.WatchChan
 	for _, endpoints := range strings.Fields(both) {
-		s := &side{client: connect(endpoints), steps: map[int64]int{}}
+		s := newSide(endpoints)
 		_, err := s.client.Delete(soon(), "\x00", clientv3.WithFromKey())
 		tap.Must(err, "delete everything")
 		s.note(0)
@@ -292,7 +325,7 @@ func checkDifferences(both string) {
 		made := request(random, step)
 		do := func(s *side) string { return s.do(step, made) }
 		if random.Intn(15) == 0 {
-			lease, grants := int64(1+random.Intn(leases)), random.Intn(5) > 0
+			lease, grants := anyLease(random), random.Intn(5) > 0
 			do = func(s *side) string { return s.change(step, lease, grants) }
 		}
 		if topod, etcd := do(sides[0]), do(sides[1]); topod != etcd {
@@ -302,7 +335,7 @@ func checkDifferences(both string) {
 	}
 	tap.Equal(0, differences, "number of different answers")
 	for _, s := range sides {
-		for lease := int64(1); lease <= leases; lease++ {
+		for _, lease := range leases {
 			s.change(steps, lease, false)
 		}
 		_, err := s.client.Put(soon(), "/last", "")

@@ -3,7 +3,12 @@
 package main
 
 import (
+	"bufio"
 	"context"
+	"fmt"
+	"math/rand"
+	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -34,6 +39,31 @@ func soon() context.Context {
 	return ctx
 }
 
+var input = bufio.NewReader(os.Stdin)
+
+// askAndWait returns when the test that runs this program has carried out the request.
+func askAndWait(format string, arguments ...interface{}) {
+	tap.Ask(fmt.Sprintf(format, arguments...))
+	tap.Ask("go on?")
+	_, err := input.ReadString('\n')
+	tap.Must(err, "the answer of the test")
+}
+
+// newRandom adds SEED_OFFSET to the seed, and prints the sum.
+func newRandom() *rand.Rand {
+	offset, _ := strconv.ParseInt(os.Getenv("SEED_OFFSET"), 10, 64)
+	fmt.Fprintln(os.Stderr, "seed", seed+offset)
+	return rand.New(rand.NewSource(seed + offset))
+}
+
+// checkOccurred prints how often each outcome occurred, and checks that none is missing.
+func checkOccurred(counts map[string]int, outcomes ...string) {
+	for _, outcome := range outcomes {
+		fmt.Fprintf(os.Stderr, "%6d %s\n", counts[outcome], outcome)
+		tap.Check(counts[outcome] > 0, "this outcome occurred: %s", outcome)
+	}
+}
+
 func main() {
 	tap.Main(map[string]func(string){
 		"differences": checkDifferences,
@@ -42,9 +72,13 @@ func main() {
 		"files":       checkFiles,
 		"leases":      checkLeases,
 		"lockservice": checkLockService,
+		"history":     checkHistory,
+		"locknames":   checkLockNames,
 		"locks":       checkLocks,
+		"newcluster":  checkNewCluster,
 		"refusals":    checkRefusals,
 		"resuming":    checkResuming,
+		"revisions":   checkRevisions,
 		"watches":     checkWatches,
 	})
 }
