@@ -1,7 +1,11 @@
 """What the tests of etcd's clients have in common: topod as they see it, and etcd itself."""
 
+import base64
+import http.client
+import json
 import os
 import subprocess
+import threading
 import unittest
 
 from harness.cases import TESTS_APACHE, ServerCase
@@ -24,6 +28,46 @@ def etcdctl(endpoints, *arguments, **named):
     """Runs one command; `named` arguments go to subprocess.run."""
     return subprocess.run(command_line(endpoints, *arguments), env=ENVIRONMENT, text=True,
                           capture_output=True, timeout=120, **named)
+
+
+def start_etcdctl(case, endpoints, *arguments):
+    """Starts a command that runs until it is told to end, or until the test `case` ends."""
+    process = subprocess.Popen(command_line(endpoints, *arguments), env=ENVIRONMENT, text=True,
+                               stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    watchdog = threading.Timer(120, process.kill)
+    watchdog.start()
+    for end in (process.stdin.close, process.stdout.close, process.wait, process.kill,
+                watchdog.cancel):
+        case.addCleanup(end)
+    return process
+
+
+def encoded(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+class JsonCall:
+    """Sends one request to the JSON gateway on its own connection, with TLS if given a context."""
+
+    def __init__(self, address, path, context=None, **request):
+        self.connection = (http.client.HTTPSConnection(address, timeout=180, context=context)
+                           if context else http.client.HTTPConnection(address, timeout=180))
+        self.connection.request('POST', f'/v3{path}', json.dumps(request))
+
+    def answer(self):
+        """Waits for the response, or for the first one of a stream, and closes the connection."""
+        try:
+            with self.connection.getresponse() as response:
+                return json.loads(response.readline())
+        finally:
+            self.connection.close()
+
+
+def keys_by_age(address, prefix):
+    """The keys with this prefix, oldest first."""
+    done = etcdctl(address, 'get', '--prefix', '--keys-only', '--sort-by=CREATE', prefix,
+                   check=True)
+    return done.stdout.split()
 
 
 def await_writes(members):

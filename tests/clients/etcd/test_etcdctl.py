@@ -5,12 +5,11 @@ import json
 import select
 import subprocess
 import tempfile
-import threading
 
 from harness.awaiting import await_that
 from harness.ensemble import Ensemble
 
-from .serving import ENVIRONMENT, EtcdCase, EtcdServer, command_line, etcdctl
+from .serving import ENVIRONMENT, EtcdCase, EtcdServer, command_line, etcdctl, start_etcdctl
 
 
 class Etcdctl(EtcdCase):
@@ -22,16 +21,7 @@ class Etcdctl(EtcdCase):
         return done.stdout
 
     def start_command(self, *arguments):
-        """A command that goes on until it is told to end, or the test ends."""
-        process = subprocess.Popen(
-            command_line(self.endpoints, *arguments), env=ENVIRONMENT, text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        watchdog = threading.Timer(120, process.kill)
-        watchdog.start()
-        for end in (process.stdin.close, process.stdout.close, process.wait, process.kill,
-                    watchdog.cancel):
-            self.addCleanup(end)
-        return process
+        return start_etcdctl(self, self.endpoints, *arguments)
 
     def assert_refused(self, text, *arguments):
         done = etcdctl(self.endpoints, *arguments)

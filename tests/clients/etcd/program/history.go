@@ -252,7 +252,8 @@ func (t *historyTest) judge(m *member, w *rawWatch, wantsPrevious bool, from int
 
 	if w.cancelled != nil {
 		if !wantsPrevious || missedOnlyCreations || len(got) > 0 || w.cancelled.CompactRevision <= t.topod.made[from-1] {
-			return "", fmt.Errorf("it was cancelled after %d events: %v", len(got), w.cancelled)
+			return "", fmt.Errorf("it was cancelled after %d events with {%v}, and had missed %q",
+				len(got), w.cancelled, texts(want[:missed], 0))
 		}
 		return compacted, nil
 	}
