@@ -7,14 +7,12 @@ import ssl
 from harness.awaiting import await_that
 from harness.codes import Perms
 from harness.records import Acl
-from harness.server import Topod
 from harness.tap import TapCase
 from joining.machines import MachinesCase
 
-from .serving import (EtcdCase, EtcdServer, JsonCall, await_writes, encoded, keys_by_age,
-                      start_etcdctl)
+from .serving import EtcdCase, EtcdServer, JsonCall, encoded, keys_by_age, start_etcdctl
 from .test_go_client import program_path
-from .test_history import CONFIG, NewEnsembleCase
+from .test_history import NewEnsembleCase
 
 DENIED = 'etcdserver: permission denied'
 
@@ -35,18 +33,6 @@ class Election(EtcdCase, TapCase):
 
     def assert_waits(self, stream):
         self.assertEqual(select.select([stream], [], [], 0)[0], [])
-
-    def compare_with_etcd(self, protocol):
-        with Topod(config=CONFIG) as topod, EtcdServer() as etcd:
-            await_writes([topod])
-            self.run_program(program_path(), f'{protocol} {topod.address} {etcd.address}',
-                             'elections')
-
-    def test_random_steps_over_grpc_get_the_answers_of_etcd(self):
-        self.compare_with_etcd('grpc')
-
-    def test_random_steps_over_json_get_the_answers_of_etcd(self):
-        self.compare_with_etcd('json')
 
     def test_the_service_and_the_go_recipe_exclude_each_other(self):
         self.run_program(program_path(), self.endpoints, 'candidates')
@@ -96,7 +82,18 @@ class Election(EtcdCase, TapCase):
         self.assertEqual(len(client.get_children(self.root)), 1)
 
 
-class Failover(NewEnsembleCase):
+class InEnsemble(NewEnsembleCase):
+
+    def compare_with_etcd(self, protocol, member):
+        with EtcdServer() as etcd:
+            self.run_program(program_path(), f'{protocol} {member.address} {etcd.address}',
+                             'elections')
+
+    def test_random_steps_over_grpc_get_the_answers_of_etcd(self):
+        self.compare_with_etcd('grpc', self.ensemble.others(self.ensemble.leader())[0])
+
+    def test_random_steps_over_json_get_the_answers_of_etcd(self):
+        self.compare_with_etcd('json', self.ensemble.leader())
 
     def test_candidates_and_observers_outlast_the_leader_of_the_ensemble(self):
         leader = self.ensemble.leader()

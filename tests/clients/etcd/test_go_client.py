@@ -54,6 +54,13 @@ class GoClient(EtcdCase, TapCase):
         with EtcdServer() as etcd:
             self.run_program(program_path(), etcd.address, 'locknames')
 
+    def test_one_transaction_replaces_a_lock(self):
+        self.run_group('replacedlock')
+
+    def test_one_transaction_replaces_a_lock_in_etcd(self):
+        with EtcdServer() as etcd:
+            self.run_program(program_path(), etcd.address, 'replacedlock')
+
     def test_revisions_that_do_not_exist(self):
         self.run_group('revisions')
 

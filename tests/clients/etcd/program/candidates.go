@@ -53,8 +53,8 @@ func (c *candidate) resign(client *clientv3.Client) {
 
 // observeValues returns a function that waits for the next value of the leader.
 func observeValues(client *clientv3.Client, name string) func() string {
-	ctx, _ := context.WithTimeout(context.Background(), 4*tap.Deadline) //nolint:govet
-	stream, err := electionService(client).Observe(ctx, &epb.LeaderRequest{Name: []byte(name)}, grpc.WaitForReady(true))
+	stream, err := electionService(client).Observe(context.Background(),
+		&epb.LeaderRequest{Name: []byte(name)}, grpc.WaitForReady(true))
 	tap.Must(err, "observe")
 	return func() string {
 		response, err := stream.Recv()

@@ -15,9 +15,14 @@ import (
 )
 
 // The same random steps go to the Election services of topod and etcd, and every answer is
-// compared. The steps avoid two known differences:
+// compared. These differences are intended:
 //
-//   - topod puts the key again when a Campaign is repeated with the same value;
+//   - topod puts the key again when a Campaign is repeated with the same value, so each step has
+//     its own value;
+//   - the header of a Campaign that waited or was repeated has a later revision in topod;
+//   - two errors keep their gRPC codes in topod, and have the code Unknown in etcd;
+//   - topod keeps the key of a cancelled Campaign if it was put again meanwhile, because that may
+//     be a retry through another member. Such a call is not cancelled here;
 //   - when the key of a waiting candidate is deleted, topod ends its Campaign with an error, while
 //     etcd later reports a victory. Such a call is cancelled here.
 const electionSteps = 300
@@ -104,8 +109,26 @@ func (t *electionTest) call(outcome, method string, request func(s *electionSide
 	t.compare(fmt.Sprintf("%s {%v}", method, request(t.etcd)), func(s *electionSide) string {
 		response := s.calls.call(soon(), method, request(s))
 		s.note(t.step)
-		return s.comparableJSON(response, outcome != repeated)
+		text := s.comparableJSON(response, outcome != repeated)
+		if s == t.etcd {
+			return withExactCode(text)
+		}
+		return text
 	})
+}
+
+// withExactCode gives an error of etcd the code and HTTP status that it has in the KV service.
+func withExactCode(text string) string {
+	replace := func(code, status string) string {
+		return strings.NewReplacer(`"code":2`, `"code":`+code, `"status":500`, `"status":`+status).Replace(text)
+	}
+	switch {
+	case strings.Contains(text, "etcdserver: requested lease not found"):
+		return replace("5", "404")
+	case strings.Contains(text, "etcdserver: key is not provided"):
+		return replace("3", "400")
+	}
+	return text
 }
 
 // await polls for a state, and ends the program if it does not come.
@@ -219,7 +242,7 @@ func (t *electionTest) takeStep() {
 	case die < 13:
 		t.changeCandidate(name, key, lease)
 	case die < 15:
-		if _, ok := t.waiting[key]; ok {
+		if _, ok := t.waiting[key]; ok && t.etcd.find(key).Version == 1 {
 			t.counts[gaveUp]++
 			t.endCampaign(key)
 		}
@@ -262,7 +285,7 @@ func (t *electionTest) settle() {
 			t.counts[wonLater]++
 			delete(t.waiting, key)
 			t.compare("the victory of "+key, func(s *electionSide) string {
-				return s.comparableJSON(s.campaigns[key].next(), true)
+				return s.comparableJSON(s.campaigns[key].next(), false)
 			})
 		} else {
 			for _, s := range t.sides {

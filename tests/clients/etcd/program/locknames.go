@@ -88,3 +88,36 @@ func checkLockNames(endpoints string) {
 	checkElectionNames(client, "/lock-names/elections/post/locks")
 	checkMutexNames(client)
 }
+
+// checkReplacedLock deletes the only lock of a directory and puts another one in the same
+// transaction. topod can store both at the same path, but they are different keys.
+func checkReplacedLock(endpoints string) {
+	const name = "/replaced-lock/locks"
+	client := connect(endpoints)
+	first, second := grant(client, 600), grant(client, 600)
+	old := fmt.Sprintf("%s/%d", name, first)
+	putLeased(client, old, first)
+	watch := client.Watch(context.Background(), name, clientv3.WithPrefix(), clientv3.WithPrevKV(),
+		clientv3.WithRev(currentRevision(client)+1))
+	for _, key := range []string{fmt.Sprintf("%s/%d", name, second), fmt.Sprintf("%s/%x", name, second)} {
+		before := currentRevision(client)
+		_, err := client.Txn(soon()).
+			Then(clientv3.OpDelete(old), clientv3.OpPut(key, "", clientv3.WithLease(second))).Commit()
+		tap.Must(err, "replace the lock")
+		events := ""
+		for _, event := range (<-watch).Events {
+			events += fmt.Sprintf("%s %s", event.Type, event.Kv.Key)
+			if event.PrevKv != nil {
+				events += " after " + string(event.PrevKv.Key)
+			}
+			events += ";"
+		}
+		tap.Equal(fmt.Sprintf("DELETE %s after %s;PUT %s;", old, old, key), events, "the list of events")
+		var earlier []string
+		for _, kv := range get(client, name, clientv3.WithPrefix(), clientv3.WithRev(before)).Kvs {
+			earlier = append(earlier, string(kv.Key))
+		}
+		tap.Equal([]string{old}, earlier, "the queue at the revision before")
+		old = key
+	}
+}

@@ -81,6 +81,7 @@ func main() {
 		"locks":            checkLocks,
 		"newcluster":       checkNewCluster,
 		"refusals":         checkRefusals,
+		"replacedlock":     checkReplacedLock,
 		"resuming":         checkResuming,
 		"revisions":        checkRevisions,
 		"watches":          checkWatches,
