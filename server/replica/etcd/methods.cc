@@ -244,6 +244,7 @@ void EtcdClients::execute(const Read& read) {
 
 void EtcdClients::step(EtcdRange range) {
   const EtcdStream stream = range.stream();
+  const uint64_t units = parts_.state.work.total();
   auto answer = range.step(reader_of(stream), watches_.history());
   if (!answer) {
     answers_.count_work(limits::kTurnWorkBytes);
@@ -259,6 +260,8 @@ void EtcdClients::step(EtcdRange range) {
   } else if (!*answer) {
     refuse(stream, answer->error());
   } else if (calls_.at(stream).method != EtcdMethod::kRange) {
+    // The answer is short, but all observers read all candidates when a leader goes.
+    answers_.count_work((parts_.state.work.total() - units) * kUnitWorkBytes);
     answer_leader(stream, **answer, range.revision());
   } else {
     answers_.answer_with(stream, std::move(**answer), range.revision());
