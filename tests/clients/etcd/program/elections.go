@@ -240,6 +240,9 @@ func (t *electionTest) takeStep() {
 			t.changeLease(lease, true)
 		}
 	case die < 13:
+		if leader := t.etcd.leader(name); die >= 11 && leader != nil && leader.Lease != 0 {
+			key, lease = string(leader.Key), clientv3.LeaseID(leader.Lease)
+		}
 		t.changeCandidate(name, key, lease)
 	case die < 15:
 		if _, ok := t.waiting[key]; ok && t.etcd.find(key).Version == 1 {
@@ -325,10 +328,12 @@ func checkElections(arguments string) {
 	for _, name := range electionNames {
 		t.restartObserver(name)
 	}
-	for t.step = 1; t.step <= electionSteps; t.step++ {
+	outcomes := []string{wonAtOnce, wonLater, repeated, campaignRefused, gaveUp, proclaimed, resigned,
+		wrongLeaderKey, leaderRead, noLeaderRead, observed}
+	// Some seeds need more steps until every outcome has occurred.
+	for t.step = 1; t.step <= electionSteps || len(t.counts) < len(outcomes) && t.step <= 10*electionSteps; t.step++ {
 		t.takeStep()
 		t.settle()
 	}
-	checkOccurred(t.counts, wonAtOnce, wonLater, repeated, campaignRefused, gaveUp, proclaimed, resigned,
-		wrongLeaderKey, leaderRead, noLeaderRead, observed)
+	checkOccurred(t.counts, outcomes...)
 }

@@ -293,6 +293,10 @@ func (t *historyTest) check(number int, situation string) {
 	var watches [watchesPerCheck]*rawWatch
 	for i := range watches {
 		requests[i], froms[i] = t.anyWatch(m)
+		if i == 0 { // Few random watches miss only creations.
+			requests[i], froms[i] = &pb.WatchCreateRequest{Key: []byte("/once/"), RangeEnd: []byte("/once0"),
+				StartRevision: t.topod.made[0] + 1, PrevKv: true}, 1
+		}
 		watches[i] = openWatch(client, requests[i])
 	}
 	catchUp(watches[:]...)
