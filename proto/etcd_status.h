@@ -66,18 +66,21 @@ inline constexpr Refusal kReservedKey{
     kInvalidArgument,
     "until all members have featureLevelMax=4, keys below /zookeeper are reserved"};
 inline constexpr Refusal kLockName{
-    kInvalidArgument, "in a queue of locks, a key with a lease has the number of that lease"};
+    kInvalidArgument,
+    "in a queue of locks, names of 10 digits are reserved for sequential znodes: name the key for "
+    "its lease, and use another lease if that gives 10 digits"};
 inline constexpr Refusal kNeedsLevel4{
     kUnimplemented, "this request needs featureLevelMax=4 in the configurations of all members"};
 inline constexpr Refusal kNeedsLevel5{
     kUnimplemented, "this request needs featureLevelMax=5 in the configurations of all members"};
-inline constexpr Refusal kLeaseStays{kFailedPrecondition,
-                                     "a lock and an ephemeral znode keep their lease, and so does "
-                                     "every key until all members have featureLevelMax=4"};
+inline constexpr Refusal kLeaseStays{
+    kFailedPrecondition,
+    "a lock key or an ephemeral znode cannot change its lease. Other keys can, if all members have "
+    "featureLevelMax=4 or higher"};
 inline constexpr Refusal kBelowLeased{
     kFailedPrecondition,
-    "a lock and an ephemeral znode have no keys below them, nor has any key with a lease until all "
-    "members have featureLevelMax=4"};
+    "a lock key or an ephemeral znode cannot have keys below it. Other keys with a lease can, if "
+    "all members have featureLevelMax=4 or higher"};
 inline constexpr Refusal kNegativeLease{kInvalidArgument, "the ID of a lease must be positive"};
 inline constexpr Refusal kNoSuchAlarm{kUnimplemented, "alarms can only be read"};
 inline constexpr Refusal kUndecodable{kInvalidArgument, "the request cannot be decoded"};

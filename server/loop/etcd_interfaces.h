@@ -75,6 +75,7 @@ struct BackupPiece {
   EnsembleId ensemble = {};
   ServerId server = {};
   Zxid zxid = {};
+  size_t database_bytes = 0;  // the compressed file is usually shorter
 };
 
 // The bytes of one backup file. It is read and destroyed on a thread of the client port, and may

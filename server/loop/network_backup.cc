@@ -40,7 +40,8 @@ class TreeBackup final : public BackupStream {
       is_complete_ = !has_more;
     }
     if (is_complete_) produce_ = nullptr;
-    return BackupPiece{std::move(bytes), is_complete_, meta_.ensemble, meta_.server, meta_.zxid};
+    return BackupPiece{std::move(bytes), is_complete_, meta_.ensemble,
+                       meta_.server,     meta_.zxid,   used_bytes_};
   }
 
  private:

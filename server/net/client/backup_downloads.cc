@@ -22,8 +22,10 @@ constexpr etcd::Refusal kTooManyDownloads{
 constexpr const char* kDownloadCancelled = "the download was cancelled";
 
 // As in etcd, `remaining_bytes` reaches 0 with the last data, and the hash follows as a message of
-// its own. The file is compressed while it is sent, so earlier values are only a lower bound.
-etcd::SnapshotResponse snapshot_message(const loop::BackupPiece& piece, size_t offset) {
+// its own. The file is compressed while it is sent, so earlier values are estimates that never
+// rise.
+etcd::SnapshotResponse snapshot_message(const loop::BackupPiece& piece, size_t offset,
+                                        uint64_t sent_bytes) {
   etcd::SnapshotResponse response;
   etcd::ResponseHeader& header = *response.mutable_header();
   header.set_cluster_id(piece.ensemble.value());
@@ -38,7 +40,10 @@ etcd::SnapshotResponse snapshot_message(const loop::BackupPiece& piece, size_t o
   }
   const size_t size = std::min(data_end - offset, kBackupMessageBytes);
   response.set_blob(piece.bytes.substr(offset, size));
-  response.set_remaining_bytes(data_end - offset - size + (piece.is_last ? 0 : 1));
+  sent_bytes += size;
+  const uint64_t estimate = std::max<uint64_t>(piece.database_bytes, sent_bytes + 1) - sent_bytes;
+  response.set_remaining_bytes(
+      piece.is_last ? std::min<uint64_t>(estimate, data_end - offset - size) : estimate);
   return response;
 }
 }  // namespace
@@ -91,7 +96,8 @@ std::optional<replica::EtcdAnswer> BackupDownloads::next(ConnectionId id, int64_
     finish(found, answer.end->text);
     return answer;
   }
-  const etcd::SnapshotResponse response = snapshot_message(*piece, download.taken_bytes);
+  const etcd::SnapshotResponse response =
+      snapshot_message(*piece, download.taken_bytes, download.total_bytes);
   answer.message.emplace(response.SerializeAsString());
   download.taken_bytes += response.blob().size();
   download.total_bytes += response.blob().size();

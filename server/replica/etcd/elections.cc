@@ -73,7 +73,7 @@ std::vector<std::pair<EtcdStream, etcd::RangeRequest>> EtcdObservers::take_event
     if (found == observers_.end() || found->second.is_reading) continue;
     Observer& observer = found->second;
     if (!observer.leader.empty() && !event.key.empty() && event.key != observer.leader) continue;
-    if (event.is_deletion) {
+    if (event.is_deletion || event.key.empty()) {
       observer.is_reading = true;
       watches_.remove(event.stream);
       reads.emplace_back(event.stream, leader_range(observer.name));

@@ -34,11 +34,17 @@ void EtcdLocks::queued(std::optional<EtcdStream> stream, const entry::ClientWrit
     waiter.answer.set_rev(fields.czxid.value());
     waiter.answer.set_lease(state::lease_of(fields));
   }
-  if (stream) {
-    waiters_.emplace(*stream, std::move(waiter));
-  } else {
-    leave(waiter, now);
+  if (!stream) return leave(waiter, now);
+  // Any older key is a reason to wait. Reading the whole queue for each of thousands of new calls
+  // would take many seconds.
+  for (const auto& [other_stream, other] : waiters_) {
+    const Zxid created = other.own.created;
+    if (created > waiter.ahead.created && created < waiter.own.created &&
+        other.answer.name() == waiter.answer.name()) {
+      waiter.ahead = other.own;
+    }
   }
+  waiters_.emplace(*stream, std::move(waiter));
 }
 
 void EtcdLocks::give_up(const EtcdStream& stream, Moment now) {

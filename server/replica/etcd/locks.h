@@ -48,7 +48,7 @@ class EtcdLocks {
     entry::ClientWrite asker;  // without a request
     Zxid put;
     Place own;
-    Place ahead = {};  // the next older one, when it has last looked
+    Place ahead = {};  // an older key; the queue is read again when that is deleted
   };
 
   [[nodiscard]] bool exists(const Place& place) const;

@@ -252,7 +252,7 @@ void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
   }
   const auto cancel = [&](Zxid oldest) {
     if (watch.is_observer) {
-      observed_.push_back({.stream = id.stream, .zxid = oldest, .key = {}, .is_deletion = true});
+      observed_.push_back({.stream = id.stream});
     } else {
       cancel_as_compacted(id, oldest);
     }
@@ -377,11 +377,15 @@ bool EtcdWatches::Response::ends_before(Zxid next) const {
 
 void EtcdWatches::add(const WatchId& id, const Watch& watch, const EtcdEvent& event,
                       Response& response) {
-  if (!wants(id, watch, event)) return;
-  if (watch.is_observer) {
-    observed_.push_back({id.stream, event.zxid, event.key, event.is_deletion, event.bytes});
+  if (watch.is_observer && event.zxid >= watch.from) {
+    // An observer that may not see a change reads again and is denied, rather than keep a leader
+    // that is gone.
+    observed_.push_back(may_see(id, event.acl) ? Observed{id.stream, event.zxid, event.key,
+                                                          event.is_deletion, event.bytes}
+                                               : Observed{.stream = id.stream});
     return;
   }
+  if (!wants(id, watch, event)) return;
   const size_t bytes = event.bytes.size() + (watch.wants_past ? event.past.size() : 0);
   if (watch.wants_fragments && response.events.size() + bytes > kResponseBytes) {
     send(id, response, event.zxid == response.last);

@@ -48,12 +48,12 @@ class EtcdWatches {
   void begin() { history_.begin(state_.changed); }
 
   void message(const EtcdStream& stream, const etcd::WatchRequest& request);
-  // An event of a watch that the server has for an Observe call. A deletion without a key means
-  // that events may be missing, and that the watch has ended.
+  // An event of a watch that the server has for an Observe call. One without a key means that
+  // events are missing.
   struct Observed {
     EtcdStream stream;
-    Zxid zxid;
-    std::string key;
+    Zxid zxid = {};
+    std::string key = {};
     bool is_deletion = false;
     ToldBytes bytes = {};
   };

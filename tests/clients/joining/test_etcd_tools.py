@@ -107,6 +107,8 @@ class EtcdTools(MachinesCase):
         *data, last = [json.loads(line)['result'] for line in self.begin_download(machine)]
         self.assertEqual(['remaining_bytes' in message for message in data + [last]],
                          [True] * (len(data) - 1) + [False, False])
+        remaining = [int(message.get('remaining_bytes', 0)) for message in data]
+        self.assertEqual(remaining, sorted(set(remaining), reverse=True))
         content = b''.join(base64.b64decode(message['blob']) for message in data)
         self.assertEqual(hashlib.sha256(content).digest(), base64.b64decode(last['blob']))
         self.assertEqual(data[0]['version'], '3.6.0')

@@ -1,5 +1,7 @@
 // etcd's Election service.
+#include "server/state/etcd/names.h"
 #include "tests/unit/replica/etcd/fixture.h"
+#include "tests/unit/state/state_driver.h"
 
 namespace topod::replica {
 namespace {
@@ -127,6 +129,22 @@ TEST_F(EtcdElecting, AnObserverHoldsOneWatchUntilItsCallEnds) {
   observed(stream);
   EXPECT_EQ(ended_.value().code, etcd::kInvalidArgument);
   EXPECT_EQ(watches.count_of(client_.connection), 0U);
+}
+
+TEST_F(EtcdElecting, AnObserverThatMayNoLongerReadTheLeaderIsDenied) {
+  const etcd::LeaderKey first = elected(campaign(1, 0, "one"));
+  const EtcdStream stream = observe(client_);
+  EXPECT_THAT(observed(stream), ElementsAre("one"));
+  auto& admin = ensemble_.connect(1);
+  ensemble_.run();
+  ensemble_.request(
+      admin, 1, OpCode::kSetAcl,
+      state::set_acl(state::path_of_key(first.key()), {{kPermWrite, "world", "anyone"}}).body);
+  ensemble_.run();
+  put(client_, first.key(), "secret", first.lease());
+  EXPECT_EQ(ended_, EtcdStatus{});
+  EXPECT_THAT(observed(stream), IsEmpty());
+  EXPECT_EQ(ended_, etcd::kDenied.status());
 }
 
 TEST_F(EtcdElecting, OnlyALeaseWithALockCountsAsALostSession) {

@@ -34,6 +34,19 @@ class EtcdLocking : public EtcdFixture {
   Client& client_ = ensemble_.open_etcd(follower_);
 };
 
+TEST_F(EtcdLocking, ANewCallDoesNotReadTheWholeQueue) {
+  const auto work_of_one_call = [&](const std::string& name) {
+    const uint64_t before = ensemble_.replica(1).state().work.total();
+    lock(1, 0, name);
+    ensemble_.run();
+    return ensemble_.replica(1).state().work.total() - before;
+  };
+  for (int i = 0; i < 300; ++i) work_of_one_call("/long/locks");
+  for (int i = 0; i < 3; ++i) work_of_one_call("/short/locks");
+  const uint64_t in_short_queue = work_of_one_call("/short/locks");
+  EXPECT_LT(work_of_one_call("/long/locks"), in_short_queue + 100);
+}
+
 TEST_F(EtcdLocking, CallsAreAnsweredInTheirOrderAsTheOnesBeforeThemGo) {
   const std::string first = held(lock(1, grant(client_, 60)));
   const EtcdStream second = lock(2, grant(client_, 5));
