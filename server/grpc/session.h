@@ -106,7 +106,7 @@ class Session final : public ClientSession {
     own_unsent_bytes_ += call.unsent.own_size() + call.converting_bytes;
     const size_t more = call.unsent.size() + call.converting_bytes - before;  // modulo 2^64
     unsent_bytes_ += more;
-    if (call.method != replica::EtcdMethod::kWatch) unsent_answers_bytes_ += more;
+    if (!sends_events(call.method)) unsent_answers_bytes_ += more;
   }
   void forget_unsent(Call& call);
   void give(int32_t stream, Call& call, const std::optional<std::string_view>& message);

@@ -53,6 +53,11 @@ inline constexpr std::string_view kEtcdVersion = "3.6.0";
          method == EtcdMethod::kHealthWatch || method == EtcdMethod::kObserve;
 }
 
+// A client that does not read such a stream must not hold up its other calls.
+[[nodiscard]] constexpr bool sends_events(std::optional<EtcdMethod> method) {
+  return method == EtcdMethod::kWatch || method == EtcdMethod::kObserve;
+}
+
 // These put a key into a queue, and are answered when that key is the first.
 [[nodiscard]] constexpr bool waits_in_queue(EtcdMethod method) {
   return method == EtcdMethod::kLock || method == EtcdMethod::kCampaign;

@@ -7,6 +7,11 @@ namespace topod::replica {
 
 namespace {
 
+constexpr etcd::Refusal kKeyDeleted{
+    etcd::kNotFound,
+    "the key of this call was deleted while it waited, perhaps by a cancelled call with the same "
+    "lease: repeat the call"};
+
 // Holds if no key in this queue was created earlier.
 etcd::Compare none_is_older(const std::string& name, Zxid created) {
   etcd::Compare compare;
@@ -80,7 +85,8 @@ EtcdLocks::Decided EtcdLocks::take_decided() {
   for (auto& [stream, waiter] : waiters_) {
     state_.work.add(1);
     if (!exists(waiter.own)) {
-      decided.emplace_back(stream, tl::unexpected(etcd::kLeaseNotFound));
+      const bool has_lease = state_.sessions.find(SessionId(waiter.answer.lease())) != nullptr;
+      decided.emplace_back(stream, tl::unexpected(has_lease ? kKeyDeleted : etcd::kLeaseNotFound));
     } else if (!exists(waiter.ahead)) {
       waiter.ahead = ahead_of(waiter);
       if (!exists(waiter.ahead)) decided.emplace_back(stream, waiter.answer);

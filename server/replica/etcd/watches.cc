@@ -262,7 +262,8 @@ void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
   const Zxid last =
       MUTANT(EtcdHistoryIgnored) ? missed.until() : std::min(missed.until(), history_.after());
   if (watch.wants_past && !MUTANT(EtcdGapUnreported)) {
-    if (!tell_creations(id, watch, last)) return cancel(Zxid(history_.after().value() + 1));
+    const Zxid oldest = std::max(Zxid(history_.after().value() + 1), state::rewind_floor(state_));
+    if (!tell_creations(id, watch, last)) return cancel(oldest);
   } else if (missed.compacted()) {
     return cancel(*missed.compacted());
   } else if (!tell_latest_values(id, watch, last)) {

@@ -99,6 +99,18 @@ TEST_F(GrpcLimits, AWatcherThatTakesNothingIsEndedBeforeItTakesAllMemory) {
   EXPECT_THAT(service_.cancelled_streams, ElementsAre(stream));
 }
 
+TEST_F(GrpcLimits, AnObserverThatReadsNothingHoldsUpNoOtherCall) {
+  client_.stop_taking();
+  const int32_t stream = client_.call("/v3electionpb.Election/Observe", framed("name"));
+  talk();
+  for (size_t i = 0; i < 20; ++i) {
+    server_.answer(stream, replica::ClientBytes(std::string(kMegabyte, 'x')), std::nullopt);
+  }
+  client_.call(kWatch, framed("create"), false);
+  talk();
+  EXPECT_THAT(service_.messages, SizeIs(2));
+}
+
 TEST_F(GrpcLimits, ThousandsOfStreamsAreServedOnOneConnection) {
   constexpr size_t kStreams = 5'000;
   talk();

@@ -102,6 +102,17 @@ TEST_F(EtcdElecting, ACancelledCandidateLeavesTheQueue) {
   EXPECT_NE(elected(third).key(), "");
 }
 
+TEST_F(EtcdElecting, ACandidateWhoseKeyIsDeletedIsNotToldThatItsLeaseIsGone) {
+  elected(campaign(1, 0, "one"));
+  const EtcdStream second = campaign(2, grant(client_, 60), "two");
+  EXPECT_EQ(elected(second).key(), "");
+  auto all = with_key<etcd::DeleteRangeRequest>("name/");
+  all.set_range_end("name0");
+  ask<etcd::DeleteRangeResponse>(client_, EtcdMethod::kDeleteRange, all);
+  EXPECT_EQ(elected(second).key(), "");
+  EXPECT_THAT(ended_.value().text, ::testing::HasSubstr("was deleted while it waited"));
+}
+
 TEST_F(EtcdElecting, AnObserverGetsEachValueOfEachLeaderAndNoneOfAWaitingCandidate) {
   const EtcdStream early = observe(ensemble_.open_etcd(1));
   EXPECT_THAT(observed(early), IsEmpty());
