@@ -124,19 +124,15 @@ void EtcdClients::sync_for_backup(const EtcdStream& stream) {
 
 // Until the first leader has stamped the mark of a rewind, the revision may be lower than the ones
 // that clients saw after an earlier restore of the same backup. A new ensemble cannot serve etcd
-// until it has raised its feature level. A watch cannot resume from a revision that was given out
-// before deletions were listed.
+// until it has raised its feature level.
 bool EtcdClients::must_hold() const {
   return state::pending_rewind(parts_.state) != SessionId{} ||
-         (parts_.forwarding.awaits_founding() && !is_hopeless_) ||
-         (parts_.state.deletions == NodeId{} && deletions_awaited_ms_ &&
-          now_.monotonic_ms() < *deletions_awaited_ms_);
+         (parts_.forwarding.awaits_founding() && !is_hopeless_);
 }
 
 void EtcdClients::release_held() {
-  if (held_.empty()) return;
+  if (held_.empty() || must_hold()) return;
   ask_for_deletions();
-  if (must_hold()) return;
   for (const Read& held : std::exchange(held_, {})) {
     if (calls_.contains(held.stream)) take(held.stream, held.method, held.message);
   }
@@ -470,7 +466,13 @@ bool EtcdClients::synced(uint64_t number) {
 void EtcdClients::answer_reads() {
   has_more_reads_ = false;
   if (!is_active_ && confirmed_.empty()) return;
-  if (!confirmed_.empty() || !ranges_.empty() || !postponed_.empty()) answer_confirmed();
+  // A watch could not start at the revision of a read before deletions are listed. Writes need not
+  // wait, because they follow the entry that begins the list.
+  const bool awaits_list = parts_.state.deletions == NodeId{} && deletions_awaited_ms_ &&
+                           now_.monotonic_ms() < *deletions_awaited_ms_;
+  if (!awaits_list && (!confirmed_.empty() || !ranges_.empty() || !postponed_.empty())) {
+    answer_confirmed();
+  }
   if (watches_.are_behind()) watches_.catch_up();
   if (watches_.has_observed()) answer_observers();
   if (!moves_.empty()) answer_moves();

@@ -286,7 +286,7 @@ class EtcdClients {
   bool keeps_history_ = false;
   // When to look whether deletions are listed; nothing: no client has needed them yet.
   std::optional<int64_t> deletions_due_ms_;
-  std::optional<int64_t> deletions_awaited_ms_;  // calls wait so long for the first list
+  std::optional<int64_t> deletions_awaited_ms_;  // reads wait so long for the first list
   bool is_hopeless_ = false;                     // there has been no leader for too long
   int64_t ended_ms_ = 0;                         // when watches were last ended for that
   Moment now_;

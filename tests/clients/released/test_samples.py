@@ -57,7 +57,7 @@ class Samples(unittest.TestCase):
                 if znode['stat']['ephemeral_owner']}
         # From feature level 4 on, an expired lease also takes its empty directories along.
         gone |= {path for path in expected['znodes'].keys() - found.keys()
-                 if path.endswith('/etcd/locks')}
+                 if path.endswith(('/etcd/locks', '/etcd/recipe', '/etcd/recipe/locks'))}
         parents = {path.rpartition('/')[0] for path in gone | mark}
         self.assertEqual(set(found), expected['znodes'].keys() - gone | mark)
         if DELETED_KEYS in found:

@@ -382,7 +382,6 @@ TEST_F(EtcdWatching, ManyWatchesOfOneStreamEndOneByOne) {
   etcd::WatchRequest cancel;
   cancel.mutable_cancel_request()->set_watch_id(0);
   ensemble_.send(client, stream, EtcdMethod::kWatch, cancel.SerializeAsString());
-  ensemble_.run();  // a cluster's first call waits for the list of deletions
   const auto responses = take<etcd::WatchResponse>(stream);
   ASSERT_EQ(responses.size(), 3u);
   EXPECT_EQ(responses[1].watch_id(), 1);
