@@ -88,7 +88,7 @@ class ClientSession {
   virtual void end_streams_that_need_leader() = 0;
   // Asks the client whether it lives. False: it cannot be asked.
   virtual bool ping() = 0;
-  // All is sent to a script that may now be reading until the connection closes.
+  // Whether the last response went to a script that may be reading until the connection closes.
   [[nodiscard]] virtual bool may_await_close() const { return false; }
   // The connection is gone, and nothing will be written any more: frees what was to be.
   virtual void forget_answers() = 0;

@@ -28,8 +28,8 @@ constexpr int64_t kPongMs = 20'000;
 constexpr int64_t kEtcdLingerMs = 2'000;
 // A buffer that has grown beyond this is not kept: idle connections are many.
 constexpr size_t kKeptOutBytes = size_t{4} * 1024;
-// Releases up to 0.1.4 closed the connection after a hand-written HTTP request, and scripts wait
-// for that. Such a connection now stays open so long for another request.
+// A script that writes its HTTP request by hand may read until the connection closes. Such a
+// connection is therefore closed after this idle time.
 constexpr int64_t kScriptIdleMs = 2'000;
 // A connection that asks nothing for so long is an etcd client's spare one. Below feature level 4,
 // only this makes the server keep a history for the watches that may move here.
@@ -37,8 +37,8 @@ constexpr int64_t kSpareConnectionMs = 1'000;
 // A new stream that requires a leader is still accepted this early in an outage. The clients of a
 // leader that has crashed reopen their watches during the election, and a refusal would end them.
 constexpr int64_t kElectionGraceMs = 400;
-// Open streams that require a leader end after this time without one. As in etcd, it is three times
-// the silence after which a follower suspects its leader.
+// Open streams that require a leader end after this time without one. As in etcd, this is three
+// times the silence after which a follower suspects its leader.
 constexpr int64_t kLeaderlessStreamMs = 1'200;
 // More of a backup is handed to a session only while it has less than this to send.
 constexpr size_t kDownloadUnsentBytes = size_t{128} * 1024;

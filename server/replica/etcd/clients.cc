@@ -132,7 +132,7 @@ bool EtcdClients::must_hold() const {
 
 void EtcdClients::release_held() {
   if (held_.empty() || must_hold()) return;
-  ask_for_deletions();
+  ask_for_deletions();  // a new ensemble could not begin the list when these calls arrived
   for (const Read& held : std::exchange(held_, {})) {
     if (calls_.contains(held.stream)) take(held.stream, held.method, held.message);
   }

@@ -277,7 +277,7 @@ class EtcdClients {
   std::deque<Unchecked> unchecked_;
   size_t unchecked_bytes_ = 0;  // of their messages
   std::set<ConnectionId> full_;
-  std::set<ConnectionId> proxies_;            // over which `topoctl proxy` checks this server
+  std::set<ConnectionId> proxies_;            // the health checks of `topoctl proxy`
   std::map<ConnectionId, std::string> urls_;  // where each of them has reached this server
   HeaviestEntry heaviest_txn_;
   bool has_more_reads_ = false;
@@ -286,7 +286,7 @@ class EtcdClients {
   bool keeps_history_ = false;
   // When to look whether deletions are listed; nothing: no client has needed them yet.
   std::optional<int64_t> deletions_due_ms_;
-  std::optional<int64_t> deletions_awaited_ms_;  // reads wait so long for the first list
+  std::optional<int64_t> deletions_awaited_ms_;  // the deadline of reads that await that list
   bool is_hopeless_ = false;                     // there has been no leader for too long
   int64_t ended_ms_ = 0;                         // when watches were last ended for that
   Moment now_;

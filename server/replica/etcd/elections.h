@@ -1,5 +1,5 @@
-// The Election service, as the requests that etcd's own recipe makes. Campaign is a Lock with a
-// value (locks.h). Pure; one thread.
+// Translates calls of the Election service into transactions, ranges and watches. Campaign is a
+// Lock with a value (locks.h). Pure; one thread.
 #pragma once
 
 #include <map>
@@ -30,7 +30,7 @@ class EtcdObservers {
   EtcdObservers(EtcdWatches& watches, EtcdAnswers& answers)
       : watches_(watches), answers_(answers) {}
 
-  // False: the stream has had its request already.
+  // Returns false if the stream has already sent a request.
   [[nodiscard]] bool add(const EtcdStream& stream, const std::string& name);
   void remove(const EtcdStream& stream);
   // Takes the result of `leader_range` at this revision. A refusal must end the call.

@@ -260,7 +260,7 @@ void EtcdClients::step(EtcdRange range) {
   } else if (!*answer) {
     refuse(stream, answer->error());
   } else if (calls_.at(stream).method != EtcdMethod::kRange) {
-    // The answer is short, but all observers read all candidates when a leader goes.
+    // The answer is short, but all observers read all candidates when a leader's key is deleted.
     answers_.count_work((parts_.state.work.total() - units) * kUnitWorkBytes);
     answer_leader(stream, **answer, range.revision());
   } else {

@@ -314,7 +314,7 @@ bool EtcdWatches::tell_creations(const WatchId& id, Watch& watch, Zxid last) {
     const state::NodeFields fields = state_.tree.fields(slot);
     if (!may_see(id, &state_.checked_acl(fields.acl))) continue;
     if (fields.czxid != change.zxid || fields.mzxid != change.zxid) return false;
-    // A directory that has become a key is older than its creation says.
+    // A key that was first a directory has an older znode id, so its order is unknown.
     if (fields.version != 0) return false;
     const auto added = created.emplace(fields.id, event_of(state_, change.zxid, change.key, slot));
     bytes += added.first->second.bytes.size();

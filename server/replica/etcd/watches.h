@@ -41,15 +41,15 @@ class EtcdWatches {
               const ConnectionTable& connections, EtcdAnswers& answers)
       : config_(config), state_(state), connections_(connections), answers_(answers) {
     history_.set_limit(config.etcd_history_bytes);
-    history_.begin(Zxid(INT64_MAX));  // it knows nothing before `begin`
+    history_.begin(Zxid(INT64_MAX));  // no revision is covered until `begin` is called
   }
 
   // There are clients of etcd: changes are remembered from now on.
   void begin() { history_.begin(state_.changed); }
 
   void message(const EtcdStream& stream, const etcd::WatchRequest& request);
-  // An event of a watch that the server has for an Observe call. One without a key means that
-  // events are missing.
+  // An event of the internal watch of an Observe call. An empty key means that events are missing,
+  // so the call must read the leader again.
   struct Observed {
     EtcdStream stream;
     Zxid zxid = {};
@@ -138,8 +138,9 @@ class EtcdWatches {
   // Each makes one response at most.
   void tell_of_history(const WatchId& id, Watch& watch);
   void tell_of_state(const WatchId& id, Watch& watch);
-  // These two send the changes up to `last`. False: more remain, or some cannot be derived.
+  // Sends one response with changes up to `last`, and returns false if more remain.
   [[nodiscard]] bool tell_latest_values(const WatchId& id, Watch& watch, Zxid last);
+  // Sends all changes up to `last`, or sends nothing and returns false if some are incomplete.
   [[nodiscard]] bool tell_creations(const WatchId& id, Watch& watch, Zxid last);
   [[nodiscard]] bool has_overwritten_gap(const WatchId& id, const Watch& watch, Zxid last);
   [[nodiscard]] bool may_see(const WatchId& id, const state::Acl* acl) const;

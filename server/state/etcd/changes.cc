@@ -112,7 +112,7 @@ bool ends_session_or_lock(const Effects& effects) {
   const SessionId id = effects.closed_session;
   if (id == SessionId{}) return false;
   if (!is_lease(effects.closed_attachment)) return true;
-  // etcd's recipes name their keys so in any directory.
+  // etcd's recipes name a key for its lease in hexadecimal, in any directory.
   const std::string name = lock_name(id, LockSpelling::kHex);
   return std::ranges::any_of(effects.events, [&](const TreeEvent& event) {
     const std::string_view path = effects.path_of(event);

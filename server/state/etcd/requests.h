@@ -43,7 +43,7 @@ enum class EtcdWrite : int32_t {
 // Of the paths of all directories that one request may have to make.
 inline constexpr uint64_t kEtcdDirectoryBytesMax = 16 << 20;
 // Operations in each list of a txn below kLargeTxnLevel, including those of nested txns. At every
-// level, a list has at most so many nested txns.
+// level, a list has at most this many nested txns.
 inline constexpr int kEtcdOperationsMax = 128;
 // Txns within each other.
 inline constexpr int kEtcdTxnDepthMax = 8;
