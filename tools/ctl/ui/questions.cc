@@ -38,13 +38,6 @@ int status_of(ExitCode code) {
 
 std::string text_of(const Json& json) { return json.dump(-1, ' ', false, kReplace) + "\n"; }
 
-Answer answer_of(Result<std::string> found) {
-  if (found) return {.type = "application/json", .body = std::move(*found)};
-  return {.status = status_of(found.error().code),
-          .type = "application/json",
-          .body = text_of({{"why", found.error().what}})};
-}
-
 Json outline(const Znode& znode) {
   Json json = {{"name", name_in(znode.path)}, {"children", znode.stat.num_children}};
   if (znode.stat.version == TreeCopy::kNeverRead) json["denied"] = true;
@@ -224,6 +217,13 @@ Result<std::string> answer_of_past(std::string_view question, std::string_view q
 }
 
 }  // namespace
+
+Answer answer_of(Result<std::string> found) {
+  if (found) return {.type = "application/json", .body = std::move(*found)};
+  return {.status = status_of(found.error().code),
+          .type = "application/json",
+          .body = text_of({{"why", found.error().what}})};
+}
 
 std::string DecodedValues::of(const std::string& ensemble, const Znode& znode) {
   const auto type = record_type_of(znode.path);

@@ -19,6 +19,9 @@ namespace topod::ctl::ui {
 [[nodiscard]] std::optional<std::string> value_in_query(std::string_view query,
                                                         std::string_view name);
 
+// A JSON document, or the failure as {"why": ...} with a matching status.
+[[nodiscard]] http::Answer answer_of(Result<std::string> found);
+
 // The values of records as text, to search in. Each is decoded once for each time it was written.
 class DecodedValues {
  public:
