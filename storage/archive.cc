@@ -6,6 +6,7 @@
 #include <cinttypes>
 #include <cstdio>
 #include <cstdlib>
+#include <memory>
 #include <tuple>
 #include <utility>
 
@@ -33,7 +34,18 @@ std::string history_dir(const std::string& data_dir) {
   return data_dir + "/" + std::string(kHistoryName);
 }
 
-std::string file_name(const HistoryFile& file) {
+// A clock that was set back must not make anything wait until it has caught up.
+bool has_passed(int64_t span_ms, int64_t since_ms, int64_t now_ms) {
+  return std::abs(now_ms - since_ms) >= span_ms;
+}
+
+tl::unexpected<Error> history_yields() {
+  return failure(Error::kNoSpace, "the disk is short of space");
+}
+
+}  // namespace
+
+std::string name_of(const HistoryFile& file) {
   const auto after = static_cast<uint64_t>(file.after.value());
   const auto through = static_cast<uint64_t>(file.through.value());
   std::array<char, 80> name{};
@@ -46,7 +58,7 @@ std::string file_name(const HistoryFile& file) {
   return name.data();
 }
 
-std::optional<HistoryFile> parse_file_name(const std::string& name) {
+std::optional<HistoryFile> parse_history_name(const std::string& name) {
   HistoryFile file;
   uint64_t after = 0;
   uint64_t through = 0;
@@ -58,20 +70,43 @@ std::optional<HistoryFile> parse_file_name(const std::string& name) {
   }
   file.through = Zxid(static_cast<int64_t>(through));
   file.after = file.is_base ? file.through : Zxid(static_cast<int64_t>(after));
-  if (file_name(file) != name) return std::nullopt;
+  if (name_of(file) != name) return std::nullopt;
   return file;
 }
 
-// A clock that was set back must not make anything wait until it has caught up.
-bool has_passed(int64_t span_ms, int64_t since_ms, int64_t now_ms) {
-  return std::abs(now_ms - since_ms) >= span_ms;
+std::optional<size_t> last_base_before(const std::vector<HistoryFile>& files, Zxid zxid,
+                                       int64_t time_ms) {
+  std::optional<size_t> base;
+  for (size_t i = 0; i < files.size(); ++i) {
+    if (files[i].through > zxid || files[i].time_ms > time_ms) break;
+    if (files[i].is_base) base = i;
+  }
+  return base;
 }
 
-tl::unexpected<Error> history_yields() {
-  return failure(Error::kNoSpace, "the disk is short of space");
+Result<Producer> log_producer(const ArchiveOptions& options, Zxid after, const CheckpointMeta& meta,
+                              LogPosition end, std::function<bool()> is_cancelled) {
+  const auto reader = std::make_shared<HistoryReader>(*options.log_files, options.log_dir,
+                                                      options.identity, std::move(is_cancelled));
+  const auto blocks = std::make_shared<BlockWriter>(kArchivedLogFormat);
+  TRY(blocks->check());
+  return [reader, blocks, last = after, meta, end](std::string& bytes) mutable -> Result<bool> {
+    const auto answer = reader->read({LinkId(1), last, meta.zxid, kArchivePieceBytes, end});
+    if (answer.transactions.empty()) return failure(answer.why);
+    RecordBatch batch;
+    for (const LogRecord& record : answer.transactions) {
+      batch.add(record.kind, record.zxid, record.number, record.payload);
+    }
+    blocks->add(batch.bytes());
+    last = answer.transactions.back().zxid;
+    if (last == meta.zxid) {
+      blocks->add(closing_record(meta).bytes());
+      blocks->finish();
+    }
+    bytes = blocks->take();
+    return last != meta.zxid;
+  };
 }
-
-}  // namespace
 
 Result<std::vector<HistoryFile>> list_history(FileSystem& files, const std::string& data_dir) {
   std::vector<HistoryFile> found;
@@ -80,7 +115,7 @@ Result<std::vector<HistoryFile>> list_history(FileSystem& files, const std::stri
   if (!exists) return found;
   const auto names = TRY(files.list(dir));
   for (const std::string& name : names) {
-    auto file = parse_file_name(name);
+    auto file = parse_history_name(name);
     if (!file) continue;
     file->path.append(dir).append("/").append(name);
     const auto opened = files.open(file->path, {});
@@ -212,29 +247,13 @@ Result<> Archive::write_log(const CheckpointMeta& meta, LogPosition end, const S
                             int64_t now_ms, Priority priority) {
   has_gap_ = held == nullptr && share_of_logs() > 2;
   if (has_gap_) return {};
-  Zxid last = files_.back().through;
-  HistoryReader reader(*options_.log_files, options_.log_dir, options_.identity,
-                       [&] { return must_stop(held); });
-  BlockWriter blocks(kArchivedLogFormat);
-  TRY(blocks.check());
-  const auto produce = [&](std::string& bytes) -> Result<bool> {
-    const auto answer = reader.read({LinkId(1), last, meta.zxid, kArchivePieceBytes, end});
-    if (answer.transactions.empty()) {
-      has_gap_ = !must_stop(held);
-      return failure(answer.why);
-    }
-    RecordBatch batch;
-    for (const LogRecord& record : answer.transactions) {
-      batch.add(record.kind, record.zxid, record.number, record.payload);
-    }
-    blocks.add(batch.bytes());
-    last = answer.transactions.back().zxid;
-    if (last == meta.zxid) {
-      blocks.add(closing_record(meta).bytes());
-      blocks.finish();
-    }
-    bytes = blocks.take();
-    return last != meta.zxid;
+  const Zxid last = files_.back().through;
+  const Producer entries =
+      TRY(log_producer(options_, last, meta, end, [&] { return must_stop(held); }));
+  const auto produce = [&](std::string& bytes) {
+    auto has_more = entries(bytes);
+    has_gap_ = !has_more && !must_stop(held);
+    return has_more;
   };
   auto written =
       write({.path = {}, .after = last, .through = meta.zxid}, held, now_ms, produce, priority);
@@ -252,7 +271,7 @@ Result<> Archive::write(HistoryFile file, const Store* held, int64_t now_ms,
     TRY(files.sync_dir(options_.data_dir));
   }
   file.time_ms = now_ms;
-  file.path = dir + "/" + file_name(file);
+  file.path = dir + "/" + name_of(file);
   const Producer checked = [&](std::string& bytes) -> Result<bool> {
     if (must_stop(held)) return failure("writing " + file.path + " was interrupted");
     if (!has_free(0)) return history_yields();

@@ -37,6 +37,14 @@ struct HistoryFile {
 [[nodiscard]] Result<std::vector<HistoryFile>> list_history(FileSystem& files,
                                                             const std::string& data_dir);
 
+[[nodiscard]] std::string name_of(const HistoryFile& file);
+// Leaves the path and the size empty. Returns nothing for any other name.
+[[nodiscard]] std::optional<HistoryFile> parse_history_name(const std::string& name);
+
+// The index of the last base that precedes every file with a higher zxid or a later time.
+[[nodiscard]] std::optional<size_t> last_base_before(const std::vector<HistoryFile>& files,
+                                                     Zxid zxid, int64_t time_ms);
+
 struct ArchiveOptions {
   std::string data_dir;
   std::string log_dir;
@@ -53,6 +61,12 @@ struct ArchiveOptions {
   // Is asked while a file is written, and ends that.
   std::function<bool()> is_cancelled = [] { return false; };
 };
+
+// Produces the log of the WAL's entries after `after`, through the state that `meta` describes. The
+// producer fails if those entries are gone.
+[[nodiscard]] Result<Producer> log_producer(const ArchiveOptions& options, Zxid after,
+                                            const CheckpointMeta& meta, LogPosition end,
+                                            std::function<bool()> is_cancelled);
 
 // Writes the history and enforces its retention. It only reads the WAL and the stored tree, and
 // holds neither back. One thread at a time.

@@ -20,6 +20,7 @@
 #include "server/config/text_file.h"
 #include "server/config/version.h"
 #include "server/loop/network_backup.h"
+#include "server/loop/network_history.h"
 #include "server/recovery/feature_level.h"
 #include "server/recovery/founding_zxid.h"
 #include "server/recovery/listed_members.h"
@@ -273,7 +274,8 @@ void Server::wire_components(recovery::OpenedData data) {
   // Before etcd's clients can write, they are served only where they are asked for.
   if (config_.etcd_port >= 0 || config::feature_level(config_) >= state::kEtcdLevel) {
     loop_->set_etcd(listener_->etcd());
-    listener_->etcd().serve_backups(loop::backups_of(*tree_, *replica_, config_.data_dir));
+    listener_->etcd().serve_downloads(loop::backups_of(*tree_, *replica_, config_.data_dir),
+                                      loop::histories_of(*archiver_, *replica_));
     listener_->etcd().start(*loop_);
   }
   if (audit_log_) loop_->set_auditor(*audit_log_);

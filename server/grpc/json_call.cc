@@ -164,7 +164,7 @@ std::optional<HttpPart> JsonCall::answer(const std::optional<replica::ClientByte
   if (message && route_->form != JsonRoute::Form::kJson) {
     show_page(message->text());
   } else if (message) {
-    const bool is_stream = is_streaming(route_->method) || route_->method == EtcdMethod::kSnapshot;
+    const bool is_stream = is_streaming(route_->method) || is_download(route_->method);
     if (message->size() > kMessageBytesMax) return end(kTooLong.status());
     if (message->size() > kJsonPieceBytes && !is_stream) {
       long_answer_ = message->text();

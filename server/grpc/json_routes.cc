@@ -58,6 +58,7 @@ const std::vector<JsonRoute>& routes() {
                                                       EtcdMethod::kNothing),
       served<CompactionRequest, LeaseRevokeResponse>("/kv/compaction", EtcdMethod::kCompact),
       served<SnapshotRequest, SnapshotResponse>("/maintenance/snapshot", EtcdMethod::kSnapshot),
+      served<HistoryRequest, HistoryResponse>("/topod/history", EtcdMethod::kHistory),
       served<StatusRequest, LeaseRevokeResponse>("/auth/disable", EtcdMethod::kNothing),
       served<StatusRequest, LeaseRevokeResponse>("/auth/status", EtcdMethod::kEmptyList),
       served<StatusRequest, LeaseRevokeResponse>("/auth/user/list", EtcdMethod::kEmptyList),

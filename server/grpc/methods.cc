@@ -98,6 +98,7 @@ tl::expected<EtcdMethod, EtcdStatus> method_of(std::string_view path) {
 std::string_view name_of(EtcdMethod method) {
   if (method == EtcdMethod::kHealthWatch) method = EtcdMethod::kHealth;  // it is no watch of keys
   if (method == EtcdMethod::kNothing) method = EtcdMethod::kCompact;     // these share one series
+  if (method == EtcdMethod::kHistory) return "History";                  // it has only a JSON route
   for (const Served& served : kServed) {
     if (served.method == method) return served.path.substr(served.path.rfind('/') + 1);
   }

@@ -55,18 +55,18 @@ Archiver::Archiver(const config::Config& config, std::string log_dir,
     : tree_(tree),
       log_(log),
       shares_disk_with_log_(config::mark_of(config.data_dir).device ==
-                            config::mark_of(log_dir).device) {
-  stats_.retain_ms = config.history_days * kHistoryDayMs;
-  storage::ArchiveOptions options{.data_dir = config.data_dir,
-                                  .log_dir = std::move(log_dir),
-                                  .identity = identity,
-                                  .retain_ms = stats_.retain_ms,
-                                  .max_bytes = config.history_bytes,
-                                  .scrub_period_ms = config.scrub_period_ms,
-                                  .run = run_when_idle,
-                                  .is_cancelled = [this] { return is_stopping_ || is_disk_full_; }};
+                            config::mark_of(log_dir).device),
+      options_{.data_dir = config.data_dir,
+               .log_dir = std::move(log_dir),
+               .identity = identity,
+               .retain_ms = config.history_days * kHistoryDayMs,
+               .max_bytes = config.history_bytes,
+               .scrub_period_ms = config.scrub_period_ms,
+               .run = run_when_idle,
+               .is_cancelled = [this] { return is_stopping_ || is_disk_full_; }} {
+  stats_.retain_ms = options_.retain_ms;
   tick();
-  archive_.emplace(std::move(options));
+  archive_.emplace(options_);
   worker_.post([this] { step(); });
   worker_.every(kArchiveStepPeriod, [this] { step(); });
 }
@@ -81,6 +81,11 @@ void Archiver::tick() {
 HistoryStats Archiver::stats() const {
   const std::lock_guard lock(mutex_);
   return stats_;
+}
+
+storage::DurableLog Archiver::durable_log() const {
+  const std::lock_guard lock(mutex_);
+  return durable_;
 }
 
 void Archiver::stop() {

@@ -30,6 +30,9 @@ class Archiver {
   // Tells the thread the state of the stored tree and of the WAL.
   void tick();
   [[nodiscard]] HistoryStats stats() const;
+  // Any thread may call these two. The WAL is as of the last `tick`.
+  [[nodiscard]] storage::DurableLog durable_log() const;
+  [[nodiscard]] const storage::ArchiveOptions& options() const { return options_; }
   // Abandons the file that is being written. The next start archives what the WAL still holds.
   void stop();
 
@@ -39,6 +42,7 @@ class Archiver {
   const TreeAdapter& tree_;
   const LogAdapter& log_;
   const bool shares_disk_with_log_;
+  const storage::ArchiveOptions options_;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_disk_full_ = false;
 

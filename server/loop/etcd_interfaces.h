@@ -35,11 +35,13 @@ class EtcdHandler {
                             std::string_view message) = 0;
   // How long this server has been without a leader, or without a quorum. Nothing: it has both.
   [[nodiscard]] virtual std::optional<int64_t> etcd_leaderless_ms() const = 0;
-  // A client that may download a backup asks for one; its connection need not have been opened. An
-  // answer that ends with success means that this server is current, and the download may begin.
-  virtual void etcd_backup_asked(replica::EtcdStream stream) = 0;
+  // A client asks for a backup or the history, and may have it; its connection need not have been
+  // opened. An answer that ends with success means that this server is current, and the download
+  // may begin.
+  virtual void etcd_download_asked(replica::EtcdStream stream) = 0;
   // Reports the outcome to the audit log.
-  virtual void etcd_backup_decided(std::vector<state::AuthId> ids, bool has_begun) = 0;
+  virtual void etcd_download_decided(replica::EtcdMethod method, std::vector<state::AuthId> ids,
+                                     bool has_begun) = 0;
   // The client will send no more messages in this call, of those that take any number. It waits for
   // the end.
   virtual void etcd_ended(replica::EtcdStream stream) = 0;
@@ -78,7 +80,8 @@ struct BackupPiece {
   size_t database_bytes = 0;  // the compressed file is usually shorter
 };
 
-// The bytes of one backup file. It is read and destroyed on a thread of the client port, and may
+// The bytes of one backup file, or the messages of a download of the history, each as the bytes of
+// one piece. It is read and destroyed on a thread of the client port, and may
 // block there. Destroying it cancels the backup.
 class BackupStream {
  public:
@@ -86,7 +89,9 @@ class BackupStream {
   virtual Result<BackupPiece> next() = 0;
 };
 
-// Called on the loop's thread, so it must not touch files.
+// Both are called on the loop's thread, so they must not touch files.
 using OpenBackup = std::function<std::unique_ptr<BackupStream>()>;
+// Takes a serialized HistoryRequest.
+using OpenHistory = std::function<std::unique_ptr<BackupStream>(const std::string& request)>;
 
 }  // namespace topod::loop

@@ -200,11 +200,13 @@ std::optional<int64_t> EventLoop::etcd_leaderless_ms() const {
   return clock_.now().monotonic_ms() - *since_ms;
 }
 
-void EventLoop::etcd_backup_asked(replica::EtcdStream stream) { etcd().sync_for_backup(stream); }
+void EventLoop::etcd_download_asked(replica::EtcdStream stream) { etcd().sync_for_backup(stream); }
 
-void EventLoop::etcd_backup_decided(std::vector<state::AuthId> ids, bool has_begun) {
+void EventLoop::etcd_download_decided(replica::EtcdMethod method, std::vector<state::AuthId> ids,
+                                      bool has_begun) {
   if (auditor_ == nullptr) return;
-  std::vector<replica::AuditEvent> records = {replica::audited_backup(std::move(ids), has_begun)};
+  std::vector<replica::AuditEvent> records = {
+      replica::audited_download(method, std::move(ids), has_begun)};
   auditor_->audited(records, now().wall_ms);
 }
 

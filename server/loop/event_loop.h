@@ -84,8 +84,9 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   bool etcd_message(replica::EtcdStream stream, replica::EtcdMethod method,
                     std::string_view message) override;
   [[nodiscard]] std::optional<int64_t> etcd_leaderless_ms() const override;
-  void etcd_backup_asked(replica::EtcdStream stream) override;
-  void etcd_backup_decided(std::vector<state::AuthId> ids, bool has_begun) override;
+  void etcd_download_asked(replica::EtcdStream stream) override;
+  void etcd_download_decided(replica::EtcdMethod method, std::vector<state::AuthId> ids,
+                             bool has_begun) override;
   void etcd_ended(replica::EtcdStream stream) override;
   void etcd_cancelled(replica::EtcdStream stream) override;
   void etcd_full(ConnectionId id, bool is_full) override;

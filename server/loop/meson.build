@@ -9,6 +9,7 @@ loop_sources = files(
   'memory_budget.cc',
   'memory_monitor.cc',
   'network_backup.cc',
+  'network_history.cc',
   'peer_channels.cc',
   'reloader.cc',
   'snapshot_adapter.cc',

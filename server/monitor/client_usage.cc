@@ -66,6 +66,7 @@ std::string_view name_of_op(int64_t op) {
     case EtcdMethod::kCompact:
     case EtcdMethod::kNothing: return "Compact";
     case EtcdMethod::kSnapshot: return "Snapshot";
+    case EtcdMethod::kHistory: return "History";
     default: return "Status";  // of the server, in one of its forms
   }
 }

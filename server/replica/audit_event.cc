@@ -158,15 +158,16 @@ AuditEvent audited_refusal(const Connection& connection, EtcdMethod method,
     case EtcdMethod::kResign: record.operation = "resign"; break;
     case EtcdMethod::kMoveLeader: record.operation = "moveLeader"; break;
     case EtcdMethod::kSnapshot: record.operation = "backup"; break;
+    case EtcdMethod::kHistory: record.operation = "history"; break;
     default: record.operation = "maintenance"; break;
   }
   return record;
 }
 
-AuditEvent audited_backup(std::vector<state::AuthId> ids, bool has_begun) {
+AuditEvent audited_download(EtcdMethod method, std::vector<state::AuthId> ids, bool has_begun) {
   AuditEvent record;
   record.ids = std::move(ids);
-  record.operation = "backup";
+  record.operation = method == EtcdMethod::kHistory ? "history" : "backup";
   if (!has_begun) {
     record.kind = AuditEvent::Kind::kRefusal;
     record.error = ErrorCode::kSystemError;

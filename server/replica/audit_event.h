@@ -62,7 +62,8 @@ struct AuditEvent {
 [[nodiscard]] AuditEvent audited_refusal(const Connection& connection, EtcdMethod method,
                                          std::string_view message, ErrorCode error);
 // A client that may download a backup has asked for one.
-[[nodiscard]] AuditEvent audited_backup(std::vector<state::AuthId> ids, bool has_begun);
+[[nodiscard]] AuditEvent audited_download(EtcdMethod method, std::vector<state::AuthId> ids,
+                                          bool has_begun);
 // A session has ended; `ids` of its client, as far as they are known. Nothing: it left no znodes.
 [[nodiscard]] std::optional<AuditEvent> audited_session_end(Zxid zxid,
                                                             const state::Effects& effects,

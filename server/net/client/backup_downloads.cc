@@ -19,6 +19,10 @@ constexpr etcd::Refusal kTooManyDownloads{
     etcd::kFailedPrecondition,
     "this server is already sending as many backups as it can; try again later, or ask another "
     "member"};
+constexpr etcd::Refusal kTooManyHistories{
+    etcd::kFailedPrecondition,
+    "this server is already sending its history to as many clients as it can; try again later, or "
+    "ask another member"};
 constexpr const char* kDownloadCancelled = "the download was cancelled";
 
 // As in etcd, `remaining_bytes` reaches 0 with the last data, and the hash follows as a message of
@@ -49,14 +53,21 @@ etcd::SnapshotResponse snapshot_message(const loop::BackupPiece& piece, size_t o
 }  // namespace
 
 std::optional<replica::EtcdStatus> BackupDownloads::begin(const replica::EtcdStream& stream,
+                                                          const DownloadRequest& request,
                                                           std::string client) {
   if (!open_) return etcd::kStopped.status();
-  if (downloads_.size() == kBackupDownloadsMax) return kTooManyDownloads.status();
+  const bool is_history = request.method == replica::EtcdMethod::kHistory;
+  const auto running = static_cast<size_t>(std::ranges::count_if(
+      downloads_, [&](const auto& item) { return item.second.is_history == is_history; }));
+  if (running == (is_history ? kHistoryDownloadsMax : kBackupDownloadsMax)) {
+    return (is_history ? kTooManyHistories : kTooManyDownloads).status();
+  }
   if (!worker_) worker_.emplace("backup");
   Download& download = downloads_[stream];
   download.client = std::move(client);
   download.source = std::make_shared<Source>();
-  download.source->stream = open_();
+  download.is_history = is_history;
+  download.source->stream = is_history ? open_history_(request.message) : open_();
   read_piece(stream, download);
   return std::nullopt;
 }
@@ -90,17 +101,25 @@ std::optional<replica::EtcdAnswer> BackupDownloads::next(ConnectionId id, int64_
   Download& download = found->second;
   const Result<loop::BackupPiece>& piece = *download.piece;
   if (!piece || piece->bytes.empty()) {
-    answer.end = piece ? replica::EtcdStatus{}
-                       : replica::EtcdStatus{etcd::kFailedPrecondition,
-                                             "the backup failed: " + piece.error().text()};
+    const std::string failed =
+        download.is_history ? "the download failed: " : "the backup failed: ";
+    answer.end =
+        piece ? replica::EtcdStatus{}
+              : replica::EtcdStatus{etcd::kFailedPrecondition, failed + piece.error().text()};
     finish(found, answer.end->text);
     return answer;
   }
-  const etcd::SnapshotResponse response =
-      snapshot_message(*piece, download.taken_bytes, download.total_bytes);
-  answer.message.emplace(response.SerializeAsString());
-  download.taken_bytes += response.blob().size();
-  download.total_bytes += response.blob().size();
+  size_t size = piece->bytes.size();
+  if (download.is_history) {
+    answer.message.emplace(std::string(piece->bytes));
+  } else {
+    const etcd::SnapshotResponse response =
+        snapshot_message(*piece, download.taken_bytes, download.total_bytes);
+    answer.message.emplace(response.SerializeAsString());
+    size = response.blob().size();
+  }
+  download.taken_bytes += size;
+  download.total_bytes += size;
   download.waits_since_ms = now_ms;
   if (download.taken_bytes == piece->bytes.size()) read_piece(answer.stream, download);
   return answer;
@@ -134,7 +153,12 @@ void BackupDownloads::stop() {
 BackupDownloads::Downloads::iterator BackupDownloads::finish(Downloads::iterator download,
                                                              const std::string& error) {
   Download& finished = download->second;
-  if (error.empty()) {
+  if (finished.is_history) {
+    system::log_info("history",
+                     error.empty() ? "sent the history to a client"
+                                   : "a client's download of the history is incomplete",
+                     {{"client", finished.client}, {"bytes", finished.total_bytes}});
+  } else if (error.empty()) {
     system::log_info("backup", "sent a backup to a client",
                      {{"client", finished.client}, {"bytes", finished.total_bytes}});
   } else {

@@ -1,6 +1,6 @@
-// The backups that clients are downloading with etcd's Maintenance.Snapshot. A worker thread reads
-// one piece at a time, and the next only when the last has been handed to the connection.
-// Loop thread only. Times are monotonic milliseconds.
+// The backups (etcd's Maintenance.Snapshot) and histories that clients are downloading. A worker
+// thread reads one piece at a time, and the next only when the last has been handed to the
+// connection. Loop thread only. Times are monotonic milliseconds.
 #pragma once
 
 #include <atomic>
@@ -20,8 +20,15 @@
 
 namespace topod::net {
 
-// At the same time, on one server.
+// At the same time, on one server. They are counted apart, so that a backup never has to wait for
+// people who read the history.
 inline constexpr size_t kBackupDownloadsMax = 2;
+inline constexpr size_t kHistoryDownloadsMax = 8;
+
+struct DownloadRequest {
+  replica::EtcdMethod method = replica::EtcdMethod::kSnapshot;
+  std::string message;
+};
 
 class BackupDownloads {
  public:
@@ -33,9 +40,13 @@ class BackupDownloads {
   BackupDownloads(const BackupDownloads&) = delete;
   BackupDownloads& operator=(const BackupDownloads&) = delete;
 
-  void set_source(loop::OpenBackup open) { open_ = std::move(open); }
+  void set_sources(loop::OpenBackup backup, loop::OpenHistory history) {
+    open_ = std::move(backup);
+    open_history_ = std::move(history);
+  }
   // Returns the refusal, if it cannot begin. `client` is for the log.
   [[nodiscard]] std::optional<replica::EtcdStatus> begin(const replica::EtcdStream& stream,
+                                                         const DownloadRequest& request,
                                                          std::string client);
   // The next message or the end of one of this connection's downloads, if there is one yet.
   [[nodiscard]] std::optional<replica::EtcdAnswer> next(ConnectionId id, int64_t now_ms);
@@ -54,6 +65,7 @@ class BackupDownloads {
   struct Download {
     std::shared_ptr<Source> source;
     std::string client;
+    bool is_history = false;
     std::optional<Result<loop::BackupPiece>> piece = {};  // nothing: the worker is reading it
     size_t taken_bytes = 0;                               // of the piece
     uint64_t total_bytes = 0;
@@ -69,6 +81,7 @@ class BackupDownloads {
   asio::io_context& io_;
   Wake wake_;
   loop::OpenBackup open_;
+  loop::OpenHistory open_history_;
   Downloads downloads_;
   std::optional<Worker> worker_;  // from the first download on
 };

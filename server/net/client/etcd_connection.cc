@@ -121,10 +121,10 @@ void EtcdConnection::introduce() {
 }
 
 bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::string_view message) {
-  if (method == replica::EtcdMethod::kSnapshot && may_download_backup(ids_)) {
+  if (is_download(method) && may_download(method, ids_)) {
     is_tool_ = true;
-    syncing_downloads_.insert(stream);
-    handler().etcd_backup_asked({id_, stream});
+    syncing_downloads_[stream] = {method, std::string(message)};
+    handler().etcd_download_asked({id_, stream});
     return true;
   }
   introduce();
@@ -176,18 +176,18 @@ bool EtcdConnection::scrape(int32_t stream, const std::string& query, bool with_
 }
 
 std::optional<replica::EtcdStatus> EtcdConnection::begin_download(
-    int32_t stream, const replica::EtcdStatus& synced) {
+    int32_t stream, const DownloadRequest& request, const replica::EtcdStatus& synced) {
   const tls::CertificatePtr certificate = wire_.certificate();
   std::string client = certificate == nullptr
                            ? "the operator's socket"
                            : name_for_log(X509_get_subject_name(certificate.get())) + " at " +
                                  to_string(HostPort{address_, port_});
-  auto refusal = synced.code != 0
-                     ? synced
-                     : listener_.etcd().downloads().begin({id_, stream}, std::move(client));
+  auto refusal = synced.code != 0 ? synced
+                                  : listener_.etcd().downloads().begin({id_, stream}, request,
+                                                                       std::move(client));
   std::vector<state::AuthId> ids = ids_;
   ids.insert(ids.begin(), {std::string(state::kSchemeIp), address_});
-  handler().etcd_backup_decided(std::move(ids), !refusal);
+  handler().etcd_download_decided(request.method, std::move(ids), !refusal);
   return refusal;
 }
 
@@ -202,8 +202,9 @@ size_t EtcdConnection::continue_download() {
 }
 
 void EtcdConnection::answer(replica::EtcdAnswer answer) {
-  if (answer.end && syncing_downloads_.erase(answer.stream.stream) > 0) {
-    answer.end = begin_download(answer.stream.stream, *answer.end);
+  if (answer.end && syncing_downloads_.contains(answer.stream.stream)) {
+    const auto synced = syncing_downloads_.extract(answer.stream.stream);
+    answer.end = begin_download(answer.stream.stream, synced.mapped(), *answer.end);
     if (!answer.end) return;
   }
   session_->answer(answer.stream.stream, std::move(answer.message), answer.end);
@@ -344,7 +345,7 @@ void EtcdConnection::drop() {
 void EtcdConnection::tell_closed(std::string_view reason) {
   if (!reason.empty()) listener_.etcd().log_close(*this, reason);
   listener_.etcd().downloads().cancel_all(id_);
-  while (!syncing_downloads_.empty()) cancelled(*syncing_downloads_.begin());
+  while (!syncing_downloads_.empty()) cancelled(syncing_downloads_.begin()->first);
   if (!is_introduced_) return;
   --listener_.stats().etcd.connections;
   handler().etcd_closed(id_);

@@ -5,9 +5,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +15,7 @@
 #include "proto/ids.h"
 #include "server/grpc/client_session.h"
 #include "server/loop/etcd_interfaces.h"
+#include "server/net/client/backup_downloads.h"
 #include "server/net/client/socket.h"
 
 namespace topod::net {
@@ -64,7 +65,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   void introduce();
   // `synced`: how the wait for the leader has ended. Returns the refusal, if there is one.
   [[nodiscard]] std::optional<replica::EtcdStatus> begin_download(
-      int32_t stream, const replica::EtcdStatus& synced);
+      int32_t stream, const DownloadRequest& request, const replica::EtcdStatus& synced);
   // Returns the bytes that it has handed to the session.
   size_t continue_download();
   [[nodiscard]] loop::EtcdHandler& handler();
@@ -86,8 +87,8 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   int64_t busy_since_ms_ = 0;                     // with the requests that came at once
   std::string url_;
   std::vector<state::AuthId> ids_;
-  std::set<int32_t> syncing_downloads_;  // streams that wait for the leader
-  int64_t answering_ms_ = 0;             // when a call was last seen in progress
+  std::map<int32_t, DownloadRequest> syncing_downloads_;  // streams that wait for the leader
+  int64_t answering_ms_ = 0;                              // when a call was last seen in progress
   size_t noted_request_bytes_ = 0;
   bool is_introduced_ = false;
   bool is_tool_ = false;  // it has scraped or downloaded

@@ -33,7 +33,9 @@ class EtcdPort final : public loop::EtcdNet {
   // Nobody is served before.
   void start(loop::EtcdHandler& handler);
   void serve_metrics(RenderMetrics render) { render_metrics_ = std::move(render); }
-  void serve_backups(loop::OpenBackup open) { downloads_.set_source(std::move(open)); }
+  void serve_downloads(loop::OpenBackup backup, loop::OpenHistory history) {
+    downloads_.set_sources(std::move(backup), std::move(history));
+  }
   [[nodiscard]] bool is_served() const { return handler_ != nullptr; }
   [[nodiscard]] loop::EtcdHandler& handler() const { return *handler_; }
   // Where its connections read to, one after the other.

@@ -57,9 +57,12 @@ std::vector<state::AuthId> identities_of(const X509& certificate, const ClientTl
   return ids;
 }
 
-bool may_download_backup(const std::vector<state::AuthId>& ids) {
+bool may_download(replica::EtcdMethod method, const std::vector<state::AuthId>& ids) {
   const auto restricted = std::ranges::find(ids, state::kSchemeRestricted, &state::AuthId::scheme);
-  if (restricted != ids.end()) return restricted->id == tls::access_name(tls::Access::kBackup);
+  if (restricted != ids.end()) {
+    return method == replica::EtcdMethod::kSnapshot &&
+           restricted->id == tls::access_name(tls::Access::kBackup);
+  }
   return std::ranges::find(ids, state::kSchemeSuper, &state::AuthId::scheme) != ids.end();
 }
 

@@ -8,6 +8,7 @@
 
 #include "server/loop/interfaces.h"
 #include "server/net/client/options.h"
+#include "server/replica/etcd/calls.h"
 
 namespace topod::net {
 
@@ -18,7 +19,7 @@ namespace topod::net {
                                                        const ClientTls& tls);
 
 // A backup has all data and secrets, whatever their ACLs.
-[[nodiscard]] bool may_download_backup(const std::vector<state::AuthId>& ids);
+[[nodiscard]] bool may_download(replica::EtcdMethod method, const std::vector<state::AuthId>& ids);
 
 // Of a subject or issuer, not longer than a line of the log should be.
 [[nodiscard]] std::string name_for_log(const X509_NAME* name);

@@ -41,6 +41,7 @@ enum class EtcdMethod : uint8_t {
   kResign,
   kLeader,
   kObserve,
+  kHistory,  // topod's own, and served like kSnapshot
 };
 
 // Clients enable features by this version, such as requests for the progress of watches.
@@ -63,9 +64,13 @@ inline constexpr std::string_view kEtcdVersion = "3.6.0";
   return method == EtcdMethod::kLock || method == EtcdMethod::kCampaign;
 }
 
+[[nodiscard]] constexpr bool is_download(EtcdMethod method) {
+  return method == EtcdMethod::kSnapshot || method == EtcdMethod::kHistory;
+}
+
 // These may go on for ever, so nobody waits for their end.
 [[nodiscard]] constexpr bool is_endless(EtcdMethod method) {
-  return is_streaming(method) || waits_in_queue(method) || method == EtcdMethod::kSnapshot;
+  return is_streaming(method) || waits_in_queue(method) || is_download(method);
 }
 
 // One call. Streams are numbered within their connection, and no number is used twice.

@@ -92,7 +92,7 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
   if (!connection->is_authenticated_enough ||
       (connection->is_restricted && always_changes(method))) {
     const bool is_audited =
-        always_changes(method) || method == EtcdMethod::kTxn || method == EtcdMethod::kSnapshot;
+        always_changes(method) || method == EtcdMethod::kTxn || is_download(method);
     return is_audited ? refuse_and_audit(stream, etcd::kDenied, bytes)
                       : refuse(stream, etcd::kDenied);
   }

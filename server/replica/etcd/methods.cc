@@ -24,6 +24,10 @@ constexpr etcd::Refusal kSnapshotDenied{
     etcd::kPermissionDenied,
     "permission denied: a snapshot needs the superuser's certificate, or one made by `topoctl "
     "client NAME --backup`; on the server's machine, run `topoctl backup`"};
+constexpr etcd::Refusal kHistoryDenied{
+    etcd::kPermissionDenied,
+    "permission denied: the history needs the superuser's certificate, or one made by `topoctl "
+    "client NAME --admin`"};
 constexpr etcd::Refusal kLargeTxnNeedsLevel5{
     etcd::kInvalidArgument,
     "too many operations in txn request: more than 128 need featureLevelMax=5 in the "
@@ -139,6 +143,7 @@ void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_
     case EtcdMethod::kNothing:
     case EtcdMethod::kEmptyList: answer<etcd::LeaseRevokeResponse>(stream, {}); break;
     case EtcdMethod::kSnapshot: refuse_and_audit(stream, kSnapshotDenied, bytes); break;
+    case EtcdMethod::kHistory: refuse_and_audit(stream, kHistoryDenied, bytes); break;
   }
 }
 

@@ -45,8 +45,8 @@ class NotingEtcdHandler final : public loop::EtcdHandler {
     return takes_more;
   }
   [[nodiscard]] std::optional<int64_t> etcd_leaderless_ms() const override { return leaderless_ms; }
-  void etcd_backup_asked(replica::EtcdStream) override {}
-  void etcd_backup_decided(std::vector<state::AuthId>, bool) override {}
+  void etcd_download_asked(replica::EtcdStream) override {}
+  void etcd_download_decided(replica::EtcdMethod, std::vector<state::AuthId>, bool) override {}
   void etcd_ended(replica::EtcdStream) override {}
   void etcd_cancelled(replica::EtcdStream stream) override { cancelled.push_back(stream); }
   void etcd_full(ConnectionId, bool is_full) override { (is_full ? full : free) += 1; }
