@@ -58,18 +58,30 @@ Result<std::string> required_block(BlockReader& blocks) {
   return std::string(*block);
 }
 
-Result<LoadedBase> read_base(FileSystem& files, const std::string& path, LoadVisitor* visitor) {
-  LoadedBase base;
-  auto blocks = TRY(BlockReader::open(files, path, kBaseFormat));
-  const std::string time = TRY(required_block(blocks));
-  if (time.size() != sizeof base.time_ms) return blocks.corrupt("its time is malformed");
+struct OpenBase {
+  int64_t time_ms = 0;
+  StreamedTree tree;  // without `reopen`
+};
+
+Result<OpenBase> open_base(FileSystem& files, const std::string& path) {
+  OpenBase base;
+  auto opened = TRY(BlockReader::open(files, path, kBaseFormat));
+  const auto blocks = std::make_shared<BlockReader>(std::move(opened));
+  const std::string time = TRY(required_block(*blocks));
+  if (time.size() != sizeof base.time_ms) return blocks->corrupt("its time is malformed");
   std::memcpy(&base.time_ms, time.data(), time.size());
-  StreamedTree tree;
-  tree.checkpoint = TRY(required_block(blocks));
-  tree.totals = TRY(required_block(blocks));
-  tree.next_piece = [&] { return blocks.next(); };
-  base.tree = TRY(load_streamed_tree(tree, path, visitor));
+  base.tree.checkpoint = TRY(required_block(*blocks));
+  base.tree.totals = TRY(required_block(*blocks));
+  base.tree.next_piece = [blocks] { return blocks->next(); };
   return base;
+}
+
+Result<LoadedBase> read_base(FileSystem& files, const std::string& path, LoadVisitor* visitor) {
+  OpenBase base = TRY(open_base(files, path));
+  base.tree.reopen = [&] {
+    return open_base(files, path).map([](const OpenBase& again) { return again.tree.next_piece; });
+  };
+  return LoadedBase{TRY(load_streamed_tree(base.tree, path, visitor)), base.time_ms};
 }
 
 }  // namespace
@@ -260,6 +272,11 @@ Result<LoadedBase> load_base(FileSystem& files, const std::string& path, LoadVis
 
 Result<LoadedBase> verify_base(FileSystem& files, const std::string& path) {
   return read_base(files, path, nullptr);
+}
+
+Result<CheckpointMeta> read_base_checkpoint(FileSystem& files, const std::string& path) {
+  const OpenBase base = TRY(open_base(files, path));
+  return decode_checkpoint(base.tree.checkpoint);
 }
 
 // ---- logs ----------------------------------------------------------------------------------

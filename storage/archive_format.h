@@ -98,6 +98,10 @@ struct LoadedBase {
 // Verifies the SHA-256, the hash of each row and the totals, in constant memory.
 [[nodiscard]] Result<LoadedBase> verify_base(FileSystem& files, const std::string& path);
 
+// Verifies the SHA-256, and reads no row of the tree.
+[[nodiscard]] Result<CheckpointMeta> read_base_checkpoint(FileSystem& files,
+                                                          const std::string& path);
+
 // The record that ends a log with the state of this checkpoint.
 [[nodiscard]] RecordBatch closing_record(const CheckpointMeta& meta);
 

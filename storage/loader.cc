@@ -29,7 +29,7 @@ struct NodeBatch {
   bool is_last = false;
 };
 
-// Each table is read once, in key order. Views live as long as the source.
+// Each table is read once, in key order. A view lives until the next row of its table is read.
 class TableSource {
  public:
   virtual ~TableSource() = default;
@@ -38,6 +38,8 @@ class TableSource {
   // Counted, so it is safe to make room for that many.
   virtual Result<uint64_t> node_count() = 0;
   [[nodiscard]] virtual std::optional<uint64_t> transaction_id() const = 0;
+  // Views live as long as the source.
+  [[nodiscard]] virtual bool keeps_rows() const = 0;
 };
 
 class StoredTables final : public TableSource {
@@ -64,6 +66,7 @@ class StoredTables final : public TableSource {
   [[nodiscard]] std::optional<uint64_t> transaction_id() const override {
     return transaction_.id();
   }
+  [[nodiscard]] bool keeps_rows() const override { return true; }
 
  private:
   const lmdb::Transaction& transaction_;
@@ -71,38 +74,60 @@ class StoredTables final : public TableSource {
   std::array<std::optional<lmdb::Cursor>, kCountedTables> cursors_;
 };
 
+// The small tables come last in the stream, but are needed first. A first pass keeps the pieces
+// that hold them, and each of the two large tables then gets a pass of its own.
 class StreamedTables final : public TableSource {
  public:
   explicit StreamedTables(const StreamedTree& tree) : tree_(tree) {}
 
-  // Finds the first row of each table. False: the stream is malformed.
-  [[nodiscard]] bool index(std::string_view all_pieces) {
-    StreamedRows rows(all_pieces);
-    for (size_t last = 0;;) {
-      const StreamedRows here = rows;
-      const auto row = rows.next();
-      if (!row) return !rows.malformed();
-      const auto table = static_cast<size_t>(row->table);
-      if (table < std::exchange(last, table)) return false;
-      if (left_[table]++ == 0) cursors_[table] = here;
+  // False: the stream is malformed.
+  Result<bool> index() {
+    size_t last = 0;
+    while (const auto piece = TRY(tree_.next_piece())) {
+      StreamedRows rows(*piece);
+      while (const auto row = rows.next()) {
+        const auto table = static_cast<size_t>(row->table);
+        if (table < std::exchange(last, table)) return false;
+        ++left_[table];
+      }
+      if (rows.malformed()) return false;
+      if (!is_large(static_cast<Table>(last))) last_pieces_ += *piece;
     }
+    return true;
   }
   Result<std::optional<lmdb::Row>> next(Table table) override {
     const auto index = static_cast<size_t>(table);
     if (left_[index] == 0) return std::nullopt;
     --left_[index];
-    const auto row = cursors_[index]->next();
-    return lmdb::Row{row->key, row->value};
+    std::optional<Pass>& pass = passes_[index];
+    if (!pass && is_large(table)) pass = Pass{TRY(tree_.reopen()), StreamedRows({})};
+    if (!pass) pass = Pass{nullptr, StreamedRows(last_pieces_)};
+    while (true) {
+      while (const auto row = pass->rows.next()) {
+        if (row->table == table) return lmdb::Row{row->key, row->value};
+      }
+      const auto piece = pass->pieces ? TRY(pass->pieces()) : std::nullopt;
+      if (!piece) return std::nullopt;  // the totals then differ
+      pass->rows = StreamedRows(*piece);
+    }
   }
   Result<std::optional<std::string_view>> meta(std::string_view key) override {
     return std::string_view(key == kCheckpointKey ? tree_.checkpoint : tree_.totals);
   }
   Result<uint64_t> node_count() override { return left_[static_cast<size_t>(Table::kNodes)]; }
   [[nodiscard]] std::optional<uint64_t> transaction_id() const override { return std::nullopt; }
+  [[nodiscard]] bool keeps_rows() const override { return false; }
 
  private:
+  struct Pass {
+    StreamedTree::Pieces pieces;
+    StreamedRows rows;
+  };
+  static bool is_large(Table table) { return table == Table::kNodes || table == Table::kData; }
+
   const StreamedTree& tree_;
-  std::array<std::optional<StreamedRows>, kCountedTables> cursors_;
+  std::string last_pieces_;
+  std::array<std::optional<Pass>, kCountedTables> passes_;
   std::array<uint64_t, kCountedTables> left_{};
 };
 
@@ -288,6 +313,8 @@ Result<> Scan::read_batch(Rows& rows, Rows& chunks, NodeBatch& batch) {
     if (header->in_data_table) {
       TRY(gather_content(*header, chunks, batch.contents.emplace_back()));
       content = batch.contents.back();
+    } else if (!source_.keeps_rows()) {
+      content = batch.contents.emplace_back(content);
     }
     ++loaded_.nodes;
     bytes += sizeof(NodeRow) + content.size();
@@ -533,9 +560,8 @@ Result<Loaded> load_streamed_tree(const StreamedTree& tree, const std::string& w
   StreamedTables source(tree);
   LoadVisitor nobody;
   if (visitor == nullptr) return Scan(source, where, nobody).check_hashes(tree);
-  std::string rows;
-  while (const auto piece = TRY(tree.next_piece())) rows += *piece;
-  if (!source.index(rows)) return damaged(where + ": a row is malformed or out of order");
+  const bool is_sound = TRY(source.index());
+  if (!is_sound) return damaged(where + ": a row is malformed or out of order");
   return Scan(source, where, *visitor).run();
 }
 

@@ -47,10 +47,13 @@ struct Loaded {
 struct StreamedTree {
   std::string checkpoint;
   std::string totals;
-  std::function<Result<std::optional<std::string_view>>()> next_piece;  // nothing at the end
+  using Pieces = std::function<Result<std::optional<std::string_view>>()>;  // nothing at the end
+  Pieces next_piece;
+  // Returns the same pieces again, from the first.
+  std::function<Result<Pieces>()> reopen;
 };
-// The same checks and errors. `where` names the tree in them. Without a visitor, only the hash of
-// each row and the totals are checked, which takes constant memory.
+// The same checks and errors. `where` names the tree in them. The stream is never held in memory.
+// Without a visitor, only the hash of each row and the totals are checked.
 [[nodiscard]] Result<Loaded> load_streamed_tree(const StreamedTree& tree, const std::string& where,
                                                 LoadVisitor* visitor);
 

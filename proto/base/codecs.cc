@@ -1,5 +1,8 @@
 #include "proto/base/codecs.h"
 
+#include <array>
+#include <cstdint>
+
 #include <algorithm>
 #include <charconv>
 
@@ -12,12 +15,6 @@ constexpr std::string_view kBase64Digits =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 unsigned byte_at(std::string_view bytes, size_t i) { return static_cast<unsigned char>(bytes[i]); }
-
-std::optional<unsigned> digit_value(std::string_view digits, char c) {
-  const size_t at = digits.find(c);
-  if (at == std::string_view::npos) return std::nullopt;
-  return static_cast<unsigned>(at);
-}
 
 }  // namespace
 
@@ -57,21 +54,26 @@ std::string to_base64(std::string_view bytes) {
 
 std::optional<std::string> from_base64(std::string_view text) {
   if (text.size() % 4 != 0) return std::nullopt;
-  std::string bytes;
+  static constexpr uint8_t kNoDigit = 0xff;
+  static constexpr auto kValues = [] {
+    std::array<uint8_t, 256> values{};
+    values.fill(kNoDigit);
+    for (uint8_t i = 0; i < 64; ++i) values[static_cast<uint8_t>(kBase64Digits[i])] = i;
+    return values;
+  }();
+  const size_t padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
+  const size_t digits = text.size() - padding;
+  std::string bytes(text.size() / 4 * 3, '\0');
   for (size_t i = 0; i < text.size(); i += 4) {
-    const bool last = i + 4 == text.size();
-    const size_t padding = !last ? 0 : text[i + 2] == '=' ? 2 : text[i + 3] == '=' ? 1 : 0;
     unsigned group = 0;
-    for (size_t k = 0; k < 4; ++k) {
-      const auto digit = k >= 4 - padding ? (text[i + k] == '=' ? std::optional(0U) : std::nullopt)
-                                          : digit_value(kBase64Digits, text[i + k]);
-      if (!digit) return std::nullopt;
-      group = group << 6 | *digit;
+    for (size_t k = i; k < i + 4; ++k) {
+      const uint8_t digit = k < digits ? kValues[static_cast<uint8_t>(text[k])] : 0;
+      if (digit == kNoDigit) return std::nullopt;
+      group = group << 6 | digit;
     }
-    for (size_t k = 0; k < 3 - padding; ++k) {
-      bytes += static_cast<char>(group >> (16 - 8 * k) & 255);
-    }
+    for (size_t k = 0; k < 3; ++k) bytes[i / 4 * 3 + k] = static_cast<char>(group >> (16 - 8 * k));
   }
+  bytes.resize(bytes.size() - padding);
   return bytes;
 }
 

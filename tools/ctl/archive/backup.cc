@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <iostream>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -21,6 +22,7 @@
 #include "storage/data_dir.h"
 #include "storage/loader.h"
 #include "storage/store.h"
+#include "tools/ctl/archive/temporary_files.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/text.h"
 
@@ -33,6 +35,8 @@ namespace fs = std::filesystem;
 constexpr const char* kBackupFormat = "topod backup 1";
 constexpr const char* kBackupManifest = "manifest.json";
 constexpr const char* kTree = "tree";
+constexpr std::string_view kGzipMagic = "\x1f\x8b";
+constexpr size_t kCopyBytes = size_t{1} << 20;
 constexpr const char* kOtherSourcesAdvice =
     "ZooKeeper's files need `topoctl restore --from-zookeeper`, and an export `topoctl import`";
 // A local backup waits this long for an election to end.
@@ -44,16 +48,13 @@ std::string file_of(const std::string& backup) {
   return tree_of(backup) + "/" + std::string(storage::kTreeFileName);
 }
 
-Result<std::string> sha256_of(const std::string& path) {
+Result<std::string> sha256_of(storage::File& file) {
   const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> hash(EVP_MD_CTX_new(), EVP_MD_CTX_free);
   EVP_DigestInit_ex(hash.get(), EVP_sha256(), nullptr);
-  std::ifstream file(path, std::ios::binary);
-  std::vector<char> chunk(size_t{1} << 20);
-  while (file) {
-    file.read(chunk.data(), static_cast<std::streamsize>(chunk.size()));
-    EVP_DigestUpdate(hash.get(), chunk.data(), static_cast<size_t>(file.gcount()));
+  std::vector<std::byte> chunk(kCopyBytes);
+  for (uint64_t offset = 0; const size_t count = TRY(file.read(offset, chunk)); offset += count) {
+    EVP_DigestUpdate(hash.get(), chunk.data(), count);
   }
-  if (!file.eof()) return failure(ExitCode::kFailed, path + " cannot be read");
   std::array<unsigned char, EVP_MAX_MD_SIZE> bytes{};
   unsigned length = 0;
   EVP_DigestFinal_ex(hash.get(), bytes.data(), &length);
@@ -61,15 +62,16 @@ Result<std::string> sha256_of(const std::string& path) {
 }
 
 Result<Manifest> manifest_of(const storage::CheckpointMeta& meta, uint64_t sessions,
-                             const std::string& file, int64_t time_ms,
-                             state::ClusterIdentity cluster) {
-  auto sha256 = TRY(sha256_of(file));
-  std::error_code ignored;
+                             const std::string& path, int64_t time_ms,
+                             state::ClusterIdentity cluster,
+                             storage::FileSystem& files = storage::posix_file_system()) {
+  const auto file = TRY(files.open(path, {}));
+  auto sha256 = TRY(sha256_of(*file));
   return Manifest{.zxid = meta.zxid,
                   .znodes = meta.znode_count,
                   .sessions = sessions,
                   .data_bytes = meta.data_bytes,
-                  .file_bytes = fs::file_size(file, ignored),
+                  .file_bytes = file->size().value_or(0),
                   .digest = fmt::format("{:016x}{:016x}", meta.digest_high, meta.digest_low),
                   .sha256 = std::move(sha256),
                   .time = time_text(time_ms / 1'000),
@@ -107,6 +109,45 @@ tl::unexpected<Failure> backup_file_failure(const std::string& path, const Error
   if (error.kind != Error::kForeign) return tl::unexpected(Failure(error));
   return failure(ExitCode::kUsage, path + " is not a topod backup, or its beginning is corrupt. " +
                                        kOtherSourcesAdvice);
+}
+
+// A backup file that can be read more than once.
+struct BackupFile {
+  std::string name;
+  std::unique_ptr<TemporaryFiles> received = nullptr;  // from a pipe
+
+  [[nodiscard]] storage::FileSystem& files() const {
+    return received ? *received : storage::posix_file_system();
+  }
+};
+
+Result<BackupFile> receive_backup(const std::string& path) {
+  if (!is_pipe(path)) return BackupFile{path};
+  BackupFile file{path == "-" ? "standard input" : path, std::make_unique<TemporaryFiles>()};
+  if (path == "-" && isatty(STDIN_FILENO) == 1) {
+    return failure(ExitCode::kUsage, "standard input is a terminal: pipe a backup into it");
+  }
+  std::ifstream named;
+  if (path != "-") named.open(path, std::ios::binary);
+  std::istream& input = path == "-" ? std::cin : named;
+  std::string piece(kCopyBytes, '\0');
+  for (bool is_first = true; is_first || input; is_first = false) {
+    const auto count = static_cast<size_t>(input.read(piece.data(), std::ssize(piece)).gcount());
+    if (is_first && !starts_like_backup({piece.data(), count})) {
+      return backup_file_failure(file.name, {Error::kForeign, {}});
+    }
+    TRY(file.received->append(file.name, {piece.data(), count}));
+  }
+  return file;
+}
+
+Result<LoadedBackup> open_backup_file(const BackupFile& file) {
+  int64_t time_ms = 0;
+  auto tree = recovery::load_base_tree(file.name, file.files(), &time_ms);
+  if (!tree) return backup_file_failure(file.name, tree.error());
+  auto manifest = TRY(manifest_of(tree->meta, tree->state.sessions.size(), file.name, time_ms,
+                                  state::ClusterIdentity::of(tree->state), file.files()));
+  return LoadedBackup{std::move(manifest), std::move(*tree)};
 }
 
 // Says why the copy of a running server's tree could not be made, or is corrupt.
@@ -320,11 +361,13 @@ Result<Manifest> write_backup(const recovery::StoredTree& tree, int64_t time_ms,
 
 Result<Manifest> check_backup(const std::string& backup) {
   TRY(refuse_etcd_data(backup));
-  if (!is_plain_file(backup)) return check_backup_directory(backup);
+  if (!is_plain_file(backup) && !is_pipe(backup)) return check_backup_directory(backup);
+  const BackupFile file = TRY(receive_backup(backup));
   ClusterFinder finder;
-  const auto base = storage::load_base(storage::posix_file_system(), backup, finder);
-  if (!base) return backup_file_failure(backup, base.error());
-  return manifest_of(base->tree.meta, base->tree.sessions, backup, base->time_ms, finder.cluster);
+  const auto base = storage::load_base(file.files(), file.name, finder);
+  if (!base) return backup_file_failure(file.name, base.error());
+  return manifest_of(base->tree.meta, base->tree.sessions, file.name, base->time_ms, finder.cluster,
+                     file.files());
 }
 
 Result<Manifest> check_backup_hashes(const std::string& file) {
@@ -334,17 +377,13 @@ Result<Manifest> check_backup_hashes(const std::string& file) {
 
 Result<LoadedBackup> open_backup(const std::string& backup) {
   TRY(refuse_etcd_data(backup));
-  if (!is_plain_file(backup)) {
+  if (!is_plain_file(backup) && !is_pipe(backup)) {
     auto manifest = TRY(check_backup_directory(backup));
     auto tree = TRY(recovery::load_stored_tree(tree_of(backup)));
     return LoadedBackup{std::move(manifest), std::move(tree)};
   }
-  int64_t time_ms = 0;
-  auto tree = recovery::load_base_tree(backup, storage::posix_file_system(), &time_ms);
-  if (!tree) return backup_file_failure(backup, tree.error());
-  auto manifest = TRY(manifest_of(tree->meta, tree->state.sessions.size(), backup, time_ms,
-                                  state::ClusterIdentity::of(tree->state)));
-  return LoadedBackup{std::move(manifest), std::move(*tree)};
+  const BackupFile file = TRY(receive_backup(backup));
+  return open_backup_file(file);
 }
 
 Result<recovery::StoredTree> load_backup(const std::string& backup) {
@@ -352,8 +391,21 @@ Result<recovery::StoredTree> load_backup(const std::string& backup) {
   return std::move(loaded.tree);
 }
 
+Result<recovery::StoredTree> load_backup(const std::string& name, std::string bytes) {
+  const BackupFile file{name, std::make_unique<TemporaryFiles>()};
+  TRY(file.received->append(name, std::exchange(bytes, {})));
+  auto loaded = TRY(open_backup_file(file));
+  return std::move(loaded.tree);
+}
+
+bool is_pipe(const std::string& path) {
+  std::error_code error;
+  return path == "-" || fs::is_fifo(path, error) || fs::is_socket(path, error);
+}
+
+bool starts_like_backup(std::string_view start) { return start.starts_with(kGzipMagic); }
+
 bool is_backup(const std::string& path) {
-  constexpr std::string_view kGzipMagic = "\x1f\x8b";
   std::error_code error;
   return has_magic(path, 0, kGzipMagic) || fs::exists(fs::path(path) / kBackupManifest, error);
 }

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "server/recovery/stored_tree.h"
 #include "server/state/cluster_identity.h"
@@ -60,6 +61,12 @@ struct LocalBackup {
 [[nodiscard]] Result<Manifest> write_backup(const recovery::StoredTree& tree, int64_t time_ms,
                                             const BackupTarget& target);
 
+// "-", which means standard input or output, or a named pipe or the like.
+[[nodiscard]] bool is_pipe(const std::string& path);
+// Whether a file that starts with these bytes may be a backup.
+[[nodiscard]] bool starts_like_backup(std::string_view start);
+
+// The functions that read a backup also take a pipe, and keep its bytes in a temporary file.
 // Verifies the file, every row, the counts and, for a directory, the manifest.
 [[nodiscard]] Result<Manifest> check_backup(const std::string& backup);
 // Verifies the hashes and counts of a backup file, in constant memory. Leaves `cluster` empty.
@@ -72,6 +79,8 @@ struct LoadedBackup {
 // Verifies like `check_backup`, and loads the whole tree.
 [[nodiscard]] Result<LoadedBackup> open_backup(const std::string& backup);
 [[nodiscard]] Result<recovery::StoredTree> load_backup(const std::string& backup);
+// The same for the bytes of a backup file, which errors call `name`.
+[[nodiscard]] Result<recovery::StoredTree> load_backup(const std::string& name, std::string bytes);
 
 // Whether the path looks like a backup of either form.
 [[nodiscard]] bool is_backup(const std::string& path);

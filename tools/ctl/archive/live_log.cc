@@ -11,8 +11,6 @@ namespace topod::ctl {
 
 namespace {
 
-constexpr const char* kNotInLog = "neither the archive nor the WAL has the next entry";
-
 // The newest segment that begins at or before this zxid has everything after it, with later ones.
 topod::Result<uint64_t> first_segment(const LiveLog& log, const std::vector<uint64_t>& segments,
                                       Zxid after) {

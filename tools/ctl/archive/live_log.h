@@ -11,6 +11,8 @@
 
 namespace topod::ctl {
 
+inline constexpr const char* kNotInLog = "neither the archive nor the WAL has the next entry";
+
 struct LiveLog {
   storage::FileSystem* files = &storage::posix_file_system();
   std::string dir;

@@ -1,10 +1,12 @@
 #include "tools/ctl/archive/past.h"
 
+#include <algorithm>
+#include <map>
 #include <utility>
 
 #include "server/state/read.h"
 #include "tools/ctl/archive/backup.h"
-#include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 
@@ -12,18 +14,130 @@ namespace topod::ctl {
 
 namespace {
 
-Result<Past> read_past(Context& context, const PastOptions& options) {
-  if (!options.from.empty()) {
-    auto backup = TRY(open_backup(options.from));
-    const TimePoint time = parse_time(backup.manifest.time).value_or(TimePoint());
-    return Past{std::move(backup.tree), time.seconds * 1'000};
-  }
-  const HistoryPoint point = TRY(point_of_option("--at", options.at));
-  const HistorySource source = TRY(open_history(context, options.data_dir));
+Result<Past> read_backup(const std::string& file) {
+  auto backup = TRY(open_backup(file));
+  const TimePoint time = parse_time(backup.manifest.time).value_or(TimePoint());
+  return Past{std::move(backup.tree), time.seconds * 1'000};
+}
+
+Result<Past> read_history(Context& context, const std::string& data_dir, HistoryPoint point,
+                          const PastScope& scope) {
+  const HistorySource source = TRY(open_history(context, data_dir, {point}));
   // A conversion of the whole result would leak an empty tree in tl::expected 1.0.
-  Past past = TRY(replay_to(source, point));
+  Past past = TRY(replay_to(source, point, scope));
   return past;
 }
+
+std::string as_of(const Past& past) {
+  return "as of " + point_text(past.time_ms, past.tree.state.applied);
+}
+
+// The past trees of one command, each loaded when it is first read. The first is that of the
+// ensemble which the command line selects. A zxid refers to it, and its time to the others.
+class PastEnsembles {
+ public:
+  PastEnsembles(Context& context, PastOptions options, PastScope scope, Reads reads)
+      : context_(context), options_(std::move(options)), scope_(std::move(scope)), reads_(reads) {}
+
+  Result<Znodes*> of(const std::string& cell, const std::string& addresses) {
+    if (trees_.empty()) TRY(load_selected());
+    if (const auto known = by_cell_.find(cell); known != by_cell_.end()) return known->second;
+    Znodes* const znodes = TRY(has_only_files() ? find_in_files(cell) : download(cell, addresses));
+    return by_cell_[cell] = znodes;
+  }
+
+ private:
+  struct Tree {
+    std::shared_ptr<const Past> past;
+    std::shared_ptr<Znodes> znodes;
+    std::string ensemble;  // its id, once that is needed
+  };
+
+  [[nodiscard]] bool has_only_files() const {
+    return !options_.from.empty() || !options_.data_dir.empty();
+  }
+
+  Znodes* add(Past past, const std::string& whose) {
+    context_.warn(whose + as_of(past));
+    if (point_.is_time() && options_.from.empty()) past.time_ms = point_.time_ms;
+    const auto shared = std::make_shared<Past>(std::move(past));
+    return trees_.emplace_back(Tree{shared, znodes_of(shared), {}}).znodes.get();
+  }
+
+  Result<void> load_selected() {
+    const std::string& cell = context_.options().cell;
+    for (const std::string& file : options_.from) {
+      Past past = TRY(read_backup(file));
+      add(std::move(past), options_.from.size() > 1 ? file + ": " : "");
+    }
+    if (options_.from.empty()) {
+      point_ = TRY(point_of_option("--at", options_.at));
+      Context present = context_.for_cell(cell, "");
+      Past past = TRY(read_history(present, options_.data_dir, point_, scope_));
+      add(std::move(past), "");
+      if (!point_.is_time()) point_ = {.time_ms = trees_.front().past->time_ms};
+    }
+    if (reads_ != Reads::kTopology || !has_only_files())
+      by_cell_[cell] = trees_.front().znodes.get();
+    return {};
+  }
+
+  // In a deployment, the registry says which ensemble serves a cell. Elsewhere its root does.
+  Result<Znodes*> find_in_files(const std::string& cell) {
+    const std::string root =
+        cell.empty() ? TRY(context_.root()) : TRY(context_.cell_address(cell)).root.value_or("/");
+    std::string ensemble;
+    if (!cell.empty()) {
+      const auto registry = TRY(context_.global())->get(std::string(kRegistryPath));
+      ensemble = parse_registry(registry ? registry->bytes() : "")[cell].cluster;
+    }
+    for (const Tree& tree : trees_) {
+      const state::State& state = tree.past->tree.state;
+      const bool is_it = ensemble.empty() ? state.tree.find(without_slash(root)) != state::kNoNode
+                                          : ClusterIdentity::of(state).name == ensemble;
+      if (is_it) return tree.znodes.get();
+    }
+    if (cell.empty()) return trees_.front().znodes.get();
+    return failure(ExitCode::kNotFound,
+                   options_.from.empty()
+                       ? "it is not in this data directory: remove --data-dir"
+                       : "it is not in the given backups: add its backup with another --from");
+  }
+
+  // Empty if the servers do not tell it.
+  static std::string ensemble_id(Context& present) {
+    const auto znodes = present.znodes();
+    return znodes ? cluster_id_of(**znodes, present.timeout_ms()) : "";
+  }
+
+  // A cell that has been deleted since is asked at its past addresses.
+  Result<Znodes*> download(const std::string& cell, const std::string& addresses) {
+    Context now = context_.for_cell(cell, "");
+    const auto listed = now.addresses();
+    if (!listed && addresses.empty()) return tl::unexpected(listed.error());
+    Context present = now.for_cell(cell, listed.value_or(addresses));
+    TRY(present.znodes());
+    if (trees_.front().ensemble.empty()) {
+      Context selected = now.for_cell(context_.options().cell, "");
+      trees_.front().ensemble = ensemble_id(selected);
+    }
+    const std::string id = ensemble_id(present);
+    const auto same = std::ranges::find(trees_, id, &Tree::ensemble);
+    if (!id.empty() && same != trees_.end()) return same->znodes.get();
+    Past past = TRY(read_history(present, "", point_, scope_));
+    Znodes* const znodes = add(std::move(past), cell.empty() ? "global: " : "cell " + cell + ": ");
+    trees_.back().ensemble = id;
+    return znodes;
+  }
+
+  Context& context_;
+  const PastOptions options_;
+  const PastScope scope_;
+  const Reads reads_;
+  HistoryPoint point_;
+  std::vector<Tree> trees_;
+  std::map<std::string, Znodes*> by_cell_;  // "" is the global ensemble
+};
 
 }  // namespace
 
@@ -32,27 +146,34 @@ void add_past_options(CLI::App& app, PastOptions& options) {
   const auto not_empty = [](const std::string& text) -> std::string {
     return text.empty() ? "the value is empty" : "";
   };
-  auto* at = app.add_option("--at", options.at, "use the tree as of this time, age (5m) or zxid")
-                 ->type_name("WHEN")
-                 ->check(not_empty);
+  auto* at =
+      app.add_option("--at", options.at, "use the tree as of this time, age (5m), zxid or revision")
+          ->type_name("WHEN")
+          ->check(not_empty);
   app.add_option("--from", options.from, "use the tree in this backup")
       ->type_name(kFileType)
       ->check(not_empty)
+      ->expected(1)
+      ->allow_extra_args(false)
       ->excludes(at);
   if (app.get_option_no_throw("--data-dir") != nullptr) return;
   app.add_option("--data-dir", options.data_dir,
-                 "read the history in this data directory (default: the local server's)")
+                 "read the history in this data directory (default: ask the servers)")
       ->type_name(kDirectoryType)
       ->needs(at);
 }
 
-Result<Past> load_past(Context& context, const PastOptions& options) {
-  Past past = TRY(read_past(context, options));
-  context.warn("as of " + point_text(past.time_ms, past.tree.state.applied));
+Result<Past> load_past(Context& context, const PastOptions& options, const PastScope& scope) {
+  HistoryPoint point;
+  if (options.from.empty()) point = TRY(point_of_option("--at", options.at));
+  Past past = TRY(options.from.empty() ? read_history(context, options.data_dir, point, scope)
+                                       : read_backup(options.from.front()));
+  context.warn(as_of(past));
   return past;
 }
 
 std::shared_ptr<Znodes> znodes_of(std::shared_ptr<const Past> past) {
+  const int64_t time_ms = past->time_ms;
   const auto answer = [past = std::move(past), watches = std::make_shared<state::Watches>()](
                           const client::Request& request) -> client::Result<client::Reply> {
     state::Reader reader;
@@ -64,16 +185,34 @@ std::shared_ptr<Znodes> znodes_of(std::shared_ptr<const Past> past) {
     if (code == ErrorCode::kOk) return reply;
     return tl::unexpected(client::Error{.code = code, .op = request.op, .path = request.path});
   };
-  return std::make_shared<Znodes>(answer);
+  return std::make_shared<Znodes>(answer, time_ms);
 }
 
-Result<std::shared_ptr<Znodes>> znodes_at(Context& context, const PastOptions& options) {
-  if (options.is_set()) {
-    Past past = TRY(load_past(context, options));
-    return znodes_of(std::make_shared<Past>(std::move(past)));
-  }
-  Znodes* const present = TRY(context.znodes());
-  return std::shared_ptr<Znodes>(present, [](Znodes*) {});  // the context owns it
+std::function<Run(CLI::App&)> at_any_time(Reads reads, std::function<Run(CLI::App&)> configure) {
+  return [reads, configure = std::move(configure)](CLI::App& app) -> Run {
+    const auto options = std::make_shared<PastOptions>();
+    const Run run = configure(app);
+    add_past_options(app, *options);
+    if (reads == Reads::kTopology) {
+      app.get_option("--from")
+          ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
+          ->description("use the tree in this backup; repeat it for cells on other ensembles");
+    }
+    return [reads, options, run, &app](Context& context) {
+      if (!options->is_set()) return run(context);
+      PastScope scope;
+      if (reads != Reads::kTopology && app.count("path") > 0) {
+        scope.path = app.get_option("path")->results().front();
+      }
+      if (reads == Reads::kZnode) scope.depth = 0;
+      if (reads == Reads::kChildren) scope.depth = 1;
+      const auto trees = std::make_shared<PastEnsembles>(context, *options, scope, reads);
+      context.read_past([trees](const std::string& cell, const std::string& addresses) {
+        return trees->of(cell, addresses);
+      });
+      return run(context);
+    };
+  };
 }
 
 }  // namespace topod::ctl

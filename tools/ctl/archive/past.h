@@ -1,21 +1,22 @@
 // The options --at and --from, with which a command reads a past tree instead of the servers' tree.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <CLI/CLI.hpp>
 
-#include "tools/ctl/archive/local_history.h"
-#include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/archive/history_source.h"
+#include "tools/ctl/cli/command.h"
 
 namespace topod::ctl {
 
 struct PastOptions {
-  std::string at;        // a time, an age or a zxid
-  std::string from;      // a backup
-  std::string data_dir;  // for `at`; empty for the local server
+  std::string at;                 // a time, an age or a zxid
+  std::vector<std::string> from;  // backups; several only for a topology
+  std::string data_dir;           // for `at`; empty for the servers that topoctl connects to
   [[nodiscard]] bool is_set() const { return !at.empty() || !from.empty(); }
 };
 
@@ -23,13 +24,18 @@ struct PastOptions {
 void add_past_options(CLI::App& app, PastOptions& options);
 
 // Prints the time and the zxid of the tree on standard error. `options.is_set()` must be true.
-[[nodiscard]] Result<Past> load_past(Context& context, const PastOptions& options);
+[[nodiscard]] Result<Past> load_past(Context& context, const PastOptions& options,
+                                     const PastScope& scope = {});
 
 // Answers reads from this tree, whatever its ACLs say.
 [[nodiscard]] std::shared_ptr<Znodes> znodes_of(std::shared_ptr<const Past> past);
 
-// The past tree if one of the options is set, and otherwise `context.znodes()`.
-[[nodiscard]] Result<std::shared_ptr<Znodes>> znodes_at(Context& context,
-                                                        const PastOptions& options);
+// What a command reads: its operand "path" down to some level, or the trees of all ensembles.
+enum class Reads { kZnode, kChildren, kSubtree, kTopology };
+
+// Gives a reading command the options --at and --from. With one of them, its context returns past
+// trees, so the command itself needs to know nothing of them.
+[[nodiscard]] std::function<Run(CLI::App&)> at_any_time(Reads reads,
+                                                        std::function<Run(CLI::App&)> configure);
 
 }  // namespace topod::ctl

@@ -7,7 +7,7 @@
 #include "proto/base/check.h"
 #include "server/recovery/rewind.h"
 #include "server/state/evaluate.h"
-#include "storage/archive.h"
+#include "server/state/path.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
@@ -16,30 +16,63 @@ namespace {
 
 using Bases = std::vector<storage::HistoryFile>;
 
-// Clocks that differ by no more than this are taken to be skewed, and not stepped.
-constexpr int64_t kClockSkewMaxMs = 10'000;
 constexpr size_t kCandidatesShownMax = 8;
+// The memory of a znode besides its name and data, roughly.
+constexpr uint64_t kZnodeBytes = 160;
+// The memory is checked, and the progress shown, after so many bytes of entries.
+constexpr size_t kCheckEveryBytes = size_t{1024} * 1024;
 
-state::State copy_of(const state::State& state) {
-  state::State copy;
+// Calls `visit` for the znodes of the scope, parents first, and says whether their data belongs to
+// it.
+void for_each_in_scope(const state::Tree& tree, const PastScope& scope,
+                       const std::function<void(state::NodeSlot, bool)>& visit) {
+  const auto levels = [](std::string_view path) {
+    return path == "/" ? 0 : std::ranges::count(path, '/');
+  };
+  tree.for_each_in_subtree(tree.root(), [&](state::NodeSlot slot) {
+    const std::string path = tree.path(slot);
+    const bool is_inside = path == scope.path || is_below(path, scope.path);
+    const bool is_always_there = is_below(scope.path, path) || path == state::kZookeeperPath ||
+                                 is_below(path, state::kZookeeperPath);
+    if (!is_inside && !is_always_there) return false;
+    const bool is_whole = is_always_there || levels(path) - levels(scope.path) <= scope.depth;
+    visit(slot, is_whole);
+    return is_whole;
+  });
+}
+
+topod::Result<Past> copy_of(const Past& past, const PastScope& scope, const HistorySource& source) {
+  const state::State& state = past.tree.state;
   const state::Tree& tree = state.tree;
+  size_t count = 0;
+  uint64_t bytes = 0;
+  bool is_whole = true;
+  for_each_in_scope(tree, scope, [&](state::NodeSlot slot, bool with_data) {
+    ++count;
+    bytes += kZnodeBytes + (with_data ? tree.data(slot).value_or("").size() : 0);
+    is_whole = is_whole && with_data;
+  });
+  TRY(source.check_memory(bytes));
+  state::State copy;
   std::string why;
   state.acls.for_each([&](AclId id, const state::Acl& acl) { copy.load_acl(id, acl); });
-  copy.tree.reserve(tree.size());
-  tree.for_each_in_subtree(tree.root(), [&](state::NodeSlot slot) {
+  copy.tree.reserve(count);
+  for_each_in_scope(tree, scope, [&](state::NodeSlot slot, bool with_data) {
     const NodeId parent = slot == tree.root() ? NodeId() : tree.id(tree.parent(slot));
-    return copy.load_node(parent, tree.name(slot), tree.data(slot), tree.fields(slot), why,
-                          state::Rows::kSummed);
+    CHECK(copy.load_node(parent, tree.name(slot), with_data ? tree.data(slot) : std::nullopt,
+                         tree.fields(slot), why, state::Rows::kSummed));
   });
   for (const auto& [id, session] : state.sessions) {
     copy.load_session({id, session.timeout_ms, session.secret, session.attachment, {}});
   }
   for (const auto& [id, member] : state.members) copy.load_member(member);
-  const bool is_loaded = copy.finish_loading(state.applied, tree.next_node_id(),
-                                             state.acls.counter(), state.feature_level, why);
-  CHECK(is_loaded && copy.digest == state.digest);
-  return copy;
+  CHECK(copy.finish_loading(state.applied, tree.next_node_id(), state.acls.counter(),
+                            state.feature_level, why));
+  CHECK(count < tree.size() || !is_whole || copy.digest == state.digest);
+  return Past{{{}, std::move(copy)}, past.time_ms};
 }
+
+bool lacks_memory(const Error& error) { return error.kind == Error::kNoSpace; }
 
 // Finds every place where the history passes a time. There are several after a clock step, and the
 // stamps alone cannot tell which clock was right.
@@ -97,15 +130,23 @@ class TimeCandidates final : public ReplayObserver {
 // Replays from one base until a target zxid, the end of the history, or an interruption.
 class Replay {
  public:
-  Replay(const HistorySource& source, Past base, HistoryPoint target, ReplayObserver* observer)
-      : source_(source), target_(target), observer_(observer), now_(std::move(base)) {}
+  Replay(const HistorySource& source, Past base, ReplayObserver& observer, HistoryPoint target = {},
+         PastScope scope = {})
+      : source_(source),
+        target_(target),
+        scope_(std::move(scope)),
+        observer_(observer),
+        now_(std::move(base)) {}
+  ~Replay() { source_.show_progress(""); }
+  Replay(const Replay&) = delete;
+  Replay& operator=(const Replay&) = delete;
 
   // Succeeds at the target, or at the end of the history.
   topod::Result<> run() {
     for (bool has_failed = false; !is_done();) {
       const Zxid before = state_.applied;
       auto read = read_next();
-      if (is_wrong_) return read;
+      if (is_wrong_ || (!read && lacks_memory(read.error()))) return read;
       if (state_.applied != before || is_done()) {
         has_failed = false;
       } else if (!read) {
@@ -128,6 +169,8 @@ class Replay {
   [[nodiscard]] std::string position() const {
     return is_wrong_ ? confirmed_ : point_text(now_.time_ms, state_.applied);
   }
+
+  Past take_last() { return std::move(now_); }
 
   // Returns the state at the target, if the replay has shown what it was.
   std::optional<Past> take_target() {
@@ -167,6 +210,8 @@ class Replay {
     topod::Result<> archived;
     if (next != files_.end()) archived = read_archive(*next);
     if (is_wrong_ || state_.applied != before || is_done()) return archived;
+    if (!archived && (source_.downloaded || lacks_memory(archived.error()))) return archived;
+    if (source_.downloaded) return topod::failure(kNotInLog);
     // The WAL may still have the entries of a corrupt file.
     auto logged = read_live_log(source_.log, state_, [this](const storage::LogRecordView& record) {
       return evaluate(record).map([this] { return !is_done(); });
@@ -195,11 +240,17 @@ class Replay {
     }
     // The replay continues up to the next digest, which vouches for this state too.
     if (!found_ && target_.is_before(record.zxid, entry_.time_ms())) {
-      found_ = Past{{{}, copy_of(state_)}, now_.time_ms};
+      found_ = TRY(copy_of(now_, scope_, source_));
     }
+    if ((unchecked_bytes_ += record.payload.size()) >= kCheckEveryBytes) {
+      unchecked_bytes_ = 0;
+      TRY(source_.check_memory(kCheckEveryBytes));
+      source_.show_progress("replaying the history: " + time_text(now_.time_ms / 1'000));
+    }
+    observer_.evaluating(state_, record.zxid, entry_);
     state::evaluate(state_, record.zxid, entry_, effects_);
     if (entry_.time_ms() != 0) now_.time_ms = entry_.time_ms();
-    if (observer_ != nullptr) observer_->evaluated(state_, entry_);
+    observer_.evaluated(state_, entry_);
     state_.changes.clear();
     const auto known = source_.digests.find(record.zxid);
     if (known == source_.digests.end()) return {};
@@ -214,13 +265,14 @@ class Replay {
     }
     confirmed_ = position();
     is_target_confirmed_ = found_ || state_.applied == target_.zxid;
-    if (observer_ != nullptr) observer_->confirmed();
+    observer_.confirmed();
     return {};
   }
 
   const HistorySource& source_;
   const HistoryPoint target_;
-  ReplayObserver* observer_;
+  const PastScope scope_;
+  ReplayObserver& observer_;
   Past now_;
   state::State& state_ = now_.tree.state;
   std::string confirmed_ = point_text(now_.time_ms, state_.applied);
@@ -228,6 +280,7 @@ class Replay {
   std::optional<Past> found_;
   bool is_target_confirmed_ = false;
   bool is_wrong_ = false;
+  size_t unchecked_bytes_ = 0;
   entry::Entry entry_;
   state::Effects effects_;
 };
@@ -239,22 +292,21 @@ struct BaseList {
 
 topod::Result<BaseList> list_bases(const HistorySource& source, HistoryPoint point) {
   BaseList bases;
-  bool is_later = false;
   const auto files = TRY(storage::list_history(*source.files, source.data_dir));
-  for (const storage::HistoryFile& file : files) {
-    is_later = is_later || point.is_before(file.through, file.time_ms);
-    if (!file.is_base) continue;
-    bases.all.push_back(file);
-    if (!is_later) ++bases.before_point;
+  const auto last = storage::last_base_before(files, point.zxid, point.time_ms);
+  for (size_t i = 0; i < files.size(); ++i) {
+    if (files[i].is_base) bases.all.push_back(files[i]);
+    if (i == last) bases.before_point = std::ssize(bases.all);
   }
-  if (!bases.all.empty()) return bases;
-  return topod::failure(source.data_dir +
-                        " has no history: historyDays is 0, the disk is short of space, or the "
-                        "server has only just started. To read a backup, use --from");
+  if (bases.all.empty()) return tl::unexpected(no_history(source));
+  return bases;
 }
 
 topod::Result<Past> load_history_base(const HistorySource& source,
                                       const storage::HistoryFile& base) {
+  const auto meta = TRY(storage::read_base_checkpoint(*source.files, base.path));
+  TRY(source.check_memory(meta.data_bytes + meta.znode_count * kZnodeBytes));
+  source.show_progress("loading the tree of " + time_text(base.time_ms / 1'000));
   auto tree = TRY(recovery::load_base_tree(base.path, *source.files));
   // The leader's clock may be a little ahead of this server's. A much later mtime is left over from
   // a clock step, and says nothing about this base.
@@ -267,8 +319,8 @@ Bases::const_iterator first_base_after(const Bases& bases, Zxid zxid) {
   return std::ranges::upper_bound(bases, zxid, {}, &storage::HistoryFile::through);
 }
 
-std::string begin_text(const Bases& bases) {
-  return "the history begins at " + point_text(bases.front().time_ms, bases.front().through);
+std::string begin_text(const storage::HistoryFile& oldest) {
+  return "the history begins at " + point_text(oldest.time_ms, oldest.through);
 }
 
 Error interruption(Error why, const Bases& bases, const Replay& replay) {
@@ -280,40 +332,47 @@ Error interruption(Error why, const Bases& bases, const Replay& replay) {
 }
 
 // Replays from the base `file` to the end of the history, across any gaps.
-void replay_from(const HistorySource& source, const Bases& bases, Bases::const_iterator file,
-                 ReplayObserver& observer) {
+topod::Result<std::optional<Past>> replay_from(const HistorySource& source, const Bases& bases,
+                                               Bases::const_iterator file,
+                                               ReplayObserver& observer) {
   while (file != bases.end()) {
     auto base = load_history_base(source, *file++);
+    if (!base && lacks_memory(base.error())) return tl::unexpected(base.error());
     if (!base) {
       observer.interrupted({Error::kDamaged, base.error().what});
       continue;
     }
     observer.began(*base);
-    Replay replay(source, std::move(*base), {}, &observer);
+    Replay replay(source, std::move(*base), observer);
     auto ended = replay.run();
+    if (!ended && lacks_memory(ended.error())) return tl::unexpected(ended.error());
     if (!replay.is_wrong()) observer.confirmed();
     file = first_base_after(bases, replay.reached());
-    if (ended && file == bases.end()) break;
+    if (ended && file == bases.end()) return replay.take_last();
     if (ended) ended = topod::failure("the entries in between are not known to be committed");
     observer.interrupted(interruption(ended.error(), bases, replay));
   }
+  return std::nullopt;
 }
 
 // Replays from the last usable base before `next`, and sets `next` to the first base that the
 // replay has not reached.
 topod::Result<Past> replay_to_first_match(const HistorySource& source, const Bases& bases,
                                           Bases::const_iterator& next, HistoryPoint point,
-                                          ReplayObserver& observer) {
-  const std::string advice = "; " + begin_text(bases) + ". Try another member, or --from BACKUP";
+                                          const PastScope& scope, ReplayObserver& observer) {
+  const std::string advice = "; " + begin_text(source.oldest.value_or(bases.front())) +
+                             ". Try another member, or --from BACKUP";
   std::string unreadable;
   for (auto file = std::make_reverse_iterator(next); file != bases.rend(); ++file) {
     // An older base leads to the same state if this one cannot be used.
     auto base = load_history_base(source, *file);
+    if (!base && lacks_memory(base.error())) return base;
     if (!base) unreadable = base.error().what + "; ";
     if (!base || point.time_ms < base->time_ms) continue;
     observer.began(*base);
-    Replay replay(source, std::move(*base), point, &observer);
+    Replay replay(source, std::move(*base), observer, point, scope);
     const auto ended = replay.run();
+    if (!ended && lacks_memory(ended.error())) return tl::unexpected(ended.error());
     next = first_base_after(bases, replay.reached());
     if (auto past = replay.take_target()) return std::move(*past);
     const std::string why = ended ? "the history ends at " + replay.position()
@@ -330,23 +389,37 @@ std::string point_text(int64_t time_ms, Zxid zxid) {
   return time_text_ms(time_ms) + ", zxid " + hex_number(zxid.value());
 }
 
-topod::Result<Past> replay_to(const HistorySource& source, HistoryPoint point) {
+Error no_history(const HistorySource& source) {
+  return {Error::kFailed, source.data_dir +
+                              " has no history: historyDays is 0, the disk is short of space, or "
+                              "the server has only just started. To read a backup, use --from"};
+}
+
+topod::Result<Past> replay_to(const HistorySource& source, HistoryPoint point,
+                              const PastScope& scope) {
   const BaseList bases = TRY(list_bases(source, point));
   auto next = bases.all.begin() + bases.before_point;
   TimeCandidates candidates(point.time_ms);
-  auto past = replay_to_first_match(source, bases.all, next, point, candidates);
-  if (!point.is_time()) return past;
-  replay_from(source, bases.all, next, candidates);
+  auto past = replay_to_first_match(source, bases.all, next, point, scope, candidates);
+  if (!point.is_time() || (!past && lacks_memory(past.error()))) return past;
+  TRY(replay_from(source, bases.all, next, candidates));
   TRY(candidates.require_one(point.now_ms));
   return past;
 }
 
-topod::Result<> replay_since(const HistorySource& source, HistoryPoint since,
-                             ReplayObserver& observer) {
+topod::Result<std::optional<Past>> replay_since(const HistorySource& source, HistoryPoint since,
+                                                ReplayObserver& observer) {
   const BaseList bases = TRY(list_bases(source, since));
   const auto first = bases.all.begin() + std::max<ptrdiff_t>(bases.before_point - 1, 0);
-  replay_from(source, bases.all, first, observer);
-  return {};
+  return replay_from(source, bases.all, first, observer);
+}
+
+topod::Result<Past> replay_further(const HistorySource& source, Past last,
+                                   ReplayObserver& observer) {
+  Replay replay(source, std::move(last), observer);
+  TRY(replay.run());
+  observer.confirmed();
+  return replay.take_last();
 }
 
 }  // namespace topod::ctl

@@ -6,15 +6,20 @@
 #include <functional>
 #include <limits>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "proto/entry.pb.h"
 #include "server/recovery/stored_tree.h"
+#include "storage/archive.h"
 #include "tools/ctl/archive/live_log.h"
 
 namespace topod::ctl {
+
+// Clocks that differ by no more than this are taken to be skewed, and not stepped.
+inline constexpr int64_t kClockSkewMaxMs = 10'000;
 
 // A point in the history. It lies before the first entry with a higher zxid or a later time.
 struct HistoryPoint {
@@ -32,12 +37,30 @@ struct HistorySource {
   storage::FileSystem* files = &storage::posix_file_system();
   std::string data_dir;
   LiveLog log;
+  // A download owns its `files`. It has no WAL, and may lack the server's oldest files.
+  std::shared_ptr<storage::FileSystem> downloaded;
+  std::optional<storage::HistoryFile> oldest;
   // The server has synced with its leader, so no acknowledged write is later than `log.applied`.
   bool is_current = false;
   // The lower halves of recent digests of the server.
   std::map<Zxid, uint64_t> digests;
   // Gives the server time to log what it has applied. Returns false when the time is up.
   std::function<bool()> wait = [] { return false; };
+  // An empty text ends the progress.
+  std::function<void(const std::string&)> show_progress = [](const std::string&) {};
+  // Fails with kNoSpace, which ends a replay, unless this many more bytes of memory are free.
+  std::function<topod::Result<>(uint64_t)> check_memory = [](uint64_t) {
+    return topod::Result<>();
+  };
+};
+
+[[nodiscard]] Error no_history(const HistorySource& source);
+
+// The znodes that a caller will read. Others may be missing from a past tree, which saves the
+// memory of a second copy. The ancestors of the path and /zookeeper are always there.
+struct PastScope {
+  std::string path = "/";
+  int depth = std::numeric_limits<int>::max();  // the children of the last level have only names
 };
 
 struct Past {
@@ -50,13 +73,17 @@ struct Past {
 
 // The error says which part of the history is available. A time that fits several zxids,
 // because a clock was stepped, is an error that names them.
-[[nodiscard]] topod::Result<Past> replay_to(const HistorySource& source, HistoryPoint point);
+[[nodiscard]] topod::Result<Past> replay_to(const HistorySource& source, HistoryPoint point,
+                                            const PastScope& scope = {});
 
 class ReplayObserver {
  public:
   virtual ~ReplayObserver() = default;
   // A base was loaded: the first one, or one that ends a gap.
   virtual void began(const Past& base) = 0;
+  // The entry with this zxid comes next.
+  virtual void evaluating(const state::State& /*state*/, Zxid /*zxid*/,
+                          const entry::Entry& /*entry*/) {}
   // `state.changes` are those of this entry.
   virtual void evaluated(const state::State& state, const entry::Entry& entry) = 0;
   // The entries so far have led to the server's digest, or no later digest is known.
@@ -65,8 +92,13 @@ class ReplayObserver {
   virtual void interrupted(const Error& why) = 0;
 };
 
-// Replays to the end, from the last base before `since`, or else from the first base.
-[[nodiscard]] topod::Result<> replay_since(const HistorySource& source, HistoryPoint since,
-                                           ReplayObserver& observer);
+// Replays to the end, from the last base before `since`, or else from the first base. Returns the
+// last state, unless the history ends with a gap.
+[[nodiscard]] topod::Result<std::optional<Past>> replay_since(const HistorySource& source,
+                                                              HistoryPoint since,
+                                                              ReplayObserver& observer);
+// Continues such a replay with the entries that have come since. Fails at a gap.
+[[nodiscard]] topod::Result<Past> replay_further(const HistorySource& source, Past last,
+                                                 ReplayObserver& observer);
 
 }  // namespace topod::ctl

@@ -95,6 +95,9 @@ inline constexpr const char* kDirectoryType = "DIR";
 CLI::Option* takes_paths(CLI::Option* option);
 // A path of a znode; a slash at its end is taken away.
 CLI::Option* add_path(CLI::App& app, std::string& path);
+// The same for a command that reads or goes back. It takes text that is no path as an etcd key.
+CLI::Option* add_path_or_key(CLI::App& app, std::string& path);
+[[nodiscard]] std::string path_of_operand(const std::string& text);
 
 [[nodiscard]] Command put_command();
 [[nodiscard]] std::vector<Command> data_commands();
@@ -103,6 +106,7 @@ CLI::Option* add_path(CLI::App& app, std::string& path);
 [[nodiscard]] std::vector<Command> watch_commands();
 [[nodiscard]] std::vector<Command> transfer_commands();
 [[nodiscard]] Command history_command();
+[[nodiscard]] Command undo_command();
 [[nodiscard]] Command revert_command();
 [[nodiscard]] std::vector<Command> mirror_commands();
 [[nodiscard]] std::vector<Command> cell_commands();

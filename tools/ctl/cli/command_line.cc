@@ -10,6 +10,7 @@
 
 #include "server/config/decimal_options.h"
 #include "server/config/version.h"
+#include "server/state/etcd/names.h"
 #include "tools/ctl/cli/completion.h"
 #include "tools/ctl/cli/connect_string.h"
 #include "tools/ctl/cli/habits.h"
@@ -53,9 +54,9 @@ constexpr std::string_view kWithoutCell[] = {
     "completion", "init",     "join",        "invite",      "client",       "leave",   "rekey"};
 
 // Their only path is the operand "path", which a chroot is put in front of.
-constexpr std::string_view kWithChroot[] = {"ls",      "tree",    "get",     "stat",    "put",
-                                            "edit",    "rm",      "find",    "du",      "watch",
-                                            "acl get", "acl set", "watches", "history", "revert"};
+constexpr std::string_view kWithChroot[] = {
+    "ls", "tree",  "get",     "stat",    "put",     "edit",    "rm",     "find",
+    "du", "watch", "acl get", "acl set", "watches", "history", "revert", "undo"};
 // They read no znodes, so a chroot means nothing to them.
 constexpr std::string_view kWithoutPaths[] = {"status", "doctor",   "top",        "record",
                                               "four",   "sessions", "member list"};
@@ -82,6 +83,19 @@ Result<void> apply_chroot(const std::string& chroot, CLI::App& app, const std::s
 int report_failure(const Failure& why) {
   std::fprintf(stderr, "topoctl: %s\n", escaped(why.what).c_str());
   return static_cast<int>(why.code);
+}
+
+// An operand that was taken for an etcd key, and does not exist, is more likely a mistyped path.
+Failure explain_missing_key(Failure why, const CLI::App& app,
+                            const std::vector<std::string>& words) {
+  const CLI::Option* option = app.get_option_no_throw("path");
+  if (why.code != ExitCode::kNotFound || option == nullptr || option->empty()) return why;
+  for (const std::string& word : words) {
+    const std::string trouble = path_trouble(without_slash(word));
+    if (trouble.empty() || !option->results().front().ends_with(path_of_operand(word))) continue;
+    if (!word.empty()) return {ExitCode::kUsage, trouble + " (and no etcd key has that name)"};
+  }
+  return why;
 }
 
 // Why an option would have no effect, whatever the command does; empty: none would.
@@ -134,6 +148,18 @@ CLI::Option* add_path(CLI::App& app, std::string& path) {
   return takes_paths(app.add_option("path", path, "znode path, such as /vitess/global"));
 }
 
+std::string path_of_operand(const std::string& text) {
+  std::string path = without_slash(text);
+  return path.empty() || path_trouble(path).empty() ? path : state::path_of_key(path);
+}
+
+CLI::Option* add_path_or_key(CLI::App& app, std::string& path) {
+  // This transformation runs before that of `add_path`.
+  return add_path(app, path)
+      ->transform(path_of_operand)
+      ->description("znode path, such as /vitess/global, or etcd key");
+}
+
 std::vector<Command> all_commands() {
   std::vector<Command> all;
   add_group(all, data_commands());
@@ -142,6 +168,7 @@ std::vector<Command> all_commands() {
   add_group(all, watch_commands());
   add_group(all, transfer_commands());
   all.push_back(history_command());
+  all.push_back(undo_command());
   all.push_back(revert_command());
   add_group(all, mirror_commands());
   add_group(all, cell_commands());
@@ -313,7 +340,8 @@ int CommandLine::run(int count, const char* const* arguments) {
   for (const Bound& bound : bound_) {
     if (!bound.app->parsed() || !bound.app->get_subcommands().empty()) continue;
     const Result<int> ended = run_parsed(bound);
-    return ended ? *ended : report_failure(ended.error());
+    if (ended) return *ended;
+    return report_failure(explain_missing_key(ended.error(), *bound.app, translation->words));
   }
   return static_cast<int>(ExitCode::kUsage);
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -343,6 +344,7 @@ Result<std::string> Context::addresses() {
 }
 
 Result<Znodes*> Context::global() {
+  if (past_) return past_("", "");
   const auto chosen = TRY(global_addresses());
   return connect(chosen, sphere());
 }
@@ -399,6 +401,8 @@ Result<std::map<std::string, std::string>> Context::listed_cells() {
 }
 
 Result<const Deployment*> Context::deployment() {
+  static const Deployment kNone;
+  if (past_) return &kNone;
   if (deployment_) return &*deployment_;
   const auto servers = TRY(global_addresses());
   auto read = global().and_then([](Znodes* znodes) { return read_deployment(*znodes); });
@@ -421,7 +425,7 @@ Context Context::for_cell(const std::string& name, const std::string& servers) {
   static_cast<void>(name.empty() ? session_options() : session_options(name, servers));
   Context copy(options_, output_);
   copy.options_.cell = name;
-  if (!name.empty()) copy.cell_servers_ = servers;
+  if (!name.empty() && !servers.empty()) copy.cell_servers_ = servers;
   copy.config_ = config_;
   copy.allows_read_only_ = allows_read_only_;
   copy.has_sought_local_ = has_sought_local_;
@@ -435,11 +439,13 @@ Context Context::for_cell(const std::string& name, const std::string& servers) {
 }
 
 Result<Znodes*> Context::cell(const std::string& name) {
+  if (past_) return past_(name, "");
   const auto address = TRY(cell_address(name));
   return cell(name, address.servers);
 }
 
 Result<Znodes*> Context::cell(const std::string& name, const std::string& addresses) {
+  if (past_) return past_(name, addresses);
   const Deployment* known = deployment().value_or(nullptr);
   Znodes* const znodes = TRY(connect(addresses, sphere_of_cell(name)));
   const ClusterIdentity expected = known == nullptr ? ClusterIdentity() : known->identity_of(name);
@@ -509,7 +515,38 @@ int Context::code_with_left_out(int code) const {
   return code == 0 && count > 0 ? static_cast<int>(ExitCode::kForbidden) : code;
 }
 
+std::string Context::command_prefix() const {
+  const std::pair<const char*, const std::string&> given[] = {
+      {"--servers", options_.servers},
+      {"--context", options_.sphere},
+      {"--cell", options_.cell},
+      {"--root", options_.root},
+      {"--config", options_.config_file},
+      {"--topod-config", options_.topod_config},
+      {"--auth-file", options_.auth_file},
+      {"--tls-ca", options_.tls.ca},
+      {"--tls-cert", options_.tls.certificate},
+      {"--tls-key", options_.tls.key}};
+  std::string text = "topoctl";
+  for (const auto& [name, value] : given) {
+    if (value.empty()) continue;
+    text.append(" ").append(name).append(value.starts_with('-') ? "=" : " ");
+    text += shell_word(value);
+  }
+  return text;
+}
+
+void Context::show_progress(const std::string& text) const {
+  if (progress_) return progress_(text);
+  if (isatty(STDERR_FILENO) != 1) return;
+  static std::atomic<size_t> shown_width = 0;
+  const size_t width = shown_width.exchange(text.size());
+  if (width + text.size() == 0) return;
+  std::fprintf(stderr, "\r%-*s\r", static_cast<int>(width), text.c_str());
+}
+
 void Context::warn(const std::string& what) const {
+  if (!progress_) show_progress("");
   std::fprintf(stderr, "topoctl: %s\n", escaped(what).c_str());
 }
 

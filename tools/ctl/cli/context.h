@@ -98,7 +98,8 @@ class Context {
   // The identity that the servers of `addresses` must have; empty unless --cell is registered.
   [[nodiscard]] ClusterIdentity expected_identity() const;
   // A context with the same options and connections of its own, as if --cell were given and named
-  // these servers. An empty name selects the global servers. Call `deployment` first.
+  // these servers, unless those are empty. An empty name selects the global servers. The copy reads
+  // the present. Call `deployment` first, or the copy reads it again.
   [[nodiscard]] Context for_cell(const std::string& name, const std::string& servers);
 
   // The server on this machine, if `addresses` are its; else null.
@@ -125,8 +126,23 @@ class Context {
   // Warns of what was left out. The exit code of a command that would end with this one.
   [[nodiscard]] int code_with_left_out(int code) const;
 
+  // From now on `znodes`, `global` and `cell` return past trees, and `deployment` is empty. `trees`
+  // gets the name of a cell and its past addresses, if known; an empty name means the global tree.
+  using PastTrees =
+      std::function<Result<Znodes*>(const std::string& cell, const std::string& addresses)>;
+  void read_past(PastTrees trees) { past_ = std::move(trees); }
+  [[nodiscard]] bool reads_past() const { return past_ != nullptr; }
+
+  // "topoctl" with the options that select these servers and credentials, for a shell.
+  [[nodiscard]] std::string command_prefix() const;
+
   // On standard error.
   void warn(const std::string& what) const;
+  // Replaces the line of progress on a terminal. An empty text removes that line.
+  void show_progress(const std::string& text) const;
+  void send_progress_to(std::function<void(const std::string&)> show) {
+    progress_ = std::move(show);
+  }
 
  private:
   [[nodiscard]] Result<const ConfigFile*> config();
@@ -147,6 +163,8 @@ class Context {
 
   GlobalOptions options_;
   Output output_;
+  PastTrees past_;
+  std::function<void(const std::string&)> progress_;
   bool allows_read_only_ = false;
   bool leaves_out_ = false;
   std::optional<ConfigFile> config_;

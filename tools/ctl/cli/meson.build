@@ -7,6 +7,7 @@ ctl_sources += files(
   'context.cc',
   'deployment.cc',
   'finding.cc',
+  'gateway.cc',
   'interruption.cc',
   'local_server.cc',
   'member.cc',

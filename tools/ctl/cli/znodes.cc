@@ -34,6 +34,8 @@ bool has_same_shape(const Stat& a, const Stat& b) {
          a.aversion == b.aversion;
 }
 
+int64_t Znodes::now_ms() const { return is_past() ? past_ms_ : wall_ms(); }
+
 client::Result<client::Reply> Znodes::read(client::Request request) {
   return is_past() ? past_(request) : client_->call(std::move(request));
 }
@@ -51,7 +53,7 @@ Result<std::optional<Stat>> Znodes::exists(const std::string& path) {
 }
 
 Result<bool> Znodes::is_there(const std::string& path) {
-  const auto stat = client_->exists(path);
+  const auto stat = client::if_there(read(client::exists_request(path)).and_then(client::stat_of));
   if (stat) return stat->has_value();
   if (stat.error().is(ErrorCode::kNoAuth)) return true;
   return tl::unexpected(stat.error());
@@ -64,13 +66,15 @@ Result<Children> Znodes::children(const std::string& path) {
 }
 
 Result<std::vector<std::string>> Znodes::children_if_there(const std::string& path) {
-  auto children = client_->children(path);
-  if (children) return std::move(children->names);
-  if (children.error().is(ErrorCode::kNoNode)) return std::vector<std::string>();
-  return tl::unexpected(children.error());
+  auto found = children(path);
+  if (found) return std::move(found->names);
+  if (found.error().code == ExitCode::kNotFound) return std::vector<std::string>();
+  return tl::unexpected(found.error());
 }
 
-Result<client::AclsOf> Znodes::acls(const std::string& path) { return client_->acls(path); }
+Result<client::AclsOf> Znodes::acls(const std::string& path) {
+  return read(client::acls_request(path)).and_then(client::acls);
+}
 
 Acls Znodes::own_acls() const {
   return has_identity_ ? Acls{{.scheme = "auth", .id = ""}} : client::open_acls();

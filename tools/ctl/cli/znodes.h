@@ -57,8 +57,11 @@ class Znodes {
         client_(std::move(client)) {}
   // A past tree, whose reads `answer` serves. It has no `client` and takes no writes.
   using Answer = std::function<client::Result<client::Reply>(const client::Request&)>;
-  explicit Znodes(Answer answer) : has_identity_(false), past_(std::move(answer)) {}
+  Znodes(Answer answer, int64_t time_ms)
+      : has_identity_(false), past_(std::move(answer)), past_ms_(time_ms) {}
   [[nodiscard]] bool is_past() const { return past_ != nullptr; }
+  // The time from which ages in this tree are counted.
+  [[nodiscard]] int64_t now_ms() const;
 
   [[nodiscard]] const std::string& addresses() const { return addresses_; }
   // Null: they are spoken with in plain text.
@@ -129,6 +132,7 @@ class Znodes {
   bool has_identity_;
   std::unique_ptr<client::Client> client_;
   Answer past_;
+  int64_t past_ms_ = 0;
   bool leaves_out_ = false;
   std::set<std::string> left_out_;
 };

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/state/acl.h"
+#include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/password.h"
@@ -42,7 +43,7 @@ struct AclGetOptions {
 };
 
 void declare_acl_get(CLI::App& app, AclGetOptions& options) {
-  add_path(app, options.path)->required();
+  add_path_or_key(app, options.path)->required();
   app.add_flag("-r,--recursive", options.recursive, "include all descendants");
 }
 
@@ -284,7 +285,7 @@ std::vector<Command> acl_commands() {
        "(change the ACL). An ACL applies only to its own znode, not to descendants.",
        "topoctl acl get /vitess/global\n"
        "topoctl acl get -r /vitess -o text | grep -v world:anyone",
-       reading(declare_acl_get, run_acl_get)},
+       at_any_time(Reads::kSubtree, reading(declare_acl_get, run_acl_get))},
       {"acl set", group::kData, "replace the ACL of a znode or a subtree",
        "The given entries replace the whole ACL. Passwords are never arguments, which other local\n"
        "users could read: topoctl prompts for them or reads them from a file, and sends only "

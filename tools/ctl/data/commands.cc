@@ -25,14 +25,12 @@ constexpr size_t kValueWidth = 100;
 struct LsOptions {
   std::string path = "/";
   bool is_long = false;
-  PastOptions past;
 };
 
 void declare_ls(CLI::App& app, LsOptions& options) {
-  add_path(app, options.path);
+  add_path_or_key(app, options.path);
   app.add_flag("-l,--long", options.is_long,
                "show the size, child count, version and age of each child");
-  add_past_options(app, options.past);
 }
 
 Json long_json(const Znode& znode) {
@@ -45,7 +43,7 @@ Json long_json(const Znode& znode) {
 }
 
 Result<int> run_ls(Context& context, const LsOptions& options) {
-  const auto znodes = TRY(znodes_at(context, options.past));
+  const auto znodes = TRY(context.znodes());
   auto children = TRY(znodes->children(options.path));
   if (!options.is_long) {
     std::string lines;
@@ -83,17 +81,15 @@ struct TreeOptions {
   std::string path = "/";
   int depth = 1'000'000;
   bool values = false;
-  PastOptions past;
 };
 
 void declare_tree(CLI::App& app, TreeOptions& options) {
-  add_path(app, options.path);
+  add_path_or_key(app, options.path);
   app.add_option("-d,--depth", options.depth,
                  "number of levels to show below the path (default: all)")
       ->type_name("N")
       ->check(CLI::Range(0, 1'000'000).description(""));
   app.add_flag("-v,--values", options.values, "show each znode's decoded data on one line");
-  add_past_options(app, options.past);
 }
 
 // Prints each znode as the walk reaches it.
@@ -163,7 +159,7 @@ class TreePrinter {
 };
 
 Result<int> run_tree(Context& context, const TreeOptions& options) {
-  const auto znodes = TRY(znodes_at(context, options.past));
+  const auto znodes = TRY(context.znodes());
   TreePrinter printer(context.out(), options.values);
   const auto enter = [&](const Znode& znode, const WalkPosition& position) -> Result<void> {
     printer.enter(znode, position);
@@ -184,17 +180,15 @@ struct GetOptions {
   std::string path;
   bool raw = false;
   std::string type;
-  PastOptions past;
 };
 
 void declare_get(CLI::App& app, GetOptions& options) {
-  add_path(app, options.path)->required();
+  add_path_or_key(app, options.path)->required();
   auto* raw = app.add_flag("--raw", options.raw, "write the exact bytes without decoding them");
   app.add_option("--type", options.type,
                  "decode as this record type (default: inferred from the path)")
       ->type_name("RECORD")
       ->excludes(raw);
-  add_past_options(app, options.past);
 }
 
 Result<int> run_get(Context& context, const GetOptions& options) {
@@ -205,7 +199,7 @@ Result<int> run_get(Context& context, const GetOptions& options) {
   if (!options.type.empty() && !type) {
     return failure(ExitCode::kUsage, "there is no record type " + options.type);
   }
-  const auto znodes = TRY(znodes_at(context, options.past));
+  const auto znodes = TRY(context.znodes());
   const auto node = TRY(znodes->get(options.path));
   // Records are known by their file's name.
   const std::string decoded_as = type ? join_path(options.path, *type) : options.path;
@@ -236,6 +230,10 @@ struct PathOptions {
 };
 
 void declare_path(CLI::App& app, PathOptions& options) { add_path(app, options.path)->required(); }
+
+void declare_stat(CLI::App& app, PathOptions& options) {
+  add_path_or_key(app, options.path)->required();
+}
 
 Result<int> run_stat(Context& context, const PathOptions& options) {
   const auto znodes = TRY(context.znodes());
@@ -384,12 +382,12 @@ std::vector<Command> data_commands() {
        "topoctl ls /vitess/global\n"
        "topoctl ls -l /vitess/zone1/tablets\n"
        "topoctl --cell zone1 ls / -o json",
-       reading_with_gaps(declare_ls, run_ls)},
+       at_any_time(Reads::kChildren, reading_with_gaps(declare_ls, run_ls))},
       {"tree", group::kData, "show a znode and all its descendants", "",
        "topoctl tree /vitess\n"
        "topoctl tree --values --depth 3 /vitess/global/cells\n"
        "topoctl tree -o text / | grep locks",
-       reading_with_gaps(declare_tree, run_tree)},
+       at_any_time(Reads::kSubtree, reading_with_gaps(declare_tree, run_tree))},
       {"get", group::kData, "show the decoded data of a znode",
        "Vitess records are shown as JSON, with unknown fields listed by number under @unknown.\n"
        "Text is shown as text, and anything else in hex. On a terminal, unprintable characters "
@@ -398,10 +396,10 @@ std::vector<Command> data_commands() {
        "topoctl get /vitess/global/cells/zone1/CellInfo\n"
        "topoctl get -o json /vitess/zone1/tablets/zone1-0000000100/Tablet | jq .value.hostname\n"
        "topoctl get --raw /vitess/zone1/SrvVSchema > srv_vschema.bin",
-       reading(declare_get, run_get)},
+       at_any_time(Reads::kZnode, reading(declare_get, run_get))},
       {"stat", group::kData, "show the versions, timestamps and ACL of a znode", "",
        "topoctl stat /vitess/global/keyspaces/commerce/shards/0/Shard",
-       reading(declare_path, run_stat)},
+       at_any_time(Reads::kZnode, reading(declare_stat, run_stat))},
       put_command(),
       {"edit", group::kData, "edit a znode's data in $EDITOR, with Vitess records as JSON",
        "Nothing is written if the text is unchanged, if it cannot be encoded (the editor opens\n"

@@ -4,6 +4,7 @@
 #include <deque>
 #include <optional>
 
+#include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/json_stream.h"
 #include "tools/ctl/cli/message.h"
@@ -30,7 +31,7 @@ struct FindOptions {
 };
 
 void declare_find(CLI::App& app, FindOptions& options) {
-  add_path(app, options.path);
+  add_path_or_key(app, options.path);
   app.add_option("--name", options.name, "match the last path component; * and ? are wildcards")
       ->type_name("PATTERN");
   app.add_option("--type", options.type, "match records of this type, such as Tablet or Shard")
@@ -77,7 +78,7 @@ class Filter {
 
   [[nodiscard]] bool needs_data() const { return !options_->contains.empty(); }
 
-  [[nodiscard]] bool matches(const Znode& znode) const {
+  [[nodiscard]] bool matches(const Znode& znode, int64_t now_ms) const {
     const FindOptions& wanted = *options_;
     const Stat& stat = znode.stat;
     if (!wanted.name.empty() && !matches_pattern(wanted.name, name_in(znode.path))) return false;
@@ -87,7 +88,7 @@ class Filter {
     if (wanted.empty && (stat.data_length > 0 || stat.num_children > 0)) return false;
     if (stat.data_length <= wanted.larger_bytes) return false;
     if (wanted.changed_within_s >= 0 &&
-        static_cast<double>(wall_ms() - stat.mtime_ms) > wanted.changed_within_s * 1000) {
+        static_cast<double>(now_ms - stat.mtime_ms) > wanted.changed_within_s * 1000) {
       return false;
     }
     return !needs_data() ||
@@ -108,7 +109,7 @@ Result<int> run_find(Context& context, const FindOptions& options) {
   JsonArrayStream json(0);
   bool is_found = false;
   const auto print = [&](const Znode& znode, const WalkPosition&) -> Result<void> {
-    if (!filter.matches(znode)) return {};
+    if (!filter.matches(znode, znodes->now_ms())) return {};
     is_found = true;
     if (out.is_json()) {
       out.print_json_text(json.element({{"path", znode.path}, {"stat", stat_json(znode.stat)}}));
@@ -132,7 +133,7 @@ struct DuOptions {
 };
 
 void declare_du(CLI::App& app, DuOptions& options) {
-  add_path(app, options.path);
+  add_path_or_key(app, options.path);
   app.add_option("-d,--depth", options.depth, "number of levels to list separately (default: 1)")
       ->type_name("N")
       ->check(CLI::Range(0, 1'000'000).description(""));
@@ -248,12 +249,12 @@ std::vector<Command> search_commands() {
        "topoctl find / --ephemeral\n"
        "topoctl find / --larger 100000\n"
        "topoctl find /vitess --name '*-0000000100' --changed-within 60",
-       reading_with_gaps(declare_find, run_find)},
+       at_any_time(Reads::kSubtree, reading_with_gaps(declare_find, run_find))},
       {"du", group::kData, "show the size of subtrees",
        "Counts znode data only. Names, ACLs and server overhead are not included.",
        "topoctl du /\n"
        "topoctl du --depth 10 --top 20 /vitess",
-       reading_with_gaps(declare_du, run_du)},
+       at_any_time(Reads::kSubtree, reading_with_gaps(declare_du, run_du))},
   };
 }
 

@@ -1,5 +1,7 @@
 #include "tools/ctl/history/changes.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "server/state/path.h"
@@ -41,85 +43,142 @@ std::vector<std::string> identities_of(const entry::Entry& entry) {
   return identities;
 }
 
+// "x509:CN=vtctld" is also called "CN=vtctld" and "vtctld".
+bool is_called(std::string_view identity, std::string_view name) {
+  const std::string_view id = identity.substr(identity.find(':') + 1);
+  const auto is_common_name = [&](const std::string& part) {
+    return part.starts_with("CN=") && part.substr(3) == name;
+  };
+  return identity == name || id == name ||
+         (identity.starts_with("x509:") && std::ranges::any_of(split(id, ','), is_common_name));
+}
+
+bool changes_acl(const PastChange& change) {
+  return change.before && change.after &&
+         change.before->stat.aversion != change.after->stat.aversion;
+}
+
 }  // namespace
 
-void ChangeTracker::begin(const state::State& state) {
+const char* PastChange::operation() const {
+  if (!before) return "create";
+  if (!after) return "delete";
+  return changes_acl(*this) ? "set-acl" : "set";
+}
+
+std::string PastChange::author() const { return fmt::format("{}", fmt::join(identities, " ")); }
+
+std::vector<std::string> PastChange::lines() const {
+  return diff_lines(znode().path, before.get(), after.get(), changes_acl(*this));
+}
+
+std::vector<std::string> diff_lines(const std::string& path, const ExportedNode* before,
+                                    const ExportedNode* after, bool of_acls) {
+  const auto text = [&](const ExportedNode* node) {
+    std::string lines;
+    if (node == nullptr) return lines;
+    if (!of_acls) return value_text(path, node->data);
+    for (const client::Acl& acl : masked(node->acls)) lines += escaped_field(acl_text(acl)) + "\n";
+    return lines;
+  };
+  return line_diff(text(before), text(after), kDiffContext);
+}
+
+bool ChangeFilter::matches(const PastChange& change) const {
+  const ZnodeImage& znode = change.znode();
+  const auto is_author = [&](const std::string& name) {
+    return name == change.via || std::ranges::any_of(change.identities, [&](const auto& identity) {
+             return is_called(identity, name);
+           });
+  };
+  return (znode.path == path ||
+          (recursive && is_below(znode.path, path) && (all || !znode.is_churn))) &&
+         std::ranges::all_of(by, is_author) && (!author || *author == change.author());
+}
+
+void ChangeTracker::began(const Past& base) {
+  evaluated_ = confirmed_ = base.tree.state.applied;
+  has_images_ = false;
+  if (!std::exchange(has_begun_, true) && since_.is_before(confirmed_, base.time_ms)) {
+    sink_.begins_late(base.time_ms, confirmed_);
+  }
+  sink_.resumed(base.time_ms, confirmed_);
+}
+
+void ChangeTracker::evaluating(const state::State& state, Zxid zxid, const entry::Entry& entry) {
+  is_in_range_ = is_in_range_ || since_.is_before(zxid, entry.time_ms());
+  if (!is_in_range_ || std::exchange(has_images_, true)) return;
   images_.clear();
-  const state::NodeSlot top = state.tree.find(paths_.path);
-  if (top == state::kNoNode) return;
-  state.tree.for_each_in_subtree(top, [&](state::NodeSlot slot) {
-    if (auto image = image_of(state, slot)) images_[state.tree.id(slot)] = std::move(*image);
-    return paths_.recursive;
+  state.tree.for_each_in_subtree(state.tree.root(), [&](state::NodeSlot slot) {
+    auto image = image_of(state, slot, nullptr);
+    if (image) images_[state.tree.id(slot)] = image;
+    return image != nullptr;
   });
 }
 
-void ChangeTracker::evaluated(const state::State& state, const entry::Entry& entry,
-                              std::vector<ZnodeEvent>* events) {
+void ChangeTracker::evaluated(const state::State& state, const entry::Entry& entry) {
+  evaluated_ = state.applied;
+  if (!is_in_range_) return;
   for (const NodeId id : state.changes.nodes) {
     const state::NodeSlot slot = state.tree.by_id(id);
     const auto known = images_.find(id);
-    const Image* before = known == images_.end() ? nullptr : &known->second;
-    std::optional<Image> after;
+    const auto before = known == images_.end() ? nullptr : known->second;
+    std::shared_ptr<ZnodeImage> after;
     if (slot != state::kNoNode) {
       const state::NodeFields fields = state.tree.fields(slot);
       // Only the children of this znode have changed, or it is not tracked.
-      if (before != nullptr ? before->mzxid == fields.mzxid && before->aversion == fields.aversion
-                            : fields.mzxid != state.applied && fields.czxid != state.applied) {
+      if (before ? before->stat.mzxid == fields.mzxid.value() &&
+                       before->stat.aversion == fields.aversion
+                 : fields.czxid != state.applied) {
+        if (before) known->second->children_created = fields.children_created;
         continue;
       }
-      after = image_of(state, slot);
+      after = image_of(state, slot, before.get());
     }
-    if (before == nullptr && !after) continue;
-    if (events != nullptr) {
-      events->push_back(event_of(entry, state.applied, before, after ? &*after : nullptr));
+    if (!before && !after) continue;
+    PastChange change{entry.time_ms(), state.applied, {}, via_of(entry), before, after};
+    if (!is_internal(change.znode().path)) {
+      change.identities = identities_of(entry);
+      held_.push_back(std::move(change));
     }
     if (after) {
-      images_[id] = std::move(*after);
+      images_[id] = std::move(after);
     } else {
       images_.erase(id);
     }
   }
 }
 
-std::optional<ChangeTracker::Image> ChangeTracker::image_of(const state::State& state,
-                                                            state::NodeSlot slot) const {
-  const state::NodeFields fields = state.tree.fields(slot);
-  Image image{state.tree.path(slot), {}, {}, fields.mzxid, fields.aversion};
-  const NullableBytes data = state.tree.data(slot);
-  const bool is_churn = fields.kind == state::NodeKind::kEphemeral ||
-                        (state.tree.name(slot) == "locks" && data.value_or("").empty());
-  // A tracked znode stays tracked if it gets a lease or loses its data.
-  const bool is_tracked =
-      images_.contains(state.tree.id(slot)) || image.path == paths_.path ||
-      (paths_.recursive && is_below(image.path, paths_.path) && (paths_.all || !is_churn));
-  if (!is_tracked || is_internal(image.path)) return std::nullopt;
-  if (data) image.data = std::string(*data);
-  for (const state::StoredAclEntry& one : state.acls.get(fields.acl)) {
-    image.acls.push_back({one.perms, one.scheme, state::masked_id(one)});
-  }
+void ChangeTracker::confirmed() {
+  confirmed_ = evaluated_;
+  for (const PastChange& change : held_) sink_.changed(change);
+  held_.clear();
+}
+
+void ChangeTracker::interrupted(const Error& why) {
+  held_.clear();
+  sink_.gap(why, confirmed_);
+}
+
+bool ChangeTracker::is_tracked(const std::string& path) const {
+  return path == path_ || is_below(path_, path) ||
+         (is_below(path, path_) && (is_recursive_ || parent_of(path) == path_));
+}
+
+std::shared_ptr<ZnodeImage> ChangeTracker::image_of(const state::State& state, state::NodeSlot slot,
+                                                    const ZnodeImage* before) const {
+  std::string path = before != nullptr ? before->path : state.tree.path(slot);
+  if (!is_tracked(path)) return nullptr;
+  auto image =
+      std::make_shared<ZnodeImage>(ZnodeImage{exported_node(state, slot), std::move(path)});
+  // A znode that gets a lease or loses its data stays in the list.
+  image->is_churn = (before == nullptr || before->is_churn) &&
+                    (image->is_ephemeral || is_lock_directory(image->path, *image));
   return image;
 }
 
-ZnodeEvent ChangeTracker::event_of(const entry::Entry& entry, Zxid zxid, const Image* before,
-                                   const Image* after) {
-  const bool is_acl = before != nullptr && after != nullptr && before->aversion != after->aversion;
-  const auto text = [&](const Image* image) {
-    std::string lines;
-    if (image == nullptr) return lines;
-    if (!is_acl) return value_text(image->path, image->data);
-    for (const client::Acl& acl : image->acls) lines += escaped_field(acl_text(acl)) + "\n";
-    return lines;
-  };
-  const char* operation = is_acl ? "set-acl" : "set";
-  if (before == nullptr) operation = "create";
-  if (after == nullptr) operation = "delete";
-  return {entry.time_ms(),
-          zxid,
-          operation,
-          (after != nullptr ? after : before)->path,
-          identities_of(entry),
-          via_of(entry),
-          line_diff(text(before), text(after), kDiffContext)};
+bool is_lock_directory(const std::string& path, const ExportedNode& node) {
+  return name_in(path) == "locks" && (!node.data || node.data->empty());
 }
 
 }  // namespace topod::ctl

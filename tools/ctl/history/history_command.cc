@@ -1,11 +1,13 @@
 // topoctl history: who changed a znode, when, and how.
 #include <fmt/format.h>
 
-#include "tools/ctl/archive/local_history.h"
+#include "tools/ctl/archive/history_source.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/json_stream.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/history/changes.h"
+#include "tools/ctl/history/filter_options.h"
+#include "tools/ctl/history/recent_changes.h"
+#include "tools/ctl/history/undo.h"
 #include "tools/ctl/transfer/compare.h"
 
 namespace topod::ctl {
@@ -13,46 +15,36 @@ namespace topod::ctl {
 namespace {
 
 struct HistoryOptions {
-  TrackedPaths paths;
+  ChangeFilter filter;
   std::string since;
+  std::string until;
   std::string data_dir;
 };
 
 void declare_history(CLI::App& app, HistoryOptions& options) {
-  add_path(app, options.paths.path)->required();
-  app.add_flag("-r,--recursive", options.paths.recursive, "include all descendants");
+  add_filter_options(app, options.filter, options.data_dir)->required();
   app.add_option("--since", options.since, "show only changes after this time, age (1h) or zxid")
       ->type_name("WHEN");
-  app.add_flag("--all", options.paths.all, "include ephemeral descendants and locks");
-  app.add_option("--data-dir", options.data_dir,
-                 "read the history in this data directory (default: the local server's)")
-      ->type_name(kDirectoryType);
+  app.add_option("--until", options.until, "show only changes up to this time, age or zxid")
+      ->type_name("WHEN");
 }
 
-// Holds changes back until a digest has confirmed them.
-class HistoryPrinter final : public ReplayObserver {
+class HistoryPrinter final : public ChangeSink {
  public:
-  HistoryPrinter(Context& context, const TrackedPaths& paths, HistoryPoint since)
-      : context_(context), out_(context.out()), tracker_(paths), since_(since) {}
+  HistoryPrinter(Context& context, const HistoryOptions& options, HistoryPoint until)
+      : context_(context), out_(context.out()), options_(options), until_(until) {}
 
-  void began(const Past& base) override {
-    const Zxid zxid = base.tree.state.applied;
-    if (!std::exchange(has_begun_, true) && since_.is_before(zxid, base.time_ms)) {
-      context_.warn("the history begins at " + point_text(base.time_ms, zxid));
-    }
-    tracker_.begin(base.tree.state);
+  void begins_late(int64_t time_ms, Zxid zxid) override {
+    context_.warn("the history begins at " + point_text(time_ms, zxid));
   }
-  void evaluated(const state::State& state, const entry::Entry& entry) override {
-    is_in_range_ = is_in_range_ || since_.is_before(state.applied, entry.time_ms());
-    tracker_.evaluated(state, entry, is_in_range_ ? &held_ : nullptr);
+  void changed(const PastChange& change) override {
+    if (!options_.filter.matches(change) || until_.is_before(change.zxid, change.time_ms)) return;
+    context_.show_progress("");
+    print(change);
+    if (listed_++ == 0) first_ = change.zxid;
+    last_ = change.zxid;
   }
-  void confirmed() override {
-    for (const ZnodeEvent& event : held_) print(event);
-    printed_ += held_.size();
-    held_.clear();
-  }
-  void interrupted(const Error& why) override {
-    held_.clear();
+  void gap(const Error& why, Zxid /*after*/) override {
     is_damaged_ = is_damaged_ || why.kind != Error::kFailed || why.code != 0;
     if (out_.is_json()) {
       out_.print_json_text(array_.element({{"operation", "gap"}, {"reason", why.what}}));
@@ -63,34 +55,45 @@ class HistoryPrinter final : public ReplayObserver {
 
   int finish() {
     if (out_.is_json()) out_.print_json_text(array_.end() + "\n");
-    if (printed_ == 0) out_.note("no changes were found");
+    const auto command = [&](Zxid first) {
+      return undo_command_text(context_, {options_.filter, first, last_}, options_.data_dir);
+    };
+    if (listed_ == 0) {
+      out_.note("no changes were found for " + options_.filter.path);
+    } else if (first_ == last_) {
+      out_.note("to undo this: " + command(first_));
+    } else {
+      out_.note(fmt::format("to undo all {} changes: {}", listed_, command(first_)));
+      out_.note("to undo only the last: " + command(last_));
+    }
     return is_damaged_ ? static_cast<int>(ExitCode::kFailed) : kDone;
   }
 
  private:
-  void print(const ZnodeEvent& event) {
-    const std::string time = time_text_ms(event.time_ms);
-    const std::string zxid = hex_number(event.zxid.value());
-    const std::string author = fmt::format("{}", fmt::join(event.identities, " "));
+  void print(const PastChange& change) {
+    const std::string time = time_text_ms(change.time_ms);
+    const std::string zxid = hex_number(change.zxid.value());
+    const std::string author = change.author();
+    const std::string& path = change.znode().path;
     switch (out_.format()) {
       case Format::kJson:
         out_.print_json_text(array_.element({{"time", time},
                                              {"zxid", zxid},
-                                             {"operation", event.operation},
-                                             {"path", event.path},
-                                             {"identities", event.identities},
-                                             {"via", event.via},
-                                             {"lines", event.lines}}));
+                                             {"operation", change.operation()},
+                                             {"path", path},
+                                             {"identities", change.identities},
+                                             {"via", change.via},
+                                             {"lines", change.lines()}}));
         break;
       case Format::kText:
-        out_.print_data(fmt::format("{}\t{}\t{}\t{}\t{}\t{}\n", time, zxid, event.operation,
-                                    escaped_field(event.path), escaped_field(author), event.via));
+        out_.print_data(fmt::format("{}\t{}\t{}\t{}\t{}\t{}\n", time, zxid, change.operation(),
+                                    escaped_field(path), escaped_field(author), change.via));
         break;
       case Format::kTable:
         out_.print_coloured_line(
-            {time + " " + zxid + " ", Cell(event.operation + (" " + event.path), Colour::kTitle),
-             (author.empty() ? "" : "  by " + author) + " (" + event.via + ")"});
-        for (const std::string& line : event.lines) {
+            {time + " " + zxid + " ", Cell(change.operation() + (" " + path), Colour::kTitle),
+             (author.empty() ? "" : "  by " + author) + " (" + change.via + ")"});
+        for (const std::string& line : change.lines()) {
           out_.print_coloured_line({"    ", Cell(line, colour_of_diff(line))});
         }
         break;
@@ -99,22 +102,22 @@ class HistoryPrinter final : public ReplayObserver {
 
   Context& context_;
   Output& out_;
-  ChangeTracker tracker_;
-  HistoryPoint since_;
-  std::vector<ZnodeEvent> held_;
+  const HistoryOptions& options_;
+  const HistoryPoint until_;
   JsonArrayStream array_{0};
-  size_t printed_ = 0;
-  bool has_begun_ = false;
-  bool is_in_range_ = false;
+  size_t listed_ = 0;
+  Zxid first_;
+  Zxid last_;
   bool is_damaged_ = false;
 };
 
 Result<int> run_history(Context& context, const HistoryOptions& options) {
   HistoryPoint since{Zxid(-1)};
   if (!options.since.empty()) since = TRY(point_of_option("--since", options.since));
-  const HistorySource source = TRY(open_history(context, options.data_dir));
-  HistoryPrinter printer(context, options.paths, since);
-  TRY(replay_since(source, since, printer));
+  HistoryPoint until;
+  if (!options.until.empty()) until = TRY(point_of_option("--until", options.until));
+  HistoryPrinter printer(context, options, until);
+  TRY(read_changes(context, options.data_dir, options.filter, since, printer));
   return printer.finish();
 }
 
@@ -124,11 +127,13 @@ Command history_command() {
   return {"history",
           group::kData,
           "show who changed a znode, when, and how",
-          "Run it on a member, as a user who can read the data directory. It lists the writes of\n"
-          "ZooKeeper and etcd clients, oldest first, for at least historyDays (default: 3). A gap\n"
-          "in the history is reported on standard error, and corruption also gives exit code 1.",
+          "Lists the writes of ZooKeeper and etcd clients, oldest first, for at least historyDays\n"
+          "(default: 3), and prints the command that undoes them. It needs an admin certificate,\n"
+          "or read access to a member's data directory. A gap in the history is reported on\n"
+          "standard error, and corruption also gives exit code 1.",
           "topoctl history /vitess/global/keyspaces/commerce/shards/0/Shard\n"
           "topoctl history -r --since 1h /vitess/global/keyspaces\n"
+          "topoctl --cell zone1 history -r --by vtctld --since 2h --until 1h /vitess/zone1\n"
           "topoctl history -r -o json /vitess | jq '.[] | select(.operation == \"delete\")'",
           reading(declare_history, run_history)};
 }

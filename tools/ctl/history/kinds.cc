@@ -2,8 +2,8 @@
 
 #include <optional>
 
-#include "tools/ctl/archive/local_history.h"
-#include "tools/ctl/transfer/gateway.h"
+#include "tools/ctl/archive/history_source.h"
+#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/transfer/importer.h"
 
 namespace topod::ctl {
@@ -11,7 +11,7 @@ namespace topod::ctl {
 namespace {
 
 Result<Past> replay_to_present(Context& context, const std::string& data_dir) {
-  const HistorySource source = TRY(open_history(context, data_dir));
+  const HistorySource source = TRY(open_history(context, data_dir, {}));
   // A conversion of the whole result would leak an empty tree in tl::expected 1.0.
   Past present = TRY(replay_to(source, {source.log.applied}));
   return present;

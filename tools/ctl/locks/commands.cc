@@ -8,6 +8,7 @@
 
 #include "tools/client/four_letter.h"
 #include "tools/client/lock.h"
+#include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/member.h"
@@ -34,6 +35,7 @@ void declare_locks(CLI::App& app, LocksOptions& options) {
 
 // Where the sessions of an ensemble are connected, as far as its members tell.
 void find_sessions(const Znodes& znodes, int64_t timeout_ms, SessionPlaces& places) {
+  if (znodes.is_past()) return;
   const auto servers = client::parse_addresses(znodes.addresses());
   if (!servers) return;
   for (const MemberReport& member : ask_members(*servers, {timeout_ms, znodes.tls()})) {
@@ -128,7 +130,7 @@ Result<int> run_locks(Context& context, const LocksOptions& options) {
     }
     find_sessions(*znodes, context.timeout_ms(), found.places);
   }
-  print_queues(context.out(), found.queues, found.places, wall_ms());
+  print_queues(context.out(), found.queues, found.places, TRY(context.znodes())->now_ms());
   tell_where(context.out(), found, was_chosen);
   return code;
 }
@@ -427,7 +429,7 @@ std::vector<Command> lock_commands() {
        "topoctl locks\n"
        "topoctl locks / -o json | jq '.[] | select(.waiters != [])'\n"
        "topoctl locks break /vitess/global/keyspaces/commerce",
-       reading_with_gaps(declare_locks, run_locks)},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_locks, run_locks))},
       {"locks break", group::kLocks,
        "delete the holder's znode, so that the next waiter gets the lock",
        "The path is the locked directory, its queue, or a contender. Warning: the holder's "

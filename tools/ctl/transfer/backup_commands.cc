@@ -1,12 +1,23 @@
 // Commands on the data directories of servers: backup, restore.
 #include <fmt/format.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <span>
 
 #include "proto/base/address.h"
+#include "server/config/config.h"
 #include "server/state/server_lines.h"
+#include "storage/backup.h"
 #include "tools/ctl/archive/backup.h"
 #include "tools/ctl/archive/past.h"
+#include "tools/ctl/archive/temporary_files.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/transfer/backup_download.h"
 #include "tools/ctl/transfer/from_zookeeper.h"
@@ -34,7 +45,8 @@ CLI::Option* takes_folder(CLI::Option* option) {
 }
 
 void declare_backup(CLI::App& app, BackupOptions& options) {
-  takes_folder(app.add_option("backup", options.backup, "file to create, such as NAME.topod"))
+  takes_folder(app.add_option("backup", options.backup,
+                              "file to create, such as NAME.topod, or - for a pipe"))
       ->type_name(kFileType)
       ->required();
   takes_folder(app.add_option("--data-dir", options.data_dir,
@@ -75,8 +87,8 @@ Result<Manifest> take_backup(Context& context, const BackupOptions& options) {
   const BackupTarget target{without_slash(options.backup),
                             options.backup.ends_with(kBackupFileSuffix) ||
                                 (options.data_dir.empty() && !options.backup.ends_with('/'))};
-  if (!context.options().cell.empty() && (options.past.is_set() || !options.data_dir.empty())) {
-    return failure(ExitCode::kUsage, "--at, --from and --data-dir read local files: remove --cell");
+  if (!context.options().cell.empty() && !(options.past.from.empty() && options.data_dir.empty())) {
+    return failure(ExitCode::kUsage, "--from and --data-dir read local files: remove --cell");
   }
   if (options.past.is_set()) {
     PastOptions wanted = options.past;
@@ -106,6 +118,62 @@ Result<Manifest> take_backup(Context& context, const BackupOptions& options) {
                  ". Prefer a member with a quorum, or else the backup with the highest zxid");
   }
   return backup.manifest;
+}
+
+// The servers that can send the backup for a pipe, which then needs no temporary copy; else empty.
+Result<std::string> servers_for_pipe(Context& context, const BackupOptions& options) {
+  if (options.past.is_set() || !options.data_dir.empty() || !options.log_dir.empty() ||
+      options.discard_damaged) {
+    return "";
+  }
+  std::string servers = TRY(remote_servers(context));
+  const LocalServer* local = context.local_server();
+  if (!servers.empty() || local == nullptr) return servers;
+  const client::Address socket{local->address};
+  const bool serves = socket.is_local() && !storage::lacks_quorum(local->settings->data_dir) &&
+                      !cluster_id_at({socket, nullptr, context.timeout_ms()}).empty();
+  return serves ? local->address : "";
+}
+
+// Makes the backup in a temporary directory, which is removed before the pipe can block.
+Result<Zxid> copy_backup(Context& context, BackupOptions options, const ByteSink& sink) {
+  std::string directory = temporary_directory() + "/topoctl-XXXXXX";
+  if (::mkdtemp(directory.data()) == nullptr) {
+    return tl::unexpected(Failure(storage::io_failure("mkdir", directory).value()));
+  }
+  options.backup = directory + "/backup" + kBackupFileSuffix;
+  const auto manifest = take_backup(context, options);
+  const auto file = storage::posix_file_system().open(options.backup, {});
+  std::error_code ignored;
+  std::filesystem::remove_all(directory, ignored);
+  TRY(manifest);
+  if (!file) return tl::unexpected(Failure(file.error()));
+  std::string piece(size_t{1} << 20, '\0');
+  for (uint64_t offset = 0; offset < manifest->file_bytes; offset += piece.size()) {
+    const size_t count = TRY((*file)->read(offset, std::as_writable_bytes(std::span(piece))));
+    TRY(sink({piece.data(), count}));
+  }
+  return manifest->zxid;
+}
+
+Result<int> back_up_to_pipe(Context& context, const BackupOptions& options) {
+  const bool is_standard = is_standard_output(options.backup);
+  if (is_standard && isatty(STDOUT_FILENO) == 1) {
+    return failure(ExitCode::kUsage, "a backup is not written to a terminal: redirect the output");
+  }
+  std::ofstream named;
+  if (!is_standard) named.open(options.backup, std::ios::binary);
+  std::ostream& pipe = is_standard ? std::cout : named;
+  const ByteSink sink = [&](std::string_view bytes) -> Result<void> {
+    if (pipe.write(bytes.data(), std::ssize(bytes)).flush()) return {};
+    return failure(ExitCode::kFailed, "the backup could not be written to " +
+                                          (is_standard ? "standard output" : options.backup));
+  };
+  const std::string servers = TRY(servers_for_pipe(context, options));
+  const Zxid zxid = TRY(servers.empty() ? copy_backup(context, options, sink)
+                                        : stream_backup(context, servers, sink));
+  context.out().note("the backup is complete, as of zxid " + hex_number(zxid.value()));
+  return kDone;
 }
 
 // One after the other, because the downloads share a link and a disk.
@@ -141,8 +209,13 @@ Result<int> back_up_cells(Context& context, const std::string& directory) {
 }
 
 Result<int> run_backup(Context& context, const BackupOptions& options) {
+  const bool is_piped = is_standard_output(options.backup) || is_pipe(options.backup);
+  if (options.cells && is_piped) {
+    return failure(ExitCode::kUsage, "--cells writes several files: name a directory for them");
+  }
   if (options.cells) return back_up_cells(context, without_slash(options.backup));
   context.prefer_local_server(true);
+  if (is_piped) return back_up_to_pipe(context, options);
   const auto manifest = TRY(take_backup(context, options));
   context.out().print_done(without_slash(options.backup) + ": " + manifest_text(manifest),
                            to_json(manifest));
@@ -164,7 +237,7 @@ struct RestoreOptions {
 void declare_restore(CLI::App& app, RestoreOptions& options) {
   takes_folder(
       app.add_option("backup", options.backup,
-                     "backup file or directory, or the data to read with --from-zookeeper"))
+                     "backup file or directory, - for a pipe, or the data for --from-zookeeper"))
       ->type_name(kFileType)
       ->required();
   auto* check = app.add_flag("--check", options.check, "only verify the backup");
@@ -252,6 +325,7 @@ std::vector<Command> backup_commands() {
        "topoctl --context production backup production.topod\n"
        "topoctl backup --cells backups\n"
        "topoctl backup before.topod --at 10m\n"
+       "topoctl backup - | topoctl restore --check -\n"
        "topoctl restore --check /backup/2026-11-23.topod",
        with_options(declare_backup, run_backup)},
       {"restore", group::kServers,

@@ -1,59 +1,54 @@
 #include "tools/ctl/transfer/backup_download.h"
 
+#include <openssl/evp.h>
+#include <openssl/sha.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
-#include <chrono>
 #include <csignal>
-#include <cstdio>
 #include <filesystem>
+#include <memory>
+#include <utility>
 
 #include "proto/base/codecs.h"
 #include "storage/atomic_file.h"
-#include "tools/client/four_letter.h"
-#include "tools/ctl/cli/member.h"
+#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/transfer/gateway.h"
 
 namespace topod::ctl {
 
 namespace {
 
-// This applies without --request-timeout. A server writes a checkpoint before it sends anything.
-constexpr int64_t kDownloadIdleMs = 60'000;
-constexpr auto kProgressInterval = std::chrono::milliseconds(200);
+constexpr const char* kBackupWithoutQuorum =
+    "to salvage its data, run `topoctl backup` on its machine";
 
-// Writes a backup as it arrives, and shows the progress on a terminal.
+tl::unexpected<Failure> broken_transfer(const GatewayServer& server) {
+  return failure(
+      ExitCode::kFailed,
+      server.address.text() + ": the transfer was cut off or corrupted: repeat the backup");
+}
+
+// Writes a backup as it arrives.
 class Download {
  public:
   explicit Download(const std::string& path)
       : path_(path), file_(storage::posix_file_system(), path, {storage::FileUse::kUser}) {}
-  ~Download() {
-    draft_to_remove_ = nullptr;
-    if (bytes_ > 0) show("");
-  }
+  ~Download() { draft_to_remove_ = nullptr; }
 
   Result<void> append(std::string_view piece) {
-    if (piece.empty()) return {};
     const auto written =
-        (bytes_ == 0 ? begin() : topod::Result<>()).and_then([&] { return file_.append(piece); });
+        (std::exchange(has_begun_, true) ? topod::Result<>() : begin()).and_then([&] {
+          return file_.append(piece);
+        });
     has_disk_error_ = !written;
     TRY(written);
-    bytes_ += piece.size();
-    if (const auto now = std::chrono::steady_clock::now(); now >= next_progress_) {
-      show(size_text(bytes_) + " received");
-      next_progress_ = now + kProgressInterval;
-    }
     return {};
   }
 
-  Result<Manifest> finish(const client::Address& server) {
-    show(size_text(bytes_) + " received, verifying");
+  Result<Manifest> finish(const GatewayServer& server) {
     auto manifest = check_backup_hashes(file_.draft());
-    if (!manifest) {
-      return failure(ExitCode::kFailed,
-                     server.text() + ": the transfer was cut off or corrupted: repeat the backup");
-    }
+    if (!manifest) return broken_transfer(server);
     draft_to_remove_ = nullptr;
     const auto committed = file_.commit();
     has_disk_error_ = !committed;
@@ -61,7 +56,6 @@ class Download {
     return manifest;
   }
 
-  [[nodiscard]] uint64_t bytes() const { return bytes_; }
   [[nodiscard]] bool has_disk_error() const { return has_disk_error_; }
 
  private:
@@ -81,59 +75,28 @@ class Download {
     std::raise(number);
   }
 
-  static void show(const std::string& line) {
-    if (isatty(STDERR_FILENO) == 1) std::fprintf(stderr, "\r%-40s\r", line.c_str());
-  }
-
   static inline std::atomic<const char*> draft_to_remove_ = nullptr;
   const std::string path_;
   storage::AtomicFile file_;
-  uint64_t bytes_ = 0;
+  bool has_begun_ = false;
   bool has_disk_error_ = false;
-  std::chrono::steady_clock::time_point next_progress_;
 };
 
-// A server that does not answer mntr gets the benefit of the doubt, and its backup has no name.
-Result<ClusterIdentity> cluster_at(Context& context, const client::Address& server,
-                                   const client::Tls* tls) {
-  MemberReport report;
-  const std::chrono::milliseconds timeout(context.timeout_ms());
-  if (!read_mntr(client::four_letter_word(server, "mntr", timeout, tls).value_or(""), report))
-    return {};
-  const ClusterIdentity expected = context.expected_identity();
-  const ClusterIdentity found = report.cluster();
-  if (expected.empty() || found.id == expected.id) return found;
-  return failure(ExitCode::kConflict, server.text() + " is a server of " +
-                                          name_beside(found, expected) + ", not of " +
-                                          name_beside(expected, found));
-}
-
-Result<Manifest> fetch_backup(Context& context, const client::Address& server, Download& download) {
-  const auto tls = TRY(context.tls());
-  // The transfer may take minutes, so a shorter request first shows that the server is reachable.
-  // It also reveals an older topod without a quorum, which would send its stale data.
-  const auto status = client::four_letter_word(
-      server, "srvr", std::chrono::milliseconds(context.timeout_ms()), tls.get());
-  if (!status) return failure(ExitCode::kUnreachable, status.error());
-  if (srvr_lacks_quorum(*status)) {
-    return failure(ExitCode::kUnreachable,
-                   server.text() +
-                       " has no quorum (to salvage its data, run `topoctl backup` on its machine)");
-  }
-  const auto cluster = TRY(cluster_at(context, server, tls.get()));
-  const auto append = [&](const Json& message) {
-    return download.append(from_base64(text_at_pointer(message, "/result/blob")).value_or(""));
+// Returns the zxid of the backup.
+Result<Zxid> fetch_backup(Context& context, const GatewayServer& server, const ByteSink& sink) {
+  uint64_t bytes = 0;
+  Zxid zxid;
+  const auto take = [&](const Json& message) -> Result<void> {
+    const std::string piece = from_base64(text_at_pointer(message, "/result/blob")).value_or("");
+    if (piece.empty()) return {};
+    zxid = Zxid(parse_number(text_at_pointer(message, "/result/header/revision")).value_or(0));
+    context.show_progress(size_text(bytes += piece.size()) + " received");
+    return sink(piece);
   };
-  const int64_t idle_ms =
-      context.options().is_timeout_explicit ? context.timeout_ms() : kDownloadIdleMs;
-  TRY(call_gateway({server, tls.get(), idle_ms}, "maintenance/snapshot", Json::object(), append));
-  if (download.bytes() > 0) {
-    Manifest manifest = TRY(download.finish(server));
-    manifest.cluster = cluster;
-    return manifest;
-  }
+  TRY(call_gateway(server, "maintenance/snapshot", Json::object(), take));
+  if (bytes > 0) return zxid;
   return failure(ExitCode::kFailed,
-                 server.text() +
+                 server.address.text() +
                      " sent no backup: it may be an older topod, not serve etcd's API, or " +
                      "need TLS. On a member itself, use `topoctl backup` without --servers");
 }
@@ -146,19 +109,46 @@ Result<Manifest> download_backup(Context& context, const std::string& servers,
   if (std::filesystem::exists(path, error)) {
     return failure(ExitCode::kConflict, path + " already exists");
   }
-  const auto addresses = client::parse_addresses(servers);
-  if (!addresses) return failure(ExitCode::kUsage, addresses.error());
-  Failure all{ExitCode::kUnreachable, ""};
-  for (const client::Address& server : *addresses) {
+  Manifest manifest;
+  const auto save = [&](const GatewayServer& server, const ClusterIdentity& cluster,
+                        bool& is_final) -> Result<void> {
     Download download(path);
-    auto fetched = fetch_backup(context, server, download);
-    if (fetched) return fetched;
-    const Failure& why = fetched.error();
-    if (why.code == ExitCode::kUsage || download.has_disk_error()) return tl::unexpected(why);
-    if (why.code != ExitCode::kUnreachable) all.code = why.code;
-    all.what += (all.what.empty() ? "" : "; ") + why.what;
-  }
-  return tl::unexpected(all);
+    const auto saved = fetch_backup(context, server, [&](std::string_view piece) {
+                         return download.append(piece);
+                       }).and_then([&](Zxid) { return download.finish(server); });
+    is_final = download.has_disk_error();
+    manifest = TRY(saved);
+    manifest.cluster = cluster;
+    return {};
+  };
+  TRY(download_from_any(context, servers, kBackupWithoutQuorum, save));
+  return manifest;
+}
+
+Result<Zxid> stream_backup(Context& context, const std::string& servers, const ByteSink& sink) {
+  Zxid zxid;
+  const auto pass_on = [&](const GatewayServer& server, const ClusterIdentity&,
+                           bool& is_final) -> Result<void> {
+    const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> hash(EVP_MD_CTX_new(),
+                                                                  EVP_MD_CTX_free);
+    EVP_DigestInit_ex(hash.get(), EVP_sha256(), nullptr);
+    std::string expected(SHA256_DIGEST_LENGTH, '\0');
+    std::string trailer;  // the last bytes so far, which are not hashed
+    const auto take = [&](std::string_view piece) {
+      is_final = true;
+      trailer += piece;
+      const size_t hashed = trailer.size() - std::min(trailer.size(), expected.size());
+      EVP_DigestUpdate(hash.get(), trailer.data(), hashed);
+      trailer.erase(0, hashed);
+      return sink(piece);
+    };
+    zxid = TRY(fetch_backup(context, server, take));
+    EVP_DigestFinal_ex(hash.get(), reinterpret_cast<unsigned char*>(expected.data()), nullptr);
+    if (trailer != expected) return broken_transfer(server);
+    return {};
+  };
+  TRY(download_from_any(context, servers, kBackupWithoutQuorum, pass_on));
+  return zxid;
 }
 
 }  // namespace topod::ctl

@@ -14,4 +14,9 @@ namespace topod::ctl {
 [[nodiscard]] Result<Manifest> download_backup(Context& context, const std::string& servers,
                                                const std::string& path);
 
+// Passes the file to `sink` as it arrives, so another server is tried only before the first byte.
+// Fails if the file's SHA-256 turns out to be wrong. Returns the zxid of the backup.
+[[nodiscard]] Result<Zxid> stream_backup(Context& context, const std::string& servers,
+                                         const ByteSink& sink);
+
 }  // namespace topod::ctl

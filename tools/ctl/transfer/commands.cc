@@ -5,13 +5,13 @@
 
 #include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/command.h"
+#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
 #include "tools/ctl/nodes/inheritance.h"
 #include "tools/ctl/nodes/sequence.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/compare.h"
-#include "tools/ctl/transfer/gateway.h"
 #include "tools/ctl/transfer/importer.h"
 #include "tools/ctl/transfer/restore.h"
 #include "tools/ctl/transfer/source.h"
@@ -39,7 +39,7 @@ struct ExportOptions {
 };
 
 void declare_export(CLI::App& app, ExportOptions& options) {
-  add_path(app, options.path)->required();
+  add_path_or_key(app, options.path)->required();
   app.add_option("file", options.file, "output file, or - for standard output (default: -)")
       ->type_name(kFileType);
   auto* directory =
@@ -73,7 +73,7 @@ Result<int> run_export(Context& context, const ExportOptions& options) {
   Subtree result;
   int64_t time_ms = wall_ms();
   if (options.past.is_set()) {
-    Past past = TRY(load_past(context, options.past));
+    Past past = TRY(load_past(context, options.past, {options.path}));
     time_ms = past.time_ms;
     result = TRY(stream_past(std::move(past), options.path, sink));
   } else {
@@ -317,7 +317,11 @@ Result<Exported> read_side(Context& context, const std::string& word) {
 
 // Returns the left and the right side. With --at or --from, the left one is in the past tree.
 Result<std::pair<Exported, Exported>> read_sides(Context& context, const DiffOptions& options) {
-  const Source source = parse_source(options.left);
+  Source source = parse_source(options.left);
+  // Only a znode has a past, so a word that is no path is an etcd key.
+  if (options.past.is_set() && options.left.find(':') == std::string::npos) {
+    source = {Source::Kind::kHere, "", path_of_operand(options.left)};
+  }
   if (options.past.is_set() ? source.kind != Source::Kind::kHere : options.right.empty()) {
     return failure(ExitCode::kUsage, "give two sources, or a znode path with --at or --from");
   }
@@ -327,7 +331,7 @@ Result<std::pair<Exported, Exported>> read_sides(Context& context, const DiffOpt
     Exported right = TRY(read_side(context, options.right));
     return std::pair(std::move(left), std::move(right));
   }
-  const Past past = TRY(load_past(context, options.past));
+  const Past past = TRY(load_past(context, options.past, {source.path}));
   Exported left = exported(past.tree.state, source.path);
   const auto read_present = [&](Znodes* znodes) { return read_target(*znodes, source.path); };
   Exported right = TRY(options.right.empty() ? context.znodes().and_then(read_present)

@@ -139,6 +139,7 @@ Result<Exported> parse(const Json& json, const std::string& name, const std::str
 // In an export of topoctl or etcdctl, only a few short fields precede the list. The filter drops
 // white space, a byte-order mark and the zeros of UTF-16.
 bool starts_like_export(std::string_view start) {
+  if (starts_like_backup(start)) return true;
   std::string text(start);
   std::erase_if(text, [](unsigned char c) { return c <= ' ' || c > '~'; });
   return text.starts_with('{') && (text.find(R"("znodes":[)") != std::string::npos ||
@@ -191,6 +192,21 @@ Exported exported(Subtree subtree) {
   return result;
 }
 
+ExportedNode exported_node(const state::State& state, state::NodeSlot slot) {
+  const state::NodeFields fields = state.tree.fields(slot);
+  ExportedNode node;
+  if (const auto data = state.tree.data(slot)) node.data = std::string(*data);
+  for (const state::StoredAclEntry& one : state.acls.get(fields.acl)) {
+    node.acls.push_back({one.perms, one.scheme, one.id});
+  }
+  node.is_ephemeral = fields.kind == state::NodeKind::kEphemeral;
+  node.is_container = fields.kind == state::NodeKind::kContainer;
+  if (fields.kind == state::NodeKind::kTtl) node.ttl_ms = fields.owner_or_ttl_ms;
+  node.children_created = fields.children_created;
+  node.stat = state.tree.stat(slot);
+  return node;
+}
+
 Exported exported(const state::State& state, const std::string& root) {
   Exported result{.root = root, .zxid = state.applied, .is_backup = true, .nodes = {}};
   result.cluster = state::ClusterIdentity::of(state);
@@ -199,17 +215,7 @@ Exported exported(const state::State& state, const std::string& root) {
   tree.for_each_in_subtree(tree.find(root), [&](state::NodeSlot slot) {
     const std::string path = tree.path(slot);
     if (is_left_out_of_export(path)) return false;
-    const state::NodeFields fields = tree.fields(slot);
-    ExportedNode& node = result.nodes[relative_to_root(root, path)];
-    if (const auto data = tree.data(slot)) node.data = std::string(*data);
-    for (const state::StoredAclEntry& one : state.acls.get(fields.acl)) {
-      node.acls.push_back({one.perms, one.scheme, one.id});
-    }
-    node.is_ephemeral = fields.kind == state::NodeKind::kEphemeral;
-    node.is_container = fields.kind == state::NodeKind::kContainer;
-    if (fields.kind == state::NodeKind::kTtl) node.ttl_ms = fields.owner_or_ttl_ms;
-    node.children_created = fields.children_created;
-    node.stat = tree.stat(slot);
+    result.nodes[relative_to_root(root, path)] = exported_node(state, slot);
     return true;
   });
   return result;
@@ -311,6 +317,10 @@ Result<Exported> read_export(const std::string& path) {
   auto bytes = TRY(
       read_file(file, {"is not a topoctl export, a topod backup file or the JSON output of etcdctl",
                        starts_like_export}));
+  if (starts_like_backup(bytes)) {  // from a pipe
+    const auto tree = TRY(load_backup(file == "-" ? "standard input" : file, std::move(bytes)));
+    return exported(tree.state, "/");
+  }
   const auto json = TRY(written_json(std::move(bytes), file));
   if (is_etcd_export(json)) return from_etcd_export(json, file);
   return parse(json, file, is_directory ? path : "");

@@ -48,6 +48,7 @@ struct Exported {
 };
 
 [[nodiscard]] Exported exported(Subtree subtree);
+[[nodiscard]] ExportedNode exported_node(const state::State& state, state::NodeSlot slot);
 // The result has no znodes if the state has no such root.
 [[nodiscard]] Exported exported(const state::State& state, const std::string& root);
 

@@ -4,7 +4,6 @@ ctl_sources += files(
   'etcd_export.cc',
   'exported.cc',
   'from_zookeeper.cc',
-  'gateway.cc',
   'importer.cc',
   'new_data_dir.cc',
   'restore.cc',

@@ -29,7 +29,7 @@ std::string_view data_at(const state::State& state, std::string_view path) {
 
 // The state of a backup, or of a data directory whose server is stopped or running.
 Result<recovery::StoredTree> load_old_tree(const std::string& directory) {
-  if (is_backup(directory)) return load_backup(directory);
+  if (is_backup(directory) || is_pipe(directory)) return load_backup(directory);
   const auto stopped = storage::DataDir::open_existing(storage::posix_file_system(), directory);
   if (stopped) {
     auto data = TRY(recovery::read_stopped(*stopped, true));

@@ -1,10 +1,9 @@
 #include "tools/ctl/transfer/spool.h"
 
-#include <unistd.h>
-
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
+
+#include "tools/ctl/archive/temporary_files.h"
 
 namespace topod::ctl {
 
@@ -12,21 +11,12 @@ namespace {
 
 constexpr size_t kSpoolPieceBytes = size_t{4} << 20;
 
-std::FILE* unnamed_file_in(const std::string& directory) {
-  std::string name = directory + "/.topoctl-XXXXXX";
-  const int descriptor = ::mkstemp(name.data());
-  if (descriptor < 0) return nullptr;
-  ::unlink(name.c_str());
-  return ::fdopen(descriptor, "w+");
-}
-
 }  // namespace
 
 void Spool::create_file() {
   if (!directory_.empty()) file_.reset(unnamed_file_in(directory_));
   if (file_) return;
-  const char* named = std::getenv("TMPDIR");
-  directory_ = named == nullptr || *named == '\0' ? "/tmp" : named;
+  directory_ = temporary_directory();
   file_.reset(unnamed_file_in(directory_));
 }
 

@@ -26,6 +26,7 @@ ctl_sources += files(
   'board.cc',
   'changes.cc',
   'gate.cc',
+  'history_questions.cc',
   'incidents.cc',
   'member_poller.cc',
   'messages.cc',

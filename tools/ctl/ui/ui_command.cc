@@ -15,6 +15,7 @@
 #include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/ui/board.h"
+#include "tools/ctl/ui/history_questions.h"
 #include "tools/ctl/ui/questions.h"
 #include "tools/ctl/ui/site.h"
 #include "tools/ctl/ui/toposphere_monitor.h"
@@ -34,7 +35,8 @@ void declare_ui(CLI::App& app, UiOptions& options) {
   app.add_option("--port", options.port, "port on 127.0.0.1 (default: any free port)")
       ->type_name("PORT");
   app.add_flag("--open", options.opens_browser, "open the page in your browser");
-  app.add_flag("--write", options.can_write, "allow editing records on the page");
+  app.add_flag("--write", options.can_write,
+               "allow editing records and undoing changes on the page");
   app.add_option("--assets", options.assets,
                  "serve the page's files from this directory, for development")
       ->type_name(kDirectoryType);
@@ -119,11 +121,15 @@ BrowserFile::~BrowserFile() {
 Result<int> run_ui(Context& context, const UiOptions& options) {
   const HeldSignals signals;  // before any thread
   Board board;
+  Context for_history = context.for_cell("", "");
   const auto watch = TRY(ToposphereMonitor::start(context, board, options.can_write));
   const TreeQuestions questions(*watch, options.can_write);
-  const auto site =
-      TRY(Site::open({options.port, options.assets, options.can_write}, board,
-                     [&](const http::Request& request) { return questions.answer(request); }));
+  HistoryQuestions history(std::move(for_history), *watch, options.can_write);
+  const auto site = TRY(Site::open({options.port, options.assets, options.can_write}, board,
+                                   [&](const http::Request& request) {
+                                     auto answer = history.answer(request);
+                                     return answer ? answer : questions.answer(request);
+                                   }));
   const std::string address = site->address();
   if (context.out().is_json()) {
     context.out().print_json({{"address", address}});
@@ -155,7 +161,7 @@ std::vector<Command> ui_commands() {
       {"ui", group::kTopology, "serve a web page that shows the whole deployment",
        "Shows current problems with their start times and remedies, primaries and tablets by "
        "cell,\n"
-       "locks and their waiters, the servers and their last hour, and all znodes. The page is\n"
+       "locks and their waiters, the servers, and all znodes with their history. The page is\n"
        "served on 127.0.0.1 until Ctrl-C. Anybody with the printed address can use it, with your\n"
        "credentials. It is read-only without --write. From another machine, use ssh -L\n"
        "PORT:127.0.0.1:PORT.",

@@ -3,6 +3,7 @@
 
 #include <chrono>
 
+#include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/message.h"
@@ -53,6 +54,9 @@ std::pair<bool, std::string> ask_cell(Context& context, const std::string& name,
 }
 
 Result<int> run_cells(Context& context, const CellsOptions& options) {
+  if (options.check && context.reads_past()) {
+    return failure(ExitCode::kUsage, "--check asks the present servers: remove --at or --from");
+  }
   const auto topology = TRY(read_topology(context, {.keyspaces = false, .cells = false}));
   std::vector<std::string> headings = {"CELL", "SERVERS", "ROOT", "VERSION", "ALIASES"};
   if (options.check) headings.emplace_back("ANSWER");
@@ -419,7 +423,7 @@ std::vector<Command> cell_commands() {
       {"cells", group::kTopology, "list the cells with their servers and root paths", "",
        "topoctl cells\n"
        "topoctl cells --check && echo all cells answer",
-       reading_with_gaps(declare_cells, run_cells)},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_cells, run_cells))},
       {"cell add", group::kTopology, "add a cell",
        "The cell's servers must respond, unless you give --force. With --proxy-port, Vitess "
        "reaches\n"

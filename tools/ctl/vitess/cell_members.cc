@@ -120,7 +120,7 @@ std::optional<Finding> check_members(Context& context, const std::string& name,
 std::vector<Finding> validate_topology(Context& context, const Topology& topology) {
   std::vector<Finding> findings = check_topology(topology);
   for (const auto& [name, cell] : topology.cells) {
-    if (!cell.unreadable.empty()) continue;
+    if (!cell.unreadable.empty() || context.reads_past()) continue;
     if (auto found = check_members(context, name, cell)) findings.push_back(std::move(*found));
   }
   return findings;

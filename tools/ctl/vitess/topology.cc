@@ -195,6 +195,8 @@ Result<Topology> read_topology(Context& context, const TopologyParts& parts) {
                           ? read_cell(context, topology, name, parts)
                           : failure(ExitCode::kFailed, "its CellInfo has no root");
     if (!done) cell.unreadable = done.error().what;
+    if (!done && context.reads_past() && cell.root.starts_with('/'))
+      cell.past_failure = done.error().code;
   }
   return topology;
 }

@@ -34,6 +34,7 @@ struct CellView {
   std::string servers;  // as recorded, until `bypass_proxies`
   std::string root;
   std::string unreadable;                      // why it could not be read; empty: it was
+  ExitCode past_failure = ExitCode::kOk;       // of --at or --from, which is no fault of the cell
   std::map<std::string, Record> tablets;       // by alias, "zone1-0000000100"
   std::map<std::string, Record> replications;  // by "keyspace/shard"
   std::map<std::string, Record> srv_keyspaces;

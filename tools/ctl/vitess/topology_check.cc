@@ -107,7 +107,11 @@ class Check {
   }
 
   void check_cell(const std::string& name, const CellView& cell) {
-    if (!cell.unreadable.empty()) {
+    if (cell.past_failure != ExitCode::kOk) {
+      const bool was_left_out = cell.past_failure == ExitCode::kNotFound;
+      findings_.push_back({was_left_out ? Severity::kNote : Severity::kWarning, cell.info.path,
+                           "cell " + name + " was not checked", cell.unreadable});
+    } else if (!cell.unreadable.empty()) {
       problem(cell.info.path.empty() ? "cell " + name : cell.info.path,
               "cell " + name + (cell.servers.empty() ? "" : " at " + cell.servers) +
                   " cannot be read: " + cell.unreadable,

@@ -1,6 +1,7 @@
 // Commands on what a topology holds: keyspaces, shards, tablets, show, validate.
 #include <cctype>
 
+#include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
@@ -319,28 +320,28 @@ std::vector<Command> topology_commands() {
       {"keyspaces", group::kTopology, "list the keyspaces", "",
        "topoctl keyspaces\n"
        "topoctl keyspaces -o json | jq '.[].shards'",
-       reading_with_gaps(declare_nothing, run_keyspaces)},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_keyspaces))},
       {"shards", group::kTopology, "list the shards and their primaries", "",
        "topoctl shards\n"
        "topoctl shards commerce -o text | cut -f2,4",
-       reading_with_gaps(declare_keyspace, run_shards)},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_keyspace, run_shards))},
       {"tablets", group::kTopology, "list the tablets of all cells, or of --cell",
        "If a cell cannot be read, the others are still shown and the exit code is 3.",
        "topoctl tablets\n"
        "topoctl tablets --keyspace commerce --type replica\n"
        "topoctl --cell zone1 tablets -o json | jq -r '.[].record.hostname'",
-       reading_with_gaps(declare_tablets, run_tablets)},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_tablets, run_tablets))},
       {"show", group::kTopology, "show the details of a keyspace or a shard", "",
        "topoctl show commerce\n"
        "topoctl show customer/-80 -o json",
-       reading_with_gaps(declare_show, run_show)},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_show, run_show))},
       {"validate", group::kTopology, "check the Vitess records for consistency, and suggest fixes",
        "Checks shards and their primaries, tablets, replication and serving graphs, VSchemas,\n"
        "cells with their roots and servers, and missing records. The exit code is 7\n"
        "if there is a problem or a warning.",
        "topoctl validate\n"
        "topoctl validate -o json | jq -r '.[] | select(.severity == \"problem\").what'",
-       reading_with_gaps(declare_nothing, run_validate)},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_validate))},
   };
 }
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/transfer/gateway.h"
+#include "tools/ctl/cli/gateway.h"
 
 #include <fmt/format.h>
 
@@ -9,6 +9,8 @@
 
 #include "server/state/etcd/names.h"
 #include "tools/client/blocking_connection.h"
+#include "tools/client/four_letter.h"
+#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
@@ -17,6 +19,9 @@ namespace {
 
 // The limit for the head of a response and for each message. A piece of a backup has about 100 KiB.
 constexpr size_t kGatewayLineBytesMax = size_t{2} * 1024 * 1024;
+
+// This applies without --request-timeout. A server may write a checkpoint before it sends anything.
+constexpr int64_t kDownloadIdleMs = 60'000;
 
 // Splits an HTTP response that ends with its connection into the head and the decoded body.
 struct GatewayResponse {
@@ -49,6 +54,21 @@ struct GatewayResponse {
   }
 };
 
+// A download consists almost wholly of blobs, which would make the JSON parser its slowest part.
+Json parse_gateway_message(std::string_view line) {
+  constexpr std::string_view kBlob = R"("blob":")";
+  const size_t key = line.find(kBlob);
+  const size_t begin = key + kBlob.size();
+  const size_t end = key == std::string_view::npos ? key : line.find('"', begin);
+  if (end == std::string_view::npos) return Json::parse(line, nullptr, false);
+  Json message =
+      Json::parse(std::string(line.substr(0, begin)).append(line.substr(end)), nullptr, false);
+  if (message.contains("/result/blob"_json_pointer)) {
+    message["result"]["blob"] = line.substr(begin, end - begin);
+  }
+  return message;
+}
+
 ExitCode code_of_http_error(const std::string& response) {
   if (response.starts_with("HTTP/1.1 403") || response.starts_with("HTTP/1.1 401")) {
     return ExitCode::kForbidden;
@@ -75,7 +95,55 @@ Result<Json> call_any_gateway(const Znodes& znodes, int64_t timeout_ms, std::str
   return tl::unexpected(why);
 }
 
+// A transfer may take minutes, so shorter requests first show that the server is reachable. They
+// also reveal an older topod without a quorum, which would send its stale data. A server that does
+// not answer mntr gets the benefit of the doubt.
+Result<ClusterIdentity> probe_server(Context& context, const GatewayServer& server,
+                                     const char* advice_without_quorum) {
+  const auto ask = [&](std::string_view word) {
+    return client::four_letter_word(server.address, word,
+                                    std::chrono::milliseconds(context.timeout_ms()), server.tls);
+  };
+  const auto status = ask("srvr");
+  if (!status) return failure(ExitCode::kUnreachable, status.error());
+  if (srvr_lacks_quorum(*status)) {
+    return failure(ExitCode::kUnreachable,
+                   server.address.text() + " has no quorum (" + advice_without_quorum + ")");
+  }
+  MemberReport report;
+  if (!read_mntr(ask("mntr").value_or(""), report)) return {};
+  const ClusterIdentity expected = context.expected_identity();
+  const ClusterIdentity found = report.cluster();
+  if (expected.empty() || found.id == expected.id) return found;
+  return failure(ExitCode::kConflict, server.address.text() + " is a server of " +
+                                          name_beside(found, expected) + ", not of " +
+                                          name_beside(expected, found));
+}
+
 }  // namespace
+
+Result<void> download_from_any(Context& context, const std::string& servers,
+                               const char* advice_without_quorum, const DownloadFrom& download) {
+  const auto addresses = client::parse_addresses(servers);
+  if (!addresses) return failure(ExitCode::kUsage, addresses.error());
+  const auto tls = TRY(context.tls());
+  const int64_t idle_ms =
+      context.options().is_timeout_explicit ? context.timeout_ms() : kDownloadIdleMs;
+  Failure all{ExitCode::kUnreachable, ""};
+  for (const client::Address& address : *addresses) {
+    const GatewayServer server{address, tls.get(), idle_ms};
+    bool is_final = false;
+    auto done =
+        probe_server(context, server, advice_without_quorum).and_then([&](const auto& found) {
+          return download(server, found, is_final);
+        });
+    context.show_progress("");
+    if (done || is_final) return done;
+    if (done.error().code != ExitCode::kUnreachable) all.code = done.error().code;
+    all.what += (all.what.empty() ? "" : "; ") + done.error().what;
+  }
+  return tl::unexpected(all);
+}
 
 Result<void> call_gateway(const GatewayServer& server, std::string_view route, const Json& request,
                           const std::function<Result<void>(const Json&)>& take) {
@@ -96,7 +164,7 @@ Result<void> call_gateway(const GatewayServer& server, std::string_view route, c
     response.decode();
     if (!is_open) response.body += '\n';
     for (size_t end = 0; (end = response.body.find('\n')) != std::string::npos;) {
-      const Json message = Json::parse(response.body.substr(0, end), nullptr, false);
+      const Json message = parse_gateway_message({response.body.data(), end});
       response.body.erase(0, end + 1);
       const std::string why =
           text_at_pointer(message, "/error/message") + text_at_pointer(message, "/message");
@@ -120,6 +188,15 @@ std::string text_at_pointer(const Json& json, const char* pointer) {
 std::string cluster_id_of(const Znodes& znodes, int64_t timeout_ms) {
   const auto status = call_any_gateway(znodes, timeout_ms, "maintenance/status", Json::object());
   return status ? text_at_pointer(*status, "/header/cluster_id") : "";
+}
+
+std::string cluster_id_at(const GatewayServer& server) {
+  std::string id;
+  const auto take = [&](const Json& status) {
+    id = text_at_pointer(status, "/header/cluster_id");
+    return Result<void>();
+  };
+  return call_gateway(server, "maintenance/status", Json::object(), take) ? id : "";
 }
 
 Result<void> make_persistent(const Znodes& znodes, const std::string& path, int64_t timeout_ms) {

@@ -1,4 +1,6 @@
-#include "tools/ctl/archive/local_history.h"
+#include "tools/ctl/archive/history_source.h"
+
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -13,6 +15,9 @@
 #include "storage/backup.h"
 #include "storage/loader.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/archive/free_memory.h"
+#include "tools/ctl/archive/remote_history.h"
+#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
@@ -46,30 +51,62 @@ std::vector<client::Address> local_addresses(Context& context) {
   return addresses;
 }
 
-// The history of one ensemble must never be taken for that of another.
-Result<std::string> data_dir_of_servers(Context& context) {
-  const config::Config server = TRY(local_settings(context));
-  const std::string servers = TRY(context.addresses());
+// The history of one ensemble must never be taken for that of another. Empty if the servers do not
+// include the configured server of this machine.
+std::string configured_data_dir(Context& context) {
+  const auto server = local_settings(context);
+  if (!server) return {};
   for (const client::Address& address : local_addresses(context)) {
-    const bool has_its_port = address.port == std::to_string(server.client_port) ||
-                              address.port == std::to_string(server.secure_client_port);
-    if (address.is_local() ? address.host == socket_of(server) : has_its_port) {
-      return server.data_dir;
+    const bool has_its_port = address.port == std::to_string(server->client_port) ||
+                              address.port == std::to_string(server->secure_client_port);
+    if (address.is_local() ? address.host == socket_of(*server) : has_its_port) {
+      return server->data_dir;
     }
   }
-  return failure(ExitCode::kUsage,
-                 "history is read from a local data directory, but topoctl connects to " + servers +
-                     ". If that is the local server's ensemble, add --data-dir " +
-                     shell_word(server.data_dir));
+  return {};
 }
 
 // `conf` names the database, which is inside the data directory.
-bool names_data_dir(const std::string& conf, const std::string& data_dir) {
+std::string data_dir_in(const std::string& conf) {
   MemberReport report;
   read_conf(conf, report);
-  std::error_code ignored;
-  return report.conf.contains("dataDir") &&
-         std::filesystem::equivalent(storage::parent_of(report.conf["dataDir"]), data_dir, ignored);
+  return report.conf.contains("dataDir") ? storage::parent_of(report.conf["dataDir"]) : "";
+}
+
+// A server without a configuration file, as in the quick start, tells its directory. A loopback
+// address may also be a tunnel, so the ensemble of that directory is compared.
+std::string reported_data_dir(Context& context) {
+  for (const client::Address& address : local_addresses(context)) {
+    const std::chrono::milliseconds timeout(context.timeout_ms());
+    std::string data_dir =
+        data_dir_in(client::four_letter_word(address, "conf", timeout, nullptr).value_or(""));
+    if (data_dir.empty()) continue;
+    const auto meta = storage::current_tree(data_dir).and_then(storage::read_checkpoint);
+    if (!meta) continue;
+    // A new server has no id before its first checkpoint.
+    const std::string id = cluster_id_at({address, nullptr, context.timeout_ms()});
+    if (meta->ensemble == EnsembleId() || id == std::to_string(meta->ensemble.value())) {
+      return data_dir;
+    }
+  }
+  return {};
+}
+
+// Returns an empty name if the history must be downloaded.
+Result<std::string> data_dir_of_servers(Context& context) {
+  const std::string servers = TRY(context.addresses());
+  const auto tls = TRY(context.tls());
+  std::string data_dir = configured_data_dir(context);
+  if (tls && tls->has_certificate()) {
+    return ::access(data_dir.c_str(), R_OK | X_OK) == 0 ? data_dir : "";
+  }
+  if (data_dir.empty() && !tls) data_dir = reported_data_dir(context);
+  if (!data_dir.empty()) return data_dir;
+  return failure(ExitCode::kUsage,
+                 "the history of " + servers +
+                     " is not in a directory that this user can read here. Connect with a "
+                     "certificate from `topoctl client NAME --admin`, or run this on a member as "
+                     "root, or name a data directory with --data-dir");
 }
 
 // Returns false if this is not the server of the data directory, or it is down or has no quorum.
@@ -82,7 +119,11 @@ bool ask_server(const client::Address& address, client::Options options, History
   if (status.empty() || srvr_lacks_quorum(status)) return false;
   const bool is_inside =
       storage::parent_of(address.host) == storage::absolute_path(source.data_dir);
-  if (!is_inside && !names_data_dir(ask("conf"), source.data_dir)) return false;
+  std::error_code ignored;
+  if (!is_inside &&
+      !std::filesystem::equivalent(data_dir_in(ask("conf")), source.data_dir, ignored)) {
+    return false;
+  }
   for (const std::string& line : split(ask("hash"), '\n')) {
     uint64_t zxid = 0;
     uint64_t digest = 0;
@@ -123,15 +164,9 @@ void read_stopped_checkpoint(HistorySource& source) {
   source.digests[meta->zxid] = meta->digest_low;
 }
 
-}  // namespace
-
-Result<std::string> local_data_dir(Context& context) {
-  return local_settings(context).map([](const config::Config& server) { return server.data_dir; });
-}
-
-Result<HistorySource> open_history(Context& context, std::string data_dir) {
+Result<HistorySource> open_local_history(Context& context, std::string data_dir) {
   HistorySource source;
-  source.data_dir = data_dir.empty() ? TRY(data_dir_of_servers(context)) : std::move(data_dir);
+  source.data_dir = std::move(data_dir);
   const auto owner = storage::read_identity(*source.files, source.data_dir);
   if (!owner) {
     return failure(ExitCode::kFailed,
@@ -148,21 +183,47 @@ Result<HistorySource> open_history(Context& context, std::string data_dir) {
   return source;
 }
 
+}  // namespace
+
+Result<std::string> local_data_dir(Context& context) {
+  return local_settings(context).map([](const config::Config& server) { return server.data_dir; });
+}
+
+Result<HistorySource> open_history(Context& context, std::string data_dir,
+                                   const HistoryNeed& need) {
+  if (data_dir.empty()) data_dir = TRY(data_dir_of_servers(context));
+  const bool is_remote = data_dir.empty();
+  HistorySource source = TRY(is_remote ? download_history(context, need)
+                                       : open_local_history(context, std::move(data_dir)));
+  source.show_progress = [&context](const std::string& text) { context.show_progress(text); };
+  source.check_memory = MemoryGuard(
+      is_remote ? "Use a machine with more memory"
+                : "Run the command on a workstation instead, with a certificate from `topoctl "
+                  "client NAME --admin`, which reads the history over the network");
+  return source;
+}
+
+std::optional<Zxid> parse_zxid(const std::string& text) {
+  const Zxid zxid(parse_number(text).value_or(-1));
+  if (zxid < Zxid() || zxid == HistoryPoint().zxid) return std::nullopt;
+  return zxid;
+}
+
 Result<HistoryPoint> point_of_option(const char* option, const std::string& text) {
   const auto refuse = [&](const std::string& why) {
     return failure(ExitCode::kUsage, option + (" " + why));
   };
-  if (text.starts_with("0x")) {
-    const HistoryPoint point{.zxid = Zxid(parse_number(text).value_or(-1))};
-    if (point.zxid >= Zxid() && !point.is_time()) return point;
-    return refuse(text + " is not a zxid, such as 0x16a1163b42899");
-  }
+  // A revision includes an epoch. A smaller number is more likely an age or a time without a unit.
+  const auto zxid = parse_zxid(text);
+  if (zxid && (text.starts_with("0x") || epoch_of(*zxid) != Epoch())) return HistoryPoint{*zxid};
+  if (text.starts_with("0x")) return refuse(text + " is not a zxid, such as 0x16a1163b42899");
   const int64_t now_ms = wall_ms();
   if (const auto age_ms = parse_age_ms(text)) {
     return HistoryPoint{.time_ms = now_ms - *age_ms, .now_ms = now_ms};
   }
   const auto at_ms = parse_moment(text, now_ms);
-  if (!at_ms) return refuse(at_ms.error().what + ". A zxid (0x16a1163b42899) also works");
+  if (!at_ms)
+    return refuse(at_ms.error().what + ". A zxid (0x16a1163b42899) or an etcd revision also works");
   return HistoryPoint{.time_ms = *at_ms};
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "tools/client/address.h"
+#include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/json.h"
 #include "tools/ctl/cli/result.h"
 #include "tools/ctl/cli/znodes.h"
@@ -26,11 +27,21 @@ struct GatewayServer {
                                         const Json& request,
                                         const std::function<Result<void>(const Json&)>& take);
 
+// Finds a server for a long download, among `servers` ("host:port,..."). Those that answer, have a
+// quorum and belong to the expected ensemble are passed to `download` in turn, until it succeeds
+// or sets `is_final`. The identity is empty outside a deployment.
+using DownloadFrom =
+    std::function<Result<void>(const GatewayServer&, const ClusterIdentity&, bool& is_final)>;
+[[nodiscard]] Result<void> download_from_any(Context& context, const std::string& servers,
+                                             const char* advice_without_quorum,
+                                             const DownloadFrom& download);
+
 // The string at this JSON pointer; empty if there is none.
 [[nodiscard]] std::string text_at_pointer(const Json& json, const char* pointer);
 
 // The id of the ensemble, in decimal; empty if no server tells it.
 [[nodiscard]] std::string cluster_id_of(const Znodes& znodes, int64_t timeout_ms);
+[[nodiscard]] std::string cluster_id_at(const GatewayServer& server);
 
 // Turns a container with data into a persistent znode, and keeps its data and children. A znode of
 // another kind only gets a new version.

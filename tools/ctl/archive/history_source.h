@@ -1,0 +1,32 @@
+// Finds the history of the servers that topoctl connects to: in a data directory on this machine,
+// whose server says how far it is valid, or else over the network.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "tools/ctl/archive/replay.h"
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/result.h"
+
+namespace topod::ctl {
+
+// The part of the history that a download must bring. It always reaches the present.
+struct HistoryNeed {
+  HistoryPoint point = {};
+  bool continues = false;  // the caller has the state at that zxid, and needs no base
+};
+
+// An empty `data_dir` means the servers that topoctl connects to. The source refers to `context`.
+[[nodiscard]] Result<HistorySource> open_history(Context& context, std::string data_dir,
+                                                 const HistoryNeed& need);
+
+// The dataDir of the server that --topod-config names, or of the usual local server.
+[[nodiscard]] Result<std::string> local_data_dir(Context& context);
+
+// Parses "0x16a1163b42899", or the same number as etcd's decimal revision.
+[[nodiscard]] std::optional<Zxid> parse_zxid(const std::string& text);
+// Parses the value of an option such as --at.
+[[nodiscard]] Result<HistoryPoint> point_of_option(const char* option, const std::string& text);
+
+}  // namespace topod::ctl

@@ -1,0 +1,12 @@
+// Downloads the part of a member's history that a question needs. The result reaches every write
+// that was acknowledged before the call.
+#pragma once
+
+#include "tools/ctl/archive/history_source.h"
+
+namespace topod::ctl {
+
+// Asks the servers of the context in turn.
+[[nodiscard]] Result<HistorySource> download_history(Context& context, const HistoryNeed& need);
+
+}  // namespace topod::ctl

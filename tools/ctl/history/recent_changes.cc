@@ -1,0 +1,115 @@
+#include "tools/ctl/history/recent_changes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "tools/ctl/archive/history_source.h"
+#include "tools/ctl/cli/text.h"
+
+namespace topod::ctl {
+
+namespace {
+
+// A little more than an hour, so that a change which the page shows can still be undone from here.
+constexpr int64_t kKeptChangesMs = 75 * 60'000;
+constexpr size_t kKeptChangesBytesMax = size_t{256} * 1024 * 1024;
+// The memory of a change besides its data, roughly.
+constexpr size_t kChangeBytes = 500;
+
+size_t memory_of(const PastChange& change) {
+  return kChangeBytes + static_cast<size_t>(change.znode().stat.data_length);
+}
+
+}  // namespace
+
+Result<std::optional<Past>> read_changes(Context& context, const std::string& data_dir,
+                                         const ChangeFilter& filter, HistoryPoint since,
+                                         ChangeSink& sink) {
+  const HistorySource source = TRY(open_history(context, data_dir, {since}));
+  ChangeTracker tracker(filter, since, sink);
+  auto last = TRY(replay_since(source, since, tracker));
+  return last;
+}
+
+Result<Zxid> RecentChanges::read(Context& context, const ChangeFilter& filter, HistoryPoint since,
+                                 ChangeSink& sink) {
+  const bool is_recent = !since.is_time() || since.time_ms >= wall_ms() - kKeptChangesMs;
+  if (present_ ? covers(since) || is_recent : is_recent) TRY(update(context));
+  if (!present_ || !covers(since)) {
+    const auto last = TRY(read_changes(context, "", filter, since, sink));
+    return last ? last->tree.state.applied : Zxid();
+  }
+  if (since.is_before(begin_.zxid, begin_.time_ms)) sink.begins_late(begin_.time_ms, begin_.zxid);
+  sink.resumed(begin_.time_ms, begin_.zxid);
+  const auto first = std::ranges::find_if(changes_, [&](const PastChange& change) {
+    return since.is_before(change.zxid, change.time_ms);
+  });
+  std::for_each(first, changes_.end(), [&](const PastChange& change) { sink.changed(change); });
+  return present_->tree.state.applied;
+}
+
+// A gap or a restore breaks the continuation, and the tree is then replayed afresh.
+Result<void> RecentChanges::update(Context& context) {
+  if (present_) {
+    const HistoryPoint last{present_->tree.state.applied};
+    const HistorySource source = TRY(open_history(context, "", {last, /*continues=*/true}));
+    const bool is_ahead = source.is_current && last.zxid > source.log.applied;
+    auto further = replay_further(source, std::move(*present_), *tracker_);
+    present_.reset();
+    if (further && !is_ahead) present_ = std::move(*further);
+  }
+  const HistoryPoint since{.time_ms = wall_ms() - kKeptChangesMs};
+  if (!present_) {
+    const HistorySource source = TRY(open_history(context, "", {since}));
+    changes_.clear();
+    bytes_ = 0;
+    begin_ = {since.time_ms, Zxid()};
+    is_whole_history_ = is_in_gap_ = false;
+    ChangeSink& sink = *this;
+    tracker_ = std::make_unique<ChangeTracker>(ChangeFilter{"/", true}, since, sink);
+    present_ = TRY(replay_since(source, since, *tracker_));
+    // The first change tells from which zxid on the changes are complete.
+    if (present_ && !is_whole_history_ && begin_.zxid == Zxid()) {
+      begin_.zxid =
+          changes_.empty() ? present_->tree.state.applied : Zxid(changes_.front().zxid.value() - 1);
+    }
+  }
+  while (!changes_.empty() && changes_.front().time_ms < since.time_ms) forget_oldest();
+  return {};
+}
+
+bool RecentChanges::covers(HistoryPoint since) const {
+  return is_whole_history_ || !since.is_before(begin_.zxid, begin_.time_ms);
+}
+
+void RecentChanges::forget_oldest() {
+  const PastChange& oldest = changes_.front();
+  begin_ = {std::max(begin_.time_ms, oldest.time_ms), oldest.zxid};
+  is_whole_history_ = false;
+  bytes_ -= memory_of(oldest);
+  changes_.pop_front();
+}
+
+void RecentChanges::begins_late(int64_t time_ms, Zxid zxid) {
+  begin_ = {time_ms, zxid};
+  is_whole_history_ = !is_in_gap_;
+}
+
+void RecentChanges::changed(const PastChange& change) {
+  bytes_ += memory_of(changes_.emplace_back(change));
+  while (bytes_ > kKeptChangesBytesMax) forget_oldest();
+}
+
+// Only the changes after the last gap are kept. A question about earlier ones gets its own replay,
+// which reports the gap.
+void RecentChanges::gap(const Error& /*why*/, Zxid /*after*/) {
+  while (!changes_.empty()) forget_oldest();
+  is_whole_history_ = false;
+  is_in_gap_ = true;
+}
+
+void RecentChanges::resumed(int64_t time_ms, Zxid zxid) {
+  if (std::exchange(is_in_gap_, false) && time_ms > begin_.time_ms) begin_ = {time_ms, zxid};
+}
+
+}  // namespace topod::ctl

@@ -1,0 +1,162 @@
+#include "tools/ctl/history/rollback.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+
+#include "server/state/path.h"
+#include "tools/ctl/cli/gateway.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/locks/queues.h"
+#include "tools/ctl/transfer/restore.h"
+
+namespace topod::ctl {
+
+namespace {
+
+ImportOptions import_options_for(Znodes& znodes, bool remove) {
+  ImportOptions options{.overwrite = true, .remove = remove, .keeps_null = true};
+  options.identities.emplace("world", "anyone");
+  if (const auto identities = znodes.client().who_am_i()) {
+    for (const auto& [scheme, id] : *identities) {
+      options.is_super = options.is_super || scheme == state::kSchemeSuper;
+      // The address can change if the session moves to another server.
+      if (scheme != state::kSchemeIp) options.identities.emplace(scheme, id);
+    }
+  }
+  return options;
+}
+
+}  // namespace
+
+// A childless znode of the wrong kind is removed first, and then planned as a missing one.
+void Rollback::plan_steps(Znodes& znodes, bool remove) {
+  decltype(there.nodes) replaced;
+  std::vector<ImportStep> removals;
+  removals.reserve(kinds.childless.size());
+  for (const std::string& path : kinds.childless) {
+    auto node = there.nodes.extract(relative_to_root(there.root, path));
+    removals.push_back({ImportStep::Kind::kRemove, path, "", node.mapped().stat.version});
+    replaced.insert(std::move(node));
+  }
+  plan = plan_import(wanted, there, there.root, import_options_for(znodes, remove));
+  plan.steps.insert(plan.steps.begin(), removals.begin(), removals.end());
+  there.nodes.merge(replaced);
+}
+
+bool Rollback::is_empty() const {
+  return plan.steps.empty() && plan.counts.empty() && kinds.containers.empty() &&
+         kinds.ttl_nodes.empty();
+}
+
+Table Rollback::table() const {
+  Table table = plan_table(plan);
+  for (const std::string& path : kinds.containers) table.add({"persist", path});
+  return table;
+}
+
+std::string Rollback::summary() const {
+  using Kind = ImportStep::Kind;
+  const auto count = [&](Kind kind) {
+    return std::ranges::count(plan.steps, kind, &ImportStep::kind);
+  };
+  std::string text =
+      fmt::format("create {}, update {}, set-acl {}, remove {}", count(Kind::kCreate),
+                  count(Kind::kUpdate), count(Kind::kSetAcl), count(Kind::kRemove));
+  if (!kinds.containers.empty()) {
+    text += fmt::format("; {} containers become persistent", kinds.containers.size());
+  }
+  if (!kinds.ttl_nodes.empty()) {
+    text += fmt::format("; {} TTL nodes cannot become persistent", kinds.ttl_nodes.size());
+  }
+  return text;
+}
+
+// Versions alone would miss a znode that was deleted and created again.
+std::string Rollback::fingerprint() const {
+  std::string text;
+  for (const ImportStep& step : plan.steps) {
+    const auto now = there.nodes.find(relative_to_root(there.root, step.path));
+    text += fmt::format("{} {} {} {}\n", name_of(step.kind), step.path, step.version,
+                        now == there.nodes.end() ? 0 : now->second.stat.czxid);
+  }
+  return std::to_string(std::hash<std::string>()(text));
+}
+
+bool has_sequential_name(const std::string& path) {
+  constexpr size_t kSequenceDigits = 10;
+  const size_t digits = path.size() - path.find_last_not_of("0123456789") - 1;
+  return digits >= kSequenceDigits && name_in(parent_of(path)) != "tablets";
+}
+
+Result<void> refuse_locks(Znodes& znodes, const std::vector<std::string>& paths,
+                          std::vector<Znode> ephemerals) {
+  std::set<std::string> lockable;
+  for (std::string path : paths) {
+    while (lockable.insert(path).second && path != "/") path = std::string(parent_of(path));
+  }
+  std::vector<client::Request> requests;
+  requests.reserve(lockable.size());
+  for (const std::string& path : lockable) {
+    requests.push_back(client::children_request(join_path(path, "locks")));
+  }
+  const auto replies = TRY(znodes.call_all(requests));
+  std::vector<std::string> contenders;
+  for (size_t i = 0; i < replies.size(); ++i) {
+    // A queue that is missing or unreadable shows no holder.
+    for (const std::string& name :
+         replies[i].and_then(client::children).value_or(Children()).names) {
+      contenders.push_back(join_path(requests[i].path, name));
+    }
+  }
+  std::ranges::move(znodes.get_all(contenders).value_or(std::vector<Znode>()),
+                    std::back_inserter(ephemerals));
+  for (const Queue& queue : find_queues(ephemerals)) {
+    if (queue.kind == Queue::Kind::kElection || queue.holders.empty()) continue;
+    return failure(ExitCode::kConflict, "nothing was changed: the lock on " + queue.named +
+                                            " is held by " + queue.holders.front().who +
+                                            ". Wait for its release, or use --force");
+  }
+  return {};
+}
+
+Result<void> check_cluster(Context& context, Znodes& znodes, const Past& past,
+                           const std::string& source, bool allows_other_ensemble) {
+  if (source.empty()) return {};
+  if (const auto named = ClusterIdentity::of(past.tree.state); !named.empty()) {
+    return must_be_same_cluster(context, source, named, znodes, allows_other_ensemble);
+  }
+  // Outside a deployment there is only the ensemble id, which a restore changes.
+  if (past.tree.meta.ensemble == EnsembleId()) return {};
+  const std::string id = cluster_id_of(znodes, context.timeout_ms());
+  if (id.empty() || id == std::to_string(past.tree.meta.ensemble.value())) return {};
+  context.warn(source + " is from another cluster than " + znodes.addresses() +
+               ", or from before its restore. Check that it is the right one");
+  return {};
+}
+
+Result<void> execute_rollback(Context& context, Znodes& znodes, const Rollback& rollback,
+                              const std::string& again) {
+  const auto with_advice = [&](Failure why) {
+    why.what += ". " + again;
+    return why;
+  };
+  ImportPlan rest = rollback.plan;
+  if (rest.steps.empty() ||
+      TRY(execute_atomically(znodes, rest, rollback.wanted).map_error(with_advice))) {
+    rest.steps.clear();
+  } else {
+    // This is said in advance, because a killed process cannot say it.
+    context.warn(
+        "this plan takes several transactions, so an interruption leaves the subtree partly "
+        "reverted. " +
+        again + " if that happens");
+  }
+  const auto left = TRY(execute(znodes, rest, rollback.wanted, znodes.own_acls(), again));
+  for (const ImportLeft& one : left) context.warn(low_count_text(one.count, one.why));
+  return restore_kinds(context, znodes, rollback.kinds).map_error(with_advice);
+}
+
+}  // namespace topod::ctl

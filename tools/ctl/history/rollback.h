@@ -1,0 +1,45 @@
+// Writes past versions of znodes over the present ones, for `revert` and `undo`.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/ctl/archive/replay.h"
+#include "tools/ctl/history/kinds.h"
+#include "tools/ctl/transfer/importer.h"
+
+namespace topod::ctl {
+
+struct Rollback {
+  Exported wanted;
+  Exported there;  // has the same root
+  ChangedKinds kinds;
+  ImportPlan plan;
+
+  // Fills `plan`. With `remove`, it removes the znodes that only `there` has.
+  void plan_steps(Znodes& znodes, bool remove);
+  [[nodiscard]] bool is_empty() const;
+  [[nodiscard]] Table table() const;
+  // "create 8, update 0, set-acl 0, remove 0".
+  [[nodiscard]] std::string summary() const;
+  // Differs between two plans if another client has written one of their znodes in between.
+  [[nodiscard]] std::string fingerprint() const;
+};
+
+// The alias of a Vitess tablet, such as zone1-0000000100, only looks like a sequential name.
+[[nodiscard]] bool has_sequential_name(const std::string& path);
+
+// Fails if a lock is held on one of these paths or above it, or by one of these ephemerals. A lock
+// on an ancestor covers a path too, as that of a keyspace covers its shards.
+[[nodiscard]] Result<void> refuse_locks(Znodes& znodes, const std::vector<std::string>& paths,
+                                        std::vector<Znode> ephemerals);
+
+// `source` names the backup or the data directory from which `past` came.
+[[nodiscard]] Result<void> check_cluster(Context& context, Znodes& znodes, const Past& past,
+                                         const std::string& source, bool allows_other_ensemble);
+
+// `again` tells the user how to repeat the command.
+[[nodiscard]] Result<void> execute_rollback(Context& context, Znodes& znodes,
+                                            const Rollback& rollback, const std::string& again);
+
+}  // namespace topod::ctl

@@ -1,0 +1,314 @@
+#include "tools/ctl/history/undo.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+#include <set>
+
+#include "server/state/path.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/nodes/value.h"
+
+namespace topod::ctl {
+
+namespace {
+
+// "set by x509:CN=vtctld ip:10.0.3.7 at 2026-12-29T10:08:04.118Z, zxid 0x16a1163b428a8".
+std::string change_text(const PastChange& change) {
+  const std::string author =
+      change.identities.empty() ? fmt::format("the server ({})", change.via) : change.author();
+  return fmt::format("{} by {} at {}", change.operation(), author,
+                     point_text(change.time_ms, change.zxid));
+}
+
+// Either may be null, for a znode that does not exist. Without the admin permission, the hashes in
+// the present ACL cannot be compared.
+bool has_same_content(const ExportedNode* now, const ExportedNode* then) {
+  if (now == nullptr || then == nullptr) return now == then;
+  return now->data == then->data && (now->acls == then->acls || now->acls == masked(then->acls));
+}
+
+// A znode that etcd or Curator has created only as the parent of another.
+bool is_implicit_parent(const ExportedNode& node) {
+  return node.is_container && (!node.data || node.data->empty());
+}
+
+bool is_persistent(const ExportedNode& node) {
+  return !node.is_ephemeral && !node.is_container && !node.ttl_ms;
+}
+
+std::string relative_of(const std::string& path) { return relative_to_root("/", path); }
+
+}  // namespace
+
+std::string undo_command_text(const Context& context, const UndoRequest& request,
+                              const std::string& data_dir) {
+  std::string text = context.command_prefix() + " undo " + hex_number(request.first.value());
+  if (request.last != request.first) text += ".." + hex_number(request.last.value());
+  if (request.filter.recursive) text += " -r";
+  text += " " + shell_word(request.filter.path);
+  if (request.filter.all) text += " --all";
+  for (const std::string& name : request.filter.by) text += " --by=" + shell_word(name);
+  if (!data_dir.empty()) text += " --data-dir=" + shell_word(data_dir);
+  return text;
+}
+
+void UndoPlan::add_left_alone(Json& json) const {
+  for (const auto& [key, list] : {std::pair("conflicts", &conflicts), {"skipped", &skipped}}) {
+    json[key] = Json::array();
+    for (const LeftAlone& one : *list) json[key].push_back({{"path", one.path}, {"why", one.why}});
+  }
+}
+
+Result<void> UndoPlan::check(Znodes& znodes, bool ignores_locks) const {
+  if (conflicts.empty())
+    return ignores_locks ? Result<void>() : refuse_locks(znodes, changed_paths, {});
+  const std::string others =
+      conflicts.size() > 1 ? fmt::format(" ({} znodes have a conflict)", conflicts.size()) : "";
+  return failure(ExitCode::kConflict, "nothing was changed: " + conflicts.front().path + " " +
+                                          conflicts.front().why + others);
+}
+
+void UndoTargets::changed(const PastChange& change) {
+  const std::string& path = change.znode().path;
+  const auto known = targets_.find(path);
+  if (change.zxid <= request_.last && request_.filter.matches(change)) {
+    Target& target = targets_.try_emplace(path, Target{change.zxid, {}, {}, {}}).first->second;
+    // One transaction may delete a znode and create it again, which are two changes.
+    if (change.zxid == target.first && change.before) target.before = change.before;
+    if (change.zxid != target.last || change.after) target.after = change.after;
+    target.last = change.zxid;
+    target.is_interleaved = target.later.has_value();
+  } else if (known != targets_.end()) {
+    Target& target = known->second;
+    const bool is_replaced = target.later && target.later->zxid == change.zxid && !change.after;
+    if (!target.is_interleaved && !is_replaced) target.later = change;
+  } else if (!change.after) {
+    neighbours_.erase(path);
+    if (is_below(request_.filter.path, path) || has_target_below(path)) neighbours_[path] = change;
+  } else if (!change.before) {
+    const auto parent = targets_.find(std::string(parent_of(path)));
+    if (parent != targets_.end() && !parent->second.before) neighbours_[path] = change;
+  }
+}
+
+void UndoTargets::gap(const Error& why, Zxid after) {
+  if (after < request_.last) missing_ = why.what;
+}
+
+void UndoTargets::resumed(int64_t time_ms, Zxid zxid) {
+  if (zxid < request_.first) {
+    missing_.clear();
+  } else if (missing_.empty() && !has_begun_) {
+    missing_ = "the history begins at " + point_text(time_ms, zxid);
+  }
+  has_begun_ = true;
+}
+
+bool UndoTargets::has_target_below(const std::string& path) const {
+  const auto next = targets_.upper_bound(path + "/");
+  return next != targets_.end() && is_below(next->first, path);
+}
+
+// Decides about each target, and then about the parents and children that those decisions affect.
+class UndoTargets::Planner {
+ public:
+  Planner(const UndoTargets& undo, Znodes& znodes) : undo_(undo), znodes_(znodes) {
+    plan_.wanted.root = plan_.there.root = "/";
+  }
+
+  Result<UndoPlan> run() {
+    TRY(znodes_.sync());
+    const auto paths = std::views::keys(undo_.targets_);
+    TRY(read_present({paths.begin(), paths.end()}));
+    for (const auto& [path, target] : undo_.targets_) decide(path, target);
+    TRY(add_parents());
+    TRY(check_removals());
+    raise_counters();
+    plan_.plan_steps(znodes_, /*remove=*/true);
+    for (const ImportStep& step : plan_.plan.steps) plan_.changed_paths.push_back(step.path);
+    return std::move(plan_);
+  }
+
+ private:
+  Result<void> read_present(const std::vector<std::string>& paths) {
+    std::vector<client::Request> requests;
+    for (const std::string& path : paths) {
+      requests.push_back(client::get_request(path));
+      requests.push_back(client::acls_request(path));
+    }
+    const auto replies = TRY(znodes_.call_all(std::move(requests)));
+    for (size_t i = 0; i < paths.size(); ++i) {
+      const auto node = TRY(client::if_there(replies[2 * i].and_then(client::node)));
+      const auto acls = TRY(client::if_there(replies[2 * i + 1].and_then(client::acls)));
+      if (!node || !acls) continue;
+      present_[paths[i]] = {.data = node->data,
+                            .acls = acls->acls,
+                            .is_ephemeral = node->stat.ephemeral_owner != 0,
+                            .children_created = children_created(node->stat),
+                            .stat = node->stat};
+    }
+    return {};
+  }
+
+  [[nodiscard]] const ExportedNode* present(const std::string& path) const {
+    const auto found = present_.find(path);
+    return found == present_.end() ? nullptr : &found->second;
+  }
+
+  void conflict(const std::string& path, std::string why) {
+    (undo_.request_.skips_changed ? plan_.skipped : plan_.conflicts)
+        .push_back({path, std::move(why)});
+  }
+
+  void decide(const std::string& path, const Target& target) {
+    const ExportedNode* now = present(path);
+    const ZnodeImage* before = target.before.get();
+    const ZnodeImage* after = target.after.get();
+    // No read tells the kind of a znode, but the history does if it has this very version.
+    const ZnodeImage* newest = target.later ? target.later->after.get() : after;
+    const bool has_wrong_kind = now != nullptr && before != nullptr && is_persistent(*before) &&
+                                newest != nullptr && newest->stat.mzxid == now->stat.mzxid &&
+                                !is_persistent(*newest);
+    if (has_same_content(now, before) &&
+        (!has_wrong_kind || (!before->data && !now->is_ephemeral))) {
+      return;
+    }
+    if (is_below(path, state::kZookeeperPath)) {
+      return plan_.skipped.push_back({path, "belongs to the servers"});
+    }
+    if (before != nullptr ? before->is_ephemeral : after != nullptr && after->is_ephemeral) {
+      return plan_.skipped.push_back({path, "belongs to a session or a lease"});
+    }
+    // Equal content is enough for a write, so changes can be undone one after the other. A removal
+    // or a lease must also find the very znode.
+    const bool needs_same_znode = now != nullptr && (before == nullptr || now->is_ephemeral);
+    if (target.is_interleaved || !has_same_content(now, after) ||
+        (needs_same_znode && (now->stat.czxid != after->stat.czxid ||
+                              now->stat.ephemeral_owner != after->stat.ephemeral_owner))) {
+      return conflict(
+          path, target.later ? "has changed since: " + change_text(*target.later)
+                             : "has changed since, and the history does not have that change yet");
+    }
+    if (now != nullptr && now->is_ephemeral && now->stat.num_children > 0) {
+      return plan_.skipped.push_back({path, "has a lease, and keys below it"});
+    }
+    if (now != nullptr) plan_.there.nodes[relative_of(path)] = *now;
+    if (before == nullptr) return removals_.push_back(path);
+    ExportedNode& wanted = plan_.wanted.nodes[relative_of(path)] = *before;
+    if (now != nullptr && now->acls == masked(wanted.acls)) wanted.acls = now->acls;
+    if (!has_wrong_kind) return;
+    if (now->stat.num_children == 0) {
+      plan_.kinds.childless.push_back(path);
+    } else if (before->data) {
+      (newest->ttl_ms ? plan_.kinds.ttl_nodes : plan_.kinds.containers).push_back(path);
+    }
+  }
+
+  // The last version of a deleted znode, if the history has it.
+  [[nodiscard]] const ZnodeImage* deleted_image(const std::string& path) const {
+    if (const auto found = undo_.neighbours_.find(path); found != undo_.neighbours_.end()) {
+      return found->second.before.get();
+    }
+    const auto target = undo_.targets_.find(path);
+    if (target == undo_.targets_.end()) return nullptr;
+    return (target->second.later ? target->second.later->before : target->second.before).get();
+  }
+
+  // Missing ancestors come back as they were, or else as plain directories with their child's ACL.
+  Result<void> add_parents() {
+    std::map<std::string, Acls> parents;
+    for (const auto& [relative, node] : plan_.wanted.nodes) {
+      if (present(path_below("/", relative)) != nullptr) continue;
+      for (std::string above = relative_parent(relative); !above.empty();
+           above = relative_parent(above)) {
+        if (plan_.wanted.nodes.contains(above) || !parents.emplace(above, node.acls).second) break;
+      }
+    }
+    for (const auto& [path, acls] : parents) {
+      const bool exists = TRY(znodes_.is_there(path));
+      if (exists) continue;
+      const ZnodeImage* image = deleted_image(path);
+      ExportedNode& parent =
+          plan_.wanted.nodes[path] = {.acls = image != nullptr ? image->acls : acls};
+      if (image != nullptr && !image->is_ephemeral) parent = *image;
+    }
+    return {};
+  }
+
+  // Children come before their parents. Vitess leaves an empty `locks` directory in whatever it has
+  // locked, which goes with its parent.
+  Result<void> check_removals() {
+    std::set<std::string> removed;
+    for (const std::string& path : std::views::reverse(removals_)) {
+      std::vector<std::string> staying;
+      if (present(path)->stat.num_children > 0) staying = TRY(znodes_.children_if_there(path));
+      for (std::string& name : staying) name = join_path(path, name);
+      std::erase_if(staying, [&](const std::string& child) { return removed.contains(child); });
+      if (staying.size() == 1 && !has_children(plan_.wanted, path)) {
+        TRY(read_present(staying));
+        const ExportedNode* only = present(staying.front());
+        if (only != nullptr && is_lock_directory(staying.front(), *only) &&
+            only->stat.num_children == 0) {
+          plan_.there.nodes[staying.front()] = *only;
+          staying.clear();
+        }
+      }
+      if (staying.empty() && !has_children(plan_.wanted, path)) {
+        removed.insert(path);
+      } else {
+        keep(path, staying);
+      }
+    }
+    return {};
+  }
+
+  void keep(const std::string& path, const std::vector<std::string>& children) {
+    plan_.there.nodes.erase(path);
+    if (children.empty() || is_implicit_parent(*undo_.targets_.at(path).after)) return;
+    const auto created = undo_.neighbours_.find(children.front());
+    conflict(path,
+             "has the child " + children.front() + ", which stays" +
+                 (created == undo_.neighbours_.end() ? "" : ": " + change_text(created->second)));
+  }
+
+  // Raising a sequence counter creates and deletes children, so it is done only for a queue that
+  // is created again.
+  void raise_counters() {
+    std::set<std::string> queues;
+    for (const auto& [relative, node] : plan_.wanted.nodes) {
+      if (has_sequential_name(relative)) queues.insert(relative_parent(relative));
+    }
+    for (auto& [relative, node] : plan_.wanted.nodes) {
+      if (!queues.contains(relative) || present(relative) != nullptr) node.children_created = 0;
+    }
+  }
+
+  const UndoTargets& undo_;
+  Znodes& znodes_;
+  std::map<std::string, ExportedNode> present_;
+  std::vector<std::string> removals_;  // in the order of their paths
+  UndoPlan plan_;
+};
+
+Result<UndoPlan> UndoTargets::plan(Znodes& znodes, Zxid end) const {
+  if (!missing_.empty()) {
+    return failure(ExitCode::kFailed, "nothing was changed: " + missing_ + ". Try another member");
+  }
+  if (end != Zxid() && end < request_.last) {
+    return failure(ExitCode::kNotFound,
+                   fmt::format("zxid {} does not exist: the history ends at zxid {}. Check that "
+                               "these are the servers whose history you have read",
+                               hex_number(request_.last.value()), hex_number(end.value())));
+  }
+  if (targets_.empty()) {
+    return failure(ExitCode::kNotFound,
+                   "no change of " + request_.filter.path +
+                       (request_.filter.recursive ? " or its descendants" : "") +
+                       " matches. `topoctl history` lists the changes with their zxids");
+  }
+  return Planner(*this, znodes).run();
+}
+
+}  // namespace topod::ctl
