@@ -207,10 +207,25 @@ class Reading(HistoryCase):
             config = self.folder / 'other.cfg'
             config.write_text(f'dataDir={other.data_dir}\nclientPort={other.port}\n')
             words = ('--topod-config', config, 'get', '/', '--at', '0s')
-            self.assertIn('add --data-dir', self.tool(*words, code=2).err)
+            self.assertIn('as of', self.tool(*words).err)
             self.assertIn('has no history', run_tool(*words, code=1).err)
             said = run_tool('--servers', other.address, 'get', '/', *self.now())
             self.assertIn('was not reached', said.err)
+
+    def test_a_directory_that_a_server_names_is_used_only_if_it_is_of_that_ensemble(self):
+        with Topod(self.folder / 'data') as other:
+            await_that(lambda: run_tool('--servers', other.address, 'history', '/',
+                                        code=None).code == 0, 'the directory is found')
+            # This is what a tunnel to a server with the same path looks like.
+            other.data_dir.rename(self.folder / 'moved')
+            await_that(lambda: self.tool('backup', self.folder / 'b.topod', '--at', '0s',
+                                         code=None).code == 0, 'there is a history')
+            run_tool('restore', self.folder / 'b.topod', '--data-dir', other.data_dir)
+            with Topod(other.data_dir) as impostor:
+                await_base(impostor)
+            said = run_tool('--servers', other.address, 'history', '/', code=2)
+            self.assertIn('--admin', said.err)
+            other.kill()
 
 
 class Reverting(HistoryCase):

@@ -18,6 +18,7 @@ COMMANDS = {
     'ui': [], 'proxy': [], 'member list': [], 'member can-stop': ['1'], 'leader move': [],
     'elect': ['x'], 'status': [], 'doctor': [], 'record': [], 'top': [],
     'sessions': [], 'watches': [], 'history': ['/x'], 'revert': ['/x', '--at', '5m'],
+    'undo': ['0x100000001'],
     'backup': ['/tmp/x', '--data-dir', '/nonexistent'],
     'restore': ['/nonexistent', '--check'], 'four': ['ruok'], 'help': [], 'completion': ['bash'],
 }

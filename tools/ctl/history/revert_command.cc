@@ -65,7 +65,9 @@ Result<Exported> past_subtree(const Past& past, const Exported& there,
   });
   if (!wanted.nodes.contains(relative_to_root(top, path))) {
     return failure(ExitCode::kNotFound,
-                   path + " did not exist then, or was an ephemeral or a lock: nothing to revert");
+                   path +
+                       " did not exist then, or was an ephemeral or a lock: nothing to revert. To "
+                       "take back its creation, use the command that `topoctl history` prints");
   }
   // Raising a sequence counter creates and deletes children, so it is done only for queues.
   std::set<std::string> queues;

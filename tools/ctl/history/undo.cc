@@ -246,17 +246,14 @@ class UndoTargets::Planner {
       if (present(path)->stat.num_children > 0) staying = TRY(znodes_.children_if_there(path));
       for (std::string& name : staying) name = join_path(path, name);
       std::erase_if(staying, [&](const std::string& child) { return removed.contains(child); });
-      if (staying.size() == 1 && !has_children(plan_.wanted, path)) {
-        TRY(read_present(staying));
-        const ExportedNode* only = present(staying.front());
-        if (only != nullptr && is_lock_directory(staying.front(), *only) &&
-            only->stat.num_children == 0) {
-          plan_.there.nodes[staying.front()] = *only;
-          staying.clear();
-        }
-      }
+      const std::string locks = join_path(path, "locks");
+      if (std::ranges::find(staying, locks) != staying.end()) TRY(read_present({locks}));
+      const ExportedNode* queue = present(locks);
+      const bool has_empty_queue = queue != nullptr && is_lock_directory(locks, *queue) &&
+                                   queue->stat.num_children == 0 && std::erase(staying, locks) > 0;
       if (staying.empty() && !has_children(plan_.wanted, path)) {
         removed.insert(path);
+        if (has_empty_queue) plan_.there.nodes[locks] = *queue;
       } else {
         keep(path, staying);
       }

@@ -1,0 +1,146 @@
+"""A download of the history or of a backup that is cut off or damaged on its way."""
+
+import base64
+import json
+import os
+import pty
+import socket
+import socketserver
+import ssl
+import subprocess
+import threading
+import unittest
+
+from etcd.serving import await_writes
+from harness.administered import AdministeredTopod
+from harness.server import LOOPBACK
+from harness.wire import WireClient
+
+from .test_history import await_base, history_files, write
+from .tool import DEADLINE, run_tool, topoctl_binary
+
+
+def dechunked(body):
+    content = b''
+    while size := int(body[:body.index(b'\r\n')], 16):
+        start = body.index(b'\r\n') + 2
+        content, body = content + body[start:start + size], body[start + size + 2:]
+    return content
+
+
+class Relay(socketserver.ThreadingTCPServer):
+    """Passes on one request for each connection. `damage` rewrites the messages of a download."""
+
+    daemon_threads = True
+
+    def __init__(self, server):
+        super().__init__((LOOPBACK, 0), None)
+        self.server, self.damage, self.seen = server, list, []
+        self.front = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.front.load_cert_chain(server.admin.both)
+        self.back = ssl.create_default_context(cafile=str(server.authority.certificate))
+        self.back.load_cert_chain(server.admin.both)
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, connection, _):
+        with self.front.wrap_socket(connection, server_side=True) as client, \
+                self.back.wrap_socket(self.connect(), server_hostname='localhost') as server:
+            request = client.recv(1 << 16)
+            server.sendall(request)
+            answer = server.makefile('rb').read()
+            if request.startswith(b'POST'):
+                self.seen = [json.loads(line) for line
+                             in dechunked(answer.split(b'\r\n\r\n', 1)[1]).splitlines()]
+                answer = b'HTTP/1.1 200 OK\r\n\r\n' + b''.join(
+                    json.dumps(one, separators=(',', ':')).encode() + b'\n'
+                    for one in self.damage(self.seen))
+            client.sendall(answer)
+            client.unwrap()
+
+    def connect(self):
+        return socket.create_connection((LOOPBACK, self.server.secure_port))
+
+    def handle_error(self, *_):
+        """topoctl may close a connection at any time."""
+
+
+def with_flipped_bit(messages, index):
+    result = messages[index]['result']
+    blob = bytearray(base64.b64decode(result['blob']))
+    blob[len(blob) // 2] ^= 1
+    return [*messages[:index], {'result': result | {'blob': base64.b64encode(blob).decode()}},
+            *messages[index + 1:]]
+
+
+class BrokenDownloads(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server = cls.enterClassContext(AdministeredTopod())
+        await_base(cls.server)
+        await_writes([cls.server])
+        for value in (b'archived', b'logged'):
+            with WireClient(cls.server) as client:
+                for number in range(12):
+                    write(client, f'/filler{number}', os.urandom(100_000))
+                write(client, '/key', value)
+            if value == b'archived':
+                cls.server.restart()
+
+    def setUp(self):
+        self.relay = self.enterContext(Relay(self.server))
+        self.addCleanup(self.relay.shutdown)
+
+    def tool(self, *words, **named):
+        return run_tool(*self.server.remote(self.relay.server_address[1]), *words, **named)
+
+    def damages(self):
+        """For a sample of the messages that were seen: cut off before it, lose it, corrupt it."""
+        count = len(self.relay.seen)
+        for at in sorted({1, 2, count // 3, count // 2, count - 3, count - 2, count - 1}):
+            yield f'cut at {at}', lambda all, at=at: all[:at]
+            yield f'lost {at}', lambda all, at=at: all[:at] + all[at + 1:]
+            if at < count - 1:
+                yield f'flipped {at}', lambda all, at=at: with_flipped_bit(all, at)
+
+    def test_a_damaged_history_gives_an_error_and_no_value(self):
+        self.assertEqual(self.tool('get', '/key', '--at', '0s').out, 'logged\n')
+        sent = {one['result'].get('file') for one in self.relay.seen}
+        self.assertLess({file.name for file in history_files(self.server, '*')}, sent)
+        for name, self.relay.damage in list(self.damages()):
+            with self.subTest(name):
+                said = self.tool('get', '/key', '--at', '0s', code=None)
+                self.assertIn(said.code, (1, 3), said.err)
+                self.assertEqual(said.out, '')
+                self.assertIn(self.tool('history', '/key', code=None).code, (1, 3))
+
+    def test_a_damaged_backup_in_a_pipe_gives_an_error(self):
+        backup = self.tool('backup', '-', env={'TMPDIR': '/nonexistent'}).stdout
+        self.assertEqual(run_tool('get', '/key', '--from', '-', stdin=backup).out, 'logged\n')
+        for name, self.relay.damage in list(self.damages()):
+            with self.subTest(name):
+                self.assertIn('cut off or corrupted', self.tool('backup', '-', code=1).err)
+
+    def test_the_next_server_replaces_one_whose_download_is_cut_off(self):
+        self.relay.damage = lambda messages: messages[:5]
+        servers = f'{LOOPBACK}:{self.relay.server_address[1]},{LOOPBACK}:{self.server.secure_port}'
+        said = run_tool('--servers', servers, *self.server.remote()[2:], 'get', '/key', '--at', '0s')
+        self.assertEqual(said.out, 'logged\n')
+
+    def test_a_terminal_shows_the_progress_and_no_file_is_left(self):
+        temporary = self.server.folder / 'temporary'
+        temporary.mkdir()
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+        subprocess.run([topoctl_binary(), *self.server.remote(), 'get', '/key', '--at', '0s'],
+                       env={'TMPDIR': temporary}, stdout=subprocess.DEVNULL, stderr=theirs,
+                       timeout=DEADLINE, check=True)
+        shown = b''
+        while b'as of' not in shown:
+            shown += os.read(ours, 1 << 16)
+        self.assertRegex(shown, b'downloading the history: 1 of .*replaying the history')
+        self.assertEqual(list(temporary.iterdir()), [])
+        said = run_tool(*self.server.remote(), 'history', '/key', env={'TMPDIR': '/nonexistent'},
+                        code=1)
+        self.assertIn('name another directory in TMPDIR', said.err)
