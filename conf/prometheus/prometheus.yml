@@ -1,4 +1,4 @@
-# How Prometheus finds topod: to be merged into prometheus.yml, with topod_alerts.yml beside it.
+# The scrape configuration for topod. Merge it into prometheus.yml, and put topod_alerts.yml beside it.
 # This file is for members with metricsProvider.httpPort=7000. For an ensemble made by topoctl init,
 # `topoctl client prometheus --read-only` prints the scrape_configs.
 global:
@@ -11,17 +11,18 @@ rule_files:
 scrape_configs:
   # The alerts look for this name.
   - job_name: topod
-    # Where httpTokenFile is set, add here, with a file that holds one of its tokens:
+    # If httpTokenFile is set, add this line, with a file that holds one of its tokens:
     # authorization: {credentials_file: /etc/prometheus/topod.token}
     static_configs:
-      # One entry for each ensemble: that of the global topology and that of each cell. The alerts
-      # and the dashboard tell them apart by this label.
+      # Add one entry for the global ensemble and one for each cell. The alerts and the dashboard
+      # distinguish them by this label.
       - targets: ['zk1.example.com:7000', 'zk2.example.com:7000', 'zk3.example.com:7000']
         labels:
           ensemble: global
 
-    # On Kubernetes in the place of static_configs: the pods of conf/kubernetes, for a Prometheus
-    # that may list them. (A job for all pods there are gives them no label `ensemble`.)
+    # On Kubernetes, use this in place of static_configs to discover the pods of conf/kubernetes.
+    # Prometheus needs permission to list pods. A generic job for all pods lacks the label
+    # `ensemble`.
     #kubernetes_sd_configs:
     #  - role: pod
     #relabel_configs:

@@ -14,7 +14,7 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddown
 
       - alert: TopodLoopStuck
-        # One that has just started may still load its data.
+        # A server that has just started may still be loading its data.
         expr: topod_loop_answered == 0 unless on (instance) time() - process_start_time_seconds < 600
         for: 30s
         labels: {severity: page}
@@ -41,7 +41,7 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodnotserving
 
       - alert: TopodNoLeader
-        # Who serves has a leader, whether or not that one can be scraped.
+        # A serving member has a leader, whether or not the leader can be scraped.
         expr: >
           count by (ensemble) (up{job="topod"}) unless on (ensemble)
           sum by (ensemble) (topod_serving) > 0
@@ -53,8 +53,8 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodnoleader
 
       - alert: TopodQuorumAtRisk
-        # Where nobody serves, the majority is gone already, and TopodNoLeader says so. A member that
-        # is not scraped counts if the leader reports it, or a follower where the leader is not scraped.
+        # If no member serves, quorum is already lost, and TopodNoLeader fires. A member that is not
+        # scraped counts if the leader reports it, or if a follower does while the leader is not scraped.
         expr: >
           sum by (ensemble) (topod_serving * topod_votes) > 0
           <= floor(max by (ensemble) (topod_quorum_voters) / 2) + 1
@@ -131,7 +131,7 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodpeerunlinked
 
       - alert: TopodLeaderChanges
-        # Not the leader's id: whoever loses its place may have it again before anybody looks.
+        # The leader's id would miss a leader that is deposed and re-elected between two scrapes.
         expr: max by (ensemble) (changes(topod_epoch[10m])) > 5
         labels: {severity: ticket}
         annotations:
@@ -198,7 +198,7 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodcertificateends
 
       - alert: TopodRevocationListEnds
-        # A CA that is well makes the next one earlier, whether a list lasts for a day or a month.
+        # A healthy CA publishes the next CRL before this point, whether a CRL lasts a day or a month.
         expr: topod_tls_revocation_list_expiry_seconds < topod_tls_revocation_list_lifetime_seconds / 10
         labels: {severity: page}
         annotations:
@@ -291,7 +291,8 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodduplicateserver
 
       - alert: TopodClientCertificateExpires
-        # Ends a week after the expiry, because the client is then renewed or no longer in use.
+        # The alert resolves a week after the expiry, because the client is then renewed or no longer in
+        # use.
         expr: >
           max by (ensemble, client) (topod_tls_client_certificate_expiry_seconds) < 30 * 86400 > -7 * 86400
         labels: {severity: ticket}

@@ -29,7 +29,7 @@ inhibit_rules:
   - source_matchers: ['alertname = TopodForeignServer']
     target_matchers: ['alertname =~ TopodDown|TopodLeaderChanges|TopodPeerUnlinked|TopodQuorumAtRisk']
     equal: [ensemble]
-  # That one server does not serve is explained only by what is wrong with that same one.
+  # TopodNotServing is inhibited only by alerts about the same server.
   - source_matchers: ['alertname =~ TopodDiverged|TopodDown|TopodLoopStuck|TopodNoDiskSpace|TopodRestarts|TopodSlowDisk']
     target_matchers: ['alertname = TopodNotServing']
     equal: [ensemble, instance]

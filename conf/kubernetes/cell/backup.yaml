@@ -1,19 +1,20 @@
-# Every night a backup of the first member, restored on trial. It is made inside that member's own
-# container, the only place from which its data may be read while it runs, and fetched from there.
+# A nightly backup of the first member, verified by a test restore. The job creates it inside that
+# member's container, the only place where a running server's data can be read safely, and copies it
+# out.
 #
 #   kubectl -n topo create job --from=cronjob/topod-zone1-backup now
 #
-# The last 14 stay in the claim topod-zone1-backups. Copy them to another site as well.
+# The volume claim topod-zone1-backups keeps the last 14. Copy them to another site as well.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: topod-zone1-backups
 spec:
   accessModes: [ReadWriteOnce]
-  # For 16 times the stored tree: the new one and its trial come on top.
+  # Allow 16 times the size of the database: 14 backups, the new one, and its test restore.
   resources: {requests: {storage: 20Gi}}
 ---
-# It may run commands in that one pod.
+# The job may run commands in that one pod.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -50,7 +51,8 @@ spec:
       backoffLimit: 5
       template:
         metadata:
-          # Not that of the servers: who waits for their end would wait for this pod, too.
+          # This label differs from that of the servers, so waiting for their pods does not include
+          # this one.
           labels: {app.kubernetes.io/name: topod-backup, app.kubernetes.io/instance: topod-zone1-backup}
         spec:
           restartPolicy: Never
@@ -99,7 +101,7 @@ spec:
               args: [/backups, "14"]
               volumeMounts: *mounts
               securityContext: *least
-              # The trial loads the tree.
+              # The test restore loads the whole tree.
               resources: {requests: {cpu: 100m, memory: 512Mi}, limits: {memory: 2Gi}}
           volumes:
             - {name: backups, persistentVolumeClaim: {claimName: topod-zone1-backups}}

@@ -1,22 +1,21 @@
-# The local topology of cell zone1 on Kubernetes: three members on three nodes, which survive the
+# The local topology of cell zone1 on Kubernetes has three members on three nodes, and tolerates the
 # loss of any one.
 #
 #   kubectl create namespace topo
 #   kubectl -n topo create secret generic topod-zone1-peer --from-literal=secret=$(openssl rand -hex 32)
 #   kubectl -n topo apply -k cell
 #
-# For another cell write its name for zone1 in a copy of this folder:
+# For another cell, copy this directory and replace zone1:
 #   cp -r cell zone2; sed -i s/zone1/zone2/g zone2/*
 #
-# Clients connect to the three by name (Vitess goes on to the next at once when one is gone):
+# Clients list all three members by name, and Vitess fails over to the next one at once:
 #   topod-zone1-0.topod-zone1.topo:2181,topod-zone1-1.topod-zone1.topo:2181,topod-zone1-2.topod-zone1.topo:2181
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-# With backup.yaml a backup is taken every night.
+# Add backup.yaml for a nightly backup.
 resources: [topod.yaml]
 
-# Its name ends in a hash of topod.cfg: when that has changed, the pods restart with it, one after
-# the other.
+# The ConfigMap's name ends in a hash of topod.cfg, so a change causes a rolling restart.
 configMapGenerator:
   - name: topod-zone1
     files: [topod.cfg]
@@ -24,11 +23,11 @@ configMapGenerator:
 images:
   - name: topod
     newTag: 0.2.0
-    # Where ../Containerfile was pushed to.
+    # The registry that has the image of ../Containerfile.
     #newName: registry.example.com/topod
 
-# The zone of the cell, by its name in your cluster (kubectl get nodes -L topology.kubernetes.io/zone).
-# Without this the members stay near the first one, wherever that is.
+# Pins the members to the cell's zone (kubectl get nodes -L topology.kubernetes.io/zone). Without
+# this patch, they are placed in the zone of the first member.
 #patches:
 #  - target: {kind: StatefulSet}
 #    patch: |-

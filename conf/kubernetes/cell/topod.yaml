@@ -1,5 +1,5 @@
-# One name per pod, for the members and for clients. Members must find each other before they are
-# ready: none is before a quorum has met.
+# A DNS name for each pod, for peers and clients. Members must find each other before they are
+# ready, because readiness requires a quorum.
 apiVersion: v1
 kind: Service
 metadata:
@@ -14,7 +14,7 @@ spec:
     - {name: peer, port: 2888, targetPort: peer}
     - {name: metrics, port: 7000, targetPort: metrics}
 ---
-# One address for clients that can use no list: whichever member is ready.
+# A single address for clients that cannot use a list. It leads to any ready member.
 apiVersion: v1
 kind: Service
 metadata:
@@ -25,7 +25,7 @@ spec:
   ports:
     - {name: client, port: 2181, targetPort: client}
 ---
-# Nodes are drained one after the other.
+# Nodes are drained one at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -43,10 +43,10 @@ metadata:
 spec:
   serviceName: topod-zone1
   replicas: 3
-  # The first start needs all members at once; updates go one by one all the same.
+  # Bootstrapping needs all members at once. Updates are still rolling.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
-  # A member that has come back is up to date before the next one goes.
+  # A restarted member catches up before the next one is stopped.
   minReadySeconds: 5
   selector:
     matchLabels: {app.kubernetes.io/name: topod, app.kubernetes.io/instance: topod-zone1}
@@ -55,7 +55,7 @@ spec:
       labels: {app.kubernetes.io/name: topod, app.kubernetes.io/instance: topod-zone1}
     spec:
       affinity:
-        # In one zone, whichever it is; kustomization.yaml can name it.
+        # All members are in the same zone, which kustomization.yaml can name.
         podAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
@@ -70,18 +70,19 @@ spec:
                 matchLabels: {app.kubernetes.io/name: topod, app.kubernetes.io/instance: topod-zone1}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # A stop hands over leadership and answers what was read: 5 s at most, and a checkpoint.
+      # A shutdown transfers leadership, answers pending requests (5 s at most), and writes a
+      # checkpoint.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
-        # Gives the group the volume and the secret, which others must not read.
+        # Gives the group access to the volume and the secret, which must not be world-readable.
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       initContainers:
-        # Which member this is: pod topod-zone1-0 is server.1.
+        # Derives the server id from the pod's name: topod-zone1-0 is server.1.
         - name: identity
           image: topod
           command: [sh, -euc]
@@ -91,7 +92,8 @@ spec:
               mkdir -p /var/lib/topod/data
               echo $number > /var/lib/topod/data/myid
               sed "s/POD_ADDRESS/$POD_ADDRESS/" /etc/topod/topod.cfg > /run/topod/topod.cfg
-              # A pod that no line names tells where it is. It does not vote by that.
+              # A pod without a server.N entry announces its own address. That does not make it a
+              # voter.
               grep -q "^server.$number=" /run/topod/topod.cfg ||
                 echo "server.$number=$POD_NAME.topod-zone1:2888:3888:observer" >> /run/topod/topod.cfg
           env:
@@ -100,7 +102,7 @@ spec:
           volumeMounts: &mounts
             - {name: data, mountPath: /var/lib/topod}
             - {name: run, mountPath: /run/topod}
-            # For people: topoctl edit, and editors.
+            # For interactive use: topoctl edit and editors.
             - {name: tmp, mountPath: /tmp}
             - {name: config, mountPath: /etc/topod, readOnly: true}
             - {name: peer, mountPath: /run/secrets/topod, readOnly: true}
@@ -122,28 +124,28 @@ spec:
             - {name: peer, containerPort: 2888}
             - {name: http, containerPort: 8080}
             - {name: metrics, containerPort: 7000}
-          # Ten minutes to load a tree of many millions of znodes.
+          # Allows ten minutes to load a tree of many millions of znodes.
           startupProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 5
             failureThreshold: 120
-          # Alive is a process whose loop turns, with a quorum or without: to end it would not bring
-          # the quorum back.
+          # Liveness requires only a responsive event loop, because a restart would not restore a
+          # lost quorum.
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Ready is who serves with a quorum.
+          # A member is ready when it serves clients with a quorum.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 2
-          # All of the tree is in memory: some 240 bytes for a znode of 100. topod reads this memory
-          # limit from its cgroup, and refuses writes that add data at 80 % of it, before the kernel
-          # would kill it. There is no CPU limit: the other members see throttling as a slow
-          # machine.
+          # The whole tree is in memory, at about 240 bytes for a znode with 100 bytes of data.
+          # topod reads this memory limit from its cgroup, and refuses writes that add data at 80 %
+          # of it, before the kernel would kill the process. There is no CPU limit, because
+          # throttling makes a member slow for its peers.
           resources: {requests: {cpu: 500m, memory: 512Mi}, limits: {memory: 2Gi}}
       volumes:
         - {name: run, emptyDir: {medium: Memory, sizeLimit: 1Mi}}

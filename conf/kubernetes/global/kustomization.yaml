@@ -1,22 +1,20 @@
-# The global topology on Kubernetes: three members in three zones, whatever their names, which
-# survive the loss of a whole zone.
+# The global topology on Kubernetes has three members in any three zones, and tolerates the loss of
+# a whole zone.
 #
 #   kubectl -n topo create secret generic topod-global-peer --from-literal=secret=$(openssl rand -hex 32)
 #   kubectl -n topo apply -k global
 #
-# Vitess is told of it by --topo-implementation zk2 --topo-global-root /vitess/global and
+# Start Vitess with --topo-implementation zk2 --topo-global-root /vitess/global and
 #   --topo-global-server-address
 #     topod-global-0.topod-global.topo:2181,topod-global-1.topod-global.topo:2181,topod-global-2.topod-global.topo:2181
-# (Vitess 22 and older have _ in these flags where - is here.)
-# Where one Kubernetes does not reach into three zones, see conf/cells/global.cfg for the same with
-# addresses of your own.
+# Vitess 22 and older use _ in place of - in these flags. If your Kubernetes cluster does not span
+# three zones, see conf/cells/global.cfg, which uses your own addresses.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-# With backup.yaml a backup is taken every night.
+# Add backup.yaml for a nightly backup.
 resources: [topod.yaml]
 
-# Its name ends in a hash of topod.cfg: when that has changed, the pods restart with it, one after
-# the other.
+# The ConfigMap's name ends in a hash of topod.cfg, so a change causes a rolling restart.
 configMapGenerator:
   - name: topod-global
     files: [topod.cfg]
@@ -24,5 +22,5 @@ configMapGenerator:
 images:
   - name: topod
     newTag: 0.2.0
-    # Where ../Containerfile was pushed to.
+    # The registry that has the image of ../Containerfile.
     #newName: registry.example.com/topod
