@@ -127,8 +127,8 @@ class Site(PageCase, ToolCase):
     def test_latencies_are_means_where_no_record_is_told(self):
         server = self.enterContext(Topod(config={'4lw.commands.whitelist': 'mntr,conf'}))
         page = self.page(self.site(environment={'TOPOCTL_SERVERS': server.address}), 'servers')
-        page.await_text('mean, until a majority')
-        page.await_text('These servers tell no record')
+        page.await_text('mean, until a quorum')
+        page.await_text('These servers provide no flight recorder data')
 
     def test_what_was_before_the_page_began_is_shown_with_its_clients(self):
         server = self.enterContext(Topod())
@@ -139,7 +139,7 @@ class Site(PageCase, ToolCase):
         await_that(lambda: MARKUP in (server.data_dir / 'record').read_text(), 'it is recorded')
         server.restart(graceful=False)
         page = self.page(self.site(environment={'TOPOCTL_SERVERS': server.address}), 'servers')
-        page.await_text('p99, until a majority')
+        page.await_text('p99, until a quorum')
         page.await_text('crashed or was killed')
         began = json.loads((server.data_dir / 'record').read_text().splitlines()[0])['t']
         day = time.strftime('%Y-%m-%d', time.gmtime(began // 1000))
@@ -191,7 +191,7 @@ class Site(PageCase, ToolCase):
         self.addCleanup(mute.shutdown)
         address = f'127.0.0.1:{mute.server_address[1]}'
         page = self.page(self.site(environment={'TOPOCTL_SERVERS': address}))
-        page.await_text('global topology: its only server does not answer')
+        page.await_text('global topology: the only server is unavailable')
         self.go(page, 'servers')
         page.await_text(address)
 
@@ -223,7 +223,7 @@ class Site(PageCase, ToolCase):
             self.assertNotRegex(page.text(), UNPRINTABLE)
 
     def test_advice_can_be_pasted(self):
-        path = KEYSPACE + 'two  spaces $(touch pasted)'
+        path = KEYSPACE + 'two  spaces $(touch pasted) `touch pasted`'
         make_path(self.client(), path)
         self.addCleanup(self.tool, 'rm', path)
         page = self.page(self.site())
@@ -293,13 +293,13 @@ class Site(PageCase, ToolCase):
 
         edit({'durability_policy': 'semi_sync'})
         click('Write version')
-        page.await_text('Written: version')
+        page.await_text('was written')
         self.assertEqual(json.loads(self.tool('get', path).out),
                          {'durability_policy': 'semi_sync'})
         page.await_text('"semi_sync"')
         edit({'durability_policy': 'none'})
         self.tool('put', path, '{"durability_policy": "cross_cell"}', '--json')
-        page.await_text('Somebody wrote version')
+        page.await_text('Another client wrote version')
         self.assertEqual(json.loads(self.tool('get', path).out),
                          {'durability_policy': 'cross_cell'})
 
@@ -313,6 +313,6 @@ class WithoutVitess(PageCase, ToolCase):
         with self.client() as client:
             make_path(client, '/jobs/locks')
             client.create('/jobs/locks/lock-', b'worker-7', flags=Flags.EPHEMERAL_SEQUENTIAL)
-            page.await_text('What the global servers hold, 3 znodes, is in the tree')
+            page.await_text('The Tree view shows the 3 znodes of this ensemble')
             self.go(page, 'locks')
             page.await_text('worker-7')

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import shlex
+import socket
 import subprocess
 import sys
 import tempfile
@@ -16,8 +17,8 @@ from topoctl.tool import DEADLINE, topoctl_binary
 from .site import PROMISED_S, PageCase
 
 SHARD = '/vitess/global/keyspaces/customer/shards/-80/Shard'
-VIEWS = ('overview', 'shards', 'shards/customer/-80', 'locks', 'servers/zone1', 'tree',
-         f'tree/global{SHARD}')
+VIEWS = ('overview', 'shards', 'shards/customer', 'shards/customer/-80', 'locks', 'servers/zone1',
+         'tree', f'tree/global{SHARD}')
 PICTURE = REPOSITORY / 'tools/ctl/ui/overview.png'
 PICTURE_BYTES_MAX = 150_000
 WIDTHS = (400, 900, 1600)
@@ -57,7 +58,8 @@ class Toposphere(PageCase):
         # Also what is folded away, as all that is good is beside any warning.
         shown = page.ask('document.body.textContent')
         return [what for what in found
-                if what not in shown and not what.startswith('a round trip to a quorum')]
+                if what.replace('`', '') not in shown
+                and not what.startswith('a round trip to a quorum')]
 
     def await_one_problem(self, page):
         """A member that the machine holds up may be another one for a moment."""
@@ -85,8 +87,10 @@ class Toposphere(PageCase):
         # What a busy machine does to the members comes and goes between the two looks.
         Ensemble.await_that(lambda: self.findings_missing_on(page) == [],
                             lambda: f'the page shows {self.findings_missing_on(page)}')
+        self.assertIn(socket.gethostname(), page.ask('document.querySelector(".member").innerText'))
+        self.assertNotIn('`', page.ask('document.body.textContent'))
         self.go(page, 'servers')
-        page.await_text('Stands in')
+        page.await_text('Uptime')
         shown = page.text()
         for member in self.told('status') + self.told('--cell', 'zone1', 'status'):
             self.assertIn(member['address'], shown)
@@ -103,7 +107,7 @@ class Toposphere(PageCase):
             self.assertIn(f'--token {held["holders"][0]["token"]}', command)
             shown = shlex.split(command)[1:]
             self.assertIn('broken', self.tool(*shown).out)
-        page.await_text('Nobody holds a lock')
+        page.await_text('No locks are held')
         self.go(page, f'tree/global{SHARD}')
         page.await_text('"is_primary_serving": true')
 
@@ -120,8 +124,8 @@ class Toposphere(PageCase):
             })()''')
             page.await_that('!document.querySelector("dialog .danger").disabled')
             page.ask('document.querySelector("dialog .danger").click()')
-            page.await_text('Broken: the lock on commerce')
-            page.await_text('Nobody holds a lock')
+            page.await_text('The lock on commerce was broken')
+            page.await_text('No locks are held')
         self.assertEqual([one for one in self.told('locks') if one['holders']], [])
 
     def test_follows_a_primary_that_moves(self):
@@ -145,7 +149,7 @@ class Toposphere(PageCase):
         page.await_that('document.querySelectorAll(".member.silent").length === 1', PROMISED_S)
         page.await_text('server 3 of zone2')
         self.local('toposphere', 'kill', 'zone2')
-        page.await_text('cell zone2: none of its 3 servers answers')
+        page.await_text('cell zone2: all 3 servers are unavailable')
         page.await_text('global topology: one more voter failure loses quorum')
         self.await_one_problem(page)
         # What was known of it stays.
@@ -157,7 +161,7 @@ class Toposphere(PageCase):
         self.addCleanup(self.local, 'toposphere', 'start', 'zone2')
         self.local('cell', 'kill', 3, folder='zone2')
         page = self.page(self.site(), 'servers/zone2')
-        page.await_text('silent for')
+        page.await_text('unreachable for')
 
     def test_the_picture_in_the_readme_can_be_taken(self):
         """With PICTURE=1 it takes the place of the one that is there."""

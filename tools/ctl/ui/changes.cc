@@ -27,33 +27,34 @@ const char* style_of(const Fact& fact) {
 // What is so since a moment, without what was before.
 std::string told(const Fact& now) {
   switch (now.kind) {
-    case Kind::kPrimary: return now.value.empty() ? "has no primary" : now.value + " is primary";
-    case Kind::kTablet: return "is " + now.value;
-    case Kind::kVschema: return "VSchema written, version " + now.value;
-    case Kind::kLock: return "locked " + now.value;
-    case Kind::kServer: return now.value == "serves" ? "serves" : "fell silent";
-    case Kind::kLeader: return now.value + " leads";
+    case Kind::kPrimary:
+      return now.value.empty() ? "has no primary" : "has the primary " + now.value;
+    case Kind::kTablet: return "was added as " + now.value;
+    case Kind::kVschema: return "has VSchema version " + now.value;
+    case Kind::kLock: return "was locked " + now.value;
+    case Kind::kServer: return now.value == "serves" ? "is available" : "became unavailable";
+    case Kind::kLeader: return "elected " + now.value + " as leader";
   }
   return "";
 }
 
 std::string told_after(const Fact& before, const Fact& now) {
-  const std::string was = before.value.empty() ? "" : "; " + before.value;
   switch (now.kind) {
-    case Kind::kPrimary: return told(now) + (was.empty() ? "" : was + " was");
-    case Kind::kLeader: return told(now) + (was.empty() ? "" : was + " led before");
+    case Kind::kPrimary:
+    case Kind::kLeader:
+      return told(now) + (before.value.empty() ? "" : "; the previous one was " + before.value);
     case Kind::kTablet: return "became " + now.value;
-    case Kind::kServer: return now.value == "serves" ? "serves again" : told(now);
+    case Kind::kServer: return now.value == "serves" ? "is available again" : told(now);
     default: return told(now);
   }
 }
 
 std::string told_gone(const Fact& fact) {
   switch (fact.kind) {
-    case Kind::kPrimary: return "deleted";
-    case Kind::kTablet: return "its record was deleted";
-    case Kind::kVschema: return "VSchema deleted";
-    case Kind::kLock: return "free again, was locked " + fact.value;
+    case Kind::kPrimary:
+    case Kind::kTablet: return "was deleted";
+    case Kind::kVschema: return "no longer has a VSchema";
+    case Kind::kLock: return "is no longer locked " + fact.value;
     default: return "";
   }
 }
@@ -117,7 +118,7 @@ Facts facts_of(std::string_view root, const EnsembleQueues& queues) {
 // ---- changes -----------------------------------------------------------------------------------
 
 Changes::Changes(int64_t now_ms) {
-  add({now_ms, "topoctl ui", "began to watch; what is older is from the times in records",
+  add({now_ms, "topoctl ui", "started; earlier entries use the timestamps in the records",
        "write"});
 }
 

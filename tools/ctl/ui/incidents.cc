@@ -90,8 +90,8 @@ class Grouping {
   void add_silent(const JudgedEnsemble& one) {
     const size_t count = one.members.members().size();
     Incident incident{Severity::kProblem, title_of(one.name),
-                      count == 1 ? "its only server does not answer"
-                                 : fmt::format("none of its {} servers answers", count)};
+                      count == 1 ? "the only server is unavailable"
+                                 : fmt::format("all {} servers are unavailable", count)};
     incident.link = "#/servers/" + one.name;
     incident.command = doctor_of(one.name);
     incident.since_ms = one.members.heard_ms() == 0 ? 0 : one.members.silent_since_ms();
@@ -100,8 +100,8 @@ class Grouping {
     }
     if (one.name == "global") {
       incident.advice =
-          "Check that the servers are running, then their logs, then the network from here to "
-          "there.";
+          "Check that the servers are running, then check their logs and the network path to "
+          "them.";
       incident.parts = {
           "Databases keep serving with their cached topology, but nothing can be reparented or "
           "resharded."};
@@ -117,8 +117,8 @@ class Grouping {
   void add_lost_cell(const JudgedEnsemble& one, Incident& incident) {
     incident.parts.emplace_back(
         one.members.heard_ms() == 0
-            ? "Its topology has not been read: which tablets it has is not known here."
-            : "Its topology cannot be read; what you see of it here is from " +
+            ? "The cell's topology has not been read, so its tablets are unknown."
+            : "The cell's topology cannot be read, so the page shows it as of " +
                   time_text_ms(one.members.silent_since_ms()).substr(kClock, kClockLength) + ".");
     std::vector<std::string> primaries;
     for (const auto& [name, keyspace] : topology_.keyspaces) {
@@ -131,13 +131,13 @@ class Grouping {
       std::string names;
       for (const std::string& name : primaries) names += (names.empty() ? ": " : ", ") + name;
       incident.parts.push_back(
-          fmt::format("{} {} primary there{}.", primaries.size(),
+          fmt::format("{} {} primary in this cell{}.", primaries.size(),
                       primaries.size() == 1 ? "shard has its" : "shards have their",
                       primaries.size() <= kNamedMax ? names : ""));
     }
     incident.parts.emplace_back(
-        "MySQL and the vtgates there may still be serving: only the topology is known to be "
-        "unreachable.");
+        "MySQL and the vtgates in this cell may still be serving. Only the topology servers are "
+        "known to be unavailable.");
     std::erase_if(records_, [&](const Finding& finding) {
       if (finding.unreadable_cell != one.name) return false;
       incident.said.push_back(finding);
@@ -167,7 +167,8 @@ class Grouping {
     add_said(finding, *incident);
     for (const Finding& effect : finding.with) {
       if (effect.where != kEnsemble || effect.is_over) continue;
-      incident->parts.push_back("In " + title_of(one.name) + ": " + effect.what + ".");
+      incident->parts.push_back("Impact on " + std::string(one.name == "global" ? "the " : "") +
+                                title_of(one.name) + ": " + effect.what + ".");
     }
   }
 
@@ -253,7 +254,8 @@ std::optional<Incident> waited_for(std::string_view root, const Queue& queue, in
   const Contender& holder = queue.holders.front();
   Incident incident{Severity::kWarning,
                     "lock on " + lock_name(root, queue.named),
-                    fmt::format("{} wait for it", queue.waiters.size()),
+                    fmt::format("{} {} waiting", queue.waiters.size(),
+                                queue.waiters.size() == 1 ? "client is" : "clients are"),
                     "Ask " + holder.who + " whether " +
                         (holder.reason.empty() ? "its work" : holder.reason) +
                         " is still in progress before you break the lock.",
@@ -319,7 +321,7 @@ Json IncidentMemory::message(const std::vector<Incident>& incidents,
     }
   }
   if (records_agree) {
-    good.push_back(Json::array({"records", "tablets, shards and serving graphs agree"}));
+    good.push_back(Json::array({"records", "tablets, shards and serving graphs are consistent"}));
   }
   return {{"type", "findings"},
           {"heard", now_ms},

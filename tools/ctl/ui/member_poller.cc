@@ -35,6 +35,23 @@ SessionPlaces places_of(const std::vector<MemberReport>& reports, const client::
   return places;
 }
 
+// Asks each member once, and again after an outage, in which its machine may have been replaced.
+void update_host_names(MemberPoller::Round& round) {
+  constexpr std::string_view kKey = "host.name=";
+  for (const MemberReport& report : round.reports) {
+    if (!report.answers()) round.host_names.erase(report.address);
+    const auto address = client::parse_addresses(report.endpoint());
+    if (!report.answers() || !address || round.host_names.contains(report.address)) continue;
+    const auto text = client::four_letter_word(address->front(), "envi", milliseconds(kAnswerMs),
+                                               round.tls.get());
+    if (!text) continue;
+    std::string& name = round.host_names[report.address];
+    for (const std::string& line : split(*text, '\n')) {
+      if (line.starts_with(kKey)) name = line.substr(kKey.size());
+    }
+  }
+}
+
 }  // namespace
 
 MemberPoller::MemberPoller(std::vector<client::Address> servers, std::shared_ptr<client::Tls> tls,
@@ -99,6 +116,7 @@ void MemberPoller::run() {
   round.tls = tls_;
   while (!is_ended_) {
     round.reports = ask_members(servers_, {kAnswerMs, tls_.get()});
+    update_host_names(round);
     round.places = wants_places_ ? places_of(round.reports, tls_.get()) : SessionPlaces();
     round.at_ms = wall_ms();
     ++round.number;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <future>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -35,6 +36,8 @@ class MemberPoller {
     uint64_t number = 0;  // 0: there was none yet
     int64_t at_ms = 0;    // since 1970
     std::vector<MemberReport> reports;
+    // What the members that answer call their machines, by address. A name may be empty.
+    std::map<std::string, std::string> host_names;
     SessionPlaces places;  // of sessions, while somebody wants to know them
     // The last hour, and what clients are compared with. Asked for each `Stats::kStepMs`, and
     // counted.

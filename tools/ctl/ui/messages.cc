@@ -200,6 +200,7 @@ void MemberList::take(const std::vector<MemberReport>& reports, int64_t now_ms) 
   for (const MemberReport& report : reports) {
     Json member = member_json(reports, report, now_ms);
     const Json* before = known(report);
+    if (!report.cluster().empty()) deployment_ = report.cluster().deployment;
     if (report.answers() && !report.id && before != nullptr) {
       // It ended before it had told everything.
       member["id"] = (*before)["id"];
@@ -239,10 +240,18 @@ void MemberList::take(const std::vector<MemberReport>& reports, int64_t now_ms) 
   members_ = std::move(members);
 }
 
+void MemberList::set_host_names(const std::map<std::string, std::string>& names) {
+  for (Json& member : members_) {
+    const auto name = names.find(string_of(member, "address"));
+    if (name != names.end()) member["hostName"] = name->second;
+  }
+}
+
 Json ensemble_message(const std::string& name, const std::string& root, const MemberList& list) {
   const auto told = [](int64_t ms) { return ms == 0 ? Json() : Json(ms); };
   return {{"type", "ensemble"},
           {"name", name},
+          {"deployment", list.deployment()},
           {"root", root},
           {"heard", told(list.heard_ms())},
           {"lost", told(list.silent_since_ms())},

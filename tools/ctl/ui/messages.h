@@ -43,8 +43,12 @@ struct EnsembleQueues {
 class MemberList {
  public:
   void take(const std::vector<MemberReport>& reports, int64_t now_ms);
+  // `names` is keyed by the members' addresses.
+  void set_host_names(const std::map<std::string, std::string>& names);
 
   [[nodiscard]] const std::vector<Json>& members() const { return members_; }
+  // Empty if the ensemble belongs to no deployment, or has never answered.
+  [[nodiscard]] const std::string& deployment() const { return deployment_; }
   // Both lists are of one ensemble: they have a member's address in common.
   [[nodiscard]] bool overlaps(const MemberList& other) const;
   // Since when nobody answers; 0: somebody does, or nobody was asked.
@@ -56,6 +60,7 @@ class MemberList {
   [[nodiscard]] const Json* known(const MemberReport& report) const;
 
   std::vector<Json> members_;
+  std::string deployment_;
   int64_t silent_since_ms_ = 0;
   int64_t heard_ms_ = 0;
 };

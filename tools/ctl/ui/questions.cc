@@ -46,11 +46,10 @@ Json outline(const Znode& znode) {
   return json;
 }
 
-// Whom the list lets read, as far as we may see it.
-std::string readers_of(Znodes& session, const std::string& path) {
-  const auto acls = session.acls(path);
+// The identities that the ACL allows to read.
+std::string readers_of(const Acls& acls) {
   std::string readers;
-  for (const Acl& acl : acls ? masked(acls->acls) : Acls()) {
+  for (const Acl& acl : acls) {
     if ((acl.perms & kPermRead) == 0) continue;
     readers +=
         (readers.empty() ? "" : ", ") + acl.scheme + ":" + acl.id.substr(0, acl.id.find(':'));
@@ -63,7 +62,8 @@ Json stat_part(const Stat& stat) {
           {"czxid", hex_number(stat.czxid)},
           {"written", stat.mtime_ms},
           {"owner", stat.ephemeral_owner == 0 ? Json() : Json(hex_number(stat.ephemeral_owner))},
-          {"bytes", stat.data_length}};
+          {"bytes", stat.data_length},
+          {"stat", stat_json(stat)}};
 }
 
 // `kind` is for people; `encoding` says how the value stands here: "record", "text", "bytes" or
@@ -86,12 +86,14 @@ Result<Json> node_json(const TreeCopy& tree, const std::string& path) {
       {"path", path}, {"children", known ? known->stat.num_children : 0}, {"denied", nullptr}};
   const auto session = tree.session();
   if (session == nullptr || !tree.is_connected()) {
-    if (!known) return failure(ExitCode::kUnreachable, "no server answers");
+    if (!known) return failure(ExitCode::kUnreachable, "no server is responding");
     json.update(stat_part(known->stat));
     if (known->data || known->stat.data_length == 0) add_shown_value(json, path, known->data);
     return json;
   }
   const auto node = session->get(path);
+  const auto acls = session->acls(path).map([](const auto& found) { return masked(found.acls); });
+  if (acls) json["acl"] = acls_json(*acls);
   if (node) {
     json.update(stat_part(node->stat));
     if (!known) json["children"] = node->stat.num_children;
@@ -101,7 +103,7 @@ Result<Json> node_json(const TreeCopy& tree, const std::string& path) {
   if (node.error().code != ExitCode::kForbidden) return tl::unexpected(node.error());
   const auto stat = session->exists(path);
   if (stat && *stat) json.update(stat_part(**stat));
-  json["denied"] = readers_of(*session, path);
+  json["denied"] = readers_of(acls.value_or(Acls()));
   return json;
 }
 
@@ -320,11 +322,11 @@ Result<Json> TreeQuestions::change(const http::Request& request) const {
   }
   const auto version = asked.find("version");
   if (version == asked.end() || !version->is_number_integer() || *version < 0) {
-    return failure(ExitCode::kUsage, "the version that was seen is missing");
+    return failure(ExitCode::kUsage, "the request has no expected version");
   }
   const auto tree = watch_.tree(wanted(asked, "ensemble"));
   const auto session = tree == nullptr ? nullptr : tree->session();
-  if (session == nullptr) return failure(ExitCode::kUnreachable, "no server answers");
+  if (session == nullptr) return failure(ExitCode::kUnreachable, "no server is responding");
   TRY(must_be_same(*session, path, asked));
   if (request.path == "/api/write") return write(*session, path, asked, version->get<int32_t>());
   TRY(session->remove(path, version->get<int32_t>()));

@@ -85,7 +85,7 @@ http::Answer Site::answer(const http::Request& request) {
   } else if (!request.is_post) {
     found = file(request.path == "/" ? "index.html" : request.path.substr(1));
   }
-  return found ? *found : http::Answer{.status = 404, .body = "there is nothing here\n"};
+  return found ? *found : http::Answer{.status = 404, .body = "not found\n"};
 }
 
 std::optional<http::Answer> Site::file(const std::string& path) const {

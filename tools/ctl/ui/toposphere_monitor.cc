@@ -44,6 +44,7 @@ Result<std::unique_ptr<ToposphereMonitor>> ToposphereMonitor::start(Context& con
   poller->global_ = TRY(poller->open(kGlobal, root, context.session_options()));
   board.put("hello", {{"type", "hello"},
                       {"sphere", name.empty() ? "toposphere" : name},
+                      {"context", name},
                       {"options", options_of(context.options())},
                       {"root", root},
                       {"version", config::topod_version()},
@@ -262,6 +263,7 @@ bool ToposphereMonitor::look_at_members(Ensemble& one) {
   one.round_seen = round.number;
   const bool was_silent = one.judged.members.silent_since_ms() != 0;
   one.judged.members.take(round.reports, round.at_ms);
+  one.judged.members.set_host_names(round.host_names);
   if (was_silent != (one.judged.members.silent_since_ms() != 0)) must_check_ = true;
   one.judged.findings = doctor::as_of_now(doctor::judge(
       *round.records, round.reports, {round.at_ms - kRecentMs, round.at_ms}, one.name == kGlobal));
@@ -294,7 +296,7 @@ Topology ToposphereMonitor::whole_topology() const {
     whole.troubles.insert(whole.troubles.end(), cell->troubles.begin(), cell->troubles.end());
     if (cell->tree_seen == 0 || cell->judged.members.silent_since_ms() != 0) {
       const std::string why = cell->tree->why();
-      view.unreadable = why.empty() ? "no server answers" : why;
+      view.unreadable = why.empty() ? "no server is responding" : why;
     }
   }
   return whole;

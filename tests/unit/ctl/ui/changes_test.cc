@@ -21,7 +21,7 @@ std::vector<std::string> told(const Changes& changes) {
 TEST(Changes, ThePastIsToldByTheTimesOfRecords) {
   Changes changes(50);
   changes.take("records", {{"a", {Fact::Kind::kPrimary, "customer/-80", "zone1-100", 70}}}, 100);
-  EXPECT_THAT(told(changes), ElementsAre("70 customer/-80 zone1-100 is primary"));
+  EXPECT_THAT(told(changes), ElementsAre("70 customer/-80 has the primary zone1-100"));
 }
 
 TEST(Changes, AreDifferencesBetweenTwoMoments) {
@@ -37,10 +37,12 @@ TEST(Changes, AreDifferencesBetweenTwoMoments) {
   Fact silent = server;
   silent.value = "silent";
   changes.take("all", {{"primary", moved}, {"server", silent}}, 3);
-  EXPECT_THAT(told(changes), ElementsAre("3 orders free again, was locked for Reshard by me@here",
-                                         "3 server 1 of zone1 fell silent",
-                                         "2 customer/-80 zone2-200 is primary; zone1-100 was",
-                                         "2 orders locked for Reshard by me@here"));
+  EXPECT_THAT(
+      told(changes),
+      ElementsAre("3 orders is no longer locked for Reshard by me@here",
+                  "3 server 1 of zone1 became unavailable",
+                  "2 customer/-80 has the primary zone2-200; the previous one was zone1-100",
+                  "2 orders was locked for Reshard by me@here"));
 }
 
 }  // namespace

@@ -73,11 +73,11 @@ TEST(Incidents, ADeadCellIsOneWithTheVoterOfGlobalThatStandsInIt) {
       {judged("global", {2}), judged("zone1", {}), judged("zone2", {1, 2, 3})}, {}, records);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].where, "cell zone2");
-  EXPECT_EQ(found[0].what, "none of its 3 servers answers");
+  EXPECT_EQ(found[0].what, "all 3 servers are unavailable");
   EXPECT_EQ(found[0].since_ms, kNowMs);
   EXPECT_GE(found[0].said.size(), 5U);
   EXPECT_THAT(found[0].parts.back(),
-              HasSubstr("In global topology: one more voter failure loses quorum"));
+              HasSubstr("Impact on the global topology: one more voter failure loses quorum"));
 }
 
 TEST(Incidents, OneSilentServerIsOneWhateverTheOthersSayOfIt) {

@@ -61,5 +61,18 @@ TEST(MemberList, WhoWasSilentBeforeWeCameIsSoSinceTheLastOfTheOthersLostIt) {
   EXPECT_EQ(list.members()[2]["since"], kTakenMs - 60'000);
 }
 
+TEST(MemberList, HostNamesAndTheDeploymentOutlastAnOutage) {
+  MemberReport report = serving(1);
+  report.mntr = {{"cluster_name", "prod/global"}, {"cluster_id", "5f0c1a9e33d84b27"}};
+  MemberList list;
+  list.take({report}, kTakenMs);
+  list.set_host_names({{"h1:2181", "topo1"}});
+  list.take({silent(1)}, kTakenMs + 1);
+  list.set_host_names({});
+  const Json message = ensemble_message("global", "/", list);
+  EXPECT_EQ(message["deployment"], "prod");
+  EXPECT_EQ(message["members"][0]["hostName"], "topo1");
+}
+
 }  // namespace
 }  // namespace topod::ctl::ui

@@ -1,6 +1,6 @@
 // Questions to topoctl. What it refuses is an Error with its sentence.
 async function answer_of(response) {
-  const json = await response.json().catch(() => ({why: 'topoctl does not answer'}));
+  const json = await response.json().catch(() => ({why: 'topoctl is not responding'}));
   if (!response.ok) throw new Error(json.why);
   return json;
 }

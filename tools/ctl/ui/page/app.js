@@ -6,6 +6,7 @@ import {legend, overview} from './overview.js';
 import {
   clock,
   day_and_clock,
+  host_of,
   icon,
   plural,
   short_alias,
@@ -15,7 +16,7 @@ import {
 } from './parts.js';
 import {servers_view} from './servers.js';
 import {shards_view} from './shards.js';
-import {distinct_ensembles, ensemble_of, now, state} from './state.js';
+import {deployment_name, distinct_ensembles, ensemble_of, now, state} from './state.js';
 import {reveal, tree_view} from './tree.js';
 import {ask, changed, close_dialog, draw_with, say, ui} from './ui.js';
 import {found_by} from './znodes.js';
@@ -57,13 +58,13 @@ function hits() {
   );
   for (const ensemble of distinct_ensembles().map(ensemble_of)) {
     some(
-      ensemble.members.filter((one) => one.address.includes(text)),
+      ensemble.members.filter((one) => `${host_of(one)} ${one.address}`.toLowerCase().includes(text)),
       2,
     ).forEach((one) =>
       add(
         'server',
-        one.address,
-        `${ensemble.name}, ${one.state === 'serves' ? one.role : 'silent'}`,
+        host_of(one),
+        `${one.address}, ${ensemble.name}, ${one.state === 'serves' ? one.role : 'unavailable'}`,
         `#/servers/${ensemble.name}`,
       ),
     );
@@ -137,7 +138,7 @@ function search_box() {
                   ),
                 ),
               )
-            : h('li', {class: 'nothing'}, 'Nothing has that in its name or value.'),
+            : h('li', {class: 'nothing'}, 'No name or value matches.'),
         )
       : null,
   );
@@ -146,37 +147,37 @@ function search_box() {
 // ---- dialogs -------------------------------------------------------------------------------------
 
 const WORDS_OF_KEYS = [
-  ['1 – 5', 'the views'],
-  ['/', 'search everything'],
-  ['↑ ↓ j k', 'through shards and znodes'],
-  ['← →', 'fold and unfold'],
-  ['t', 'light or dark'],
-  ['Esc', 'close'],
+  ['1 – 5', 'Switch the view'],
+  ['/', 'Search everything'],
+  ['↑ ↓ j k', 'Move through shards and znodes'],
+  ['← →', 'Collapse or expand a znode'],
+  ['t', 'Switch between the light and dark themes'],
+  ['Esc', 'Close a dialog or the search'],
 ];
 
 const help = () => [
-  h('h2', {}, 'What you are looking at'),
+  h('h2', {}, 'Terms and keyboard shortcuts'),
   h(
     'p',
     {},
-    'A sharded database keeps here who is who. Its tables are in ',
+    'Vitess stores its topology on these servers. Tables belong to ',
     h('b', {}, 'keyspaces'),
     ', which are divided into ',
     h('b', {}, 'shards'),
     '. Each shard is served by ',
     h('b', {}, 'tablets'),
-    ', a MySQL each. One of them is the primary and takes the writes.',
+    ', each with its own MySQL instance. One tablet is the primary and accepts the writes.',
   ),
   h(
     'p',
     {},
     'A ',
     h('b', {}, 'cell'),
-    ' is a site that may fail as a whole. It has topology servers of its own, which know its tablets. The ',
+    ' is a site or an availability zone that fails as a unit. Its own ensemble stores the records of its tablets. The ',
     h('b', {}, 'global'),
-    ' topology knows cells, keyspaces and shards; its servers are spread over the cells.',
+    ' ensemble stores cells, keyspaces and shards, and its members are spread over the cells.',
   ),
-  h('p', {class: 'legend'}, legend(), h('span', {}, h('i', {class: 'swatch stale'}), 'not live')),
+  h('p', {class: 'legend'}, legend(), h('span', {}, h('i', {class: 'swatch stale'}), 'stale data')),
   h(
     'dl',
     {class: 'keys'},
@@ -192,7 +193,7 @@ const question = (one) =>
       onsubmit: (event) => {
         event.preventDefault();
         close_dialog();
-        one.act().catch((error) => say(`Nothing was done: ${error.message}`));
+        one.act().catch((error) => say(`The request failed: ${error.message}`));
       },
     },
     h('h2', {}, one.title),
@@ -256,7 +257,7 @@ function top_bar(view) {
           incidents.length,
         )
       : null,
-    locks: waiting ? h('span', {class: 'badge warning', title: `${waiting} wait`}, waiting) : null,
+    locks: waiting ? h('span', {class: 'badge warning', title: plural(waiting, 'waiter')}, waiting) : null,
   };
   return h(
     'header',
@@ -273,7 +274,7 @@ function top_bar(view) {
       },
       'Skip to content',
     ),
-    h('strong', {class: 'name'}, state.hello.sphere),
+    h('strong', {class: 'name'}, deployment_name()),
     h(
       'nav',
       {'aria-label': 'Views'},
@@ -290,7 +291,7 @@ function top_bar(view) {
     h(
       'div',
       {class: 'live', role: 'status'},
-      ui.cut ? h('span', {class: 'lost'}, 'not live') : h('span', {class: 'on'}, 'live'),
+      ui.cut ? h('span', {class: 'lost'}, 'disconnected') : h('span', {class: 'on'}, 'live'),
       h(
         'time',
         {},
@@ -301,15 +302,15 @@ function top_bar(view) {
     h(
       'span',
       {class: `mode ${state.hello.write ? 'write' : ''}`, title: 'topoctl ui --write allows changes'},
-      state.hello.write ? 'can write' : 'read only',
+      state.hello.write ? 'read-write' : 'read-only',
     ),
     h(
       'button',
       {
         type: 'button',
         class: 'plainly',
-        title: 'Light or dark (t)',
-        'aria-label': 'Light or dark',
+        title: 'Switch the theme (t)',
+        'aria-label': 'Switch the theme',
         onclick: change_theme,
       },
       '◐',
@@ -349,9 +350,11 @@ function draw() {
   const name = slash < 0 ? address : address.slice(0, slash);
   const view = VIEWS.find(([id]) => id === name) || VIEWS[0];
   const wrong = state.findings ? state.findings.incidents.length : 0;
-  document.title = `${wrong ? `(${wrong}) ` : ''}${state.hello.sphere}: ${view[1]}`;
+  document.title = `${wrong ? `(${wrong}) ` : ''}${deployment_name()}: ${view[1]}`;
   document.documentElement.dataset.theme = ui.theme;
   render(document.body, [
+    // A dialog that is moved among its siblings stops being modal, so it has a place of its own.
+    h('div', {key: 'dialog'}, dialog()),
     top_bar(view[0]),
     ui.cut
       ? h(
@@ -361,10 +364,10 @@ function draw() {
           h(
             'span',
             {},
-            h('b', {}, `topoctl has not answered since ${clock(ui.cut)}.`),
-            ' What you see is from then. If you ended it, start ',
+            h('b', {}, `topoctl has not responded since ${clock(ui.cut)}.`),
+            ' The page shows the state at that time. If topoctl was stopped, run ',
             h('code', {}, 'topoctl ui'),
-            ' again and open the address that it prints.',
+            ' again and open the URL that it prints.',
           ),
         )
       : null,
@@ -388,7 +391,6 @@ function draw() {
           ui.said,
         )
       : null,
-    dialog(),
   ]);
   const asked_now = document.querySelector('dialog');
   if (asked_now && !asked_now.open) asked_now.showModal();

@@ -70,7 +70,7 @@ export function line_chart({title, note, unit, series: whole_series, marks, at, 
   const is_idle = (one) => at === null && one.serves;
   const text = (one) => {
     if (shown(one) !== null) return unit(shown(one));
-    return is_idle(one) ? '–' : 'silent';
+    return is_idle(one) ? '–' : 'no data';
   };
   return h(
     'figure',
@@ -79,7 +79,7 @@ export function line_chart({title, note, unit, series: whole_series, marks, at, 
     h(
       'div',
       {class: 'plot', onpointermove: onmove, onpointerleave: onleave, onclick},
-      is_empty ? h('span', {class: 'nothing'}, 'nothing measured') : h('span', {class: 'most'}, unit(top)),
+      is_empty ? h('span', {class: 'nothing'}, 'no samples') : h('span', {class: 'most'}, unit(top)),
       h(
         'svg',
         {
@@ -119,7 +119,7 @@ export function line_chart({title, note, unit, series: whole_series, marks, at, 
           {class: `s${i}`},
           h('i', {}),
           one.name,
-          one.strong ? ' (leads)' : '',
+          one.strong ? ' (leader)' : '',
           ' ',
           h('b', {class: shown(one) === null && !is_idle(one) ? 'lost' : ''}, text(one)),
         ),

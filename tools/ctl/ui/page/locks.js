@@ -1,7 +1,7 @@
 // Locks and elections: who holds, who waits, for how long, and what went on in the last hour.
 import {change, get} from './api.js';
 import {h} from './dom.js';
-import {ago, clock, copyable, empty, span_of, topoctl} from './parts.js';
+import {ago, clock, copyable, empty, host_of, plural, span_of, topoctl} from './parts.js';
 import {lost_since, now, state} from './state.js';
 import {ask, say} from './ui.js';
 
@@ -26,7 +26,7 @@ function hold_line(queue) {
     {
       class: 'holds',
       role: 'img',
-      'aria-label': `Held ${queue.past.length + queue.holders.length} times in the last hour`,
+      'aria-label': `The lock was acquired ${plural(queue.past.length + queue.holders.length, 'time')} in the last hour`,
       style: {height: `${rows * 24}px`},
     },
     queue.past.map((one) => bar('held', one.from, one.to, 0, `${one.what}, ${span_of(one.to - one.from)}`)),
@@ -39,7 +39,7 @@ async function break_lock(queue) {
   const {path} = queue.holders[0];
   const node = await get('node', {ensemble: queue.ensemble, path});
   await change('delete', {ensemble: queue.ensemble, path, czxid: node.czxid, version: node.version});
-  say(`Broken: the lock on ${queue.name}`);
+  say(`The lock on ${queue.name} was broken.`);
 }
 
 const break_command = (queue) =>
@@ -51,6 +51,11 @@ const break_command = (queue) =>
     queue.holders[0].token,
     queue.path,
   );
+
+function server_name(address) {
+  const members = [...state.ensembles.values()].flatMap((one) => one.members);
+  return host_of(members.find((one) => one.address === address) || {address});
+}
 
 const contender_row = (one, place, is_first) =>
   h(
@@ -68,7 +73,7 @@ const contender_row = (one, place, is_first) =>
     h('td', {class: 'age'}, ago(one.since)),
     h('td', {class: 'wide mono', title: `token ${one.token}`}, one.session),
     h('td', {class: 'wide mono'}, one.client),
-    h('td', {class: 'wide mono', title: one.server}, one.server.split(':')[0]),
+    h('td', {class: 'wide mono', title: one.server}, server_name(one.server)),
   );
 
 export function locks_view() {
@@ -111,11 +116,11 @@ export function locks_view() {
                     {},
                     [
                       ['', 'place'],
-                      ['Who, and for what', 'who'],
-                      ['For', 'age'],
+                      ['Owner and reason', 'who'],
+                      ['Duration', 'age'],
                       ['Session', 'wide'],
                       ['Client', 'wide'],
-                      ['At server', 'wide'],
+                      ['Server', 'wide'],
                     ].map(([heading, name]) => h('th', {class: name}, heading)),
                   ),
                 ),
@@ -123,9 +128,9 @@ export function locks_view() {
                   'tbody',
                   {},
                   queue.holders.map((one) =>
-                    contender_row(one, kind === 'election' ? 'leads' : 'holds', true),
+                    contender_row(one, kind === 'election' ? 'leader' : 'holder', true),
                   ),
-                  queue.waiters.map((one, i) => contender_row(one, `waits ${i + 1}`, false)),
+                  queue.waiters.map((one, i) => contender_row(one, `waiter ${i + 1}`, false)),
                 ),
               ),
               hold_line(queue),
@@ -133,7 +138,7 @@ export function locks_view() {
                 ? h(
                     'div',
                     {class: 'by-hand'},
-                    h('span', {class: 'dim'}, 'If its holder is dead, this breaks it:'),
+                    h('span', {class: 'dim'}, 'If the holder is stuck, this command breaks the lock:'),
                     copyable(break_command(queue)),
                   )
                 : null,
@@ -149,7 +154,7 @@ export function locks_view() {
                         onclick: () =>
                           ask({
                             title: `Break the lock on ${queue.name}?`,
-                            text: `${queue.holders[0].who} is told that it has lost the lock, and whoever waits next gets it. What it was doing (${queue.holders[0].reason}) may be half done.`,
+                            text: `${queue.holders[0].who} loses the lock, and the next waiter acquires it. The holder's operation (${queue.holders[0].reason || 'no reason given'}) may be left incomplete.`,
                             word: 'break',
                             button: 'Break the lock',
                             act: () => break_lock(queue),
@@ -168,12 +173,12 @@ export function locks_view() {
     'main',
     {class: 'page', id: 'main'},
     part('Locks', 'lock', [
-      lost_since('global') ? 'Not known: global is silent' : 'Nobody holds a lock',
-      'One appears here while a shard is reparented, a schema is applied or a keyspace is resharded.',
+      lost_since('global') ? 'Locks are unknown: the global ensemble is unavailable' : 'No locks are held',
+      'Vitess holds a lock while it reparents a shard, applies a schema or reshards a keyspace.',
     ]),
     part('Elections', 'election', [
       'No elections',
-      'Programs that run as one leader with others in reserve would be here.',
+      'Leader elections among clients appear here, with the leader and the other candidates.',
     ]),
   );
 }

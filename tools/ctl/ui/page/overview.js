@@ -9,6 +9,7 @@ import {
   copyable,
   day_and_clock,
   empty,
+  host_of,
   icon,
   in_ms,
   latency_kind,
@@ -22,6 +23,7 @@ import {
   to_shard,
   topoctl,
   whole,
+  with_code,
 } from './parts.js';
 import {distinct_ensembles, ensemble_of, findings_on, lock_of, lock_on_shard, lost_since, state} from './state.js';
 import {ui} from './ui.js';
@@ -41,7 +43,7 @@ const incident = (one, i) =>
         'p',
         {class: 'since'},
         !one.exact
-          ? `since before ${clock(one.since)}, when this page began to watch`
+          ? `since before ${clock(one.since)}, when topoctl ui started`
           : ['for ', ago(one.since), ', since ', clock(one.since)],
       ),
       one.parts.length
@@ -57,11 +59,11 @@ const incident = (one, i) =>
         ? h(
             'details',
             {class: 'said-by'},
-            h('summary', {}, `from ${plural(one.said.length, 'finding')} of doctor and validate`),
+            h('summary', {}, `Based on ${plural(one.said.length, 'finding')} of doctor and validate`),
             h(
               'ul',
               {},
-              one.said.map(([where, what]) => h('li', {}, h('b', {}, where), ' ', what)),
+              one.said.map(([where, what]) => h('li', {}, h('b', {}, where), ': ', with_code(what))),
             ),
           )
         : null,
@@ -72,37 +74,37 @@ function verdict() {
   if (!state.findings) {
     return h(
       'section',
-      {class: 'verdict', 'aria-label': 'What is wrong'},
-      h('div', {class: 'well'}, h('h2', {}, 'Looking'), h('p', {}, 'Not all servers have been asked yet.')),
+      {class: 'verdict', 'aria-label': 'Problems'},
+      h('div', {class: 'well'}, h('h2', {}, 'Checking…'), h('p', {}, 'Some servers have not responded yet.')),
     );
   }
   const {incidents, good, heard} = state.findings;
   const servers = distinct_ensembles().reduce((sum, name) => sum + ensemble_of(name).members.length, 0);
   return h(
     'section',
-    {class: 'verdict', 'aria-label': 'What is wrong'},
+    {class: 'verdict', 'aria-label': 'Problems'},
     incidents.length
       ? h('ol', {class: 'incidents'}, incidents.map(incident))
       : h(
           'div',
           {class: 'well'},
-          h('h2', {}, ui.cut ? `Nothing was wrong at ${clock(ui.cut)}` : 'Nothing is wrong'),
+          h('h2', {}, ui.cut ? `No problems as of ${clock(ui.cut)}` : 'No problems found'),
           h(
             'p',
             {},
             ui.cut
-              ? 'How it is now is not known.'
-              : `All ${servers} servers serve${state.shards.size ? ', and the records agree' : ''}.`,
+              ? 'The current state is unknown.'
+              : `${servers === 1 ? 'The server is' : `All ${servers} servers are`} up${state.shards.size ? ', and the topology records are consistent' : ''}.`,
           ),
         ),
     h(
       'details',
-      {class: 'passed', open: !incidents.length, hidden: !good.length},
-      h('summary', {}, `${plural(good.length, 'check')} passed, the last `, ago(heard), ' ago'),
+      {class: 'passed', hidden: !good.length},
+      h('summary', {}, `${plural(good.length, 'check')} passed `, ago(heard), ' ago'),
       h(
         'ul',
         {},
-        good.map(([where, what]) => h('li', {}, icon('good'), h('b', {}, where), ' ', what)),
+        good.map(([where, what]) => h('li', {}, icon('good'), h('span', {}, h('b', {}, where), ': ', with_code(what)))),
       ),
     ),
   );
@@ -112,7 +114,7 @@ const happened = () =>
   h(
     'section',
     {class: 'events'},
-    h('h2', {class: 'heading'}, 'What changed'),
+    h('h2', {class: 'heading'}, 'Recent changes'),
     h(
       'ol',
       {},
@@ -132,7 +134,7 @@ const held_now = () => {
   return h(
     'section',
     {class: 'held'},
-    h('h2', {class: 'heading'}, h('a', {href: '#/locks'}, 'Locks held now')),
+    h('h2', {class: 'heading'}, h('a', {href: '#/locks'}, 'Held locks')),
     locks.length
       ? h(
           'table',
@@ -154,7 +156,7 @@ const held_now = () => {
                 h(
                   'td',
                   {class: one.waiters.length ? 'tight' : ''},
-                  one.waiters.length ? `${one.waiters.length} wait` : '',
+                  one.waiters.length ? plural(one.waiters.length, 'waiter') : '',
                 ),
                 h('td', {class: 'num'}, ago(one.holders[0].since)),
               ),
@@ -164,7 +166,7 @@ const held_now = () => {
       : h(
           'p',
           {class: 'dim none'},
-          lost_since('global') ? 'Not known: global is silent.' : 'Nobody holds one.',
+          lost_since('global') ? 'Locks are unknown: the global ensemble is unavailable.' : 'No locks are held.',
         ),
   );
 };
@@ -202,7 +204,7 @@ export function picture_head() {
         ? h(
             'span',
             {class: 'lost'},
-            icon('problem', 'silent'),
+            icon('problem', 'unavailable'),
             h(
               'span',
               {class: 'at'},
@@ -235,7 +237,7 @@ export function tablets_in(shard, cell) {
       cell,
       keyspace: shard.keyspace,
       shard: shard.name,
-      host: 'host not known',
+      host: 'unknown host',
     },
   ];
 }
@@ -328,6 +330,8 @@ function keyspace_row(keyspace) {
 
 const ROLE_MARK = {leader: 'leader', standalone: 'leader', follower: 'follower', observer: 'observer'};
 
+const STATE_NAMES = {waits: 'no leader', silent: 'unreachable', unknown: 'status unknown'};
+
 function member_line(one, name) {
   const silent = one.state !== 'serves';
   return h(
@@ -336,12 +340,12 @@ function member_line(one, name) {
       class: `member ${silent ? 'silent' : ROLE_MARK[one.role] || ''}`,
       key: one.address,
       href: `#/servers/${name}`,
-      title: `${one.address}${one.why ? `: ${one.why}` : ''}`,
+      title: `${host_of(one)} (${one.address})${one.cell ? ` in ${one.cell}` : ''}${one.why ? `: ${one.why}` : ''}`,
     },
     one.id === null ? null : h('b', {}, one.id),
-    ' ',
-    silent ? (one.state === 'waits' ? 'no leader' : one.state) : one.role,
-    name === 'global' ? h('span', {class: 'dim'}, ` ${one.cell}`) : null,
+    h('span', {class: 'host-name'}, host_of(one)),
+    h('span', {class: silent ? '' : 'dim'}, silent ? STATE_NAMES[one.state] : one.role),
+    name === 'global' && one.cell ? h('span', {class: 'dim cell'}, `in ${one.cell}`) : null,
   );
 }
 
@@ -424,16 +428,16 @@ function without_keyspaces() {
   const others = state.trees.get('global').znodes - OWN_ZNODES;
   return others > 0 && !state.cells.length
     ? empty(
-        'No topology of Vitess',
-        `There is none in ${state.hello.root}. What the global servers hold, `,
+        'No Vitess topology',
+        `${state.hello.root} contains no topology. The Tree view shows the `,
         h('a', {class: 'goto', href: '#/tree'}, plural(others, 'znode')),
-        ', is in the tree.',
+        ' of this ensemble.',
       )
     : empty(
         'No keyspaces yet',
-        'Cells appear here when Vitess, or ',
+        'Cells appear here when Vitess or ',
         h('code', {}, 'topoctl cell add'),
-        ', writes them; then keyspaces, shards and their tablets.',
+        ' creates them. Keyspaces, shards and tablets appear when Vitess creates them.',
       );
 }
 
@@ -452,7 +456,7 @@ function picture() {
     {},
     h(
       'div',
-      {role: 'table', class: 'map', 'aria-label': 'The toposphere', style: columns()},
+      {role: 'table', class: 'map', 'aria-label': 'The deployment', style: columns()},
       picture_head(),
       h(
         'div',
@@ -470,23 +474,23 @@ function picture() {
       ),
       figure_row(
         'requests',
-        'Of all members, in the last hour',
+        'Total of all members, over the last hour',
         (name) => summed(name, 'requests'),
         per_second,
       ),
       figure_row(
         `writes, ${latency_kind([...state.figures.values()])}`,
-        'The slowest member, in the last hour',
+        'Write latency of the slowest member, over the last hour',
         (name) => worst(name, 'writes'),
         in_ms,
       ),
-      plain_row('disk free', 'Of the member that has the least', disk_of),
+      plain_row('disk free', 'Free disk space of the member that has the least', disk_of),
       state.keyspaces.length
         ? h(
             'div',
             {role: 'row', class: 'row title'},
             h('div', {role: 'rowheader', class: 'label'}, many ? 'keyspaces' : 'shards'),
-            h('div', {role: 'cell'}, many ? 'by key range' : 'primary, and since when'),
+            h('div', {role: 'cell'}, many ? 'by key range' : 'primary and its age'),
             h('div', {role: 'cell', class: 'legend'}, legend()),
           )
         : null,
@@ -499,7 +503,7 @@ function picture() {
           h(
             'a',
             {href: '#/shards'},
-            `${plural(left.length, 'keyspace')} more, with ` +
+            `${plural(left.length, 'more keyspace')}, with ` +
               plural(
                 left.reduce((sum, one) => sum + one.shards.length, 0),
                 'shard',
@@ -511,8 +515,8 @@ function picture() {
       ? null
       : !state.trees.has('global')
         ? empty(
-            'Nothing of it was read',
-            'Cells, keyspaces and shards appear when one of its servers answers.',
+            'The topology has not been read yet',
+            'Cells, keyspaces and shards appear when a global server responds.',
           )
         : without_keyspaces(),
   );

@@ -12,6 +12,11 @@ export const to_shard = (id) => `#/shards/${in_address(id)}`;
 // One that topoctl has made.
 export const to_link = (link) => `#${in_address(link.replace(/^#/, ''))}`;
 
+// topoctl's messages put commands in backticks. A backtick inside shell quotes is part of a name.
+const QUOTED = /((?<!\w)'[^']*'|`(?:'[^']*'|[^`'])+`)/;
+export const with_code = (text, plain = (part) => part) =>
+  text.split(QUOTED).map((part, i) => (i % 2 && part[0] === '`' ? h('code', {}, part.slice(1, -1)) : plain(part)));
+
 // A sentence whose names of shards and tablets lead to them, and are not broken at their hyphens.
 const NAMES = /([\w.]+-\d{10}|\w+\/[0-9a-f]*-[0-9a-f]*|\w+\/0\b)/;
 function tablet_named(alias) {
@@ -21,7 +26,7 @@ function tablet_named(alias) {
   }
   return null;
 }
-export function linked(text) {
+function with_links(text) {
   return text.split(NAMES).map((part, i) => {
     if (i % 2 === 0) return part;
     const tablet = part.includes('/') ? null : tablet_named(part);
@@ -29,6 +34,7 @@ export function linked(text) {
     return state.shards.has(id) ? h('a', {class: 'name-of', href: to_shard(id)}, part) : part;
   });
 }
+export const linked = (text) => with_code(text, with_links);
 
 // ---- words and numbers ---------------------------------------------------------------------------
 
@@ -79,9 +85,12 @@ export const short_number = (value) =>
     : value >= 1000
       ? `${(value / 1000).toFixed(1)} k`
       : whole(value);
-export const per_second = (value) => `${short_number(value)}/s`;
+export const per_second = (value) => `${value > 0 && value < 1 ? Number(value.toFixed(2)) : short_number(value)}/s`;
 export const in_ms = (value) => `${value < 10 ? value.toFixed(value < 1 ? 2 : 1) : Math.round(value)} ms`;
 export const short_alias = (alias) => alias.replace(/-0*(?=\d)/, '-');
+// The name in a member's address. For an IP address or a socket, the name that the member reports.
+export const host_of = (member) =>
+  (/^([\d.]+:|\[|\/)/.test(member.address) && member.hostName) || member.address.replace(/:\d+$/, '');
 // What a tablet is found by: its name is written in two ways.
 export const tablet_text = (tablet) => `${tablet.alias} ${short_alias(tablet.alias)} ${tablet.host}`;
 

@@ -1,7 +1,7 @@
 // What the servers of an ensemble have recorded: causes on a line of time, and the clients of a minute.
 import {get} from './api.js';
 import {h} from './dom.js';
-import {bytes, clock, copyable, icon, sentence, short_number, topoctl} from './parts.js';
+import {bytes, clock, copyable, icon, sentence, short_number, topoctl, with_code} from './parts.js';
 import {now} from './state.js';
 import {changed, ui} from './ui.js';
 
@@ -13,7 +13,7 @@ const COLUMNS = [
   ['bytes', 'Bytes/s', 'bytesPerSecond', (value) => bytes(Math.round(value)), 'wide'],
   ['sessions', 'Sessions', 'sessions', short_number, ''],
   ['new', 'New/s', 'newPerSecond', rate, 'middle'],
-  ['left', 'Left/s', 'leftPerSecond', rate, 'wide'],
+  ['left', 'Abandoned/s', 'leftPerSecond', rate, 'wide'],
   ['refused', 'Refused', 'refused', short_number, 'wide'],
   ['watches', 'Watches', 'watches', short_number, 'middle'],
   ['znodes', 'Znodes added', 'znodes', short_number, 'wide'],
@@ -72,21 +72,24 @@ function cause_row(cause, from, until) {
       cause.severity === 'note' ? null : icon(cause.severity),
       h('span', {class: 'dim'}, `${when} `),
       h('b', {}, cause.where),
-      `: ${cause.what}.`,
-      cause.advice ? h('span', {class: 'dim', style: {'white-space': 'pre-wrap'}}, ` ${sentence(cause.advice)}`) : null,
+      with_code(`: ${cause.what}.`),
+      cause.advice
+        ? h('span', {class: 'dim', style: {'white-space': 'pre-wrap'}}, with_code(` ${sentence(cause.advice)}`))
+        : null,
     ),
     cause.with.length
-      ? h('p', {class: 'dim'}, `With it: ${cause.with.map((one) => `${one.where}: ${one.what}`).join('; ')}`)
+      ? h('p', {class: 'dim'}, with_code(`Related: ${cause.with.map((one) => `${one.where}: ${one.what}`).join('; ')}`))
       : null,
   );
 }
 
 export function causes_of(past, from, until) {
-  if (!past.answer) return h('p', {class: 'causes dim'}, past.why || 'Asking what they have recorded.');
+  if (!past.answer) return h('p', {class: 'causes dim'}, past.why || 'Loading the flight recorder…');
   const {causes, since} = past.answer;
-  if (since === null) return h('p', {class: 'causes dim'}, 'These servers tell no record.');
+  if (since === null) return h('p', {class: 'causes dim'}, 'These servers provide no flight recorder data.');
   const shown = causes.filter((one) => one.to >= from && one.from <= until);
-  const limit = since > until ? 'The record begins later.' : since > from ? `The record begins at ${clock(since)}.` : '';
+  const start = since > until ? 'after this period' : `at ${clock(since)}`;
+  const limit = since > from ? `The recorded data starts ${start}.` : '';
   return h(
     'div',
     {class: 'causes'},
@@ -98,7 +101,8 @@ export function causes_of(past, from, until) {
     h(
       'p',
       {class: 'dim'},
-      since > until ? '' : `${shown.length ? '' : 'Nothing happened. '}Click a chart for the clients of that minute. `,
+      since > until || shown.length ? '' : 'No events were recorded. ',
+      since > until ? '' : 'Click a chart to list the clients of that minute. ',
       limit,
     ),
   );
@@ -119,8 +123,8 @@ function heading([name, title, , , kind]) {
 export function clients_of(ensemble) {
   if (ui.minute === null) return null;
   const {answer, why} = asked('top', {ensemble, at: ui.minute, sort: ui.sort}, ui.minute > now() - 60000);
-  if (!answer) return h('p', {class: 'clients dim'}, why || 'Asking who was there.');
-  if (!answer.to) return h('p', {class: 'clients dim'}, `Nothing is recorded of ${clock(ui.minute)}.`);
+  if (!answer) return h('p', {class: 'clients dim'}, why || 'Loading the clients…');
+  if (!answer.to) return h('p', {class: 'clients dim'}, `No data was recorded at ${clock(ui.minute)}.`);
   const moment = `${new Date(ui.minute).toISOString().slice(0, 19)}Z`;
   return h(
     'div',
@@ -129,7 +133,7 @@ export function clients_of(ensemble) {
     h(
       'table',
       {class: 'plain'},
-      h('thead', {}, h('tr', {}, h('th', {}, 'Who'), COLUMNS.map(heading), h('th', {class: 'middle'}, 'Mostly'))),
+      h('thead', {}, h('tr', {}, h('th', {}, 'Client'), COLUMNS.map(heading), h('th', {class: 'middle'}, 'Top request'))),
       h(
         'tbody',
         {},

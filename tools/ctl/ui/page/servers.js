@@ -1,17 +1,17 @@
 // Every server of every ensemble, and how the chosen ensemble has fared.
 import {line_chart} from './chart.js';
 import {h} from './dom.js';
-import {ago, bytes, clock, day_and_clock, empty, icon, in_ms, latency_kind, per_second, short_number, told, whole} from './parts.js';
+import {ago, bytes, clock, day_and_clock, empty, host_of, icon, in_ms, latency_kind, per_second, short_number, told, whole, with_code} from './parts.js';
 import {causes_of, choose_minute, clients_of, past_of} from './past.js';
 import {distinct_ensembles, ensemble_of, names_of, now, state} from './state.js';
 import {changed, ui} from './ui.js';
 
 const CHARTS = [
-  ['requests', 'Requests', 'answered per second', per_second],
-  ['writes', 'Writes', 'until a majority has them on disk', in_ms],
-  ['reads', 'Reads', 'until they are answered', in_ms],
-  ['flush', 'Disk', 'to make a batch durable', in_ms],
-  ['watches', 'Watches', 'that clients have set', short_number],
+  ['requests', 'Requests', 'per second', per_second],
+  ['writes', 'Write latency', 'until a quorum has fsynced', in_ms],
+  ['reads', 'Read latency', 'until the reply', in_ms],
+  ['flush', 'Fsync latency', 'of the WAL', in_ms],
+  ['watches', 'Watches', 'set by clients', short_number],
   ['events', 'Watch events', 'sent per second', per_second],
 ];
 const LATENCIES = new Set(['writes', 'reads', 'flush']);
@@ -27,12 +27,8 @@ function server_row(one) {
     'tr',
     {key: one.address, class: silent ? 'stale' : ''},
     h('td', {class: 'num'}, told(one.id, String)),
-    h(
-      'td',
-      {class: 'address'},
-      one.address.split(':')[0],
-      h('span', {class: 'port'}, `:${one.address.split(':')[1]}`),
-    ),
+    h('td', {class: 'host-name', title: host_of(one)}, host_of(one)),
+    h('td', {class: 'middle'}, one.address),
     h('td', {class: 'wide'}, one.cell),
     h(
       'td',
@@ -41,8 +37,8 @@ function server_row(one) {
         ? h(
             'span',
             {class: 'lost'},
-            icon('problem', 'silent'),
-            one.since === null ? 'no answer yet' : [one.state === 'waits' ? 'no leader for ' : 'silent for ', ago(one.since)],
+            icon('problem', 'unavailable'),
+            one.since === null ? 'not responding' : [one.state === 'waits' ? 'no leader for ' : 'unreachable for ', ago(one.since)],
           )
         : h('span', {class: `role ${one.role}`}, one.role),
     ),
@@ -60,7 +56,7 @@ function server_row(one) {
 function said_of_losses(name) {
   const good = state.findings ? state.findings.good : [];
   const found = good.find(([where, , id]) => where === name && id === 'good.quorum');
-  return found ? `; ${found[1]}` : '';
+  return found ? with_code(`; ${found[1]}`) : '';
 }
 
 function choose_span(span, day) {
@@ -142,9 +138,9 @@ function figures_of(chosen, live, ensembles) {
           class: 'download',
           href: `/api/record?ensemble=${encodeURIComponent(chosen.name)}`,
           download: `${chosen.name}.record`,
-          title: 'For topoctl doctor --record',
+          title: 'topoctl doctor --record reads this file',
         },
-        'Download the record',
+        'Download the diagnostics bundle',
       ),
       h('span', {class: 'dim'}, ui.at === null ? '' : `at ${clock(from + ui.at * (until - from))}`),
     ),
@@ -167,7 +163,7 @@ function figures_of(chosen, live, ensembles) {
             const id = figures.members[i];
             const member = chosen.members.find((one) => one.id === id) || {};
             return {
-              name: (chosen.name === 'global' && member.cell) || `server ${id}`,
+              name: `server ${id}${member.address ? ` on ${host_of(member)}` : ''}`,
               strong: figures === live && member.role === 'leader' && member.state === 'serves',
               serves: figures !== live || member.state === 'serves',
               values: values.slice(-points),
@@ -184,20 +180,21 @@ export function servers_view(rest) {
   const ensembles = distinct_ensembles().map(ensemble_of);
   const chosen = state.ensembles.get(state.same_as.get(rest) || rest) || ensembles[0];
   if (!chosen) {
-    return h('main', {class: 'page', id: 'main'}, empty('Asking', 'No server has answered yet.'));
+    return h('main', {class: 'page', id: 'main'}, empty('Loading…', 'No server has responded yet.'));
   }
   const figures = state.figures.get(chosen.name);
   const headings = [
-    ['', 'num'],
-    ['Address', ''],
-    ['Stands in', 'wide'],
+    ['Id', 'num'],
+    ['Host', ''],
+    ['Address', 'middle'],
+    ['Cell', 'wide'],
     ['Role', ''],
-    ['Behind', 'num middle', 'Transactions that it has not on its disk yet'],
-    ['Clients', 'num wide'],
+    ['Lag', 'num middle', 'Transactions that the member has not yet written to disk'],
+    ['Connections', 'num wide'],
     ['Watches', 'num wide'],
     ['Znodes', 'num wide'],
     ['Disk free', 'num'],
-    ['Up for', 'num wide'],
+    ['Uptime', 'num wide'],
     ['Version', 'num wide'],
   ];
   return h(
@@ -225,17 +222,17 @@ export function servers_view(rest) {
             {class: 'of'},
             h(
               'th',
-              {colspan: 11, scope: 'rowgroup'},
+              {colspan: headings.length, scope: 'rowgroup'},
               h('a', {href: `#/servers/${one.name}`}, names_of(one.name)),
               ' ',
               h(
                 'span',
                 {class: serving === one.members.length ? 'dim' : serving ? 'tight' : 'lost'},
                 serving
-                  ? `${serving} of ${one.members.length} serve${said_of_losses(one.name)}`
+                  ? [`${serving} of ${one.members.length} up`, said_of_losses(one.name)]
                   : one.members.length === 1
-                    ? 'its only server does not answer'
-                    : `none of its ${one.members.length} servers answers`,
+                    ? 'the only server is unavailable'
+                    : `all ${one.members.length} servers are unavailable`,
               ),
             ),
           ),

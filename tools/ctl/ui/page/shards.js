@@ -17,6 +17,7 @@ import {
   to_shard,
   whole,
   windowed,
+  with_code,
 } from './parts.js';
 import {ensemble_of, findings_on, lock_on_shard, lost_since, state} from './state.js';
 import {changed, ui} from './ui.js';
@@ -61,13 +62,13 @@ function reparent(shard) {
   return h(
     'section',
     {},
-    h('h3', {class: 'heading'}, 'Moving the primary'),
+    h('h3', {class: 'heading'}, 'Reparenting'),
     h(
       'ul',
       {class: 'checks'},
       check(
         !lock,
-        'Nobody holds the lock of this shard or its keyspace.',
+        'The shard and its keyspace are not locked.',
         lock
           ? h(
               'a',
@@ -78,26 +79,26 @@ function reparent(shard) {
       ),
       check(
         !lost.length,
-        'All cells with its tablets can be read.',
+        'All cells with tablets of this shard are reachable.',
         lost
           .map((cell) =>
             is_unread(cell)
-              ? `${cell} cannot be read: which tablets it has is not known.`
-              : `${cell} cannot be read: its tablets are as of ${clock(lost_since(cell))}.`,
+              ? `Cell ${cell} is unavailable, so its tablets are unknown.`
+              : `Cell ${cell} is unavailable, so its tablets are shown as of ${clock(lost_since(cell))}.`,
           )
           .join(' '),
       ),
       check(
         !wrong.length,
-        'Its records agree.',
-        wrong.length ? `Its records disagree: ${wrong[0].what}.` : '',
+        'The topology records are consistent.',
+        wrong.length ? with_code(`The topology records are inconsistent: ${wrong[0].what}.`) : '',
       ),
-      shard.durability === 'none'
+      shard.durability === 'none' || !candidates.length
         ? check(candidates.length > 0, 'A replica can take over.', 'No replica can take over.')
         : check(
         candidates.length > 1,
-        `${candidates.length} replicas can take over, and others are left to acknowledge (${shard.durability}).`,
-        `${plural(candidates.length, 'replica')} can take over: with ${shard.durability}, nobody would be left to acknowledge its writes.`,
+        `${candidates.length} replicas can take over, and another replica remains to acknowledge writes (${shard.durability}).`,
+        `${plural(candidates.length, 'replica')} can take over. With ${shard.durability}, no replica would remain to acknowledge writes.`,
           ),
     ),
     chosen
@@ -119,11 +120,11 @@ function reparent(shard) {
               candidates.map((tablet) => h('option', {value: tablet.alias, key: tablet.alias}, tablet.alias)),
             ),
           ),
-          h('p', {class: 'dim'}, 'How far each replica is, the topology does not know. Ask first:'),
+          h('p', {class: 'dim'}, 'The topology does not store replication positions. Check them first:'),
           copyable(`vtctldclient ShardReplicationPositions ${shell_operand(shard.id)}`),
           home_lost
-            ? h('p', {class: 'dim'}, `If MySQL in ${shard.cell} is gone as well:`)
-            : h('p', {class: 'dim'}, 'Then:'),
+            ? h('p', {class: 'dim'}, `If MySQL in ${shard.cell} is also down, run:`)
+            : h('p', {class: 'dim'}, 'Then reparent the shard:'),
           copyable(
             `vtctldclient ${home_lost ? 'EmergencyReparentShard' : 'PlannedReparentShard'} --new-primary ${in_shell(chosen.alias)} ${shell_operand(shard.id)}`,
           ),
@@ -241,7 +242,7 @@ export function shards_view(rest) {
           },
         }),
         [
-          ['is:wrong', 'wrong'],
+          ['is:wrong', 'with problems'],
           ['is:locked', 'locked'],
         ].map(([word, title]) =>
           h(
@@ -286,13 +287,13 @@ export function shards_view(rest) {
             )
           : empty(
               state.shards.size
-                ? 'No shard is like that'
+                ? 'No shard matches'
                 : lost_since('global')
-                  ? 'Not known: global is silent'
+                  ? 'Shards are unknown: the global ensemble is unavailable'
                   : 'No shards yet',
               state.shards.size
-                ? 'Words are looked for in keyspaces, shards, tablets and hosts; all must be there.'
-                : 'They appear when a keyspace is created.',
+                ? 'The filter covers keyspaces, shards, tablets and hosts. All words must match.'
+                : 'Shards appear here when Vitess creates them.',
             ),
       ),
     ),

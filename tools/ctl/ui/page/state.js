@@ -120,6 +120,10 @@ export const all_ensembles = () => ['global', ...state.cells].filter((name) => s
 export const distinct_ensembles = () => all_ensembles().filter((name) => !state.same_as.has(name));
 // "global, zone1" for servers that hold both topologies.
 export const names_of = (name) => [name, ...state.cells.filter((cell) => state.same_as.get(cell) === name)].join(', ');
+export function deployment_name() {
+  const {deployment, members} = ensemble_of('global');
+  return deployment || state.hello.context || (members.length ? members[0].address : 'topoctl ui');
+}
 export const lost_since = (name) => ensemble_of(name).lost;
 
 export const findings_on = (id) =>

@@ -15,6 +15,7 @@ import {
   topoctl,
   whole,
   windowed,
+  with_code,
 } from './parts.js';
 import {all_ensembles, ensemble_of, lost_since, state} from './state.js';
 import {narrow} from './shards.js';
@@ -42,7 +43,7 @@ function tree_rows() {
     for (const child of inside.list) add(ensemble, below(path, child.name), child.name, depth + 1, child);
     const left = inside.count - inside.list.length;
     if (left > 0) {
-      const more = `${whole(left)} more: search finds them`;
+      const more = `${whole(left)} more (use the search)`;
       rows.push({id: `${id} more`, ensemble, path, name: more, depth: depth + 1, node: {children: 0}});
     }
   };
@@ -122,9 +123,9 @@ async function write(ensemble, node, value) {
   try {
     const done = await change('write', {ensemble, path, czxid, version, value});
     ui.draft = null;
-    say(`Written: version ${done.version} of ${path}`);
+    say(`Version ${done.version} of ${path} was written.`);
   } catch (error) {
-    say(`Nothing was written: ${error.message}`);
+    say(`The write failed: ${error.message}`);
   }
 }
 
@@ -182,7 +183,7 @@ function editor(node, ensemble) {
       ? h(
           'p',
           {class: 'lost', role: 'alert'},
-          `Somebody wrote version ${node.version} meanwhile. Nothing was written; the change below is against theirs.`,
+          `Another client wrote version ${node.version} in the meantime. Your change is not saved yet, and is compared with that version below.`,
         )
       : null,
     h(
@@ -213,7 +214,7 @@ function editor(node, ensemble) {
             changed();
           },
         },
-        'Change it again',
+        'Continue editing',
       ),
     ),
   );
@@ -226,10 +227,40 @@ function related(node) {
   return shard ? `${shard[1]}/${shard[2]}` : '';
 }
 
+// The fields have the names that ZooKeeper and `topoctl stat` use.
+const field_list = (fields) =>
+  h('dl', {class: 'fields mono'}, fields.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value))));
+
+const PERMISSIONS = {c: 'create', d: 'delete', r: 'read', w: 'write', a: 'admin'};
+
+// `entry` is "scheme:id:permissions", and the id may contain colons.
+function acl_row(entry) {
+  const [, scheme, id, letters] = entry.match(/^([^:]*):(.*):(\w*)$/s);
+  const permissions = [...letters].map((letter) => PERMISSIONS[letter]).join(', ') || 'none';
+  return h('tr', {}, h('td', {}, scheme), h('td', {class: 'host'}, id), h('td', {}, permissions));
+}
+
+const metadata = (node) => [
+  h(
+    'section',
+    {class: 'acl', key: 'acl'},
+    h('h3', {class: 'heading'}, 'ACL'),
+    node.acl
+      ? h(
+          'table',
+          {class: 'plain'},
+          h('thead', {}, h('tr', {}, ['Scheme', 'Id', 'Permissions'].map((title) => h('th', {}, title)))),
+          h('tbody', {}, node.acl.map(acl_row)),
+        )
+      : h('p', {class: 'dim'}, 'The ACL cannot be read.'),
+  ),
+  node.stat ? h('section', {key: 'stat'}, h('h3', {class: 'heading'}, 'Stat'), field_list(Object.entries(node.stat))) : null,
+];
+
 function node_detail(ensemble, path) {
   const node = node_at(ensemble, path);
-  if (!node) return h('aside', {class: 'detail'}, empty('Reading', h('code', {}, path)));
-  if (node.why) return h('aside', {class: 'detail'}, empty('It cannot be shown', node.why));
+  if (!node) return h('aside', {class: 'detail'}, empty('Loading…', h('code', {}, path)));
+  if (node.why) return h('aside', {class: 'detail'}, empty('The znode cannot be shown', with_code(node.why)));
   const lost = lost_since(ensemble);
   const parts = path.split('/').slice(1).filter(Boolean);
   const is_editable = ['record', 'text'].includes(node.encoding);
@@ -254,10 +285,10 @@ function node_detail(ensemble, path) {
       ? h(
           'p',
           {class: 'stale note'},
-          icon('problem', 'silent'),
+          icon('problem', 'unavailable'),
           ensemble_of(ensemble).heard === null
-            ? `${ensemble} has not answered yet: nothing of it is known.`
-            : `${ensemble} is silent. This is from ${clock(lost)}.`,
+            ? `The ensemble ${ensemble} has not responded yet.`
+            : `The ensemble ${ensemble} is unavailable. The znode is shown as of ${clock(lost)}.`,
         )
       : null,
     path === '/'
@@ -268,10 +299,10 @@ function node_detail(ensemble, path) {
           [
             node.denied ? 'not readable' : node.kind || 'no data',
             `version ${node.version}`,
-            [`written `, ago(node.written), ' ago'],
+            ['modified ', ago(node.written), ' ago'],
             node.bytes ? plural(node.bytes, 'byte') : null,
             node.children ? plural(node.children, 'child', 'children') : null,
-            node.owner ? `ephemeral of session ${node.owner}` : null,
+            node.owner ? `ephemeral, owned by session ${node.owner}` : null,
           ]
             .filter(Boolean)
             .map((one, i) => [i ? ' · ' : '', one]),
@@ -281,9 +312,11 @@ function node_detail(ensemble, path) {
       : [
           node.denied
             ? empty(
-                'You may not read this',
-                `Its access control list wants ${node.denied}. Give topoctl those credentials by `,
+                'Permission denied',
+                `The ACL requires ${node.denied}. Pass those credentials to topoctl with `,
                 h('code', {}, '--auth-file'),
+                ' or ',
+                h('code', {}, '--tls-cert'),
                 '.',
               )
             : null,
@@ -317,13 +350,13 @@ function node_detail(ensemble, path) {
                     onclick: () =>
                       ask({
                         title: `Delete ${parts[parts.length - 1]}?`,
-                        text: `${path}, version ${node.version}. A backup or an export can bring it back; its version starts anew.`,
+                        text: `This deletes version ${node.version} of ${path}. The history or a backup can restore the znode, but its version then restarts at 0.`,
                         word: parts[parts.length - 1],
-                        button: 'Delete it',
+                        button: 'Delete the znode',
                         act: async () => {
                           const {czxid, version} = node;
                           await change('delete', {ensemble, path, czxid, version});
-                          say(`Deleted: ${path}`);
+                          say(`${path} was deleted.`);
                         },
                       }),
                   },
@@ -336,11 +369,11 @@ function node_detail(ensemble, path) {
       ? h(
           'p',
           {},
-          h('a', {class: 'goto', href: to_shard(related(node))}, `${related(node)} among the shards`),
+          h('a', {class: 'goto', href: to_shard(related(node))}, `Show the shard ${related(node)}`),
         )
       : null,
-    ui.draft ? null : h('p', {class: 'dim'}, 'In a shell:'),
     ui.draft ? null : copyable(topoctl(...(ensemble === 'global' ? [] : ['--cell', ensemble]), 'get', path)),
+    ui.draft ? null : metadata(node),
   );
 }
 
@@ -465,7 +498,7 @@ export function tree_view(rest) {
               ),
             {role: 'tree', 'aria-label': 'Znodes', onkeydown: move},
           )
-        : empty('Nothing like that', 'Names and decoded values are searched; all words must be there.'),
+        : empty('No znode matches', 'The search covers names and decoded values. All words must match.'),
     ),
     rest
       ? node_detail(ensemble, path)
@@ -473,8 +506,8 @@ export function tree_view(rest) {
           'aside',
           {class: 'detail none'},
           empty(
-            'Choose a znode',
-            'Every ensemble has a tree of its own. Vitess keeps cells, keyspaces and shards in global, and tablets in the tree of their cell.',
+            'Select a znode',
+            'Each ensemble has its own tree. Vitess stores cells, keyspaces and shards in the global tree, and tablets in the tree of their cell.',
           ),
         ),
   );
