@@ -1,5 +1,6 @@
 // The frame: address, keys, search, theme; and one drawing per frame of the screen at most.
 import {h, render} from './dom.js';
+import {history_view} from './history.js';
 import {follow_if_seen, look} from './live.js';
 import {locks_view} from './locks.js';
 import {legend, overview} from './overview.js';
@@ -27,6 +28,7 @@ const VIEWS = [
   ['locks', 'Locks', locks_view],
   ['servers', 'Servers', servers_view],
   ['tree', 'Tree', tree_view],
+  ['history', 'History', history_view],
 ];
 
 // ---- search over everything ----------------------------------------------------------------------
@@ -40,7 +42,7 @@ function hits() {
   some(
     state.keyspaces.filter((one) => one.name.includes(text)),
     3,
-  ).forEach((one) => add('keyspace', one.name, plural(one.shards.length, 'shard'), `#/shards?${one.name}/`));
+  ).forEach((one) => add('keyspace', one.name, plural(one.shards.length, 'shard'), to_shard(one.name)));
   some(
     [...state.shards.values()].filter((one) => one.id.includes(text)),
     4,
@@ -138,7 +140,7 @@ function search_box() {
                   ),
                 ),
               )
-            : h('li', {class: 'nothing'}, 'No name or value matches.'),
+            : h('li', {class: 'nothing'}, 'No name or value matches. The History view lists deleted znodes.'),
         )
       : null,
   );
@@ -147,7 +149,7 @@ function search_box() {
 // ---- dialogs -------------------------------------------------------------------------------------
 
 const WORDS_OF_KEYS = [
-  ['1 – 5', 'Switch the view'],
+  ['1 – 6', 'Switch the view'],
   ['/', 'Search everything'],
   ['↑ ↓ j k', 'Move through shards and znodes'],
   ['← →', 'Collapse or expand a znode'],
@@ -228,6 +230,7 @@ const dialog = () =>
         'dialog',
         {
           key: 'dialog',
+          class: ui.dialog.content ? 'large' : undefined,
           'aria-label': ui.dialog.title || 'Help',
           onclose: () => {
             ui.dialog = null;
@@ -237,7 +240,7 @@ const dialog = () =>
             if (event.target.tagName === 'DIALOG') close_dialog();
           },
         },
-        h('div', {}, ui.dialog.help ? help() : question(ui.dialog)),
+        h('div', {}, ui.dialog.help ? help() : (ui.dialog.content || question)(ui.dialog)),
       )
     : null;
 
@@ -338,14 +341,18 @@ function read_address() {
   }
 }
 
+let drawn_address = null;
+
 function draw() {
   if (!state.hello) return;
   const [address, asked] = read_address();
   if (asked !== undefined) {
-    if (address === 'shards') ui.filter = asked;
+    if (address.startsWith('shards')) ui.filter = asked;
     if (address === 'tree') ui.looking = asked;
-    history.replaceState(null, '', `#/${address}`);
+    history.replaceState(null, '', location.hash.split('?')[0]);
   }
+  if (address !== drawn_address) ui.timeline = null;
+  drawn_address = address;
   const slash = address.indexOf('/');
   const name = slash < 0 ? address : address.slice(0, slash);
   const view = VIEWS.find(([id]) => id === name) || VIEWS[0];

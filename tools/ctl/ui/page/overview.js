@@ -114,7 +114,7 @@ const happened = () =>
   h(
     'section',
     {class: 'events'},
-    h('h2', {class: 'heading'}, 'Recent changes'),
+    h('h2', {class: 'heading'}, 'Recent changes', h('a', {class: 'goto', href: '#/history'}, 'Full history')),
     h(
       'ol',
       {},
@@ -297,7 +297,7 @@ function keyspace_row(keyspace) {
     h(
       'div',
       {role: 'rowheader', class: 'label'},
-      h('a', {href: `#/shards?${keyspace.name}/`, title: keyspace.name}, long_name(keyspace.name)),
+      h('a', {href: `${to_shard(keyspace.name)}?${encodeURIComponent(keyspace.name)}/`, title: keyspace.name}, long_name(keyspace.name)),
       trouble ? icon('problem') : null,
       lock ? icon('lock') : null,
     ),

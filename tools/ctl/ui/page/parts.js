@@ -9,6 +9,7 @@ import {changed, ui} from './ui.js';
 const in_address = (text) => encodeURI(text).replace(/[?#]/g, encodeURIComponent);
 export const to_node = (ensemble, path) => `#/tree/${in_address(ensemble + path)}`;
 export const to_shard = (id) => `#/shards/${in_address(id)}`;
+export const to_history = (ensemble, path) => `#/history/${in_address(ensemble + path)}`;
 // One that topoctl has made.
 export const to_link = (link) => `#${in_address(link.replace(/^#/, ''))}`;
 
@@ -121,6 +122,18 @@ export function long_name(name, behind = 0) {
 }
 
 export const empty = (title, ...rest) => h('div', {class: 'empty'}, h('b', {}, title), h('p', {}, rest));
+
+const DIFF_CLASSES = {'+': 'came', '-': 'went'};
+// Each line starts with "+", "-" or a space.
+export function diff_view(lines, omitted = 0) {
+  if (!lines.length) return null;
+  return h(
+    'pre',
+    {class: 'changes'},
+    lines.map((line) => h('span', {class: DIFF_CLASSES[line[0]]}, `${line[0]} ${line.slice(1)}\n`)),
+    omitted ? h('span', {class: 'dim'}, `The diff omits ${plural(omitted, 'more line')}.`) : null,
+  );
+}
 
 // The page's counterparts of shell_word and shell_operand in proto/base/escape.h, with the same results.
 const octal_escapes = (text) =>

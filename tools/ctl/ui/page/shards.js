@@ -20,6 +20,7 @@ import {
   with_code,
 } from './parts.js';
 import {ensemble_of, findings_on, lock_on_shard, lost_since, state} from './state.js';
+import {timeline} from './timeline.js';
 import {changed, ui} from './ui.js';
 
 export const narrow = () => window.innerWidth < 720;
@@ -133,22 +134,33 @@ function reparent(shard) {
   );
 }
 
+// `id` is a keyspace, or "keyspace/shard".
+const path_of = (id) => `${state.hello.root.replace(/\/$/, '')}/keyspaces/${id.replace('/', '/shards/')}`;
+
+function keyspace_detail(keyspace) {
+  const shard_link = ({name}) => [h('a', {class: 'goto', href: to_shard(`${keyspace.name}/${name}`)}, name), ' '];
+  return h(
+    'dl',
+    {},
+    h('dt', {}, 'Durability'),
+    h('dd', {}, keyspace.durability),
+    h('dt', {}, 'Shards'),
+    h('dd', {class: 'shard-links'}, keyspace.shards.length ? keyspace.shards.map(shard_link) : 'none'),
+    h('dt', {}, 'Record'),
+    h('dd', {}, h('a', {class: 'goto', href: to_node('global', `${path_of(keyspace.name)}/Keyspace`)}, 'Keyspace')),
+  );
+}
+
 function shard_detail(shard) {
   const tablets = state.cells
     .flatMap((cell) => tablets_in(shard, cell))
     .sort((a, b) => (b.type === 'PRIMARY') - (a.type === 'PRIMARY') || a.cell.localeCompare(b.cell));
-  return h(
-    'aside',
-    {class: 'detail', 'aria-label': shard.id},
-    h(
-      'header',
-      {},
-      h('h2', {}, shard.id),
-      h('a', {class: 'close', href: '#/shards', 'aria-label': 'Close'}, '×'),
-    ),
+  return [
     h(
       'dl',
       {},
+      h('dt', {}, 'Keyspace'),
+      h('dd', {}, h('a', {class: 'goto', href: to_shard(shard.keyspace)}, shard.keyspace)),
       h('dt', {}, 'Primary'),
       h('dd', {}, shard.primary || 'none'),
       h('dt', {}, 'Since'),
@@ -159,7 +171,7 @@ function shard_detail(shard) {
         {},
         h(
           'a',
-          {href: to_node('global', `${state.hello.root}/keyspaces/${shard.id.replace('/', '/shards/')}/Shard`)},
+          {class: 'goto', href: to_node('global', `${path_of(shard.id)}/Shard`)},
           `Shard, version ${shard.version}`,
         ),
       ),
@@ -204,6 +216,22 @@ function shard_detail(shard) {
       ),
     ),
     reparent(shard),
+  ];
+}
+
+// A keyspace or a shard that has been deleted still has its history.
+function detail(id) {
+  const shard = state.shards.get(id);
+  const keyspace = state.keyspaces.find((one) => one.name === id);
+  const missing = `The ${id.includes('/') ? 'shard' : 'keyspace'} was not found`;
+  return h(
+    'aside',
+    {class: 'detail', 'aria-label': id},
+    h('header', {}, h('h2', {}, id), h('a', {class: 'close', href: '#/shards', 'aria-label': 'Close'}, '×')),
+    shard ? shard_detail(shard) : null,
+    keyspace ? keyspace_detail(keyspace) : null,
+    shard || keyspace ? null : empty(missing, 'If it was deleted, the history shows when and by whom.'),
+    timeline('global', path_of(id), true),
   );
 }
 
@@ -223,7 +251,7 @@ export function shards_view(rest) {
   };
   return h(
     'main',
-    {class: `split ${chosen ? 'chosen' : ''}`, id: 'main'},
+    {class: `split ${rest ? 'chosen' : ''}`, id: 'main'},
     h(
       'section',
       {class: 'list'},
@@ -297,10 +325,6 @@ export function shards_view(rest) {
             ),
       ),
     ),
-    chosen
-      ? shard_detail(chosen)
-      : rest
-        ? h('aside', {class: 'detail'}, empty(`There is no shard ${rest}`, 'It may have been deleted.'))
-        : null,
+    rest ? detail(rest) : null,
   );
 }

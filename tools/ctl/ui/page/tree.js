@@ -6,6 +6,7 @@ import {
   ago,
   clock,
   copyable,
+  diff_view,
   empty,
   icon,
   plural,
@@ -19,6 +20,7 @@ import {
 } from './parts.js';
 import {all_ensembles, ensemble_of, lost_since, state} from './state.js';
 import {narrow} from './shards.js';
+import {timeline} from './timeline.js';
 import {ask, changed, say, ui} from './ui.js';
 import {children_of, found_by, node_at} from './znodes.js';
 
@@ -111,10 +113,10 @@ function line_changes(before, after) {
   )
     ++tail;
   return [
-    ...a.slice(Math.max(0, head - 2), head).map((line) => [' ', line]),
-    ...a.slice(head, a.length - tail).map((line) => ['−', line]),
-    ...b.slice(head, b.length - tail).map((line) => ['+', line]),
-    ...a.slice(a.length - tail, a.length - tail + 2).map((line) => [' ', line]),
+    ...a.slice(Math.max(0, head - 2), head).map((line) => ` ${line}`),
+    ...a.slice(head, a.length - tail).map((line) => `-${line}`),
+    ...b.slice(head, b.length - tail).map((line) => `+${line}`),
+    ...a.slice(a.length - tail, a.length - tail + 2).map((line) => ` ${line}`),
   ];
 }
 
@@ -186,13 +188,7 @@ function editor(node, ensemble) {
           `Another client wrote version ${node.version} in the meantime. Your change is not saved yet, and is compared with that version below.`,
         )
       : null,
-    h(
-      'pre',
-      {class: 'changes'},
-      line_changes(text_of(node), draft.text).map(([sign, line]) =>
-        h('span', {class: sign === '+' ? 'came' : sign === '−' ? 'went' : ''}, `${sign} ${line}\n`),
-      ),
-    ),
+    diff_view(line_changes(text_of(node), draft.text)),
     h(
       'p',
       {class: 'buttons'},
@@ -260,7 +256,10 @@ const metadata = (node) => [
 function node_detail(ensemble, path) {
   const node = node_at(ensemble, path);
   if (!node) return h('aside', {class: 'detail'}, empty('Loading…', h('code', {}, path)));
-  if (node.why) return h('aside', {class: 'detail'}, empty('The znode cannot be shown', with_code(node.why)));
+  if (node.why) {
+    const problem = empty('The znode cannot be shown', with_code(node.why));
+    return h('aside', {class: 'detail'}, problem, timeline(ensemble, path, true));
+  }
   const lost = lost_since(ensemble);
   const parts = path.split('/').slice(1).filter(Boolean);
   const is_editable = ['record', 'text'].includes(node.encoding);
@@ -297,7 +296,7 @@ function node_detail(ensemble, path) {
           'p',
           {class: 'dim stat'},
           [
-            node.denied ? 'not readable' : node.kind || 'no data',
+            node.denied ? 'not readable' : node.encoding === 'null' || !node.kind ? 'no data' : node.kind,
             `version ${node.version}`,
             ['modified ', ago(node.written), ' ago'],
             node.bytes ? plural(node.bytes, 'byte') : null,
@@ -373,7 +372,7 @@ function node_detail(ensemble, path) {
         )
       : null,
     ui.draft ? null : copyable(topoctl(...(ensemble === 'global' ? [] : ['--cell', ensemble]), 'get', path)),
-    ui.draft ? null : metadata(node),
+    ui.draft ? null : [timeline(ensemble, path, false), metadata(node)],
   );
 }
 

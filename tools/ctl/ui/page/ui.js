@@ -13,6 +13,7 @@ export const ui = {
   copied: '',
   said: '',
   draft: null,
+  timeline: null,
   dialog: null,
   search: '',
   hit: 0,

@@ -1,0 +1,36 @@
+// The History view: the timeline of any path, including one that no longer exists.
+import {h} from './dom.js';
+import {to_history} from './parts.js';
+import {all_ensembles, ensemble_of, state} from './state.js';
+import {open_timeline, timeline} from './timeline.js';
+import {ui} from './ui.js';
+
+const root_of = (ensemble) => (ensemble === 'global' ? state.hello.root : ensemble_of(ensemble).root) || '/';
+
+// `rest` is an ensemble and a path. The defaults are the global ensemble and its topology's root.
+export function history_view(rest) {
+  const slash = rest.indexOf('/');
+  const ensemble = (slash < 0 ? rest : rest.slice(0, slash)) || 'global';
+  const path = slash < 0 ? root_of(ensemble) : rest.slice(slash);
+  if (!ui.timeline) open_timeline(ensemble, path, true);
+  const onsubmit = (event) => {
+    event.preventDefault();
+    const typed = event.target.elements.path.value.replace(/^\/+|\/+$/g, '');
+    location.hash = to_history(ensemble, `/${typed}`);
+  };
+  const ensemble_link = (name) =>
+    h('a', {key: name, href: to_history(name, root_of(name)), 'aria-current': name === ensemble ? 'true' : undefined}, name);
+  return h(
+    'main',
+    {class: 'page history', id: 'main'},
+    h(
+      'form',
+      {class: 'tools', onsubmit},
+      h('div', {class: 'choice', role: 'group', 'aria-label': 'Ensemble'}, all_ensembles().map(ensemble_link)),
+      h('input', {name: 'path', key: ensemble + path, class: 'mono', 'aria-label': 'Path', value: path, spellcheck: 'false'}),
+      h('button', {key: 'show'}, 'Show'),
+      h('span', {class: 'dim', key: 'hint'}, 'The path may be that of a deleted znode.'),
+    ),
+    timeline(ensemble, path, true),
+  );
+}

@@ -1,0 +1,107 @@
+// The dialog that shows the plan of an undo, and executes it after a confirmation.
+import {change} from './api.js';
+import {h} from './dom.js';
+import {diff_view, icon, plural, sentence, with_code} from './parts.js';
+import {ask, changed, close_dialog, say, ui} from './ui.js';
+
+// An error of `execute` stays visible beside the new plan.
+async function load_plan(undo) {
+  undo.is_busy = true;
+  changed();
+  const result = await change('undo', undo.request).then(
+    (plan) => ({plan}),
+    (error) => ({plan: null, why: error.message}),
+  );
+  Object.assign(undo, result, {is_busy: false});
+  changed();
+}
+
+// The token makes topoctl refuse any plan other than the one that the user has seen.
+async function execute(undo) {
+  Object.assign(undo, {is_busy: true, why: ''});
+  changed();
+  try {
+    const done = await change('undo', {...undo.request, token: undo.plan.token});
+    if (ui.dialog && ui.dialog.undo === undo) close_dialog();
+    say(sentence(done.summary));
+    undo.on_done();
+  } catch (error) {
+    Object.assign(undo, {why: error.message});
+    if (!ui.dialog || ui.dialog.undo !== undo) say(`The undo failed: ${error.message}`);
+    await load_plan(undo);
+  }
+}
+
+const problem = (text) => h('p', {class: 'note', role: 'alert'}, icon('problem'), with_code(sentence(text)));
+
+function znode_list(kind, title, list) {
+  if (!list.length) return null;
+  return h(
+    'section',
+    {class: kind},
+    h('h3', {class: 'heading'}, title),
+    h('ul', {}, list.map((one) => h('li', {}, h('span', {class: 'mono'}, one.path), `: ${one.why}`))),
+  );
+}
+
+function step_list({steps, count}) {
+  if (!count) return null;
+  const step_item = ({step, path, lines}) =>
+    h('li', {}, h('p', {class: 'change'}, h('b', {}, step), h('span', {class: 'mono'}, path)), diff_view(lines));
+  return h(
+    'section',
+    {class: 'steps'},
+    h('h3', {class: 'heading'}, plural(count, 'step')),
+    h('ol', {}, steps.map(step_item)),
+    count > steps.length ? h('p', {class: 'dim'}, `The list omits ${plural(count - steps.length, 'more step')}.`) : null,
+  );
+}
+
+function skip_choice(undo) {
+  const onchange = (event) => {
+    undo.request.skipChanged = event.target.checked;
+    undo.why = '';
+    load_plan(undo);
+  };
+  return h(
+    'label',
+    {key: 'skip'},
+    h('input', {type: 'checkbox', checked: undo.request.skipChanged, disabled: undo.is_busy, onchange}),
+    'Skip the znodes that have changed since, and undo the rest',
+  );
+}
+
+function content(undo) {
+  const {plan} = undo;
+  const can_run = plan && plan.count > 0 && !plan.refusal && !undo.is_busy;
+  return [
+    h('h2', {}, 'Undo these changes?'),
+    undo.why ? problem(undo.why) : null,
+    plan && plan.refusal ? problem(plan.refusal) : null,
+    plan && !plan.refusal ? h('p', {}, with_code(sentence(plan.summary))) : null,
+    plan
+      ? h(
+          'div',
+          {class: 'plan', key: 'plan', tabindex: 0},
+          znode_list('conflicts', 'Conflicts', plan.conflicts),
+          znode_list('skipped', 'Skipped znodes', plan.skipped),
+          step_list(plan),
+        )
+      : null,
+    undo.request.skipChanged || (plan && plan.conflicts.length) ? skip_choice(undo) : null,
+    h(
+      'p',
+      {class: 'buttons', key: 'buttons'},
+      h('button', {type: 'button', class: 'danger main', disabled: !can_run, onclick: () => execute(undo)}, 'Apply the plan'),
+      h('button', {type: 'button', onclick: close_dialog}, 'Close'),
+      undo.is_busy ? h('span', {class: 'dim', role: 'status'}, 'Waiting for topoctl…') : null,
+    ),
+  ];
+}
+
+// `request` selects the changes, as POST /api/undo expects it.
+export function ask_to_undo(request, on_done) {
+  const undo = {request: {...request, skipChanged: false}, on_done, plan: null, why: ''};
+  ask({title: 'Undo', undo, content: () => content(undo)});
+  load_plan(undo);
+}
