@@ -12,7 +12,9 @@ export function history_view(rest) {
   const slash = rest.indexOf('/');
   const ensemble = (slash < 0 ? rest : rest.slice(0, slash)) || 'global';
   const path = slash < 0 ? root_of(ensemble) : rest.slice(slash);
-  if (!ui.timeline) open_timeline(ensemble, path, true);
+  // Just after its start, topoctl has neither a session nor the root of a cell.
+  const is_ready = state.findings || (state.trees.has(ensemble) && state.ensembles.has(ensemble));
+  if (!ui.timeline && is_ready) open_timeline(ensemble, path, true);
   const onsubmit = (event) => {
     event.preventDefault();
     const typed = event.target.elements.path.value.replace(/^\/+|\/+$/g, '');

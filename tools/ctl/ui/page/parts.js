@@ -46,9 +46,9 @@ export const clock = (ms) => new Date(ms).toISOString().slice(11, 19);
 export const day_and_clock = (ms) => new Date(ms).toISOString().slice(0, 19).replace('T', ' ');
 
 // Advice of doctor and validate as a sentence. A command gets neither a capital letter nor a full
-// stop, which would be pasted as a part of its last argument.
+// stop, which would be pasted as a part of its last argument. An address keeps its case, too.
 export function sentence(text) {
-  const begun = text.startsWith('topoctl ') ? text : text[0].toUpperCase() + text.slice(1);
+  const begun = /^(topoctl |\S*[\d./])/.test(text) ? text : text[0].toUpperCase() + text.slice(1);
   return /(^|: )topoctl /.test(text) ? begun : begun.replace(/[^.]$/, '$&.');
 }
 

@@ -79,6 +79,7 @@ function change_item(shown, group, change) {
     h(
       'p',
       {class: 'change'},
+      h('span', {}, change.operation),
       h('a', {class: 'mono', href: to_history(shown.ensemble, change.path)}, change.path),
       h('span', {class: 'dim mono', title: `${day_and_clock(change.at)} UTC`}, change.zxid),
       can_undo ? undo_button(shown, group, 'Undo this change', change.zxid, change.zxid) : null,
@@ -102,6 +103,8 @@ function group_item(shown, group, index) {
     shown.expanded.set(key, !is_expanded);
     changed();
   };
+  // A transaction may mix operations.
+  const operations = [...new Set(group.changes.map((change) => change.operation))];
   const unlisted = group.count - group.changes.length;
   return h(
     'li',
@@ -109,8 +112,8 @@ function group_item(shown, group, index) {
     h(
       'div',
       {class: 'what'},
-      h('b', {class: `operation ${group.operation}`}, group.operation),
-      h('span', {class: 'mono path'}, common_path(group.changes)),
+      h('b', {class: `operation ${group.operation}`}, operations.join(', ')),
+      h('span', {class: 'mono path'}, unlisted ? shown.path : common_path(group.changes)),
       state.hello.write ? undo_button(shown, group, 'Undo', group.first, group.last) : null,
     ),
     h(

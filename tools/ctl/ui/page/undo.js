@@ -23,7 +23,7 @@ async function execute(undo) {
   try {
     const done = await change('undo', {...undo.request, token: undo.plan.token});
     if (ui.dialog && ui.dialog.undo === undo) close_dialog();
-    say(sentence(done.summary));
+    say(`The changes were undone: ${done.summary}.`);
     undo.on_done();
   } catch (error) {
     Object.assign(undo, {why: error.message});
@@ -40,18 +40,23 @@ function znode_list(kind, title, list) {
     'section',
     {class: kind},
     h('h3', {class: 'heading'}, title),
-    h('ul', {}, list.map((one) => h('li', {}, h('span', {class: 'mono'}, one.path), `: ${one.why}`))),
+    h('ul', {}, list.map((one) => h('li', {}, h('span', {class: 'mono'}, one.path), ` ${one.why}`))),
   );
 }
 
-function step_list({steps, count}) {
-  if (!count) return null;
-  const step_item = ({step, path, lines}) =>
-    h('li', {}, h('p', {class: 'change'}, h('b', {}, step), h('span', {class: 'mono'}, path)), diff_view(lines));
+function step_list({steps, count, summary, conflicts}) {
+  if (!count) return conflicts.length ? null : h('p', {}, 'There is nothing to undo.');
+  const step_item = ({step, path, lines, linesLeftOut}) =>
+    h(
+      'li',
+      {},
+      h('p', {class: 'change'}, h('b', {}, step), h('span', {class: 'mono'}, path)),
+      diff_view(lines, linesLeftOut),
+    );
   return h(
     'section',
     {class: 'steps'},
-    h('h3', {class: 'heading'}, plural(count, 'step')),
+    h('h3', {class: 'heading'}, plural(count, 'step'), h('span', {class: 'dim'}, ` (${summary})`)),
     h('ol', {}, steps.map(step_item)),
     count > steps.length ? h('p', {class: 'dim'}, `The list omits ${plural(count - steps.length, 'more step')}.`) : null,
   );
@@ -73,12 +78,11 @@ function skip_choice(undo) {
 
 function content(undo) {
   const {plan} = undo;
+  const problems = new Set([undo.why, plan && plan.refusal].filter(Boolean));
   const can_run = plan && plan.count > 0 && !plan.refusal && !undo.is_busy;
   return [
     h('h2', {}, 'Undo these changes?'),
-    undo.why ? problem(undo.why) : null,
-    plan && plan.refusal ? problem(plan.refusal) : null,
-    plan && !plan.refusal ? h('p', {}, with_code(sentence(plan.summary))) : null,
+    [...problems].map(problem),
     plan
       ? h(
           'div',
