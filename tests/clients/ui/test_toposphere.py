@@ -165,8 +165,9 @@ class Toposphere(PageCase):
 
     def test_the_picture_in_the_readme_can_be_taken(self):
         """With PICTURE=1 it takes the place of the one that is there."""
-        page = self.page(self.site(), width=1200, height=780)
+        page = self.page(self.site(), width=1200, height=820)
         self.await_calm(page)
+        page.await_that('/\\d\\/s/.test(document.querySelector(".measure").innerText)')
         self.addCleanup(self.local, 'toposphere', 'start', 'zone2')
         self.local('cell', 'kill', 3, folder='zone2')
         page.await_text('server 3 of zone2')
