@@ -187,7 +187,8 @@ def measure_answers(setting: Any, server: Any, path: str, last: int) -> None:
 def measure_window(setting: Any) -> None:
     count, writes = (size * setting.znodes // FULL_SIZE for size in (RECORDS, WRITES))
     paths = [f'/tablets/zone1-{number:010}' for number in range(count)]
-    library = next(pathlib.Path('/usr/lib').glob('*/faketime/libfaketime.so.1'), None)
+    # The library without locks sometimes gives a thread the real time.
+    library = next(pathlib.Path('/usr/lib').glob('*/faketime/libfaketimeMT.so.1'), None)
     if library is None:
         raise compare_servers.BenchmarkError('libfaketime is not installed')
     # A fourth day keeps the server from writing a second base, so every answer replays all writes.

@@ -49,8 +49,13 @@ class QuickStart(unittest.TestCase):
 
     def test_one_server_with_topoctl_and_kazoo(self):
         address = self.serve()
-        printed = self.output('sh', '-ec', commands_with('topoctl put'), TOPOCTL_SERVERS=address)
+        printed = self.output('sh', '-ec', commands_with('topoctl get'), TOPOCTL_SERVERS=address)
         self.assertEqual(printed.split()[-1], 'world')
+        await_that(lambda: any((self.folder / 'data/history').glob('base-*[0-9]')), 'it has a base')
+        undo = commands_with('topoctl undo').replace('topoctl undo "', 'topoctl undo --yes "')
+        printed = self.output('sh', '-ec', commands_with('topoctl get').splitlines()[0] + '\n' +
+                              undo + 'topoctl get /hello', TOPOCTL_SERVERS=address)
+        self.assertRegex(printed, r'(?s)\+oops.*was undone.*\nworld\n$')
         script = commands_with('127.0.0.1:2181').replace('127.0.0.1:2181', address)
         self.assertEqual(self.output('sh', '-ec', script), "b'from kazoo'\n")
         self.assertTrue((self.folder / 'data/identity').exists())

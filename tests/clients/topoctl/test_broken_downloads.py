@@ -13,6 +13,7 @@ import unittest
 
 from etcd.serving import await_writes
 from harness.administered import AdministeredTopod
+from harness.awaiting import await_that
 from harness.server import LOOPBACK
 from harness.wire import WireClient
 
@@ -120,6 +121,25 @@ class BrokenDownloads(unittest.TestCase):
         for name, self.relay.damage in list(self.damages()):
             with self.subTest(name):
                 self.assertIn('cut off or corrupted', self.tool('backup', '-', code=1).err)
+
+    def test_stalled_downloads_hold_up_neither_writes_nor_backups(self):
+        with WireClient(self.server) as client:
+            for _ in range(20):
+                write(client, '/filler0', os.urandom(1_000_000))
+            for _ in range(8):
+                connection = self.relay.connect()
+                connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+                stalled = self.enterContext(
+                    self.relay.back.wrap_socket(connection, server_hostname='localhost'))
+                stalled.sendall(b'POST /v3/topod/history HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}')
+                self.assertIn(b' 200 ', stalled.recv(20))
+            write(client, '/other', b'written')
+        self.assertIn('as many clients as it can',
+                      run_tool(*self.server.remote(), 'history', '/key', code=1).err)
+        run_tool(*self.server.remote(), 'backup', '-')
+        self.doCleanups()
+        await_that(lambda: run_tool(*self.server.remote(), 'history', '/key', code=None).code == 0,
+                   'the server has noticed that the clients are gone')
 
     def test_the_next_server_replaces_one_whose_download_is_cut_off(self):
         self.relay.damage = lambda messages: messages[:5]

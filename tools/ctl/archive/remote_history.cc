@@ -62,7 +62,14 @@ Result<HistorySource> fetch_history(Context& context, const GatewayServer& serve
                        " sent no history: it may be an older topod, or not serve etcd's API. Run "
                        "the command on a member");
   }
-  is_final = is_final || (!called && called.error().code == ExitCode::kForbidden);
+  if (!called && called.error().code == ExitCode::kForbidden) {
+    is_final = true;
+    return failure(ExitCode::kForbidden,
+                   source.data_dir +
+                       " gives its history only to the superuser. Connect with a certificate from "
+                       "`topoctl client NAME --admin`, which needs a deployment (see `topoctl "
+                       "cells adopt --help`)");
+  }
   TRY(called);
   if (!source.is_current) {
     return failure(ExitCode::kUnreachable,

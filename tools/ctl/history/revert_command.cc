@@ -138,7 +138,7 @@ Result<void> refuse_locks_in(Znodes& znodes, const Exported& there) {
   }
   std::vector<std::string> above;
   if (there.root != "/") above.emplace_back(parent_of(there.root));
-  return refuse_locks(znodes, above, std::move(ephemerals));
+  return refuse_lock(held_lock(znodes, above, std::move(ephemerals)));
 }
 
 std::string revert_summary(const Revert& revert, const RevertOptions& options) {

@@ -91,8 +91,8 @@ bool has_sequential_name(const std::string& path) {
   return digits >= kSequenceDigits && name_in(parent_of(path)) != "tablets";
 }
 
-Result<void> refuse_locks(Znodes& znodes, const std::vector<std::string>& paths,
-                          std::vector<Znode> ephemerals) {
+Result<std::string> held_lock(Znodes& znodes, const std::vector<std::string>& paths,
+                              std::vector<Znode> ephemerals) {
   std::set<std::string> lockable;
   for (std::string path : paths) {
     while (lockable.insert(path).second && path != "/") path = std::string(parent_of(path));
@@ -115,11 +115,16 @@ Result<void> refuse_locks(Znodes& znodes, const std::vector<std::string>& paths,
                     std::back_inserter(ephemerals));
   for (const Queue& queue : find_queues(ephemerals)) {
     if (queue.kind == Queue::Kind::kElection || queue.holders.empty()) continue;
-    return failure(ExitCode::kConflict, "nothing was changed: the lock on " + queue.named +
-                                            " is held by " + queue.holders.front().who +
-                                            ". Wait for its release, or use --force");
+    return "the lock on " + queue.named + " is held by " + queue.holders.front().who;
   }
-  return {};
+  return "";
+}
+
+Result<void> refuse_lock(const Result<std::string>& held) {
+  TRY(held);
+  if (held->empty()) return {};
+  return failure(ExitCode::kConflict,
+                 "nothing was changed: " + *held + ". Wait for its release, or use --force");
 }
 
 Result<void> check_cluster(Context& context, Znodes& znodes, const Past& past,

@@ -29,10 +29,13 @@ struct Rollback {
 // The alias of a Vitess tablet, such as zone1-0000000100, only looks like a sequential name.
 [[nodiscard]] bool has_sequential_name(const std::string& path);
 
-// Fails if a lock is held on one of these paths or above it, or by one of these ephemerals. A lock
-// on an ancestor covers a path too, as that of a keyspace covers its shards.
-[[nodiscard]] Result<void> refuse_locks(Znodes& znodes, const std::vector<std::string>& paths,
-                                        std::vector<Znode> ephemerals);
+// Describes a lock that is held on one of these paths or above it, or by one of these ephemerals;
+// empty if there is none. A lock on an ancestor covers a path too, as that of a keyspace covers its
+// shards.
+[[nodiscard]] Result<std::string> held_lock(Znodes& znodes, const std::vector<std::string>& paths,
+                                            std::vector<Znode> ephemerals);
+// Fails if there is such a lock.
+[[nodiscard]] Result<void> refuse_lock(const Result<std::string>& held);
 
 // `source` names the backup or the data directory from which `past` came.
 [[nodiscard]] Result<void> check_cluster(Context& context, Znodes& znodes, const Past& past,

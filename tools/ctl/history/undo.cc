@@ -61,13 +61,11 @@ void UndoPlan::add_left_alone(Json& json) const {
   }
 }
 
-Result<void> UndoPlan::check(Znodes& znodes, bool ignores_locks) const {
-  if (conflicts.empty())
-    return ignores_locks ? Result<void>() : refuse_locks(znodes, changed_paths, {});
+std::string UndoPlan::conflict_text() const {
+  if (conflicts.empty()) return {};
   const std::string others =
       conflicts.size() > 1 ? fmt::format(" ({} znodes have a conflict)", conflicts.size()) : "";
-  return failure(ExitCode::kConflict, "nothing was changed: " + conflicts.front().path + " " +
-                                          conflicts.front().why + others);
+  return conflicts.front().path + " " + conflicts.front().why + others;
 }
 
 void UndoTargets::changed(const PastChange& change) {

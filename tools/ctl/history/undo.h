@@ -38,8 +38,8 @@ struct UndoPlan : Rollback {
 
   // Adds "conflicts" and "skipped", as arrays of objects with "path" and "why".
   void add_left_alone(Json& json) const;
-  // Fails if there is a conflict, or unless `ignores_locks`, a lock.
-  [[nodiscard]] Result<void> check(Znodes& znodes, bool ignores_locks) const;
+  // Describes the first conflict; empty if there is none.
+  [[nodiscard]] std::string conflict_text() const;
 };
 
 // Collects what the history says about the znodes of a request, in memory proportional to them.

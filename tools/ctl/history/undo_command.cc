@@ -64,7 +64,7 @@ void print_plan(Context& context, const UndoPlan& plan) {
   for (const auto& one : plan.skipped) table.add({"skip", one.path});
   if (!table.empty()) out.print(table, {});
   out.flush();
-  for (const auto& one : plan.skipped) context.warn(one.path + " is skipped: it " + one.why);
+  for (const auto& one : plan.skipped) context.warn("skipped: " + one.path + " " + one.why);
   // The refusal itself names the first conflict.
   for (size_t i = 1; i < plan.conflicts.size(); ++i) {
     context.warn(plan.conflicts[i].path + " " + plan.conflicts[i].why);
@@ -72,11 +72,11 @@ void print_plan(Context& context, const UndoPlan& plan) {
 }
 
 Result<void> check_plan(Znodes& znodes, const UndoPlan& plan, const UndoOptions& options) {
-  auto checked = plan.check(znodes, options.force);
-  if (!checked && !plan.conflicts.empty()) {
-    checked.error().what += ". Undo the later change first, or add --skip-changed";
+  if (!plan.conflicts.empty()) {
+    return failure(ExitCode::kConflict, "nothing was changed: " + plan.conflict_text() +
+                                            ". Undo the later change first, or add --skip-changed");
   }
-  return checked;
+  return options.force ? Result<void>() : refuse_lock(held_lock(znodes, plan.changed_paths, {}));
 }
 
 Result<int> run_undo(Context& context, const UndoOptions& options) {

@@ -208,15 +208,15 @@ Result<std::shared_ptr<HistoryQuestions::Ensemble>> HistoryQuestions::ensemble(
   const auto tree = monitor_.tree(name);
   if (tree == nullptr) return failure(ExitCode::kNotFound, "there is no ensemble " + name);
   const auto session = tree->session();
-  if (session == nullptr) return failure(ExitCode::kUnreachable, "no server answers");
+  if (session == nullptr) return failure(ExitCode::kUnreachable, "no server is responding");
   const std::scoped_lock guard(mutex_);
   std::shared_ptr<Ensemble>& known = ensembles_[name];
   if (known && known->addresses == session->addresses()) return known;
   const bool is_global = name == "global";
   // The registry says which certificate and identity a cell has.
-  if (!is_global) context_.forget_deployment();
-  if (!is_global) static_cast<void>(context_.deployment());
-  known = std::make_shared<Ensemble>(context_.for_cell(is_global ? "" : name, session->addresses()),
+  Context global = context_.for_cell("", "");
+  if (!is_global) static_cast<void>(global.deployment());
+  known = std::make_shared<Ensemble>(global.for_cell(is_global ? "" : name, session->addresses()),
                                      session->addresses());
   return known;
 }
@@ -256,20 +256,21 @@ Result<Json> HistoryQuestions::undo(const std::string& body) {
   const Zxid end = TRY(one->changes.read(one->context, request.filter, request.since(), targets));
   const auto tree = monitor_.tree(name);
   const auto session = tree == nullptr ? nullptr : tree->session();
-  if (session == nullptr) return failure(ExitCode::kUnreachable, "no server answers");
+  if (session == nullptr) return failure(ExitCode::kUnreachable, "no server is responding");
   const UndoPlan plan = TRY(targets.plan(*session, end));
-  const auto allowed = plan.check(*session, /*ignores_locks=*/false);
+  std::string refusal = plan.conflict_text();
+  if (refusal.empty()) refusal = TRY(held_lock(*session, plan.changed_paths, {}));
   const std::string token = text_at_pointer(asked, "/token");
   if (token.empty()) {
     Json json = {{"steps", steps_json(plan)},
                  {"count", plan.plan.steps.size() + plan.kinds.containers.size()},
                  {"summary", plan.summary()},
-                 {"refusal", allowed ? Json() : Json(allowed.error().what)},
+                 {"refusal", refusal.empty() ? Json() : Json(refusal)},
                  {"token", plan.fingerprint()}};
     plan.add_left_alone(json);
     return json;
   }
-  TRY(allowed);
+  if (!refusal.empty()) return failure(ExitCode::kConflict, "nothing was changed: " + refusal);
   if (token != plan.fingerprint()) {
     return failure(ExitCode::kConflict,
                    "nothing was changed: another client wrote one of the znodes after the plan was "
