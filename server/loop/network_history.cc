@@ -41,30 +41,40 @@ class HistoryDownload final : public BackupStream {
   Result<> choose_files(etcd::HistoryResponse& response) {
     auto all = TRY(storage::list_history(*options_.files, options_.data_dir));
     std::erase_if(all, [&](const auto& file) { return file.through > present_.zxid; });
+    reached_ = all.empty() ? present_.zxid : all.back().through;
     if (all.empty()) return {};
     response.set_oldest(storage::name_of(all.front()));
     const Zxid zxid(request_.zxid());
-    const size_t first = request_.continues()
-                             ? 0
-                             : storage::last_base_before(all, zxid, request_.time_ms()).value_or(0);
+    const bool continues = request_.continues();
+    if (continues) reached_ = std::max(reached_, zxid);
+    const size_t first =
+        continues ? 0 : storage::last_base_before(all, zxid, request_.time_ms()).value_or(0);
     for (const storage::HistoryFile& file : std::span(all).subspan(first)) {
-      if (request_.continues() && (file.is_base || file.through <= zxid)) continue;
+      if (continues && (file.is_base || file.through <= zxid)) continue;
       files_.push_back(file);
       response.set_bytes(response.bytes() + file.bytes);
     }
-    const Zxid after = std::max(all.back().through, request_.continues() ? zxid : Zxid());
-    if (after < present_.zxid) {
-      files_.push_back({.path = {},
-                        .after = after,
-                        .through = present_.zxid,
-                        .time_ms = system::SystemClock().now().wall_ms});
-    }
+    return {};
+  }
+
+  // During a long download, the remaining entries may have moved from the WAL to the archive.
+  Result<> choose_next_log() {
+    const auto all = TRY(storage::list_history(*options_.files, options_.data_dir));
+    const auto archived = std::ranges::find_if(all, [&](const storage::HistoryFile& file) {
+      return file.after <= reached_ && reached_ < file.through;
+    });
+    const storage::HistoryFile from_wal{.path = {},
+                                        .after = reached_,
+                                        .through = present_.zxid,
+                                        .time_ms = system::SystemClock().now().wall_ms};
+    reached_ = files_.emplace_back(archived == all.end() ? from_wal : *archived).through;
     return {};
   }
 
   Result<> read_piece(etcd::HistoryResponse& response) {
     std::string& bytes = *response.mutable_blob();
-    while (bytes.empty() && !files_.empty()) {
+    while (bytes.empty() && (!files_.empty() || reached_ < present_.zxid)) {
+      if (files_.empty()) TRY(choose_next_log());
       const storage::HistoryFile& file = files_.front();
       const bool is_new = !produce_;
       if (is_new) produce_ = TRY(file.path.empty() ? read_wal(file.after) : read_archived(file));
@@ -112,6 +122,7 @@ class HistoryDownload final : public BackupStream {
   const storage::CheckpointMeta present_;   // its zxid and digest
   std::deque<storage::HistoryFile> files_;  // not sent yet; one without a path is in the WAL
   storage::Producer produce_;               // of the first of them
+  Zxid reached_;                            // once they are sent
   bool is_open_ = false;
   bool is_complete_ = false;
 };

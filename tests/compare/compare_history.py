@@ -207,8 +207,8 @@ def measure_window(setting: Any) -> None:
                                for path in history.glob('log-*')), 'every write is archived')
         if len(list(history.glob('base-*'))) != 1:
             raise compare_servers.BenchmarkError('the history has a gap: use a quieter machine')
-        report(f'history of {writes:,} writes to {count:,} znodes', disk_bytes(history) / MIB, 'MiB',
-               WINDOW_MIB)
+        report(f'history of {writes:,} writes to {count:,} znodes', disk_bytes(history) / MIB,
+               'MiB', WINDOW_MIB)
         measure_answers(setting, server, paths[0], last)
 
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "server/loop/etcd_interfaces.h"
 #include "server/loop/interfaces.h"
 #include "server/net/client/options.h"
-#include "server/replica/etcd/calls.h"
 
 namespace topod::net {
 
@@ -18,7 +18,8 @@ namespace topod::net {
 [[nodiscard]] std::vector<state::AuthId> identities_of(const X509& certificate,
                                                        const ClientTls& tls);
 
-// A backup has all data and secrets, whatever their ACLs.
+// A backup has all data and secrets, whatever their ACLs. The history also has deleted ones, so a
+// backup certificate does not get it.
 [[nodiscard]] bool may_download(replica::EtcdMethod method, const std::vector<state::AuthId>& ids);
 
 // Of a subject or issuer, not longer than a line of the log should be.

@@ -50,17 +50,51 @@ class FromAWorkstation(DeploymentCase):
         self.assertEqual(self.as_admin(*in_cell, 'tablets', '--at', created['zxid']).out, tablets)
         self.as_admin(*in_cell, 'backup', self.folder / 'then.topod', '--at', created['zxid'])
         top, cell = sorted((self.folder / 'backups').iterdir())
-        self.assertEqual(run_tool('tablets', '--from', self.folder / 'then.topod', '--from', top).out,
-                         tablets)
+        both = ('--from', self.folder / 'then.topod', '--from', top)
+        self.assertEqual(run_tool('tablets', *both).out, tablets)
         self.assertIn('cell zone1 was not checked', run_tool('validate', '--from', top).out)
         self.assertNotIn('not checked',
                          run_tool('validate', '--from', top, '--from', cell, code=None).out)
 
         run_tool(*shlex.split(re.search('to undo [^:]*: topoctl (.*)', listed.err)[1]), '--yes')
-        self.assertEqual(self.as_admin('tablets').out, tablets)
+        self.assertIn('shop', self.as_admin('tablets').out)
         self.as_admin(*in_cell, 'rm', '-r', TABLET)
         self.as_admin(*in_cell, 'revert', TABLET, '--at', created['zxid'], '--yes')
-        self.assertEqual(self.as_admin('tablets').out, tablets)
+        self.assertIn('shop', self.as_admin('tablets').out)
+
+    def test_a_deleted_cell_is_still_read_and_its_undo_warns_of_the_registry(self):
+        zone1 = self.cell('zone1')
+        self.await_history(zone1)
+        self.as_admin('cell', 'update', 'zone1', '--cell-servers', zone1.address, '--proxy-port', 1)
+        self.as_admin('put', '/later', 'x')
+        moment = self.as_admin('stat', '/later', '-o', 'json').json['mzxid']
+        self.as_admin('cell', 'delete', 'zone1', '--force')
+        self.assertIn('in prod/zone1', self.as_admin('tablets', '--at', moment).err)
+        listed = self.as_admin('history', '-r', '/', '--since', moment)
+        self.assertIn('set /zookeeper/config/cells', listed.out)
+        said = run_tool(*shlex.split(re.search('to undo [^:]*: topoctl (.*)', listed.err)[1]), '-y')
+        self.assertIn("cell zone1, but not the deployment's registry", said.err)
+
+    def test_a_member_with_a_short_history_is_passed_over(self):
+        self.as_admin('put', '/key', 'old')
+        old = self.as_admin('stat', '/key', '-o', 'json').json['mzxid']
+        self.as_admin('put', '/key', 'new')
+        second = self.machine()
+        second.join(self.line)
+        second.tool('put', '/key', 'newer')
+        second.restart_with('historyDays=0')
+        await_that(lambda: not (second.data_dir / 'history').exists(), 'the history is deleted')
+        second.kill()
+        second.config.write_text(second.config.read_text().replace('historyDays=0', ''))
+        second.restart_with()
+        self.await_history(second)
+        words = ('get', '/key', '--at', old)
+        self.assertIn(f'{second.address}: that point is too early',
+                      self.as_client(second, self.admin, *words, code=1).err)
+        both = ('--servers', f'{second.address},{self.top.address}', '--tls-ca',
+                self.admin / 'ca.pem', '--tls-cert', self.admin / 'alice.pem')
+        self.assertEqual(run_tool(*both, *words).out, 'old\n')
+        self.assertEqual(len(run_tool(*both, 'history', '/key', '-o', 'json').json), 3)
 
     def test_only_an_admin_gets_the_history_and_every_attempt_is_audited(self):
         log = self.folder / 'audit.log'

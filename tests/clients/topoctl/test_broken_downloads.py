@@ -1,6 +1,7 @@
 """A download of the history or of a backup that is cut off or damaged on its way."""
 
 import base64
+import io
 import json
 import os
 import pty
@@ -16,23 +17,26 @@ from harness.administered import AdministeredTopod
 from harness.awaiting import await_that
 from harness.server import LOOPBACK
 from harness.wire import WireClient
+from joining.test_authorities import FAKETIME, with_clock
 
-from .test_history import await_base, history_files, write
+from .test_history import NO_GAPS, await_base, history_files, write
 from .tool import DEADLINE, run_tool, topoctl_binary
 
 
 def dechunked(body):
-    content = b''
-    while size := int(body[:body.index(b'\r\n')], 16):
-        start = body.index(b'\r\n') + 2
-        content, body = content + body[start:start + size], body[start + size + 2:]
-    return content
+    stream, chunks = io.BytesIO(body), []
+    while size := int(stream.readline(), 16):
+        chunks.append(stream.read(size + 2)[:size])
+    return b''.join(chunks)
 
 
 class Relay(socketserver.ThreadingTCPServer):
     """Passes on one request for each connection. `damage` rewrites the messages of a download."""
 
     daemon_threads = True
+
+    def on_connect(self):
+        pass
 
     def __init__(self, server):
         super().__init__((LOOPBACK, 0), None)
@@ -44,6 +48,7 @@ class Relay(socketserver.ThreadingTCPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def finish_request(self, connection, _):
+        self.on_connect()
         with self.front.wrap_socket(connection, server_side=True) as client, \
                 self.back.wrap_socket(self.connect(), server_hostname='localhost') as server:
             request = client.recv(1 << 16)
@@ -77,7 +82,7 @@ class BrokenDownloads(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.server = cls.enterClassContext(AdministeredTopod())
+        cls.server = cls.enterClassContext(AdministeredTopod(config=NO_GAPS))
         await_base(cls.server)
         await_writes([cls.server])
         for value in (b'archived', b'logged'):
@@ -141,10 +146,26 @@ class BrokenDownloads(unittest.TestCase):
         await_that(lambda: run_tool(*self.server.remote(), 'history', '/key', code=None).code == 0,
                    'the server has noticed that the clients are gone')
 
+    @unittest.skipUnless(FAKETIME, 'libfaketime is not installed')
+    def test_a_long_download_is_not_taken_for_a_clock_step(self):
+        clock = self.server.folder / 'clock'
+
+        def set_clock(offset):
+            clock.with_suffix('.new').write_text(offset)
+            clock.with_suffix('.new').rename(clock)
+
+        # For topoctl, a minute passes between its start and the download.
+        set_clock('-60')
+        self.relay.on_connect = lambda: set_clock('+0')
+        said = self.tool('get', '/', '--at', '0s', code=None, env=with_clock(
+            FAKETIME_TIMESTAMP_FILE=str(clock), FAKETIME_NO_CACHE='1'))
+        self.assertRegex(said.err, 'as of|too early')
+
     def test_the_next_server_replaces_one_whose_download_is_cut_off(self):
         self.relay.damage = lambda messages: messages[:5]
         servers = f'{LOOPBACK}:{self.relay.server_address[1]},{LOOPBACK}:{self.server.secure_port}'
-        said = run_tool('--servers', servers, *self.server.remote()[2:], 'get', '/key', '--at', '0s')
+        said = run_tool('--servers', servers, *self.server.remote()[2:], 'get', '/key',
+                        '--at', '0s')
         self.assertEqual(said.out, 'logged\n')
 
     def test_a_terminal_shows_the_progress_and_no_file_is_left(self):
@@ -159,7 +180,7 @@ class BrokenDownloads(unittest.TestCase):
         shown = b''
         while b'as of' not in shown:
             shown += os.read(ours, 1 << 16)
-        self.assertRegex(shown, b'downloading the history: 1 of .*replaying the history')
+        self.assertRegex(shown, b'downloading the history: 1.. MiB of .*replaying the history')
         self.assertEqual(list(temporary.iterdir()), [])
         said = run_tool(*self.server.remote(), 'history', '/key', env={'TMPDIR': '/nonexistent'},
                         code=1)

@@ -56,6 +56,16 @@ class ClockSteps(unittest.TestCase):
                  env=self.clock)
         self.start(name)
 
+    def test_until_lists_no_range_with_unlisted_changes_inside(self):
+        for offset, value in (('+0', 'early'), ('+3h', 'important'), ('+0', 'stepped')):
+            self.put(offset, value)
+        self.set_clock('+3h')
+        said = self.tool('history', '/key', '--until', '1h')
+        self.assertNotIn('stepped', said.out)
+        self.assertIn("clock was stepped", said.err)
+        swapped = self.tool('history', '/', '--since', '1m', '--until', '5m', code=2)
+        self.assertIn('swap', swapped.err)
+
     def test_a_step_forward_makes_the_times_that_it_skipped_ambiguous(self):
         for offset, value in (('+0', 'old'), ('+9h', 'ahead'), ('+2h', 'good'), ('+4h', 'bad')):
             self.put(offset, value)

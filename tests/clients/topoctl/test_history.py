@@ -24,6 +24,8 @@ from harness.wire import WireClient
 from .tool import DEADLINE, PATIENT, ToolCase, make_path, run_tool, topoctl_binary
 
 MIB = 1 << 20
+# On a busy machine, a burst of writes could otherwise outrun the archiver.
+NO_GAPS = {'logRetainBytes': 1 << 30}
 
 
 def history_files(server, kind):

@@ -9,7 +9,7 @@ from harness.codes import Flags
 from harness.server import Topod
 from harness.wire import WireClient
 
-from .test_history import HistoryCase, await_base, history_files, write
+from .test_history import NO_GAPS, HistoryCase, await_base, history_files, write
 from .tool import make_path, memory_limit, run_tool, write_topology
 
 KEYSPACE = '/vitess/global/keyspaces/commerce'
@@ -83,6 +83,7 @@ class Pipes(HistoryCase):
 
 
 class Memory(HistoryCase):
+    config = HistoryCase.config | NO_GAPS
 
     def test_one_value_needs_one_tree_and_less_memory_is_refused(self):
         """The tree has 100 MiB, in values that lie in their rows and in values that do not."""
@@ -113,7 +114,7 @@ class Memory(HistoryCase):
         words = ('get', self.root + '/key', '--at', zxid)
         self.assertEqual(self.tool(*words, within=memory_limit(190)).out, 'old\n')
         for refused, limit in ((words, 100), (('history', '/tick'), 100),
-                               (('du', '/', '--at', zxid), 190)):
+                               (('du', '/', '--at', zxid), 190), (('undo', zxid), 190)):
             said = self.tool(*refused, within=memory_limit(limit), code=1)
             self.assertRegex(said.err, 'memory that are free here. Run the command on a '
                                        'workstation .* --admin')

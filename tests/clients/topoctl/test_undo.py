@@ -192,7 +192,45 @@ class Undoing(HistoryCase):
         self.zk.delete(self.zk.create(self.root + '/c/d'))
         await_that(lambda: not stat_if_there(self.zk, self.root + '/c'), 'containers are removed')
         self.assertIn('STOLON/CLUSTER\n', keys())
+        self.etcd('put', '/escape\x1b', 'odd')
+        self.assertEqual(self.tool('get', '/escape\x1b', '--at', '0s').out, 'odd\n')
         self.assertIn('must start with /', self.tool('get', 'vitess/global', code=2).err)
+
+    def test_protected_znodes_are_never_open_meanwhile(self):
+        self.zk.auth('digest', b'eve:secret')
+        own = [records.OPEN_ACL[0]._replace(scheme='auth', id='')]
+        for path in ('/secret', '/secret/child'):
+            self.zk.create(self.root + path, b'hidden', own)
+        since = self.mark()
+        for path in ('/secret/child', '/secret'):
+            self.zk.delete(self.root + path)
+        command = self.printed('-r', self.root, '--since', since)
+        self.assertIn('would be open to all', run_tool(*command, '--yes', code=5).err)
+        (self.folder / 'auth').write_text('digest:eve:secret')
+        run_tool(*command, '--yes', '--auth-file', self.folder / 'auth')
+        self.assertEqual(self.value('/secret/child'), b'hidden')
+
+    def test_a_lock_directory_goes_with_its_parent_if_the_undo_empties_it(self):
+        since = self.mark()
+        make_path(self.zk, self.root + '/new/locks/entry')
+        self.undo('-r', self.root, '--since', since)
+        self.assertEqual(self.zk.get_children(self.root), [])
+
+    def test_the_servers_own_znodes_are_skipped(self):
+        zxid = self.zk.set_data('/zookeeper', b'set').mzxid
+        self.assertIn('belongs to the servers', self.tool('undo', zxid, '--yes').err)
+        self.assertEqual(self.zk.get_data('/zookeeper')[0], b'set')
+
+    def test_a_key_that_expired_with_a_lease_comes_back_with_the_range(self):
+        key, lease = self.root + '/key', self.lease()
+        self.etcd('put', key, 'permanent')
+        self.etcd('put', key, 'permanent', '--lease', lease)
+        self.etcd('lease', 'revoke', lease)
+        _, put, expiry = self.tool('history', key, '-o', 'json').json
+        self.assertEqual(put['lines'], [' (the key now has a lease)'])
+        self.assertIn('begin the range', self.tool('undo', expiry['zxid'], code=4).err)
+        self.tool('undo', f'{put["zxid"]}..{expiry["zxid"]}', '--yes')
+        self.assertEqual(self.value('/key'), b'permanent')
 
     def test_revert_at_the_bad_change_names_the_undo(self):
         bad = hex(self.zk.set_data(self.root, b'bad').mzxid)
@@ -219,6 +257,7 @@ class Undoing(HistoryCase):
             with self.subTest(words):
                 self.assertIn(text, self.tool('undo', *words, '--yes', code=code).err)
         self.assertEqual(self.value(''), b'kept')
+        run_tool('--servers', '127.0.0.1:1', '--request-timeout', 1, 'undo', zxid, code=3)
 
     def test_a_write_while_the_question_is_open_is_a_conflict(self):
         zxid = self.zk.set_data(self.root, b'bad').mzxid

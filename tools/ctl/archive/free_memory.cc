@@ -43,12 +43,13 @@ uint64_t used_in_cgroup() {
 uint64_t resident_bytes() { return bytes_in("/proc/self/status", "RssAnon:").value_or(0); }
 
 uint64_t free_memory_bytes() {
-  const uint64_t available = bytes_in("/proc/meminfo", "MemAvailable:").value_or(UINT64_MAX);
+  const uint64_t available = bytes_in("/proc/meminfo", "MemAvailable:").value_or(INT64_MAX) +
+                             bytes_in("/proc/meminfo", "SwapFree:").value_or(0);
   const config::MemoryCap cap = config::system_memory_cap();
-  if (cap.bytes == 0) return available;
-  uint64_t used = 0;
-  if (cap.source == "cgroup") used = used_in_cgroup();
-  if (cap.source == "RLIMIT_DATA") used = bytes_in("/proc/self/status", "VmData:").value_or(0);
+  if (cap.source != "cgroup" && cap.source != "RLIMIT_DATA") return available;
+  const uint64_t used = cap.source == "cgroup"
+                            ? used_in_cgroup()
+                            : bytes_in("/proc/self/status", "VmData:").value_or(0);
   // More than the cap is the usage of a whole host, whose cgroup v1 hierarchy is mounted.
   return std::min(available, used > cap.bytes ? cap.bytes : cap.bytes - used);
 }
@@ -64,7 +65,7 @@ topod::Result<> MemoryGuard::operator()(uint64_t more_bytes) const {
   const uint64_t needed =
       std::max(resident_bytes(), resident_bytes_) - resident_bytes_ + more_bytes;
   if (needed <= free_bytes_ - std::min(free_bytes_ / 8, kSparedBytesMax)) return {};
-  return topod::failure(Error::kNoSpace, "replaying the history needs more than the " +
+  return topod::failure(Error::kNoSpace, "reading the past tree needs more than the " +
                                              size_text(free_bytes_) +
                                              " of memory that are free here. " + advice_);
 }

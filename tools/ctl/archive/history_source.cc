@@ -102,6 +102,7 @@ Result<std::string> data_dir_of_servers(Context& context) {
   }
   if (data_dir.empty() && !tls) data_dir = reported_data_dir(context);
   if (!data_dir.empty()) return data_dir;
+  if (!local_addresses(context).empty()) TRY(context.znodes());  // the server may just be down
   return failure(ExitCode::kUsage,
                  "the history of " + servers +
                      " is not in a directory that this user can read here. Connect with a "

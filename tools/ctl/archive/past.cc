@@ -6,6 +6,7 @@
 
 #include "server/state/read.h"
 #include "tools/ctl/archive/backup.h"
+#include "tools/ctl/archive/free_memory.h"
 #include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
@@ -15,6 +16,11 @@ namespace topod::ctl {
 namespace {
 
 Result<Past> read_backup(const std::string& file) {
+  // A pipe cannot be read twice, and `open_backup` explains any other failure.
+  if (!is_pipe(file)) {
+    const auto meta = storage::read_base_checkpoint(storage::posix_file_system(), file);
+    if (meta) TRY(MemoryGuard("Use a machine with more memory")(tree_bytes(*meta)));
+  }
   auto backup = TRY(open_backup(file));
   const TimePoint time = parse_time(backup.manifest.time).value_or(TimePoint());
   return Past{std::move(backup.tree), time.seconds * 1'000};
@@ -23,13 +29,19 @@ Result<Past> read_backup(const std::string& file) {
 Result<Past> read_history(Context& context, const std::string& data_dir, HistoryPoint point,
                           const PastScope& scope) {
   const HistorySource source = TRY(open_history(context, data_dir, {point}));
-  // A conversion of the whole result would leak an empty tree in tl::expected 1.0.
-  Past past = TRY(replay_to(source, point, scope));
-  return past;
+  // The history reaches the end of the download, which may have taken long.
+  if (point.now_ms) point.now_ms = wall_ms();
+  auto past = replay_to(source, point, scope);
+  if (past) return std::move(*past);
+  Failure why = past.error();
+  if (source.downloaded) why.what = source.data_dir + ": " + why.what;
+  return tl::unexpected(why);
 }
 
 std::string as_of(const Past& past) {
-  return "as of " + point_text(past.time_ms, past.tree.state.applied);
+  const ClusterIdentity ensemble = ClusterIdentity::of(past.tree.state);
+  return "as of " + point_text(past.time_ms, past.tree.state.applied) +
+         (ensemble.empty() ? "" : ", in " + ensemble.full_name());
 }
 
 // The past trees of one command, each loaded when it is first read. The first is that of the
@@ -82,20 +94,28 @@ class PastEnsembles {
     return {};
   }
 
+  Registry past_registry() {
+    const auto node = context_.global().and_then(
+        [](Znodes* global) { return global->get(std::string(kRegistryPath)); });
+    return parse_registry(node ? node->bytes() : "");
+  }
+
   // In a deployment, the registry says which ensemble serves a cell. Elsewhere its root does.
   Result<Znodes*> find_in_files(const std::string& cell) {
     const std::string root =
         cell.empty() ? TRY(context_.root()) : TRY(context_.cell_address(cell)).root.value_or("/");
-    std::string ensemble;
-    if (!cell.empty()) {
-      const auto registry = TRY(context_.global())->get(std::string(kRegistryPath));
-      ensemble = parse_registry(registry ? registry->bytes() : "")[cell].cluster;
-    }
+    const std::string ensemble = cell.empty() ? "" : past_registry()[cell].cluster;
     for (const Tree& tree : trees_) {
       const state::State& state = tree.past->tree.state;
       const bool is_it = ensemble.empty() ? state.tree.find(without_slash(root)) != state::kNoNode
                                           : ClusterIdentity::of(state).name == ensemble;
       if (is_it) return tree.znodes.get();
+    }
+    const ClusterIdentity first = ClusterIdentity::of(trees_.front().past->tree.state);
+    if (cell.empty() && first.is_cell()) {
+      return failure(ExitCode::kNotFound, first.full_name() +
+                                              " has no global topology: add the backup of the "
+                                              "global ensemble with another --from");
     }
     if (cell.empty()) return trees_.front().znodes.get();
     return failure(ExitCode::kNotFound,
@@ -115,7 +135,8 @@ class PastEnsembles {
     Context now = context_.for_cell(cell, "");
     const auto listed = now.addresses();
     if (!listed && addresses.empty()) return tl::unexpected(listed.error());
-    Context present = now.for_cell(cell, listed.value_or(addresses));
+    Context present =
+        now.for_cell(cell, listed ? *listed : direct_servers(past_registry(), cell, addresses));
     TRY(present.znodes());
     if (trees_.front().ensemble.empty()) {
       Context selected = now.for_cell(context_.options().cell, "");

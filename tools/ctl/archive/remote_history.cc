@@ -1,7 +1,5 @@
 #include "tools/ctl/archive/remote_history.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -18,8 +16,16 @@ int64_t number_at(const Json& message, const char* pointer) {
   return parse_number(text_at_pointer(message, pointer)).value_or(0);
 }
 
+// A member that was rebuilt has a shorter history than the others.
+struct LongestHistory {
+  std::string server;
+  Zxid begin = HistoryPoint().zxid;
+};
+
+// Unless `longest` is null, a history that begins too late is only noted there.
 Result<HistorySource> fetch_history(Context& context, const GatewayServer& server,
-                                    const HistoryNeed& need, bool& is_final) {
+                                    const HistoryNeed& need, LongestHistory* longest,
+                                    bool& is_final) {
   const auto files = std::make_shared<TemporaryFiles>();
   HistorySource source;
   source.files = files.get();
@@ -32,6 +38,12 @@ Result<HistorySource> fetch_history(Context& context, const GatewayServer& serve
     if (const std::string oldest = text_at_pointer(message, "/result/oldest"); !oldest.empty()) {
       source.oldest = storage::parse_history_name(oldest);
       expected = static_cast<uint64_t>(number_at(message, "/result/bytes"));
+      const storage::HistoryFile first = source.oldest.value_or(storage::HistoryFile());
+      if (longest != nullptr && first.through != Zxid() &&
+          need.point.is_before(first.through, first.time_ms)) {
+        if (first.through < longest->begin) *longest = {source.data_dir, first.through};
+        return failure(ExitCode::kFailed, source.data_dir + ": the history begins too late");
+      }
     }
     source.log.applied = Zxid(number_at(message, "/result/header/revision"));
     source.is_current = message.contains("/result/complete"_json_pointer);
@@ -45,8 +57,8 @@ Result<HistorySource> fetch_history(Context& context, const GatewayServer& serve
     is_final = !written && written.error().kind == Error::kNoSpace;
     TRY(written);
     received += bytes->size();
-    context.show_progress(fmt::format("downloading the history: {} of {} MiB", received >> 20,
-                                      std::max(expected, received) >> 20));
+    context.show_progress("downloading the history: " + size_text(received) + " of " +
+                          size_text(std::max(expected, received)));
     return {};
   };
   // The replay may find a base too late by the leader's clock, and then needs the one before.
@@ -84,12 +96,19 @@ Result<HistorySource> fetch_history(Context& context, const GatewayServer& serve
 Result<HistorySource> download_history(Context& context, const HistoryNeed& need) {
   const std::string servers = TRY(context.addresses());
   HistorySource source;
-  const auto download = [&](const GatewayServer& server, const ClusterIdentity&,
-                            bool& is_final) -> Result<void> {
-    source = TRY(fetch_history(context, server, need, is_final));
-    return {};
+  const auto download = [&](const std::string& from, LongestHistory* longest) {
+    const auto fetch = [&](const GatewayServer& server, const ClusterIdentity&,
+                           bool& is_final) -> Result<void> {
+      source = TRY(fetch_history(context, server, need, longest, is_final));
+      return {};
+    };
+    return download_from_any(context, from, "its history can be read on its own machine", fetch);
   };
-  TRY(download_from_any(context, servers, "its history can be read on its own machine", download));
+  LongestHistory longest;
+  const bool has_choice = servers.find(',') != std::string::npos && !need.continues;
+  auto done = download(servers, has_choice ? &longest : nullptr);
+  if (!done && !longest.server.empty()) done = download(longest.server, nullptr);
+  TRY(done);
   return source;
 }
 

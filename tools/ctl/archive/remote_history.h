@@ -6,7 +6,8 @@
 
 namespace topod::ctl {
 
-// Asks the servers of the context in turn.
+// Asks the servers of the context in turn. If no history reaches back to the point, the result is
+// the longest one.
 [[nodiscard]] Result<HistorySource> download_history(Context& context, const HistoryNeed& need);
 
 }  // namespace topod::ctl

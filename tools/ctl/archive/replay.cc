@@ -247,7 +247,7 @@ class Replay {
       TRY(source_.check_memory(kCheckEveryBytes));
       source_.show_progress("replaying the history: " + time_text(now_.time_ms / 1'000));
     }
-    observer_.evaluating(state_, record.zxid, entry_);
+    TRY(observer_.evaluating(source_, state_, record.zxid, entry_));
     state::evaluate(state_, record.zxid, entry_, effects_);
     if (entry_.time_ms() != 0) now_.time_ms = entry_.time_ms();
     observer_.evaluated(state_, entry_);
@@ -305,7 +305,7 @@ topod::Result<BaseList> list_bases(const HistorySource& source, HistoryPoint poi
 topod::Result<Past> load_history_base(const HistorySource& source,
                                       const storage::HistoryFile& base) {
   const auto meta = TRY(storage::read_base_checkpoint(*source.files, base.path));
-  TRY(source.check_memory(meta.data_bytes + meta.znode_count * kZnodeBytes));
+  TRY(source.check_memory(tree_bytes(meta)));
   source.show_progress("loading the tree of " + time_text(base.time_ms / 1'000));
   auto tree = TRY(recovery::load_base_tree(base.path, *source.files));
   // The leader's clock may be a little ahead of this server's. A much later mtime is left over from
@@ -387,6 +387,10 @@ topod::Result<Past> replay_to_first_match(const HistorySource& source, const Bas
 
 std::string point_text(int64_t time_ms, Zxid zxid) {
   return time_text_ms(time_ms) + ", zxid " + hex_number(zxid.value());
+}
+
+uint64_t tree_bytes(const storage::CheckpointMeta& meta) {
+  return meta.data_bytes + meta.znode_count * kZnodeBytes;
 }
 
 Error no_history(const HistorySource& source) {

@@ -54,6 +54,9 @@ struct HistorySource {
   };
 };
 
+// The memory that this tree needs, roughly.
+[[nodiscard]] uint64_t tree_bytes(const storage::CheckpointMeta& meta);
+
 [[nodiscard]] Error no_history(const HistorySource& source);
 
 // The znodes that a caller will read. Others may be missing from a past tree, which saves the
@@ -81,9 +84,11 @@ class ReplayObserver {
   virtual ~ReplayObserver() = default;
   // A base was loaded: the first one, or one that ends a gap.
   virtual void began(const Past& base) = 0;
-  // The entry with this zxid comes next.
-  virtual void evaluating(const state::State& /*state*/, Zxid /*zxid*/,
-                          const entry::Entry& /*entry*/) {}
+  // The entry with this zxid comes next. Only a lack of memory may fail.
+  virtual topod::Result<> evaluating(const HistorySource& /*source*/, const state::State& /*state*/,
+                                     Zxid /*zxid*/, const entry::Entry& /*entry*/) {
+    return {};
+  }
   // `state.changes` are those of this entry.
   virtual void evaluated(const state::State& state, const entry::Entry& entry) = 0;
   // The entries so far have led to the server's digest, or no later digest is known.

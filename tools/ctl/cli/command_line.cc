@@ -11,6 +11,7 @@
 #include "server/config/decimal_options.h"
 #include "server/config/version.h"
 #include "server/state/etcd/names.h"
+#include "server/state/path.h"
 #include "tools/ctl/cli/completion.h"
 #include "tools/ctl/cli/connect_string.h"
 #include "tools/ctl/cli/habits.h"
@@ -150,7 +151,7 @@ CLI::Option* add_path(CLI::App& app, std::string& path) {
 
 std::string path_of_operand(const std::string& text) {
   std::string path = without_slash(text);
-  return path.empty() || path_trouble(path).empty() ? path : state::path_of_key(path);
+  return path.empty() || state::is_valid_path(path) ? path : state::path_of_key(path);
 }
 
 CLI::Option* add_path_or_key(CLI::App& app, std::string& path) {

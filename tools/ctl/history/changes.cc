@@ -13,10 +13,13 @@ namespace topod::ctl {
 
 namespace {
 
+// The memory of an image besides its data, roughly.
+constexpr uint64_t kImageBytes = 400;
+
 // The other znodes of /zookeeper are bookkeeping, and some hold hashes of secrets.
 bool is_internal(const std::string& path) {
   return is_below(path, state::kZookeeperPath) && path != state::kConfigPath &&
-         !is_below(path, state::kQuotaPath);
+         path != state::kRegistryPath && !is_below(path, state::kQuotaPath);
 }
 
 const char* via_of(const entry::Entry& entry) {
@@ -58,6 +61,26 @@ bool changes_acl(const PastChange& change) {
          change.before->stat.aversion != change.after->stat.aversion;
 }
 
+// Describes an update that the diff does not show, as one of its unchanged lines; else null.
+const char* remark_on(const PastChange& change, bool is_diff_empty) {
+  if (!change.before || !change.after) return nullptr;
+  const ZnodeImage& before = *change.before;
+  const ZnodeImage& after = *change.after;
+  if (before.data && !after.data && after.is_container) {
+    return " (the key was deleted, and the keys below it stay)";
+  }
+  if (before.is_ephemeral != after.is_ephemeral) {
+    return after.is_ephemeral ? " (the key now has a lease)" : " (the key no longer has a lease)";
+  }
+  if (!is_diff_empty) return nullptr;
+  if (before.acls != after.acls) return " (the hash of a password has changed)";
+  if (before.data.has_value() != after.data.has_value()) {
+    return after.data ? " (the data was null, and is now empty)" : " (the data is now null)";
+  }
+  return before.data != after.data ? " (only the encoding or a final line end has changed)"
+                                   : nullptr;
+}
+
 }  // namespace
 
 const char* PastChange::operation() const {
@@ -69,7 +92,9 @@ const char* PastChange::operation() const {
 std::string PastChange::author() const { return fmt::format("{}", fmt::join(identities, " ")); }
 
 std::vector<std::string> PastChange::lines() const {
-  return diff_lines(znode().path, before.get(), after.get(), changes_acl(*this));
+  auto lines = diff_lines(znode().path, before.get(), after.get(), changes_acl(*this));
+  if (const char* remark = remark_on(*this, lines.empty())) lines.insert(lines.begin(), remark);
+  return lines;
 }
 
 std::vector<std::string> diff_lines(const std::string& path, const ExportedNode* before,
@@ -105,15 +130,24 @@ void ChangeTracker::began(const Past& base) {
   sink_.resumed(base.time_ms, confirmed_);
 }
 
-void ChangeTracker::evaluating(const state::State& state, Zxid zxid, const entry::Entry& entry) {
+topod::Result<> ChangeTracker::evaluating(const HistorySource& source, const state::State& state,
+                                          Zxid zxid, const entry::Entry& entry) {
   is_in_range_ = is_in_range_ || since_.is_before(zxid, entry.time_ms());
-  if (!is_in_range_ || std::exchange(has_images_, true)) return;
+  if (!is_in_range_ || std::exchange(has_images_, true)) return {};
   images_.clear();
+  uint64_t bytes = 0;
+  state.tree.for_each_in_subtree(state.tree.root(), [&](state::NodeSlot slot) {
+    if (!is_tracked(state.tree.path(slot))) return false;
+    bytes += kImageBytes + state.tree.data(slot).value_or("").size();
+    return true;
+  });
+  TRY(source.check_memory(bytes));
   state.tree.for_each_in_subtree(state.tree.root(), [&](state::NodeSlot slot) {
     auto image = image_of(state, slot, nullptr);
     if (image) images_[state.tree.id(slot)] = image;
     return image != nullptr;
   });
+  return {};
 }
 
 void ChangeTracker::evaluated(const state::State& state, const entry::Entry& entry) {

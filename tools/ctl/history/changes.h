@@ -79,7 +79,8 @@ class ChangeTracker final : public ReplayObserver {
       : path_(filter.path), is_recursive_(filter.recursive), since_(since), sink_(sink) {}
 
   void began(const Past& base) override;
-  void evaluating(const state::State& state, Zxid zxid, const entry::Entry& entry) override;
+  topod::Result<> evaluating(const HistorySource& source, const state::State& state, Zxid zxid,
+                             const entry::Entry& entry) override;
   void evaluated(const state::State& state, const entry::Entry& entry) override;
   void confirmed() override;
   void interrupted(const Error& why) override;

@@ -1,6 +1,7 @@
 // topoctl history: who changed a znode, when, and how.
 #include <fmt/format.h>
 
+#include "server/state/path.h"
 #include "tools/ctl/archive/history_source.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/json_stream.h"
@@ -38,13 +39,30 @@ class HistoryPrinter final : public ChangeSink {
     context_.warn("the history begins at " + point_text(time_ms, zxid));
   }
   void changed(const PastChange& change) override {
-    if (!options_.filter.matches(change) || until_.is_before(change.zxid, change.time_ms)) return;
+    if (!options_.filter.matches(change)) return;
+    // The listed changes must be all that match in their range, or its undo would take others
+    // along.
+    const bool is_later = until_.is_before(change.zxid, change.time_ms);
+    is_past_until_ = is_past_until_ || is_later;
+    if (is_past_until_ && !is_later && !std::exchange(has_warned_of_step_, true)) {
+      out_.flush();
+      context_.warn("a server's clock was stepped, so later changes have earlier times, such as " +
+                    point_text(change.time_ms, change.zxid) +
+                    ". To list them, give --until a zxid");
+    }
+    if (is_past_until_) return;
     context_.show_progress("");
     print(change);
-    if (listed_++ == 0) first_ = change.zxid;
+    // No undo can span a gap.
+    if (std::exchange(is_after_gap_, false) && undoable_ > 0) {
+      undoable_ = 0;
+      which_ = "the last";
+    }
+    if (undoable_++ == 0) first_ = change.zxid;
     last_ = change.zxid;
   }
   void gap(const Error& why, Zxid /*after*/) override {
+    is_after_gap_ = true;
     is_damaged_ = is_damaged_ || why.kind != Error::kFailed || why.code != 0;
     if (out_.is_json()) {
       out_.print_json_text(array_.element({{"operation", "gap"}, {"reason", why.what}}));
@@ -58,12 +76,17 @@ class HistoryPrinter final : public ChangeSink {
     const auto command = [&](Zxid first) {
       return undo_command_text(context_, {options_.filter, first, last_}, options_.data_dir);
     };
-    if (listed_ == 0) {
-      out_.note("no changes were found for " + options_.filter.path);
+    if (undoable_ == 0) {
+      const std::string& path = options_.filter.path;
+      out_.note("no changes were found for " + path +
+                (is_below(path, state::kZookeeperPath)
+                     ? "; below /zookeeper, only members, cells and quotas are listed"
+                     : ""));
     } else if (first_ == last_) {
-      out_.note("to undo this: " + command(first_));
+      out_.note("to undo " + std::string(which_ == "all" ? "this" : "the last") + ": " +
+                command(first_));
     } else {
-      out_.note(fmt::format("to undo all {} changes: {}", listed_, command(first_)));
+      out_.note(fmt::format("to undo {} {} changes: {}", which_, undoable_, command(first_)));
       out_.note("to undo only the last: " + command(last_));
     }
     return is_damaged_ ? static_cast<int>(ExitCode::kFailed) : kDone;
@@ -105,7 +128,11 @@ class HistoryPrinter final : public ChangeSink {
   const HistoryOptions& options_;
   const HistoryPoint until_;
   JsonArrayStream array_{0};
-  size_t listed_ = 0;
+  bool is_past_until_ = false;
+  bool has_warned_of_step_ = false;
+  bool is_after_gap_ = false;
+  size_t undoable_ = 0;  // the changes from `first_` to `last_`
+  std::string_view which_ = "all";
   Zxid first_;
   Zxid last_;
   bool is_damaged_ = false;
@@ -116,6 +143,9 @@ Result<int> run_history(Context& context, const HistoryOptions& options) {
   if (!options.since.empty()) since = TRY(point_of_option("--since", options.since));
   HistoryPoint until;
   if (!options.until.empty()) until = TRY(point_of_option("--until", options.until));
+  if (since.is_time() ? until.time_ms < since.time_ms : until.zxid < since.zxid) {
+    return failure(ExitCode::kUsage, "--until is earlier than --since: swap them");
+  }
   HistoryPrinter printer(context, options, until);
   TRY(read_changes(context, options.data_dir, options.filter, since, printer));
   return printer.finish();

@@ -191,6 +191,7 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
   }
   if (!out.is_json()) out.print(revert.table(), {});
   out.flush();
+  if (!revert.warning.empty()) context.warn(revert.warning);
   if (!options.force) TRY(refuse_locks_in(znodes, revert.there));
   if (options.dry_run) return report("would be reverted", false);
   if (!options.yes) {

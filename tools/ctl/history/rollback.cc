@@ -44,6 +44,15 @@ void Rollback::plan_steps(Znodes& znodes, bool remove) {
   plan = plan_import(wanted, there, there.root, import_options_for(znodes, remove));
   plan.steps.insert(plan.steps.begin(), removals.begin(), removals.end());
   there.nodes.merge(replaced);
+  const auto cell = std::ranges::find_if(
+      plan.steps, [](const ImportStep& step) { return name_in(step.path) == "CellInfo"; });
+  if (cell == plan.steps.end() || !read_identity(znodes).value_or(ClusterIdentity()).is_global())
+    return;
+  warning = fmt::format(
+      "the plan changes the record of cell {}, but not the deployment's registry. Afterwards, "
+      "correct that with `topoctl cell update` or `topoctl cells adopt`, and run `topoctl doctor "
+      "--cells`",
+      name_in(parent_of(cell->path)));
 }
 
 bool Rollback::is_empty() const {
@@ -115,7 +124,9 @@ Result<std::string> held_lock(Znodes& znodes, const std::vector<std::string>& pa
                     std::back_inserter(ephemerals));
   for (const Queue& queue : find_queues(ephemerals)) {
     if (queue.kind == Queue::Kind::kElection || queue.holders.empty()) continue;
-    return "the lock on " + queue.named + " is held by " + queue.holders.front().who;
+    const Contender& holder = queue.holders.front();
+    return "the lock on " + queue.named + " is held by " +
+           (holder.who.empty() ? "session " + hex_number(holder.session) : holder.who);
   }
   return "";
 }
@@ -152,7 +163,7 @@ Result<void> execute_rollback(Context& context, Znodes& znodes, const Rollback& 
   if (rest.steps.empty() ||
       TRY(execute_atomically(znodes, rest, rollback.wanted).map_error(with_advice))) {
     rest.steps.clear();
-  } else {
+  } else if (rest.steps.size() > 1) {
     // This is said in advance, because a killed process cannot say it.
     context.warn(
         "this plan takes several transactions, so an interruption leaves the subtree partly "

@@ -15,8 +15,9 @@ struct Rollback {
   Exported there;  // has the same root
   ChangedKinds kinds;
   ImportPlan plan;
+  std::string warning;  // to be shown with the plan; may be empty
 
-  // Fills `plan`. With `remove`, it removes the znodes that only `there` has.
+  // Fills `plan` and `warning`. With `remove`, it removes the znodes that only `there` has.
   void plan_steps(Znodes& znodes, bool remove);
   [[nodiscard]] bool is_empty() const;
   [[nodiscard]] Table table() const;

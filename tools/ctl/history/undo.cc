@@ -71,6 +71,11 @@ std::string UndoPlan::conflict_text() const {
 void UndoTargets::changed(const PastChange& change) {
   const std::string& path = change.znode().path;
   const auto known = targets_.find(path);
+  if (change.zxid <= request_.last && change.znode().is_churn && !has_churn_) {
+    ChangeFilter wider = request_.filter;
+    wider.all = true;
+    has_churn_ = wider.matches(change);
+  }
   if (change.zxid <= request_.last && request_.filter.matches(change)) {
     Target& target = targets_.try_emplace(path, Target{change.zxid, {}, {}, {}}).first->second;
     // One transaction may delete a znode and create it again, which are two changes.
@@ -93,6 +98,7 @@ void UndoTargets::changed(const PastChange& change) {
 
 void UndoTargets::gap(const Error& why, Zxid after) {
   if (after < request_.last) missing_ = why.what;
+  has_gap_ = true;
 }
 
 void UndoTargets::resumed(int64_t time_ms, Zxid zxid) {
@@ -125,11 +131,31 @@ class UndoTargets::Planner {
     TRY(check_removals());
     raise_counters();
     plan_.plan_steps(znodes_, /*remove=*/true);
-    for (const ImportStep& step : plan_.plan.steps) plan_.changed_paths.push_back(step.path);
+    for (const ImportStep& step : plan_.plan.steps) {
+      TRY(refuse_exposure(step));
+      plan_.changed_paths.push_back(step.path);
+    }
     return std::move(plan_);
   }
 
  private:
+  // A parent whose ACL excludes this client gets that ACL only after its children. Until then it
+  // has the client's own ACL, which is the open one without credentials.
+  Result<void> refuse_exposure(const ImportStep& step) const {
+    const auto is_public = [](const Acl& acl) {
+      return acl.scheme == "world" && (acl.perms & kPermRead) != 0;
+    };
+    if (!step.acls_come_later || znodes_.has_identity() ||
+        std::ranges::any_of(plan_.wanted.nodes.at(step.relative).acls, is_public)) {
+      return {};
+    }
+    return failure(
+        ExitCode::kForbidden,
+        "nothing was changed: " + step.path +
+            " is protected by an ACL, and would be open to all while its children are "
+            "created. Connect with credentials that this ACL names, or as the superuser");
+  }
+
   Result<void> read_present(const std::vector<std::string>& paths) {
     std::vector<client::Request> requests;
     for (const std::string& path : paths) {
@@ -173,7 +199,7 @@ class UndoTargets::Planner {
         (!has_wrong_kind || (!before->data && !now->is_ephemeral))) {
       return;
     }
-    if (is_below(path, state::kZookeeperPath)) {
+    if (path == state::kZookeeperPath || is_below(path, state::kZookeeperPath)) {
       return plan_.skipped.push_back({path, "belongs to the servers"});
     }
     if (before != nullptr ? before->is_ephemeral : after != nullptr && after->is_ephemeral) {
@@ -185,9 +211,9 @@ class UndoTargets::Planner {
     if (target.is_interleaved || !has_same_content(now, after) ||
         (needs_same_znode && (now->stat.czxid != after->stat.czxid ||
                               now->stat.ephemeral_owner != after->stat.ephemeral_owner))) {
-      return conflict(
-          path, target.later ? "has changed since: " + change_text(*target.later)
-                             : "has changed since, and the history does not have that change yet");
+      if (target.later) return conflict(path, "has changed since: " + change_text(*target.later));
+      return conflict(path, undo_.has_gap_ ? "has changed since, in a gap of this member's history"
+                                           : "has changed since the history was read");
     }
     if (now != nullptr && now->is_ephemeral && now->stat.num_children > 0) {
       return plan_.skipped.push_back({path, "has a lease, and keys below it"});
@@ -245,18 +271,25 @@ class UndoTargets::Planner {
       for (std::string& name : staying) name = join_path(path, name);
       std::erase_if(staying, [&](const std::string& child) { return removed.contains(child); });
       const std::string locks = join_path(path, "locks");
-      if (std::ranges::find(staying, locks) != staying.end()) TRY(read_present({locks}));
-      const ExportedNode* queue = present(locks);
-      const bool has_empty_queue = queue != nullptr && is_lock_directory(locks, *queue) &&
-                                   queue->stat.num_children == 0 && std::erase(staying, locks) > 0;
+      const bool has_empty_queue = std::ranges::find(staying, locks) != staying.end() &&
+                                   TRY(becomes_empty_queue(locks, removed));
+      if (has_empty_queue) std::erase(staying, locks);
       if (staying.empty() && !has_children(plan_.wanted, path)) {
         removed.insert(path);
-        if (has_empty_queue) plan_.there.nodes[locks] = *queue;
+        if (has_empty_queue) plan_.there.nodes[locks] = *present(locks);
       } else {
         keep(path, staying);
       }
     }
     return {};
+  }
+
+  Result<bool> becomes_empty_queue(const std::string& path, const std::set<std::string>& removed) {
+    TRY(read_present({path}));
+    if (present(path) == nullptr || !is_lock_directory(path, *present(path))) return false;
+    const auto names = TRY(znodes_.children_if_there(path));
+    return std::ranges::all_of(
+        names, [&](const std::string& name) { return removed.contains(join_path(path, name)); });
   }
 
   void keep(const std::string& path, const std::vector<std::string>& children) {
@@ -296,6 +329,13 @@ Result<UndoPlan> UndoTargets::plan(Znodes& znodes, Zxid end) const {
                    fmt::format("zxid {} does not exist: the history ends at zxid {}. Check that "
                                "these are the servers whose history you have read",
                                hex_number(request_.last.value()), hex_number(end.value())));
+  }
+  if (targets_.empty() && has_churn_) {
+    return failure(
+        ExitCode::kNotFound,
+        "the matching changes are only of ephemerals, locks or keys with a lease, which "
+        "cannot be undone. For a key that was permanent before, begin the range with the "
+        "put that gave it the lease");
   }
   if (targets_.empty()) {
     return failure(ExitCode::kNotFound,

@@ -73,7 +73,9 @@ class UndoTargets final : public ChangeSink {
   // Other changes that an undo meets: deletions of ancestors, and new children of created znodes.
   std::map<std::string, PastChange> neighbours_;
   bool has_begun_ = false;
-  std::string missing_;  // why a part of the range is unknown
+  bool has_gap_ = false;
+  bool has_churn_ = false;  // the range has changes that only --all would match
+  std::string missing_;     // why a part of the range is unknown
 };
 
 }  // namespace topod::ctl

@@ -58,6 +58,7 @@ Result<UndoRequest> request_of(const UndoOptions& options) {
 
 void print_plan(Context& context, const UndoPlan& plan) {
   Output& out = context.out();
+  if (!plan.warning.empty()) context.warn(plan.warning);
   if (out.is_json()) return;
   Table table = plan.table();
   for (const auto& one : plan.conflicts) table.add({Cell("conflict", Colour::kBad), one.path});
@@ -73,8 +74,10 @@ void print_plan(Context& context, const UndoPlan& plan) {
 
 Result<void> check_plan(Znodes& znodes, const UndoPlan& plan, const UndoOptions& options) {
   if (!plan.conflicts.empty()) {
-    return failure(ExitCode::kConflict, "nothing was changed: " + plan.conflict_text() +
-                                            ". Undo the later change first, or add --skip-changed");
+    return failure(
+        ExitCode::kConflict,
+        "nothing was changed: " + plan.conflict_text() +
+            ". Undo the later change first, or include it in the range, or add --skip-changed");
   }
   return options.force ? Result<void>() : refuse_lock(held_lock(znodes, plan.changed_paths, {}));
 }

@@ -172,7 +172,8 @@ Result<int> back_up_to_pipe(Context& context, const BackupOptions& options) {
   const std::string servers = TRY(servers_for_pipe(context, options));
   const Zxid zxid = TRY(servers.empty() ? copy_backup(context, options, sink)
                                         : stream_backup(context, servers, sink));
-  context.out().note("the backup is complete, as of zxid " + hex_number(zxid.value()));
+  context.out().note("the backup is complete" +
+                     (zxid == Zxid() ? "" : ", as of zxid " + hex_number(zxid.value())));
   return kDone;
 }
 

@@ -15,7 +15,8 @@ namespace topod::ctl {
                                                const std::string& path);
 
 // Passes the file to `sink` as it arrives, so another server is tried only before the first byte.
-// Fails if the file's SHA-256 turns out to be wrong. Returns the zxid of the backup.
+// Fails if the file's SHA-256 turns out to be wrong. Returns the zxid of the backup, or 0 if the
+// server does not tell it.
 [[nodiscard]] Result<Zxid> stream_backup(Context& context, const std::string& servers,
                                          const ByteSink& sink);
 

@@ -202,6 +202,20 @@ std::optional<http::Answer> HistoryQuestions::answer(const http::Request& reques
   return answer_of(ensemble(value_in_query(request.query, "ensemble").value_or("")).map(progress));
 }
 
+bool HistoryQuestions::stop() {
+  is_stopped_ = true;
+  return readers_ > 0;
+}
+
+Result<Zxid> HistoryQuestions::read(Ensemble& one, const ChangeFilter& filter, HistoryPoint since,
+                                    ChangeSink& sink) {
+  ++readers_;
+  auto end = is_stopped_ ? Result<Zxid>() : one.changes.read(one.context, filter, since, sink);
+  --readers_;
+  if (is_stopped_) return failure(ExitCode::kUnreachable, "topoctl ui is stopping");
+  return end;
+}
+
 // A cell that has moved to other servers has another history.
 Result<std::shared_ptr<HistoryQuestions::Ensemble>> HistoryQuestions::ensemble(
     const std::string& name) {
@@ -232,7 +246,7 @@ Result<Json> HistoryQuestions::timeline(const std::string& query) {
   const auto one = TRY(ensemble(value("ensemble")));
   const auto turn = TRY(one->await_turn());
   Timeline timeline(filter);
-  TRY(one->changes.read(one->context, filter, since, timeline));
+  TRY(read(*one, filter, since, timeline));
   return timeline.json(one->context);
 }
 
@@ -253,7 +267,7 @@ Result<Json> HistoryQuestions::undo(const std::string& body) {
   const auto one = TRY(ensemble(name));
   const auto turn = TRY(one->await_turn());
   UndoTargets targets(request);
-  const Zxid end = TRY(one->changes.read(one->context, request.filter, request.since(), targets));
+  const Zxid end = TRY(read(*one, request.filter, request.since(), targets));
   const auto tree = monitor_.tree(name);
   const auto session = tree == nullptr ? nullptr : tree->session();
   if (session == nullptr) return failure(ExitCode::kUnreachable, "no server is responding");
@@ -266,6 +280,7 @@ Result<Json> HistoryQuestions::undo(const std::string& body) {
                  {"count", plan.plan.steps.size() + plan.kinds.containers.size()},
                  {"summary", plan.summary()},
                  {"refusal", refusal.empty() ? Json() : Json(refusal)},
+                 {"warning", plan.warning},
                  {"token", plan.fingerprint()}};
     plan.add_left_alone(json);
     return json;

@@ -144,7 +144,11 @@ Result<int> run_ui(Context& context, const UiOptions& options) {
   }
   constexpr auto kLookForSignals = std::chrono::milliseconds(100);
   while (true) {
-    if (const auto interrupted = signals.exit_code()) return *interrupted;
+    if (const auto interrupted = signals.exit_code()) {
+      // The site would wait for its threads, and nothing can cancel a download.
+      if (history.stop()) std::_Exit(*interrupted);
+      return *interrupted;
+    }
     if (site->has_visitor()) browser.reset();
     std::this_thread::sleep_for(kLookForSignals);
   }

@@ -299,6 +299,9 @@ Result<int> run_validate(Context& context, const NoOptions& options) {
   const auto topology = TRY(read_topology(context, {}));
   const std::vector<Finding> findings = validate_topology(context, topology);
   print_findings(context.out(), findings);
+  if (context.reads_past() && any_trouble(findings)) {
+    context.out().note("this advice is for the past tree, but its commands change the present one");
+  }
   if (!any_trouble(findings) && context.out().format() == Format::kTable) {
     size_t tablets = 0;
     for (const auto& [name, cell] : topology.cells) tablets += cell.tablets.size();

@@ -351,7 +351,7 @@ function draw() {
     if (address === 'tree') ui.looking = asked;
     history.replaceState(null, '', location.hash.split('?')[0]);
   }
-  if (address !== drawn_address) ui.timeline = null;
+  if (address !== drawn_address && ui.timeline) Object.assign(ui, {timeline: null, said: ''});
   drawn_address = address;
   const slash = address.indexOf('/');
   const name = slash < 0 ? address : address.slice(0, slash);

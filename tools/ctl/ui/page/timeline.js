@@ -106,6 +106,7 @@ function group_item(shown, group, index) {
   // A transaction may mix operations.
   const operations = [...new Set(group.changes.map((change) => change.operation))];
   const unlisted = group.count - group.changes.length;
+  const path = unlisted ? shown.path : common_path(group.changes);
   return h(
     'li',
     {class: 'group', key},
@@ -113,7 +114,8 @@ function group_item(shown, group, index) {
       'div',
       {class: 'what'},
       h('b', {class: `operation ${group.operation}`}, operations.join(', ')),
-      h('span', {class: 'mono path'}, unlisted ? shown.path : common_path(group.changes)),
+      group.changes.some((change) => change.path === path) ? null : h('span', {class: 'dim'}, 'in'),
+      h('span', {class: 'mono path'}, path),
       state.hello.write ? undo_button(shown, group, 'Undo', group.first, group.last) : null,
     ),
     h(

@@ -40,6 +40,7 @@ export function changed() {
 }
 
 export function ask(question) {
+  ui.said = '';
   ui.dialog = {...question, typed: ''};
   changed();
 }

@@ -78,11 +78,13 @@ function skip_choice(undo) {
 
 function content(undo) {
   const {plan} = undo;
-  const problems = new Set([undo.why, plan && plan.refusal].filter(Boolean));
+  // The error of an execution usually repeats the refusal of the new plan.
+  const refusal = plan && plan.refusal && !undo.why.endsWith(plan.refusal) ? plan.refusal : '';
+  const problems = [undo.why, refusal, plan && plan.warning].filter(Boolean);
   const can_run = plan && plan.count > 0 && !plan.refusal && !undo.is_busy;
   return [
     h('h2', {}, 'Undo these changes?'),
-    [...problems].map(problem),
+    problems.map(problem),
     plan
       ? h(
           'div',
