@@ -60,6 +60,9 @@ void add_leader(const LeaderStats& leader, uint64_t pending_syncs, MntrList& lis
 
 void add_ensemble(const Stats& stats, MntrList& list) {
   list.gauge("quorum_size", "Number of voting members in the ensemble.", stats.quorum_size);
+  list.ours("state_zxid", stats.applied.value());
+  // Fewer bits, so that the value is exact in JSON.
+  list.ours("state_digest", stats.state_digest >> 16);
   if (stats.role == Role::kStandalone) return;
   list.ours("election_count", stats.elections.count);
   list.ours("last_election_time", stats.elections.last_us / 1000);
@@ -69,9 +72,6 @@ void add_ensemble(const Stats& stats, MntrList& list) {
   list.ours("current_write_outage_ms", current_outage_ms(stats));
   list.counter("digest_mismatches_count", "State digest mismatches detected between servers.",
                stats.digest_mismatches);
-  list.ours("state_zxid", stats.applied.value());
-  // Fewer bits, so that the value is exact in JSON.
-  list.ours("state_digest", stats.state_digest >> 16);
   list.ours("dropped_commits_count", stats.dropped_commits);
   list.ours("linked_peers",
             std::count_if(stats.peers.begin(), stats.peers.end(), [](const loop::PeerStats& peer) {

@@ -130,8 +130,14 @@ bool ask_server(const client::Address& address, client::Options options, History
     uint64_t digest = 0;
     // NOLINTNEXTLINE(cert-err34-c): the server has printed these numbers
     if (std::sscanf(line.c_str(), "%" SCNx64 ": %" SCNu64, &zxid, &digest) != 2) continue;
-    source.digests[Zxid(static_cast<int64_t>(zxid))] = digest;
+    source.digests[Zxid(static_cast<int64_t>(zxid))] = digest >> kDigestShift;
   }
+  // The present digest also vouches for the entries after the last of those.
+  MemberReport report;
+  read_mntr(ask("mntr"), report);
+  const auto zxid = report.number("state_zxid");
+  const auto digest = report.number("state_digest");
+  if (zxid && digest) source.digests[Zxid(*zxid)] = static_cast<uint64_t>(*digest);
   options.servers = address.text();
   const auto session = client::Client::connect(std::move(options));
   if (!session || !(*session)->sync() || !(*session)->exists("/")) return false;
@@ -162,7 +168,7 @@ void read_stopped_checkpoint(HistorySource& source) {
   const auto meta = storage::current_tree(source.data_dir).and_then(storage::read_checkpoint);
   if (!meta) return;
   source.log.applied = meta->zxid;
-  source.digests[meta->zxid] = meta->digest_low;
+  source.digests[meta->zxid] = meta->digest_low >> kDigestShift;
 }
 
 Result<HistorySource> open_local_history(Context& context, std::string data_dir) {

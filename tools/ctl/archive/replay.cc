@@ -254,7 +254,7 @@ class Replay {
     state_.changes.clear();
     const auto known = source_.digests.find(record.zxid);
     if (known == source_.digests.end()) return {};
-    return compare(state_.digest.low() == known->second);
+    return compare(state_.digest.low() >> kDigestShift == known->second);
   }
 
   topod::Result<> compare(bool is_equal) {

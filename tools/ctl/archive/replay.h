@@ -33,6 +33,9 @@ struct HistoryPoint {
   [[nodiscard]] bool is_time() const { return zxid == HistoryPoint().zxid; }
 };
 
+// mntr leaves out so many bits of a digest.
+inline constexpr int kDigestShift = 16;
+
 struct HistorySource {
   storage::FileSystem* files = &storage::posix_file_system();
   std::string data_dir;
@@ -42,7 +45,7 @@ struct HistorySource {
   std::optional<storage::HistoryFile> oldest;
   // The server has synced with its leader, so no acknowledged write is later than `log.applied`.
   bool is_current = false;
-  // The lower halves of recent digests of the server.
+  // The lower halves of recent digests of the server, shifted by kDigestShift.
   std::map<Zxid, uint64_t> digests;
   // Gives the server time to log what it has applied. Returns false when the time is up.
   std::function<bool()> wait = [] { return false; };

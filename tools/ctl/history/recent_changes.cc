@@ -1,6 +1,7 @@
 #include "tools/ctl/history/recent_changes.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "tools/ctl/archive/history_source.h"
@@ -41,14 +42,28 @@ Result<Zxid> RecentChanges::read(Context& context, const ChangeFilter& filter, H
   }
   if (since.is_before(begin_.zxid, begin_.time_ms)) sink.begins_late(begin_.time_ms, begin_.zxid);
   sink.resumed(begin_.time_ms, begin_.zxid);
+  auto next_gap = gaps_.begin();
+  const auto pass_gaps_before = [&](Zxid zxid) {
+    for (; next_gap != gaps_.end() && next_gap->after < zxid; ++next_gap) {
+      const Point end = next_gap->end;
+      if (!since.is_before(end.zxid, end.time_ms)) continue;
+      sink.gap(next_gap->why, next_gap->after);
+      sink.resumed(end.time_ms, end.zxid);
+    }
+  };
   const auto first = std::ranges::find_if(changes_, [&](const PastChange& change) {
     return since.is_before(change.zxid, change.time_ms);
   });
-  std::for_each(first, changes_.end(), [&](const PastChange& change) { sink.changed(change); });
+  for (const PastChange& change : std::ranges::subrange(first, changes_.end())) {
+    pass_gaps_before(change.zxid);
+    sink.changed(change);
+  }
+  pass_gaps_before(HistoryPoint().zxid);
   return present_->tree.state.applied;
 }
 
-// A gap or a restore breaks the continuation, and the tree is then replayed afresh.
+// A gap, a restore or a reverted disk breaks the continuation, and the tree is then replayed
+// afresh.
 Result<void> RecentChanges::update(Context& context) {
   if (present_) {
     const HistoryPoint last{present_->tree.state.applied};
@@ -64,7 +79,8 @@ Result<void> RecentChanges::update(Context& context) {
     changes_.clear();
     bytes_ = 0;
     begin_ = {since.time_ms, Zxid()};
-    is_whole_history_ = is_in_gap_ = false;
+    is_whole_history_ = false;
+    gaps_.clear();
     ChangeSink& sink = *this;
     tracker_ = std::make_unique<ChangeTracker>(ChangeFilter{"/", true}, since, sink);
     present_ = TRY(replay_since(source, since, *tracker_));
@@ -92,7 +108,7 @@ void RecentChanges::forget_oldest() {
 
 void RecentChanges::begins_late(int64_t time_ms, Zxid zxid) {
   begin_ = {time_ms, zxid};
-  is_whole_history_ = !is_in_gap_;
+  is_whole_history_ = true;
 }
 
 void RecentChanges::changed(const PastChange& change) {
@@ -100,16 +116,12 @@ void RecentChanges::changed(const PastChange& change) {
   while (bytes_ > kKeptChangesBytesMax) forget_oldest();
 }
 
-// Only the changes after the last gap are kept. A question about earlier ones gets its own replay,
-// which reports the gap.
-void RecentChanges::gap(const Error& /*why*/, Zxid /*after*/) {
-  while (!changes_.empty()) forget_oldest();
-  is_whole_history_ = false;
-  is_in_gap_ = true;
-}
+void RecentChanges::gap(const Error& why, Zxid after) { gaps_.push_back({why, after}); }
 
 void RecentChanges::resumed(int64_t time_ms, Zxid zxid) {
-  if (std::exchange(is_in_gap_, false) && time_ms > begin_.time_ms) begin_ = {time_ms, zxid};
+  for (Gap& one : gaps_) {
+    if (one.end.zxid == Zxid()) one.end = {time_ms, zxid};
+  }
 }
 
 }  // namespace topod::ctl

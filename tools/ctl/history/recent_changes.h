@@ -7,6 +7,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/history/changes.h"
@@ -32,6 +33,12 @@ class RecentChanges final : private ChangeSink {
     Zxid zxid;
   };
 
+  struct Gap {
+    Error why;
+    Zxid after;
+    Point end = {};
+  };
+
   [[nodiscard]] Result<void> update(Context& context);
   [[nodiscard]] bool covers(HistoryPoint since) const;
   void forget_oldest();
@@ -43,10 +50,10 @@ class RecentChanges final : private ChangeSink {
   std::unique_ptr<ChangeTracker> tracker_;
   std::optional<Past> present_;
   std::deque<PastChange> changes_;  // all that followed `begin_`
+  std::vector<Gap> gaps_;
   size_t bytes_ = 0;
   Point begin_;
   bool is_whole_history_ = false;  // nothing earlier exists
-  bool is_in_gap_ = false;
 };
 
 }  // namespace topod::ctl

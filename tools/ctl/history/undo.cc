@@ -203,7 +203,8 @@ class UndoTargets::Planner {
       return plan_.skipped.push_back({path, "belongs to the servers"});
     }
     if (before != nullptr ? before->is_ephemeral : after != nullptr && after->is_ephemeral) {
-      return plan_.skipped.push_back({path, "belongs to a session or a lease"});
+      return plan_.skipped.push_back({path, before != nullptr ? "was an ephemeral, or had a lease"
+                                                              : "belongs to a session or a lease"});
     }
     // Equal content is enough for a write, so changes can be undone one after the other. A removal
     // or a lease must also find the very znode.

@@ -103,8 +103,9 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
   if (!plan.conflicts.empty() && context.out().is_json()) report("", false);
   TRY(check_plan(znodes, plan, options));
   if (plan.is_empty()) {
-    return report(plan.skipped.empty() ? "nothing to undo: the znodes are as they were before"
-                                       : "nothing else needs to be undone",
+    return report(plan.skipped.empty()
+                      ? "nothing to undo: the znodes are as they were before"
+                      : "nothing was changed, because the remaining znodes are skipped",
                   !options.dry_run);
   }
   if (options.dry_run) return report(options.range + " would be undone: " + plan.summary(), false);

@@ -55,9 +55,10 @@ void declare_init(CLI::App& app, InitOptions& options) {
                "also accept the earlier CAs in that file, after a rekey that was not finished")
       ->needs(authority);
   CLI::Option* backup =
-      app.add_option("--from-backup", options.backup, "restore this backup file or directory")
+      app.add_option("--from-backup", options.backup,
+                     "restore this backup file or directory, or - for a pipe")
           ->type_name(kFileType)
-          ->check(CLI::ExistingPath.description(""));
+          ->check([](std::string name) { return name == "-" ? "" : CLI::ExistingPath(name); });
   app.add_option("--revocations-from", options.revocations_from, kRevocationsHelp)
       ->type_name(kFileType)
       ->check(CLI::ExistingPath.description(""))

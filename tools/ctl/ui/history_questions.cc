@@ -1,5 +1,7 @@
 #include "tools/ctl/ui/history_questions.h"
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <atomic>
 #include <cstring>
@@ -212,6 +214,7 @@ Result<Zxid> HistoryQuestions::read(Ensemble& one, const ChangeFilter& filter, H
   ++readers_;
   auto end = is_stopped_ ? Result<Zxid>() : one.changes.read(one.context, filter, since, sink);
   --readers_;
+  malloc_trim(0);  // or each of the site's threads would keep the memory of a tree
   if (is_stopped_) return failure(ExitCode::kUnreachable, "topoctl ui is stopping");
   return end;
 }
