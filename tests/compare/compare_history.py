@@ -156,7 +156,8 @@ def slowest_write(server: Any, meanwhile: Callable[[], object]) -> float:
 
 def measure_answers(setting: Any, server: Any, path: str, last: int) -> None:
     local = (setting.topoctl, '--servers', server.address)
-    remote = (setting.topoctl, *server.remote())
+    # A workstation has its own disk. On the server's, the download would delay the fsyncs.
+    remote = ('env', 'TMPDIR=/dev/shm', setting.topoctl, *server.remote())
     status = pathlib.Path(f'/proc/{server.process.pid}/status').read_text()
     server_mib = int(re.findall(r'VmRSS:\s*(\d+)', status)[0]) / 1024
     for title, words in (('history', ['history', path]),
