@@ -120,8 +120,8 @@ class PastEnsembles {
     if (cell.empty()) return trees_.front().znodes.get();
     return failure(ExitCode::kNotFound,
                    options_.from.empty()
-                       ? "it is not in this data directory: remove --data-dir"
-                       : "it is not in the given backups: add its backup with another --from");
+                       ? "this data directory does not hold the cell: remove --data-dir"
+                       : "no given backup holds the cell: add its backup with another --from");
   }
 
   // Empty if the servers do not tell it.

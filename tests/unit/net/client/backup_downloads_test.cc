@@ -51,7 +51,8 @@ class ListedPieces final : public loop::BackupStream {
 class BackupDownloading : public testing::Test {
  protected:
   BackupDownloading() {
-    downloads_.set_source([this] { return std::make_unique<ListedPieces>(pieces_, counts_); });
+    downloads_.set_sources([this] { return std::make_unique<ListedPieces>(pieces_, counts_); },
+                           nullptr);
   }
   replica::EtcdAnswer next() {
     while (true) {
@@ -73,7 +74,7 @@ class BackupDownloading : public testing::Test {
 };
 
 TEST_F(BackupDownloading, TheMessagesAreTheFile) {
-  ASSERT_FALSE(downloads_.begin(stream_, "a test"));
+  ASSERT_FALSE(downloads_.begin(stream_, {}, "a test"));
   std::string file;
   replica::EtcdAnswer answer = next();
   for (; answer.message; answer = next()) {
@@ -86,7 +87,7 @@ TEST_F(BackupDownloading, TheMessagesAreTheFile) {
 }
 
 TEST_F(BackupDownloading, OnlyTheHashFollowsWhenNoBytesRemain) {
-  ASSERT_FALSE(downloads_.begin(stream_, "a test"));
+  ASSERT_FALSE(downloads_.begin(stream_, {}, "a test"));
   etcd::SnapshotResponse response;
   size_t data_bytes = 0;
   do {
@@ -102,13 +103,13 @@ TEST_F(BackupDownloading, OnlyTheHashFollowsWhenNoBytesRemain) {
 
 TEST_F(BackupDownloading, AFailureEndsTheCallWithItsReason) {
   pieces_ = {failure("cannot read the database")};
-  ASSERT_FALSE(downloads_.begin(stream_, "a test"));
+  ASSERT_FALSE(downloads_.begin(stream_, {}, "a test"));
   EXPECT_THAT(next().end.value_or(replica::EtcdStatus{}).text,
               testing::EndsWith("cannot read the database"));
 }
 
 TEST_F(BackupDownloading, NothingIsReadAheadOfAClientThatStalls) {
-  ASSERT_FALSE(downloads_.begin(stream_, "a test"));
+  ASSERT_FALSE(downloads_.begin(stream_, {}, "a test"));
   EXPECT_FALSE(downloads_.has_stalled(stream_.connection, INT64_MAX)) << "the server is slow";
   const int64_t before_ms = system::coarse_ms();
   EXPECT_TRUE(next().message);
@@ -123,21 +124,26 @@ TEST_F(BackupDownloading, NothingIsReadAheadOfAClientThatStalls) {
 
 TEST_F(BackupDownloading, AClientThatGoesMakesRoomForTheNext) {
   for (size_t i = 0; i < kBackupDownloadsMax; ++i) {
-    ASSERT_FALSE(downloads_.begin({ConnectionId(2), static_cast<int32_t>(i)}, "a test"));
+    ASSERT_FALSE(downloads_.begin({ConnectionId(2), static_cast<int32_t>(i)}, {}, "a test"));
   }
-  EXPECT_TRUE(downloads_.begin(stream_, "a test"));
+  EXPECT_TRUE(downloads_.begin(stream_, {}, "a test"));
   downloads_.cancel_all(ConnectionId(2));
-  ASSERT_FALSE(downloads_.begin(stream_, "a test"));
+  ASSERT_FALSE(downloads_.begin(stream_, {}, "a test"));
   EXPECT_TRUE(next().message);
   EXPECT_EQ(counts_.open, 1U);
 }
 
 TEST(BackupRight, BelongsToABackupCertificateAndToAnUnrestrictedSuperuser) {
-  EXPECT_TRUE(may_download_backup({{"x509", "CN=a"}, {"restricted", "backup"}}));
-  EXPECT_TRUE(may_download_backup({{"x509", "CN=a"}, {"super", ""}}));
-  EXPECT_FALSE(may_download_backup({{"super", ""}, {"restricted", "read-only"}}));
-  EXPECT_FALSE(may_download_backup({{"x509", "CN=a"}}));
-  EXPECT_FALSE(may_download_backup({}));
+  EXPECT_TRUE(
+      may_download(replica::EtcdMethod::kSnapshot, {{"x509", "CN=a"}, {"restricted", "backup"}}));
+  EXPECT_TRUE(may_download(replica::EtcdMethod::kSnapshot, {{"x509", "CN=a"}, {"super", ""}}));
+  EXPECT_FALSE(
+      may_download(replica::EtcdMethod::kSnapshot, {{"super", ""}, {"restricted", "read-only"}}));
+  EXPECT_FALSE(may_download(replica::EtcdMethod::kSnapshot, {{"x509", "CN=a"}}));
+  EXPECT_FALSE(may_download(replica::EtcdMethod::kSnapshot, {}));
+  EXPECT_TRUE(may_download(replica::EtcdMethod::kHistory, {{"super", ""}}));
+  EXPECT_FALSE(
+      may_download(replica::EtcdMethod::kHistory, {{"super", ""}, {"restricted", "backup"}}));
 }
 
 }  // namespace
