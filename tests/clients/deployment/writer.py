@@ -12,6 +12,9 @@ import sys
 from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError
 
+# doctor reports a client that creates 5,000 znodes in 15 minutes, which this pace never reaches.
+PAUSE_S = 0.25
+
 
 def main(servers, name, directory):
     logging.getLogger('kazoo').setLevel(logging.CRITICAL)
@@ -32,7 +35,8 @@ def main(servers, name, directory):
             sessions.add(session[0])
         if request:
             print(flush=True)
-        request = sys.stdin.readline() if select.select([sys.stdin], [], [], 0.05)[0] else None
+        is_asked = select.select([sys.stdin], [], [], PAUSE_S)[0]
+        request = sys.stdin.readline() if is_asked else None
     client.retry(client.sync, directory)
     missing = set(map(str, range(count))) - set(client.retry(client.get_children, directory))
     print(json.dumps({'written': count, 'missing': len(missing), 'sessions': len(sessions)}))
