@@ -59,6 +59,8 @@ features = {
     'ensemble.test_registers.RegisterTest.test_registers_are_linearizable_over_kills_and_pauses'],
   'history of both protocols' : [
     'topoctl.test_history.Reading.test_writes_of_both_protocols_are_listed_with_their_diffs'],
+  'undo in a browser' : [
+    'ui.test_history.Undo.test_a_deleted_keyspace_is_attributed_and_comes_back_while_others_write'],
   'revert' : [
     'topoctl.test_history.Reverting.test_data_acls_and_kinds_return_and_newer_znodes_stay_without_delete'],
   'backup and restore' : [

@@ -52,8 +52,10 @@ Result<std::string> sha256_of(storage::File& file) {
   const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> hash(EVP_MD_CTX_new(), EVP_MD_CTX_free);
   EVP_DigestInit_ex(hash.get(), EVP_sha256(), nullptr);
   std::vector<std::byte> chunk(kCopyBytes);
-  for (uint64_t offset = 0; const size_t count = TRY(file.read(offset, chunk)); offset += count) {
+  for (uint64_t offset = 0;; offset += chunk.size()) {
+    const size_t count = TRY(file.read(offset, chunk));
     EVP_DigestUpdate(hash.get(), chunk.data(), count);
+    if (count < chunk.size()) break;
   }
   std::array<unsigned char, EVP_MAX_MD_SIZE> bytes{};
   unsigned length = 0;

@@ -1,7 +1,6 @@
 #include "tools/ctl/history/recent_changes.h"
 
 #include <algorithm>
-#include <ranges>
 #include <utility>
 
 #include "tools/ctl/archive/history_source.h"
@@ -51,10 +50,10 @@ Result<Zxid> RecentChanges::read(Context& context, const ChangeFilter& filter, H
       sink.resumed(end.time_ms, end.zxid);
     }
   };
-  const auto first = std::ranges::find_if(changes_, [&](const PastChange& change) {
-    return since.is_before(change.zxid, change.time_ms);
-  });
-  for (const PastChange& change : std::ranges::subrange(first, changes_.end())) {
+  bool is_in_range = false;
+  for (const PastChange& change : changes_) {
+    is_in_range = is_in_range || since.is_before(change.zxid, change.time_ms);
+    if (!is_in_range) continue;
     pass_gaps_before(change.zxid);
     sink.changed(change);
   }

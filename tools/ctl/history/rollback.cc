@@ -163,7 +163,7 @@ Result<void> execute_rollback(Context& context, Znodes& znodes, const Rollback& 
   if (rest.steps.empty() ||
       TRY(execute_atomically(znodes, rest, rollback.wanted).map_error(with_advice))) {
     rest.steps.clear();
-  } else if (rest.steps.size() > 1) {
+  } else {
     // This is said in advance, because a killed process cannot say it.
     context.warn(
         "this plan takes several transactions, so an interruption leaves the subtree partly "

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ranges>
 #include <set>
 
 #include "server/state/path.h"
@@ -124,8 +123,10 @@ class UndoTargets::Planner {
 
   Result<UndoPlan> run() {
     TRY(znodes_.sync());
-    const auto paths = std::views::keys(undo_.targets_);
-    TRY(read_present({paths.begin(), paths.end()}));
+    std::vector<std::string> paths;
+    paths.reserve(undo_.targets_.size());
+    for (const auto& [path, target] : undo_.targets_) paths.push_back(path);
+    TRY(read_present(paths));
     for (const auto& [path, target] : undo_.targets_) decide(path, target);
     TRY(add_parents());
     TRY(check_removals());
@@ -266,7 +267,8 @@ class UndoTargets::Planner {
   // locked, which goes with its parent.
   Result<void> check_removals() {
     std::set<std::string> removed;
-    for (const std::string& path : std::views::reverse(removals_)) {
+    std::ranges::reverse(removals_);
+    for (const std::string& path : removals_) {
       std::vector<std::string> staying;
       if (present(path)->stat.num_children > 0) staying = TRY(znodes_.children_if_there(path));
       for (std::string& name : staying) name = join_path(path, name);
@@ -317,7 +319,7 @@ class UndoTargets::Planner {
   const UndoTargets& undo_;
   Znodes& znodes_;
   std::map<std::string, ExportedNode> present_;
-  std::vector<std::string> removals_;  // in the order of their paths
+  std::vector<std::string> removals_;
   UndoPlan plan_;
 };
 

@@ -90,8 +90,9 @@ Result<Zxid> fetch_backup(Context& context, const GatewayServer& server, const B
     const std::string piece = from_base64(text_at_pointer(message, "/result/blob")).value_or("");
     if (piece.empty()) return {};
     zxid = Zxid(parse_number(text_at_pointer(message, "/result/header/revision")).value_or(0));
+    TRY(sink(piece));
     context.show_progress(size_text(bytes += piece.size()) + " received");
-    return sink(piece);
+    return {};
   };
   TRY(call_gateway(server, "maintenance/snapshot", Json::object(), take));
   if (bytes > 0) return zxid;

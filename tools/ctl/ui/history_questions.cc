@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cstring>
-#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -130,7 +129,8 @@ class Timeline final : public ChangeSink {
 
 Json steps_json(const UndoPlan& plan) {
   Json steps = Json::array();
-  for (const ImportStep& step : plan.plan.steps | std::views::take(kShownStepsMax)) {
+  for (const ImportStep& step : plan.plan.steps) {
+    if (steps.size() == kShownStepsMax) break;
     const auto node = [&](const Exported& tree, ImportStep::Kind absent) -> const ExportedNode* {
       const auto found = tree.nodes.find(relative_to_root("/", step.path));
       return step.kind == absent || found == tree.nodes.end() ? nullptr : &found->second;
