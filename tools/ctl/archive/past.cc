@@ -45,7 +45,7 @@ std::string as_of(const Past& past) {
 }
 
 // The past trees of one command, each loaded when it is first read. The first is that of the
-// ensemble which the command line selects. A zxid refers to it, and its time to the others.
+// ensemble which the command line selects. A zxid refers to that one, and gives the time for all.
 class PastEnsembles {
  public:
   PastEnsembles(Context& context, PastOptions options, PastScope scope, Reads reads)
@@ -124,7 +124,7 @@ class PastEnsembles {
                        : "no given backup holds the cell: add its backup with another --from");
   }
 
-  // Empty if the servers do not tell it.
+  // Empty if the servers do not report their id.
   static std::string ensemble_id(Context& present) {
     const auto znodes = present.znodes();
     return znodes ? cluster_id_of(**znodes, present.timeout_ms()) : "";

@@ -30,7 +30,7 @@ void add_past_options(CLI::App& app, PastOptions& options);
 // Answers reads from this tree, whatever its ACLs say.
 [[nodiscard]] std::shared_ptr<Znodes> znodes_of(std::shared_ptr<const Past> past);
 
-// What a command reads: its operand "path" down to some level, or the trees of all ensembles.
+// The part of the past that a command reads: some levels of its path, or all ensembles.
 enum class Reads { kZnode, kChildren, kSubtree, kTopology };
 
 // Gives a reading command the options --at and --from. With one of them, its context returns past

@@ -95,7 +95,7 @@ inline constexpr const char* kDirectoryType = "DIR";
 CLI::Option* takes_paths(CLI::Option* option);
 // A path of a znode; a slash at its end is taken away.
 CLI::Option* add_path(CLI::App& app, std::string& path);
-// The same for a command that reads or goes back. It takes text that is no path as an etcd key.
+// The same for reading commands, `undo` and `revert`. An invalid path is taken as an etcd key.
 CLI::Option* add_path_or_key(CLI::App& app, std::string& path);
 [[nodiscard]] std::string path_of_operand(const std::string& text);
 

@@ -20,7 +20,7 @@ namespace topod::ctl {
 // sequence counter keeps rising until the next version.
 struct ZnodeImage : ExportedNode {
   std::string path;
-  bool is_churn = false;  // it has never been anything but an ephemeral or a `locks` directory
+  bool is_churn = false;  // the znode has only ever been an ephemeral or a `locks` directory
 };
 
 struct PastChange {
