@@ -102,17 +102,22 @@ std::vector<Finding> joined(std::vector<Finding> parts) {
   return wholes;
 }
 
-// What members say of now has the sentence, the records since when it is so.
+// Whether a finding of the members' reports and one of the records describe the same fault. In the
+// records, a member whose address a foreign server has taken is silent.
+bool is_same_fault(const Finding& reported, const Finding& recorded) {
+  const bool is_replaced = reported.id() == "ensemble.differs" && recorded.id() == "server.silent";
+  return (is_replaced || reported.id() == recorded.id()) &&
+         std::ranges::is_permutation(reported.servers, recorded.servers);
+}
+
+// A current fault gets its text from the members' reports, and its start time from the records.
 void add_recorded(std::vector<Finding> recorded, bool has_reports, std::vector<Finding>& findings) {
   const size_t standing = findings.size();
   for (Finding& one : recorded) {
     bool stands = false;
     for (size_t i = 0; i < standing && !one.is_over; ++i) {
       Finding& same = findings[i];
-      if (same.id() != one.id() || !std::is_permutation(same.servers.begin(), same.servers.end(),
-                                                        one.servers.begin(), one.servers.end())) {
-        continue;
-      }
+      if (!is_same_fault(same, one)) continue;
       same.from_ms = one.from_ms;
       same.is_by_minutes = one.is_by_minutes;
       stands = true;

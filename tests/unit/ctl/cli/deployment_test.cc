@@ -55,6 +55,29 @@ TEST(Deployment, AServerThatWasInitializedAgainIsNoMember) {
   EXPECT_NE(why_not_stop(reports, {3}), "");
 }
 
+TEST(Deployment, AForeignServerIsOneProblemHoweverLongItsMachineWasDown) {
+  constexpr int64_t kNowMs = 10'000'000;
+  std::vector<MemberReport> reports = members_of_zone1();
+  reports[1].mntr["ensemble_id"] = "0x2";
+  mark_foreign_servers(reports, {}, false);
+  for (const int64_t lost_ms : {kNowMs - 1'000, kNowMs - 60'000}) {
+    std::string text = doctor::line_of({"h2:2181", 2, kNowMs, kNowMs, reports[1].unreachable});
+    for (const int id : {1, 3}) {
+      text += doctor::line_of({"h" + std::to_string(id) + ":2181", id, kNowMs, kNowMs}) +
+              Json({{"now", kNowMs}, {"since", 1}, {"server", id}}).dump() + "\n" +
+              Json({{"t", lost_ms}, {"event", "link.lost"}, {"member", 2}, {"text", "a"}}).dump() +
+              "\n";
+    }
+    auto found = doctor::judge(doctor::read_records(text), reports, {1, kNowMs}, false);
+    std::erase_if(found,
+                  [](const Finding& one) { return one.severity >= Finding::Severity::kNote; });
+    ASSERT_EQ(found.size(), 1U) << lost_ms;
+    EXPECT_EQ(found[0].id(), "ensemble.differs");
+    EXPECT_EQ(found[0].from_ms, lost_ms);
+    for (const Finding& related : found[0].with) EXPECT_NE(related.id(), "server.silent");
+  }
+}
+
 TEST(Deployment, AllServersAreForeignIfTheRegistryExpectsAnotherEnsemble) {
   std::vector<MemberReport> reports = members_of_zone1();
   mark_foreign_servers(reports, {"prod", "zone1", "aa"}, false);
