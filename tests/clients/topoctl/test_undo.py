@@ -1,5 +1,6 @@
 """topoctl undo, and the options with which history selects changes."""
 
+import fcntl
 import os
 import pty
 import random
@@ -142,6 +143,48 @@ class Undoing(HistoryCase):
         self.tool('rm', '-r', self.root + '/a')
         self.tool('undo', self.last_zxid(self.root + '/a/b'), self.root + '/a/b', '--yes')
         self.assertEqual(self.tree(), before)
+
+    def test_an_ephemeral_in_place_of_an_ancestor_is_a_conflict(self):
+        parent = self.root + '/parent'
+        make_path(self.zk, parent + '/a/b')
+        since = self.mark()
+        self.zk.set_data(self.root, b'bad')
+        self.zk.delete(parent + '/a/b')
+        command = self.printed('-r', self.root, '--since', since)
+        self.tool('rm', '-r', parent)
+        other = self.client()
+        other.auth('digest', b'worker:secret')
+        other.create(parent, flags=Flags.EPHEMERAL)
+        self.assertRegex(run_tool(*command, '--yes', code=6).err,
+                         f'{parent} is now an ephemeral .*: create by digest:worker')
+        run_tool(*command, '--yes', '--skip-changed')
+        self.assertEqual(self.value(''), b'')
+        other.delete(parent)
+        run_tool(*command, '--yes')
+        self.assertEqual(self.zk.get_children(parent + '/a'), ['b'])
+
+    def test_a_znode_that_is_replaced_during_a_large_undo_stays(self):
+        since = self.mark()
+        self.zk.multi(*(records.create(f'{self.root}/{number}') for number in range(1_500)))
+        command = self.printed('-r', self.root, '--since', since)
+        # The warning about several transactions follows the plan, and blocks on this full pipe.
+        errors, theirs = os.pipe()
+        os.write(theirs, bytes(fcntl.fcntl(theirs, fcntl.F_GETPIPE_SZ)))
+        with open(errors, 'rb') as errors, subprocess.Popen(
+                [topoctl_binary(), *PATIENT, *command, '--yes'], stdout=subprocess.PIPE,
+                stderr=theirs) as tool:
+            os.close(theirs)
+            self.addCleanup(tool.kill)
+            for _ in range(1 + 1_500):
+                tool.stdout.readline()
+            self.zk.multi(records.delete(self.root + '/0'),
+                          records.create(self.root + '/0', b'theirs'))
+            self.assertIn(b'/0 was deleted and created again', errors.read())
+            self.assertEqual(tool.wait(DEADLINE), 6)
+        self.assertEqual(self.value('/0'), b'theirs')
+        self.assertIn('/0 has changed since: create by', run_tool(*command, '--yes', code=6).err)
+        run_tool(*command, '--yes', '--skip-changed')
+        self.assertEqual(self.zk.get_children(self.root), ['0'])
 
     def test_a_deleted_queue_continues_its_numbers(self):
         queue = self.root + '/queue'

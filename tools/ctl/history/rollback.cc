@@ -38,7 +38,8 @@ void Rollback::plan_steps(Znodes& znodes, bool remove) {
   removals.reserve(kinds.childless.size());
   for (const std::string& path : kinds.childless) {
     auto node = there.nodes.extract(relative_to_root(there.root, path));
-    removals.push_back({ImportStep::Kind::kRemove, path, "", node.mapped().stat.version});
+    const Stat& stat = node.mapped().stat;
+    removals.push_back({ImportStep::Kind::kRemove, path, "", stat.version, stat.czxid});
     replaced.insert(std::move(node));
   }
   plan = plan_import(wanted, there, there.root, import_options_for(znodes, remove));
@@ -87,9 +88,7 @@ std::string Rollback::summary() const {
 std::string Rollback::fingerprint() const {
   std::string text;
   for (const ImportStep& step : plan.steps) {
-    const auto now = there.nodes.find(relative_to_root(there.root, step.path));
-    text += fmt::format("{} {} {} {}\n", name_of(step.kind), step.path, step.version,
-                        now == there.nodes.end() ? 0 : now->second.stat.czxid);
+    text += fmt::format("{} {} {} {}\n", name_of(step.kind), step.path, step.version, step.czxid);
   }
   return std::to_string(std::hash<std::string>()(text));
 }

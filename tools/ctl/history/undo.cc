@@ -75,6 +75,9 @@ void UndoTargets::changed(const PastChange& change) {
     wider.all = true;
     has_churn_ = wider.matches(change);
   }
+  if (change.after && change.after->is_ephemeral && has_target_below(path)) {
+    ephemeral_parents_[path] = change;
+  }
   if (change.zxid <= request_.last && request_.filter.matches(change)) {
     Target& target = targets_.try_emplace(path, Target{change.zxid, {}, {}, {}}).first->second;
     // One transaction may delete a znode and create it again, which are two changes.
@@ -126,6 +129,7 @@ class UndoTargets::Planner {
     std::vector<std::string> paths;
     paths.reserve(undo_.targets_.size());
     for (const auto& [path, target] : undo_.targets_) paths.push_back(path);
+    for (const auto& [path, change] : undo_.ephemeral_parents_) paths.push_back(path);
     TRY(read_present(paths));
     for (const auto& [path, target] : undo_.targets_) decide(path, target);
     TRY(add_parents());
@@ -187,6 +191,23 @@ class UndoTargets::Planner {
         .push_back({path, std::move(why)});
   }
 
+  // The change that left an ephemeral where this missing znode needs a parent, unless the plan
+  // replaces that ephemeral. Parents are decided first.
+  [[nodiscard]] const PastChange* ephemeral_above(const std::string& path) const {
+    for (std::string above = relative_parent(path); !above.empty();
+         above = relative_parent(above)) {
+      const auto change = undo_.ephemeral_parents_.find(above);
+      const ExportedNode* now = present(above);
+      if (change == undo_.ephemeral_parents_.end() || now == nullptr) continue;
+      // A key with a lease may have a directory below it, in which the znode can be created.
+      const bool is_nearest = above == parent_of(path) || now->stat.num_children == 0;
+      if (now->is_ephemeral && is_nearest && !plan_.there.nodes.contains(above)) {
+        return &change->second;
+      }
+    }
+    return nullptr;
+  }
+
   void decide(const std::string& path, const Target& target) {
     const ExportedNode* now = present(path);
     const ZnodeImage* before = target.before.get();
@@ -219,6 +240,10 @@ class UndoTargets::Planner {
     }
     if (now != nullptr && now->is_ephemeral && now->stat.num_children > 0) {
       return plan_.skipped.push_back({path, "has a lease, and keys below it"});
+    }
+    if (const PastChange* parent = now == nullptr ? ephemeral_above(path) : nullptr) {
+      return conflict(path, "cannot be created, because " + parent->znode().path +
+                                " is now an ephemeral or has a lease: " + change_text(*parent));
     }
     if (now != nullptr) plan_.there.nodes[relative_of(path)] = *now;
     if (before == nullptr) return removals_.push_back(path);

@@ -72,6 +72,8 @@ class UndoTargets final : public ChangeSink {
   std::map<std::string, Target> targets_;
   // Other changes that an undo meets: deletions of ancestors, and new children of created znodes.
   std::map<std::string, PastChange> neighbours_;
+  // The last write that left an ancestor of a target as an ephemeral, or with a lease.
+  std::map<std::string, PastChange> ephemeral_parents_;
   bool has_begun_ = false;
   bool has_gap_ = false;
   bool has_churn_ = false;  // the range has changes that only --all would match

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <span>
 
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/nodes/sequence.h"
@@ -86,7 +87,7 @@ void plan_removals(const Exported& wanted, const Exported& there, const std::str
     if (stays) {
       plan.kept.push_back(path);
     } else {
-      plan.steps.push_back({Kind::kRemove, path, "", node.stat.version});
+      plan.steps.push_back({Kind::kRemove, path, "", node.stat.version, node.stat.czxid});
     }
   }
 }
@@ -133,11 +134,12 @@ ImportPlan plan_import(const Exported& wanted, const Exported& there, const std:
     if (found == there.nodes.end()) {
       const bool come_later = !may_manage_children(node.acls, options) &&
                               (has_children(wanted, relative) || counts.contains(relative));
-      plan.steps.push_back({Kind::kCreate, path, relative, kAnyVersion, come_later});
+      plan.steps.push_back({Kind::kCreate, path, relative, kAnyVersion, 0, come_later});
       if (come_later) acls.push_back({Kind::kSetAcl, path, relative, kAnyVersion});
       continue;
     }
     const client::Data& data = found->second.data;
+    const Stat& stat = found->second.stat;
     const bool same_data =
         options.keeps_null ? data == node.data : data.value_or("") == node.data.value_or("");
     const bool same_acls = found->second.acls == node.acls;
@@ -146,10 +148,9 @@ ImportPlan plan_import(const Exported& wanted, const Exported& there, const std:
     } else if (!options.overwrite) {
       plan.conflicts.push_back(path);
     } else {
-      if (!same_data) {
-        plan.steps.push_back({Kind::kUpdate, path, relative, found->second.stat.version});
-      }
-      if (!same_acls) acls.push_back({Kind::kSetAcl, path, relative, found->second.stat.aversion});
+      if (!same_data)
+        plan.steps.push_back({Kind::kUpdate, path, relative, stat.version, stat.czxid});
+      if (!same_acls) acls.push_back({Kind::kSetAcl, path, relative, stat.aversion, stat.czxid});
     }
   }
   if (options.remove) plan_removals(wanted, there, target, plan);
@@ -279,12 +280,33 @@ Result<std::vector<ImportLeft>> count_all_up(Znodes& znodes, const ImportPlan& p
   return left;
 }
 
+// A znode that was deleted and created again can have the planned version, and no write can be
+// made conditional on a czxid. Checking before each batch leaves a window of one batch.
+Result<void> refuse_replaced(Znodes& znodes, std::span<const ImportStep> steps) {
+  std::vector<const ImportStep*> checked;
+  std::vector<client::Request> requests;
+  for (const ImportStep& step : steps) {
+    if (step.czxid == 0) continue;
+    checked.push_back(&step);
+    requests.push_back(client::exists_request(step.path));
+  }
+  const auto replies = TRY(znodes.call_all(std::move(requests)));
+  for (size_t i = 0; i < checked.size(); ++i) {
+    const auto stat = replies[i].and_then(client::stat_of);
+    if (!stat || stat->czxid == checked[i]->czxid) continue;
+    return failure(ExitCode::kConflict,
+                   checked[i]->path + " was deleted and created again by another client");
+  }
+  return {};
+}
+
 // Steps from `begin` to `end`.
 Result<void> take_steps(Znodes& znodes, const ImportPlan& plan, const Exported& wanted,
                         size_t begin, size_t end) {
   const Acls meanwhile = znodes.own_acls();
   for (size_t next = begin; begin < end; begin = next) {
     next = std::min(end, end_of_batch(plan.steps, begin));
+    TRY(refuse_replaced(znodes, std::span(plan.steps).subspan(begin, next - begin)));
     std::vector<client::Request> requests;
     for (size_t i = begin; i < next; ++i) {
       requests.push_back(request_of(plan.steps[i], wanted, meanwhile));
