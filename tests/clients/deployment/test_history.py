@@ -52,6 +52,12 @@ class FromAWorkstation(DeploymentCase):
         top, cell = sorted((self.folder / 'backups').iterdir())
         both = ('--from', self.folder / 'then.topod', '--from', top)
         self.assertEqual(run_tool('tablets', *both).out, tablets)
+        in_cell_from = (*in_cell, 'ls', '/vitess', '--from')
+        self.assertEqual(run_tool(*in_cell_from, cell).out, 'zone1\n')
+        self.assertIn('is of prod/global, but --cell names zone1',
+                      run_tool(*in_cell_from, top, code=6).err)
+        self.assertIn('is of prod/zone1',
+                      run_tool('--cell', 'zone2', 'ls', '/', '--from', cell, code=6).err)
         self.assertIn('cell zone1 was not checked', run_tool('validate', '--from', top).out)
         self.assertNotIn('not checked',
                          run_tool('validate', '--from', top, '--from', cell, code=None).out)
@@ -70,6 +76,11 @@ class FromAWorkstation(DeploymentCase):
         moment = self.as_admin('stat', '/later', '-o', 'json').json['mzxid']
         self.as_admin('cell', 'delete', 'zone1', '--force')
         self.assertIn('in prod/zone1', self.as_admin('tablets', '--at', moment).err)
+        then = self.as_admin('history', '/later', '-o', 'json').json[-1]['time']
+        self.assertIn('in prod/zone1',
+                      self.as_admin('--cell', 'zone1', 'tablets', '--at', then).err)
+        self.assertIn('there is no cell zone9',
+                      self.as_admin('--cell', 'zone9', 'tablets', '--at', then, code=4).err)
         listed = self.as_admin('history', '-r', '/', '--since', moment)
         self.assertIn('set /zookeeper/config/cells', listed.out)
         said = run_tool(*shlex.split(re.search('to undo [^:]*: topoctl (.*)', listed.err)[1]), '-y')

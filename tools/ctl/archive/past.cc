@@ -77,21 +77,45 @@ class PastEnsembles {
   }
 
   Result<void> load_selected() {
-    const std::string& cell = context_.options().cell;
+    selected_ = context_.options().cell;
     for (const std::string& file : options_.from) {
       Past past = TRY(read_backup(file));
       add(std::move(past), options_.from.size() > 1 ? file + ": " : "");
     }
     if (options_.from.empty()) {
       point_ = TRY(point_of_option("--at", options_.at));
-      Context present = context_.for_cell(cell, "");
+      if (is_of_deleted_cell()) selected_.clear();
+      Context present = context_.for_cell(selected_, "");
       Past past = TRY(read_history(present, options_.data_dir, point_, scope_));
       add(std::move(past), "");
       if (!point_.is_time()) point_ = {.time_ms = trees_.front().past->time_ms};
     }
-    if (reads_ != Reads::kTopology || !has_only_files())
-      by_cell_[cell] = trees_.front().znodes.get();
+    if (reads_ == Reads::kTopology && has_only_files()) return {};
+    if (has_only_files() && !selected_.empty()) TRY(check_holds_cell());
+    by_cell_[selected_] = trees_.front().znodes.get();
     return {};
+  }
+
+  // Only the past of the global ensemble has the addresses of such a cell.
+  bool is_of_deleted_cell() {
+    if (selected_.empty() || reads_ != Reads::kTopology || has_only_files() || !point_.is_time()) {
+      return false;
+    }
+    const auto listed = context_.for_cell(selected_, "").addresses();
+    return !listed && listed.error().code == ExitCode::kNotFound;
+  }
+
+  // A backup or a data directory has one ensemble, so --cell cannot select another.
+  Result<void> check_holds_cell() {
+    const ClusterIdentity held = ClusterIdentity::of(trees_.front().past->tree.state);
+    const auto node = trees_.front().znodes->get(std::string(kRegistryPath));
+    const std::string serving =
+        held.is_cell() ? selected_ : parse_registry(node ? node->bytes() : "")[selected_].cluster;
+    if (serving.empty() || serving == held.name) return {};
+    return failure(ExitCode::kConflict,
+                   (options_.from.empty() ? options_.data_dir : options_.from.front()) + " is of " +
+                       held.full_name() + ", but --cell names " + selected_ +
+                       ". Give that cell's data, or remove --cell");
   }
 
   Registry past_registry() {
@@ -131,15 +155,18 @@ class PastEnsembles {
   }
 
   // A cell that has been deleted since is asked at its past addresses.
-  Result<Znodes*> download(const std::string& cell, const std::string& addresses) {
+  Result<Znodes*> download(const std::string& cell, std::string addresses) {
     Context now = context_.for_cell(cell, "");
     const auto listed = now.addresses();
-    if (!listed && addresses.empty()) return tl::unexpected(listed.error());
+    if (!listed && addresses.empty()) {
+      if (cell.empty() || !by_cell_.contains("")) return tl::unexpected(listed.error());
+      addresses = TRY(context_.cell_address(cell)).servers;
+    }
     Context present =
         now.for_cell(cell, listed ? *listed : direct_servers(past_registry(), cell, addresses));
     TRY(present.znodes());
     if (trees_.front().ensemble.empty()) {
-      Context selected = now.for_cell(context_.options().cell, "");
+      Context selected = now.for_cell(selected_, "");
       trees_.front().ensemble = ensemble_id(selected);
     }
     const std::string id = ensemble_id(present);
@@ -155,6 +182,7 @@ class PastEnsembles {
   const PastOptions options_;
   const PastScope scope_;
   const Reads reads_;
+  std::string selected_;  // the cell whose history is read first; "" is the global ensemble
   HistoryPoint point_;
   std::vector<Tree> trees_;
   std::map<std::string, Znodes*> by_cell_;  // "" is the global ensemble
