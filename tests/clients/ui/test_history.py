@@ -208,6 +208,15 @@ class Undo(HistoryCase):
         self.apply_plan(page)
         self.assertEqual(client.get('/note')[0], b'first')
 
+    def test_the_path_box_takes_an_etcd_key(self):
+        self.vtctld.create('/%%etcd/stolon/cluster', b'keeper', makepath=True)
+        page = self.page(self.site(), 'history')
+        self.await_in(page, NEWEST, '/vitess/global')
+        page.ask('document.querySelector("input[name=path]").value = "stolon/cluster";'
+                 'document.querySelector("form.tools").requestSubmit()')
+        self.await_in(page, NEWEST, '+ keeper')
+        self.assertIn('/%%etcd/stolon/cluster', page.ask(f'{NEWEST}.innerText'))
+
     def test_without_write_the_page_shows_a_command_that_works(self):
         before = self.export()
         self.client('cleanup-job', self.cell('zone1')).create('/vitess/zone1/stray', makepath=True)

@@ -1,10 +1,16 @@
 """The history of a `topoctl ui` that stays open while things happen to its server. No browser."""
 
+import contextlib
 import http.cookiejar
 import json
 import os
 import re
+import select
 import shutil
+import signal
+import socket
+import socketserver
+import threading
 import unittest
 import urllib.error
 import urllib.request
@@ -13,10 +19,34 @@ from etcd.serving import await_writes
 from harness import records
 from harness.administered import AdministeredTopod
 from harness.awaiting import await_that
+from harness.server import LOOPBACK
 from harness.wire import WireClient
 from topoctl.test_history import await_base, history_files
+from topoctl.tool import DEADLINE
 
 from .site import Site
+
+
+class StallingRelay(socketserver.ThreadingTCPServer):
+    """Drops what a server sends on a connection after the first 200 kB."""
+
+    daemon_threads = True
+
+    def __init__(self, port):
+        super().__init__((LOOPBACK, 0), None)
+        self.port, self.has_stalled = port, threading.Event()
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, client, _):
+        with contextlib.suppress(OSError), \
+                socket.create_connection((LOOPBACK, self.port)) as server:
+            sources, received = [client, server], 0
+            while data := (source := select.select(sources, [], [])[0][0]).recv(1 << 16):
+                (server if source is client else client).sendall(data)
+                received += len(data) if source is server else 0
+                if received > 200_000:
+                    sources = [client]
+                    self.has_stalled.set()
 
 
 class OpenPage(unittest.TestCase):
@@ -90,6 +120,20 @@ class OpenPage(unittest.TestCase):
         self.assertRegex(first['gaps'][0], 'the history has a gap')
         self.assertEqual(self.timeline()['gaps'], first['gaps'])
         self.assertEqual(self.values(since=0), ['+three', '+two', '+one'])
+
+    def test_a_signal_ends_the_command_during_a_download(self):
+        with WireClient(self.server) as client:
+            client.delete(client.create('/filler', os.urandom(500_000)))
+        relay = self.enterContext(StallingRelay(self.server.secure_port))
+        self.addCleanup(relay.shutdown)
+        self.open(*self.server.remote(relay.server_address[1]), '--request-timeout', 10 * DEADLINE)
+
+        def ask():
+            with contextlib.suppress(OSError):
+                self.timeline()
+        threading.Thread(target=ask, daemon=True).start()
+        self.assertTrue(relay.has_stalled.wait(DEADLINE))
+        self.assertEqual(self.site.close(), 128 + signal.SIGTERM)
 
     def test_a_reverted_disk_does_not_leave_its_old_future_on_the_page(self):
         for options in (('--servers', self.server.address), self.server.remote()):

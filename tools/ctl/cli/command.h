@@ -97,7 +97,6 @@ CLI::Option* takes_paths(CLI::Option* option);
 CLI::Option* add_path(CLI::App& app, std::string& path);
 // The same for reading commands, `undo` and `revert`. An invalid path is taken as an etcd key.
 CLI::Option* add_path_or_key(CLI::App& app, std::string& path);
-[[nodiscard]] std::string path_of_operand(const std::string& text);
 
 [[nodiscard]] Command put_command();
 [[nodiscard]] std::vector<Command> data_commands();

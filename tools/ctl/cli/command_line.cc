@@ -10,8 +10,6 @@
 
 #include "server/config/decimal_options.h"
 #include "server/config/version.h"
-#include "server/state/etcd/names.h"
-#include "server/state/path.h"
 #include "tools/ctl/cli/completion.h"
 #include "tools/ctl/cli/connect_string.h"
 #include "tools/ctl/cli/habits.h"
@@ -147,11 +145,6 @@ CLI::Option* takes_paths(CLI::Option* option) {
 
 CLI::Option* add_path(CLI::App& app, std::string& path) {
   return takes_paths(app.add_option("path", path, "znode path, such as /vitess/global"));
-}
-
-std::string path_of_operand(const std::string& text) {
-  std::string path = without_slash(text);
-  return path.empty() || state::is_valid_path(path) ? path : state::path_of_key(path);
 }
 
 CLI::Option* add_path_or_key(CLI::App& app, std::string& path) {

@@ -10,6 +10,8 @@
 #include <ctime>
 #include <iterator>
 
+#include "server/state/etcd/names.h"
+#include "server/state/path.h"
 #include "tools/client/lock.h"
 
 namespace topod::ctl {
@@ -147,6 +149,11 @@ std::string without_slash(std::string path) {
 
 std::string_view name_in(std::string_view path) {
   return path == "/" ? path : path.substr(path.rfind('/') + 1);
+}
+
+std::string path_of_operand(const std::string& text) {
+  std::string path = without_slash(text);
+  return path.empty() || state::is_valid_path(path) ? path : state::path_of_key(path);
 }
 
 std::string path_trouble(std::string_view path) {

@@ -49,6 +49,8 @@ using client::parent_of;  // "/a/b" -> "/a", "/a" -> "/"
 [[nodiscard]] std::string_view name_in(std::string_view path);
 // Why a znode cannot have this path; empty: it can.
 [[nodiscard]] std::string path_trouble(std::string_view path);
+// The path that a user means. Text that is no valid path is taken as an etcd key.
+[[nodiscard]] std::string path_of_operand(const std::string& text);
 [[nodiscard]] bool is_below(std::string_view path, std::string_view root);
 
 }  // namespace topod::ctl

@@ -196,6 +196,10 @@ std::optional<http::Answer> HistoryQuestions::answer(const http::Request& reques
     return answer_of(undo(request.body).map(json_text));
   }
   if (request.path == "/api/history") return answer_of(timeline(request.query).map(json_text));
+  if (request.path == "/api/history-path") {
+    const std::string typed = value_in_query(request.query, "name").value_or("");
+    return answer_of(json_text({{"path", typed.empty() ? "/" : path_of_operand(typed)}}));
+  }
   if (request.path != "/api/history-progress") return std::nullopt;
   const auto progress = [](const std::shared_ptr<Ensemble>& one) {
     const std::scoped_lock guard(one->progress_mutex);

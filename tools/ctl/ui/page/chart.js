@@ -4,6 +4,7 @@ import {h} from './dom.js';
 
 const CHART_W = 300;
 const CHART_H = 100;
+const LABEL_DISTANCE = 0.6; // of the chart width
 
 function nice_top(value) {
   if (!(value > 0)) return 1;
@@ -59,6 +60,15 @@ export function sparkline(all, label) {
   );
 }
 
+// Of marks that are close together, only the latest gets a label, because labels would overlap.
+function labelled(marks) {
+  const kept = [];
+  for (const mark of [...marks].sort((a, b) => b.at - a.at)) {
+    if (!kept.length || kept.at(-1).at - mark.at >= LABEL_DISTANCE) kept.push(mark);
+  }
+  return kept;
+}
+
 // series: [{name, values, strong, serves}], all over the same times. marks: [{at: 0..1, text}].
 export function line_chart({title, note, unit, series: whole_series, marks, at, span_text, onmove, onleave, onclick}) {
   const series = whole_series.map((one) => ({...one, values: thinned(one.values, 180)}));
@@ -101,7 +111,7 @@ export function line_chart({title, note, unit, series: whole_series, marks, at, 
           h('path', {class: `s${i}${one.strong ? ' strong' : ''}`, d: line_path(one.values, top)}),
         ),
       ),
-      marks.map((mark) =>
+      labelled(marks).map((mark) =>
         h(
           'span',
           {class: `marktext${mark.at > 0.7 ? ' left' : ''}`, style: {left: `${mark.at * 100}%`}},

@@ -1,4 +1,5 @@
 // The History view: the timeline of any path, including one that no longer exists.
+import {get} from './api.js';
 import {h} from './dom.js';
 import {to_history} from './parts.js';
 import {all_ensembles, ensemble_of, state} from './state.js';
@@ -15,10 +16,12 @@ export function history_view(rest) {
   // Just after its start, topoctl has neither a session nor the root of a cell.
   const is_ready = state.findings || (state.trees.has(ensemble) && state.ensembles.has(ensemble));
   if (!ui.timeline && is_ready) open_timeline(ensemble, path, true);
-  const onsubmit = (event) => {
+  const onsubmit = async (event) => {
     event.preventDefault();
-    const typed = event.target.elements.path.value.replace(/^\/+|\/+$/g, '');
-    location.hash = to_history(ensemble, `/${typed}`);
+    const name = event.target.elements.path.value;
+    // If topoctl does not respond, the timeline reports that.
+    const answer = await get('history-path', {name}).catch(() => ({path}));
+    location.hash = to_history(ensemble, answer.path);
   };
   const ensemble_link = (name) =>
     h('a', {key: name, href: to_history(name, root_of(name)), 'aria-current': name === ensemble ? 'true' : undefined}, name);
@@ -29,9 +32,9 @@ export function history_view(rest) {
       'form',
       {class: 'tools', onsubmit},
       h('div', {class: 'choice', role: 'group', 'aria-label': 'Ensemble'}, all_ensembles().map(ensemble_link)),
-      h('input', {name: 'path', key: ensemble + path, class: 'mono', 'aria-label': 'Path', value: path, spellcheck: 'false'}),
+      h('input', {name: 'path', key: ensemble + path, class: 'mono', 'aria-label': 'Path or etcd key', value: path, spellcheck: 'false'}),
       h('button', {key: 'show'}, 'Show'),
-      h('span', {class: 'dim', key: 'hint'}, 'The path may be that of a deleted znode.'),
+      h('span', {class: 'dim', key: 'hint'}, 'Enter a path or an etcd key, which may have been deleted.'),
     ),
     timeline(ensemble, path, true),
   );
