@@ -54,9 +54,9 @@ class FromAWorkstation(DeploymentCase):
         self.assertEqual(run_tool('tablets', *both).out, tablets)
         in_cell_from = (*in_cell, 'ls', '/vitess', '--from')
         self.assertEqual(run_tool(*in_cell_from, cell).out, 'zone1\n')
-        self.assertIn('is of prod/global, but --cell names zone1',
+        self.assertIn('holds the data of prod/global, but --cell names zone1',
                       run_tool(*in_cell_from, top, code=6).err)
-        self.assertIn('is of prod/zone1',
+        self.assertIn('holds the data of prod/zone1',
                       run_tool('--cell', 'zone2', 'ls', '/', '--from', cell, code=6).err)
         self.assertIn('cell zone1 was not checked', run_tool('validate', '--from', top).out)
         self.assertNotIn('not checked',

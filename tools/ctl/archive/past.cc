@@ -84,7 +84,7 @@ class PastEnsembles {
     }
     if (options_.from.empty()) {
       point_ = TRY(point_of_option("--at", options_.at));
-      if (is_of_deleted_cell()) selected_.clear();
+      if (selects_deleted_cell()) selected_.clear();
       Context present = context_.for_cell(selected_, "");
       Past past = TRY(read_history(present, options_.data_dir, point_, scope_));
       add(std::move(past), "");
@@ -96,8 +96,8 @@ class PastEnsembles {
     return {};
   }
 
-  // Only the past of the global ensemble has the addresses of such a cell.
-  bool is_of_deleted_cell() {
+  // Whether --cell names a deleted cell. Only the global ensemble's history has its addresses.
+  bool selects_deleted_cell() {
     if (selected_.empty() || reads_ != Reads::kTopology || has_only_files() || !point_.is_time()) {
       return false;
     }
@@ -113,9 +113,9 @@ class PastEnsembles {
         held.is_cell() ? selected_ : parse_registry(node ? node->bytes() : "")[selected_].cluster;
     if (serving.empty() || serving == held.name) return {};
     return failure(ExitCode::kConflict,
-                   (options_.from.empty() ? options_.data_dir : options_.from.front()) + " is of " +
-                       held.full_name() + ", but --cell names " + selected_ +
-                       ". Give that cell's data, or remove --cell");
+                   (options_.from.empty() ? options_.data_dir : options_.from.front()) +
+                       " holds the data of " + held.full_name() + ", but --cell names " +
+                       selected_ + ". Give that cell's backup or directory, or remove --cell");
   }
 
   Registry past_registry() {

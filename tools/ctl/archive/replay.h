@@ -33,7 +33,7 @@ struct HistoryPoint {
   [[nodiscard]] bool is_time() const { return zxid == HistoryPoint().zxid; }
 };
 
-// mntr leaves out so many bits of a digest.
+// The number of low bits that mntr omits from a digest.
 inline constexpr int kDigestShift = 16;
 
 struct HistorySource {

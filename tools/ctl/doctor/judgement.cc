@@ -102,8 +102,8 @@ std::vector<Finding> joined(std::vector<Finding> parts) {
   return wholes;
 }
 
-// Whether a finding of the members' reports and one of the records describe the same fault. In the
-// records, a member whose address a foreign server has taken is silent.
+// Whether a finding from the members' reports and one from their flight recorders describe the same
+// fault. If a foreign server has taken a member's address, the recorders show that member as down.
 bool is_same_fault(const Finding& reported, const Finding& recorded) {
   const bool is_replaced = reported.id() == "ensemble.differs" && recorded.id() == "server.silent";
   return (is_replaced || reported.id() == recorded.id()) &&

@@ -191,8 +191,8 @@ class UndoTargets::Planner {
         .push_back({path, std::move(why)});
   }
 
-  // The change that left an ephemeral where this missing znode needs a parent, unless the plan
-  // replaces that ephemeral. Parents are decided first.
+  // If an ephemeral ancestor prevents the creation of `path`, returns the write that made it
+  // ephemeral. Ancestors are decided first, so one that the plan replaces is already known.
   [[nodiscard]] const PastChange* ephemeral_above(const std::string& path) const {
     for (std::string above = relative_parent(path); !above.empty();
          above = relative_parent(above)) {

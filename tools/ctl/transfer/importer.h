@@ -20,8 +20,8 @@ struct ImportStep {
   Kind kind = Kind::kCreate;
   std::string path;      // on the server
   std::string relative;  // in the export; empty for kRemove
-  int32_t version = -1;  // of what is replaced
-  int64_t czxid = 0;     // of the same znode; 0 if the plan creates it
+  int32_t version = -1;  // of the existing znode
+  int64_t czxid = 0;     // of the existing znode; 0 if the plan creates the znode
   // Of kCreate: something is made below it first, which its own ACL may not permit.
   bool acls_come_later = false;
 };

@@ -60,7 +60,7 @@ export function sparkline(all, label) {
   );
 }
 
-// Of marks that are close together, only the latest gets a label, because labels would overlap.
+// The labels of close marks would overlap, so only the latest of those marks gets a label.
 function labelled(marks) {
   const kept = [];
   for (const mark of [...marks].sort((a, b) => b.at - a.at)) {

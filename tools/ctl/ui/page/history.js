@@ -19,7 +19,7 @@ export function history_view(rest) {
   const onsubmit = async (event) => {
     event.preventDefault();
     const name = event.target.elements.path.value;
-    // If topoctl does not respond, the timeline reports that.
+    // If topoctl does not respond, the path stays as it is, and the page shows that it is disconnected.
     const answer = await get('history-path', {name}).catch(() => ({path}));
     location.hash = to_history(ensemble, answer.path);
   };
