@@ -46,7 +46,10 @@ def at(server, zxid):
 
 
 def stat_if_there(client, path):
-    return None if client.exchange(records.exists(path)).err else client.stat(path)
+    """This is one request, because the server may remove a container between two."""
+    request = records.exists(path)
+    reply = client.exchange(request)
+    return None if reply.err else records.decode_body(request.op, reply.body)
 
 
 def write(client, path, data):
