@@ -86,6 +86,24 @@ class FromAWorkstation(DeploymentCase):
         said = run_tool(*shlex.split(re.search('to undo [^:]*: topoctl (.*)', listed.err)[1]), '-y')
         self.assertIn("cell zone1, but not the deployment's registry", said.err)
 
+    def test_a_cell_that_has_moved_to_a_shared_ensemble(self):
+        zone1, zone2 = self.cell('zone1'), self.cell('zone2')
+        for machine in (zone1, zone2):
+            self.await_history(machine)
+        self.as_admin('put', '/later', 'x')
+        then = self.as_admin('history', '/later', '-o', 'json').json[-1]['time']
+        self.as_admin('cell', 'delete', 'zone2', '--force')
+        self.as_admin('cell', 'add', 'zone2', '--cell-servers', zone1.address,
+                      '--cell-root', '/vitess/zone2')
+        for selection in ((), ('--cell', 'zone2')):
+            said = self.as_admin(*selection, 'tablets', '--at', then, code=None)
+            self.assertIn('cell zone2 has moved to prod/zone1', said.err)
+            self.assertNotEqual(said.code, 0)
+        self.as_admin('--cell', 'zone2', 'put', '/vitess/zone2/note', 'shared')
+        self.as_admin('--cell', 'zone2', 'backup', self.folder / 'shared.topod')
+        self.assertEqual(run_tool('--cell', 'zone2', 'get', '/vitess/zone2/note', '--from',
+                                  self.folder / 'shared.topod').out, 'shared\n')
+
     def test_a_member_with_a_short_history_is_passed_over(self):
         self.as_admin('put', '/key', 'old')
         old = self.as_admin('stat', '/key', '-o', 'json').json['mzxid']

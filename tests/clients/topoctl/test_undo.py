@@ -186,6 +186,17 @@ class Undoing(HistoryCase):
         run_tool(*command, '--yes', '--skip-changed')
         self.assertEqual(self.zk.get_children(self.root), ['0'])
 
+    def test_an_undo_that_was_interrupted_before_its_acls_is_completed(self):
+        path = self.root + '/key'
+        self.zk.create(path, b'good')
+        before, since = self.tree(), self.mark()
+        self.zk.set_data(path, b'bad')
+        self.zk.set_acl(path, [*records.OPEN_ACL, *records.READ_ONLY_ACL])
+        command = self.printed(path, '--since', since)
+        self.zk.set_data(path, b'good')
+        run_tool(*command, '--yes')
+        self.assertEqual(self.tree(), before)
+
     def test_a_deleted_queue_continues_its_numbers(self):
         queue = self.root + '/queue'
         self.zk.create(queue)

@@ -53,9 +53,13 @@ class PastEnsembles {
 
   Result<Znodes*> of(const std::string& cell, const std::string& addresses) {
     if (trees_.empty()) TRY(load_selected());
-    if (const auto known = by_cell_.find(cell); known != by_cell_.end()) return known->second;
-    Znodes* const znodes = TRY(has_only_files() ? find_in_files(cell) : download(cell, addresses));
-    return by_cell_[cell] = znodes;
+    if (!by_cell_.contains(cell)) {
+      Znodes* const znodes =
+          TRY(has_only_files() ? find_in_files(cell) : download(cell, addresses));
+      by_cell_[cell] = znodes;
+    }
+    if (reads_ == Reads::kTopology && !cell.empty()) TRY(check_not_moved(cell));
+    return by_cell_[cell];
   }
 
  private:
@@ -111,11 +115,25 @@ class PastEnsembles {
     const auto node = trees_.front().znodes->get(std::string(kRegistryPath));
     const std::string serving =
         held.is_cell() ? selected_ : parse_registry(node ? node->bytes() : "")[selected_].cluster;
-    if (serving.empty() || serving == held.name) return {};
+    // Only the global ensemble records which cells share an ensemble. The usual root is a sign.
+    const bool has_its_root =
+        held.is_cell() && trees_.front().znodes->is_there("/vitess/" + selected_).value_or(false);
+    if (serving.empty() || serving == held.name || has_its_root) return {};
     return failure(ExitCode::kConflict,
                    (options_.from.empty() ? options_.data_dir : options_.from.front()) +
                        " holds the data of " + held.full_name() + ", but --cell names " +
                        selected_ + ". Give that cell's backup or directory, or remove --cell");
+  }
+
+  // A cell is read at its present addresses, whose ensemble may not have served the cell then.
+  Result<void> check_not_moved(const std::string& cell) {
+    const RegisteredCell then = past_registry()[cell];
+    const ClusterIdentity held = read_identity(*by_cell_[cell]).value_or(ClusterIdentity());
+    if (then.cluster.empty() || held.empty() || then.cluster == held.name) return {};
+    return failure(ExitCode::kConflict, "cell " + cell + " has moved to " + held.full_name() +
+                                            " since that time. Read its znodes with --servers " +
+                                            then.servers +
+                                            ", or give a backup of its old ensemble with --from");
   }
 
   Registry past_registry() {

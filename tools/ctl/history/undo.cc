@@ -21,11 +21,15 @@ std::string change_text(const PastChange& change) {
                      point_text(change.time_ms, change.zxid));
 }
 
-// Either may be null, for a znode that does not exist. Without the admin permission, the hashes in
-// the present ACL cannot be compared.
+// Without the admin permission, the hashes in the present ACL cannot be compared.
+bool has_same_acl(const ExportedNode& now, const ExportedNode& then) {
+  return now.acls == then.acls || now.acls == masked(then.acls);
+}
+
+// Either may be null, for a znode that does not exist.
 bool has_same_content(const ExportedNode* now, const ExportedNode* then) {
   if (now == nullptr || then == nullptr) return now == then;
-  return now->data == then->data && (now->acls == then->acls || now->acls == masked(then->acls));
+  return now->data == then->data && has_same_acl(*now, *then);
 }
 
 // A znode that etcd or Curator has created only as the parent of another.
@@ -231,7 +235,10 @@ class UndoTargets::Planner {
     // Equal content is enough for a write, so changes can be undone one after the other. A removal
     // or a lease must also find the very znode.
     const bool needs_same_znode = now != nullptr && (before == nullptr || now->is_ephemeral);
-    if (target.is_interleaved || !has_same_content(now, after) ||
+    // An undo writes the ACLs last, so an interruption can leave old data with the newer ACL.
+    const bool is_half_undone = now != nullptr && before != nullptr && after != nullptr &&
+                                now->data == before->data && has_same_acl(*now, *after);
+    if (target.is_interleaved || !(is_half_undone || has_same_content(now, after)) ||
         (needs_same_znode && (now->stat.czxid != after->stat.czxid ||
                               now->stat.ephemeral_owner != after->stat.ephemeral_owner))) {
       if (target.later) return conflict(path, "has changed since: " + change_text(*target.later));
