@@ -14,6 +14,7 @@
 #include "server/state/configuration.h"
 #include "server/state/path.h"
 #include "server/system/logging.h"
+#include "server/tls/key_files.h"
 
 namespace topod::server {
 
@@ -94,6 +95,11 @@ JoinResponse JoinService::accept_join(const join::JoinRequest& request, const Ca
     return std::move(bytes).value_or("");
   };
   std::string authority = content(tls.authority_file);
+  if (!tls::separate_key_file(tls.authority_file, authority).empty()) {
+    const auto whole = tls::read_authority(tls.authority_file);
+    if (!whole) trouble = "the member cannot read its CA: " + whole.error();
+    if (whole) authority = whole->pem();
+  }
   std::string settings = content(config_.file);
   std::string trust_store = content(tls.trusted.path);
   if (!trouble.empty()) return {JoinResponse::Verdict::kFailed, trouble};

@@ -18,5 +18,6 @@ config_sources = files(
   'tls_keys.cc',
   'tls_port.cc',
   'version.cc',
+  '../tls/key_files.cc',
   '../tls/port_keys.cc',
 )

@@ -9,6 +9,7 @@
 #include "server/config/text_file.h"
 #include "server/tls/chain_cache.h"
 #include "server/tls/context.h"
+#include "server/tls/key_files.h"
 #include "server/tls/stores.h"
 
 namespace topod::tls {
@@ -35,9 +36,10 @@ std::vector<std::string> with_names_of_machine(std::vector<std::string> names) {
 Result<std::unique_ptr<PortKeys>> PortKeys::load(const config::TlsOptions& options,
                                                  std::string prefix) {
   std::unique_ptr<PortKeys> keys(new PortKeys(options, std::move(prefix)));
-  keys->initial_marks_ = config::marks_of({options.keys.path, options.keys.password_path,
-                                           options.trusted.path, options.trusted.password_path,
-                                           options.revocation_file, options.authority_file});
+  keys->initial_marks_ = config::marks_of(
+      {options.keys.path, options.keys.password_path, options.trusted.path,
+       options.trusted.password_path, options.revocation_file, options.authority_file,
+       key_file_beside(options.keys.path), key_file_beside(options.authority_file)});
   TRY(keys->read());
   return keys;
 }
@@ -77,19 +79,16 @@ Result<std::string> PortKeys::read_store(const config::StoreFile& file,
   return tl::unexpected(error_of(key, file.path, "cannot be read: " + bytes.error()));
 }
 
-Result<std::optional<Authority>> PortKeys::read_authority() const {
-  const std::string& path = options_.authority_file;
-  if (path.empty()) return std::nullopt;
-  const auto refused = [&](const std::string& why) {
-    return failure("authorityFile: " + path + " " + why);
-  };
-  const auto bytes = config::read_small_file(path).and_then(config::decoded_if_marked);
-  if (!bytes) return refused("cannot be read: " + bytes.error());
-  if (config::is_open_to_others(path)) {
-    return refused(std::string("holds a private key that others can read: ") + config::kHowToClose);
-  }
-  auto authority = Authority::parse(*bytes);
+Result<std::optional<Authority>> PortKeys::read_authority(
+    std::vector<CertificatePtr>& intermediates) const {
+  if (options_.authority_file.empty()) return std::nullopt;
+  const auto refused = [](const std::string& why) { return failure("authorityFile: " + why); };
+  const auto files = KeyFiles::read(options_.authority_file);
+  if (!files) return refused(files.error());
+  if (const std::string why = files->why_exposed(); !why.empty()) return refused(why);
+  auto authority = files->authority();
   if (!authority) return refused(authority.error());
+  if (!files->key_path.empty()) intermediates = files->intermediates();
   return std::move(*authority);
 }
 
@@ -99,19 +98,21 @@ Result<KeyStore> PortKeys::read_keys() const {
         prefix_ + kKeyStore +
         ": is required: the file with this server's key and certificate, in PEM or PKCS12");
   }
-  const auto key_bytes = TRY(read_store(options_.keys, kKeyStore));
+  const auto refused = [this](const std::string& why) {
+    return failure(prefix_ + kKeyStore + ": " + why);
+  };
+  const auto files = KeyFiles::read(options_.keys.path);
+  if (!files) return refused(files.error());
   const auto key_password = TRY(password_of(options_.keys, "keyStore.passwordPath"));
-  auto keys = parse_key_store(key_bytes, key_password);
-  if (!keys) return tl::unexpected(error_of(kKeyStore, options_.keys.path, keys.error()));
+  auto keys = parse_key_store(files->bytes, key_password);
+  if (!keys) return refused(files->name() + " " + keys.error());
   // A password protects the key as well, if others cannot read that, too.
   const auto is_locked = [&] {
     return !config::is_open_to_others(options_.keys.password_path) &&
-           !parse_key_store(key_bytes, {});
+           !parse_key_store(files->bytes, {});
   };
-  if (config::is_open_to_others(options_.keys.path) && !is_locked()) {
-    return tl::unexpected(
-        error_of(kKeyStore, options_.keys.path,
-                 std::string("holds a private key that others can read: ") + config::kHowToClose));
+  if (const std::string why = files->why_exposed(); !why.empty() && !is_locked()) {
+    return refused(why);
   }
   return std::move(*keys);
 }
@@ -124,11 +125,14 @@ Result<> PortKeys::read(std::time_t now_s) {
   options.ciphers = options_.ciphers;
   options.with_http2 = options_.with_http2;
   options.with_weak_certificates = options_.takes_weak_certificates;
-  auto authority = TRY(read_authority());
+  std::vector<CertificatePtr> intermediates;
+  auto authority = TRY(read_authority(intermediates));
   const bool signs = authority && options_.keys.path.empty();
-  const KeyStore keys =
+  KeyStore keys =
       TRY(signs ? authority->sign_server(with_names_of_machine(options_.names), kServerDays, now_s)
                 : read_keys());
+  // Clients may trust only the root.
+  if (signs && !intermediates.empty()) keys.chain = std::move(intermediates);
   options.keys = &keys;
   const int64_t authority_from_s = signs ? authority->valid_from_s() : 0;
 

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "proto/base/error.h"
 #include "server/config/text_file.h"
@@ -51,7 +52,9 @@ class PortKeys {
  private:
   PortKeys(const config::TlsOptions& options, std::string prefix)
       : options_(options), prefix_(std::move(prefix)) {}
-  [[nodiscard]] Result<std::optional<Authority>> read_authority() const;
+  // Sets `intermediates` if the CA is in two files.
+  [[nodiscard]] Result<std::optional<Authority>> read_authority(
+      std::vector<CertificatePtr>& intermediates) const;
   [[nodiscard]] Result<KeyStore> read_keys() const;
   static int verify(X509_STORE_CTX* check, void* self);
   [[nodiscard]] Result<std::string> read_store(const config::StoreFile& file,

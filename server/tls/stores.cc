@@ -50,6 +50,10 @@ int give_password(char* into, int size, int, void* password) {
 
 // ---- PEM ---------------------------------------------------------------------------------------
 
+bool has_pem_key(std::string_view bytes) {
+  return bytes.find("PRIVATE KEY-----") != std::string_view::npos;
+}
+
 tl::expected<Certificates, std::string> pem_certificates(std::string_view bytes) {
   Certificates certificates;
   const BioPtr reader = reader_of(bytes);
@@ -71,8 +75,9 @@ tl::expected<KeyStore, std::string> pem_key_store(std::string_view bytes,
                                           const_cast<std::string*>(&password)));
   if (store.key == nullptr) {
     const std::string why = take_error();
-    if (bytes.find("PRIVATE KEY-----") == std::string_view::npos) {
-      return tl::unexpected<std::string>("has no private key; the key must be in the same file");
+    if (!has_pem_key(bytes)) {
+      return tl::unexpected<std::string>(
+          "has no private key; the key must be in PEM, in the same file or in X.key beside X.crt");
     }
     if (bytes.find("ENCRYPTED") != std::string_view::npos) {
       return tl::unexpected<std::string>(password.empty()
@@ -147,6 +152,14 @@ tl::expected<Pkcs12, std::string> pkcs12(std::string_view bytes, const std::stri
 }
 
 }  // namespace
+
+std::string key_file_beside(const std::string& path) {
+  return path.ends_with(".crt") ? path.substr(0, path.rfind('.')) + ".key" : "";
+}
+
+std::string separate_key_file(const std::string& path, std::string_view bytes) {
+  return format_of(bytes) == Format::kPem && !has_pem_key(bytes) ? key_file_beside(path) : "";
+}
 
 tl::expected<KeyStore, std::string> parse_key_store(std::string_view bytes,
                                                     const std::string& password) {

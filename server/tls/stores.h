@@ -26,6 +26,11 @@ struct RevocationLists {
   std::vector<RevocationListPtr> lists;
 };
 
+// X.key for a path X.crt, as in a Kubernetes TLS Secret. Empty for any other name.
+[[nodiscard]] std::string key_file_beside(const std::string& path);
+// The same, but only if `bytes`, the content of `path`, are PEM without a private key.
+[[nodiscard]] std::string separate_key_file(const std::string& path, std::string_view bytes);
+
 // The errors are sentences about the content; the caller names the file.
 [[nodiscard]] tl::expected<KeyStore, std::string> parse_key_store(std::string_view bytes,
                                                                   const std::string& password);

@@ -44,11 +44,18 @@ Text read_whole(const std::string& path) {
   });
 }
 
-// The key first: of a file that has one itself, the other one counts.
-Text read_own(const TlsFiles& files) {
+// The key first: of a file that has one itself, the other one counts. Sets `files.key` if the key
+// is beside the certificate.
+Text read_own(TlsFiles& files) {
   auto certificate = read_whole(files.certificate);
-  if (!certificate || files.key.empty()) return certificate;
-  return read_whole(files.key).map([&](std::string&& key) { return key + "\n" + *certificate; });
+  if (!certificate) return certificate;
+  const bool is_named = !files.key.empty();
+  if (!is_named) files.key = tls::separate_key_file(files.certificate, *certificate);
+  if (files.key.empty()) return certificate;
+  auto key = read_whole(files.key);
+  if (key) return *key + "\n" + *certificate;
+  return is_named ? key
+                  : tl::unexpected(files.certificate + " has no private key, and " + key.error());
 }
 
 tl::expected<tls::ContextPtr, std::string> context_of(const TlsFiles& files, const Text& ca,
@@ -72,9 +79,10 @@ tl::expected<tls::ContextPtr, std::string> context_of(const TlsFiles& files, con
   return tls::make_context(options);
 }
 
-tl::expected<tls::ContextPtr, std::string> read_context(const TlsFiles& files) {
+tl::expected<tls::ContextPtr, std::string> read_context(TlsFiles files) {
   const Text ca = read_whole(files.ca);
-  return context_of(files, ca, files.certificate.empty() ? Text() : read_own(files));
+  const Text own = files.certificate.empty() ? Text() : read_own(files);
+  return context_of(files, ca, own);
 }
 
 bool can_be_read_again(const std::string& path) {

@@ -220,7 +220,7 @@ void CommandLine::add_global_options(CLI::App& app) {
   app.add_option("--tls-cert", options_.tls.certificate, "client certificate in PEM format")
       ->type_name(kFileType);
   app.add_option("--tls-key", options_.tls.key,
-                 "private key of the client certificate (default: the --tls-cert file)")
+                 "its private key (default: in --tls-cert, or X.key for X.crt)")
       ->type_name(kFileType);
   app.add_option("--request-timeout", options_.timeout_s,
                  "seconds to wait for each response (default: 10), and for a server to start")

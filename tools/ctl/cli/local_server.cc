@@ -20,7 +20,7 @@
 #include "server/config/properties.h"
 #include "server/config/text_file.h"
 #include "server/state/configuration.h"
-#include "server/tls/authority.h"
+#include "server/tls/key_files.h"
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/text.h"
 
@@ -159,7 +159,7 @@ std::shared_ptr<client::Tls> tls_of(const config::Config& server, tls::Access ac
     return client::Tls::load({files.trusted.path, files.keys.path}).value_or(nullptr);
   }
   const std::string& path = files.authority_file;
-  const auto authority = config::read_small_file(path).and_then(tls::Authority::parse);
+  const auto authority = tls::read_authority(path);
   return authority ? tls_signed_by(*authority, path, access) : nullptr;
 }
 

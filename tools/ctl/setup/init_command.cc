@@ -14,6 +14,7 @@
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/join_client.h"
+#include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
 #include "tools/ctl/setup/settings.h"
 #include "tools/ctl/transfer/new_data_dir.h"
@@ -87,18 +88,16 @@ void declare_init(CLI::App& app, InitOptions& options) {
 
 Result<std::string> authority_for(const Context& context, const InitOptions& options) {
   if (options.authority.empty()) return tls::Authority::make().pem();
-  const auto bytes = TRY(read_option_file(options.authority));
-  const auto saved = tls::Authority::parse(bytes);
-  if (!saved) return failure(ExitCode::kUsage, options.authority + " " + saved.error());
-  if (const std::string invalid = saved->why_invalid(wall_ms() / 1'000); !invalid.empty()) {
+  const auto saved = TRY(read_authority_option(options.authority));
+  if (const std::string invalid = saved.why_invalid(wall_ms() / 1'000); !invalid.empty()) {
     context.warn(options.authority + " " + invalid +
                  ", so clients cannot connect: check the clock, or run topoctl rekey afterwards");
   }
-  if (options.trusts_old_authorities || !saved->has_predecessors()) return saved->pem();
+  if (options.trusts_old_authorities || !saved.has_predecessors()) return saved.pem();
   context.warn(options.authority +
                " also holds CAs from before a rekey. Their certificates are refused; to accept "
                "them, run init with --trust-old-ca");
-  return saved->without_predecessors().pem();
+  return saved.without_predecessors().pem();
 }
 
 Result<int> write_secrets(Context& context, const std::string& folder,

@@ -7,6 +7,7 @@
 
 #include "server/net/peer/frame.h"
 #include "server/tls/context.h"
+#include "server/tls/key_files.h"
 #include "server/tls/session.h"
 #include "tools/client/address.h"
 #include "tools/client/blocking_connection.h"
@@ -65,7 +66,7 @@ Result<Admission> request_join_once(const std::string& address, const join::Toke
   }
   if (!address.ends_with(":" + members->front().port)) members->front().port = "2888";
   const auto own =
-      tls::parse_key_store(key_store.empty() ? "" : read_option_file(key_store).value_or(""), {});
+      tls::parse_key_store(tls::KeyFiles::read(key_store).value_or(tls::KeyFiles()).bytes, {});
   // Whose certificate it shows does not matter: it has to prove that it knows the token.
   const auto context = tls::make_context({.keys = own ? &*own : nullptr,
                                           .peer = config::PeerCertificate::kNone,

@@ -9,6 +9,7 @@
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/standby.h"
 #include "tools/ctl/setup/commands.h"
+#include "tools/ctl/setup/rekeying.h"
 
 namespace topod::ctl {
 
@@ -88,7 +89,7 @@ Result<int> run_leave(Context& context, const LeaveOptions& options) {
   for (const std::string& path :
        {settings.peer_secret_file, settings.peer_secret_next_file, place.joining_file(),
         place.new_cell_file(), join::rekey_file(settings.peer_secret_file),
-        settings.client_tls.authority_file}) {
+        settings.client_tls.authority_file, key_file_of_authority(settings)}) {
     if (!path.empty() && !std::filesystem::remove(path, error) && error) kept = path;
   }
   TRY(Service(place).stop(server.socket()));

@@ -223,14 +223,13 @@ Result<void> all_must_run(const Context& context, const RunningServer& server) {
 Result<std::string> given_authority(const std::string& file, const tls::Authority& own,
                                     const std::string& oldest) {
   const std::string name = file == "-" ? "standard input" : file;
-  const auto given = tls::Authority::parse(TRY(read_option_file(file)));
-  if (!given) return failure(ExitCode::kUsage, name + " " + given.error());
-  if (given->descends_from(*own.trusted().certificates.front()))
-    return given->without_retired(oldest).pem();
+  const auto given = TRY(read_authority_option(file));
+  if (given.descends_from(*own.trusted().certificates.front()))
+    return given.without_retired(oldest).pem();
   return failure(ExitCode::kConflict,
                  fmt::format("nothing was changed: the CA in {} ({}) is not a successor of this "
                              "ensemble's ({}), so all clients would be refused",
-                             name, given->name(), own.name()));
+                             name, given.name(), own.name()));
 }
 
 // The rekey in progress on this machine, or a new one.

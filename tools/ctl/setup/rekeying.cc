@@ -16,6 +16,7 @@
 #include "server/config/peer_trust.h"
 #include "server/config/text_file.h"
 #include "server/join/messages.h"
+#include "server/tls/key_files.h"
 #include "server/tls/secrets.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
@@ -72,10 +73,22 @@ void detach_from_terminal() {
 }  // namespace
 
 Result<tls::Authority> authority_of(const config::Config& settings) {
-  const std::string& path = settings.client_tls.authority_file;
-  auto authority = config::read_small_file(path).and_then(tls::Authority::parse);
-  if (!authority) return failure(ExitCode::kFailed, path + ": " + authority.error());
+  auto authority = tls::read_authority(settings.client_tls.authority_file);
+  if (!authority) return failure(ExitCode::kFailed, authority.error());
   return std::move(*authority);
+}
+
+Result<tls::Authority> read_authority_option(const std::string& file) {
+  std::string bytes = TRY(read_option_file(file));
+  auto authority = tls::KeyFiles::of(file == "-" ? "standard input" : file, std::move(bytes))
+                       .and_then([](const tls::KeyFiles& files) { return files.authority(); });
+  if (!authority) return failure(ExitCode::kUsage, authority.error());
+  return std::move(*authority);
+}
+
+std::string key_file_of_authority(const config::Config& settings) {
+  const std::string& path = settings.client_tls.authority_file;
+  return tls::separate_key_file(path, config::read_small_file(path).value_or(""));
 }
 
 std::vector<uint32_t> members_holding_up_rekey(std::string_view steps,

@@ -21,6 +21,10 @@
 namespace topod::ctl {
 
 [[nodiscard]] Result<tls::Authority> authority_of(const config::Config& settings);
+// The CA that --authority names.
+[[nodiscard]] Result<tls::Authority> read_authority_option(const std::string& file);
+// Empty if authorityFile itself holds the key.
+[[nodiscard]] std::string key_file_of_authority(const config::Config& settings);
 
 // A line for each step that a member has taken.
 inline constexpr std::string_view kRekeyStepsPath = "/zookeeper/rekey";
