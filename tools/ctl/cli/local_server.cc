@@ -139,12 +139,13 @@ std::string why_not_own_address(const std::string& host) {
 }  // namespace
 
 std::string usual_topod_config() {
-  constexpr const char* kOfContainer = "/var/lib/topod/topod.cfg";
-  // Elsewhere the server can write there, and must not tell root what to do.
-  struct stat found {};
-  const bool is_ours =
-      lstat(kOfContainer, &found) == 0 && S_ISREG(found.st_mode) && found.st_uid == geteuid();
-  return is_ours ? kOfContainer : kUsualTopodConfig;
+  for (const char* file : {"/run/topod/topod.cfg", "/var/lib/topod/topod.cfg"}) {
+    // Outside a container the server can write there, and must not tell root what to do.
+    struct stat found {};
+    if (lstat(file, &found) == 0 && S_ISREG(found.st_mode) && found.st_uid == geteuid())
+      return file;
+  }
+  return kUsualTopodConfig;
 }
 
 std::string socket_of(const config::Config& server) {

@@ -23,7 +23,7 @@ namespace topod::ctl {
 
 inline constexpr const char* kUsualTopodConfig = "/etc/topod/topod.cfg";
 
-// That, or the one of a container whose server was made with `--dir /var/lib/topod`.
+// That, or this user's file in /run/topod (a pod) or in /var/lib/topod (a container).
 [[nodiscard]] std::string usual_topod_config();
 
 [[nodiscard]] std::string socket_of(const config::Config& server);

@@ -38,7 +38,7 @@ tl::expected<config::Secret, std::string> read_secret(const std::string& topod_c
 
 Result<bool> log_in_as_operator(Znodes& znodes, const std::string& topod_config) {
   const bool was_named = !topod_config.empty();
-  const std::string file = was_named ? topod_config : kUsualTopodConfig;
+  const std::string file = was_named ? topod_config : usual_topod_config();
   std::error_code error;
   if (!was_named && !std::filesystem::exists(file, error)) return false;
   if (!is_local(znodes.addresses())) {

@@ -508,8 +508,8 @@ Command client_command() {
       "ACLs the client is x509:CN=NAME. Run it again to renew; earlier certificates stay valid\n"
       "until they expire. A renewal keeps --read-only, --backup and --admin, also after a\n"
       "revocation.\n\n"
-      "Issuing needs root on a member. Listing and revoking also work with an admin certificate.\n"
-      "In a deployment, a revocation is copied to every cell.",
+      "Issue on a member, as root or as the server's user. Listing and revoking also work with an\n"
+      "admin certificate. In a deployment, a revocation is copied to every cell.",
       "topoctl client vtctld\n"
       "topoctl client prometheus --read-only\n"
       "topoctl client alice --admin --ensure\n"

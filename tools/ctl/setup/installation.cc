@@ -44,6 +44,20 @@ std::string own_folder() {
 }
 
 Result<Installation> Installation::at(const Where& where) {
+  auto place = TRY(locate(where));
+  TRY(place.must_be_changeable());
+  return place;
+}
+
+Result<void> Installation::must_be_changeable() const {
+  if (unit.empty()) return {};
+  if (geteuid() != 0) return failure(ExitCode::kForbidden, "run this as root");
+  if (getpwnam(kServerUser) != nullptr) return {};
+  return failure(ExitCode::kFailed,
+                 "there is no user topod: install the package, or give a directory with --dir");
+}
+
+Result<Installation> Installation::locate(const Where& where) {
   if (!where.dir.empty()) {
     std::error_code ignored;
     const std::string folder =
@@ -59,20 +73,16 @@ Result<Installation> Installation::at(const Where& where) {
         ExitCode::kUsage,
         "an instance name may contain only letters, digits, - and _, and cannot be \"topod\"");
   }
-  if (geteuid() != 0) return failure(ExitCode::kForbidden, "run this as root");
   const passwd* user = getpwnam(kServerUser);
-  if (user == nullptr) {
-    return failure(ExitCode::kFailed,
-                   "there is no user topod: install the package, or give a directory with --dir");
-  }
+  const FileOwner owner = user == nullptr ? FileOwner() : FileOwner{user->pw_uid, user->pw_gid};
   const std::string stem = name.empty() ? "topod" : name;
   return Installation{.config_file = "/etc/topod/" + stem + ".cfg",
                       .data_dir = "/var/lib/topod" + (name.empty() ? "" : "/" + name),
                       .log_file = "/var/log/topod/" + stem + ".log",
                       .unit = name.empty() ? "topod" : "topod@" + name,
                       .prefix = "/etc/topod/" + (name.empty() ? "" : name + "."),
-                      .of_files = {0, user->pw_gid, 0640},
-                      .of_data = {user->pw_uid, user->pw_gid}};
+                      .of_files = {0, owner.group, 0640},
+                      .of_data = owner};
 }
 
 bool Installation::has_server() const {

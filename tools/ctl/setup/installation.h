@@ -32,6 +32,9 @@ struct Installation {
 
   // Fails if we may not change it.
   [[nodiscard]] static Result<Installation> at(const Where& where);
+  // For any user. Call `must_be_changeable` before using the owners, or starting or stopping it.
+  [[nodiscard]] static Result<Installation> locate(const Where& where);
+  [[nodiscard]] Result<void> must_be_changeable() const;
 
   [[nodiscard]] std::string secret_file() const { return prefix + "peer.secret"; }
   [[nodiscard]] std::string next_secret_file() const { return prefix + "peer.next"; }

@@ -127,6 +127,7 @@ Result<void> complete_file(const Installation& place, const InviteOptions& optio
   }
   std::fprintf(stderr, "%s lacks:\n%s", escaped(place.config_file).c_str(),
                escaped_lines(lines).c_str());
+  TRY(place.must_be_changeable());
   TRY(accept_cost("these settings will be added to the file, and the server must restart",
                   options.yes));
   const auto text = TRY(read_file(place.config_file));

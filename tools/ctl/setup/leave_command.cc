@@ -75,6 +75,7 @@ Result<std::string> take_out(Context& context, const RunningServer& server, bool
 
 Result<int> run_leave(Context& context, const LeaveOptions& options) {
   const auto place = TRY(installation_meant(context, options.where));
+  TRY(place.must_be_changeable());
   const auto server = TRY(RunningServer::open(context, place));
   const config::Config& settings = server.settings();
   auto rest = TRY(read_members(server.znodes()));

@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstring>
 
 #include "server/join/client_list.h"
@@ -356,13 +357,44 @@ std::string next_step(const RunningServer& server) {
              : " When all clients have new certificates, run: topoctl rekey --finish";
 }
 
+// A rekey that stopped at a file that it cannot replace would leave the ensemble half rotated.
+Result<void> must_own_secrets(const config::Config& settings) {
+  for (const std::string& path : {settings.peer_secret_file, settings.peer_secret_next_file,
+                                  settings.client_tls.authority_file}) {
+    if (path.empty()) continue;
+    const bool is_mounted_read_only = access(path.c_str(), W_OK) != 0 && errno == EROFS;
+    if (!is_mounted_read_only && access(storage::parent_of(path).c_str(), W_OK) == 0) continue;
+    const bool is_read_only = errno == EROFS;
+    return failure(
+        ExitCode::kForbidden,
+        fmt::format("nothing was changed: {} cannot be replaced: {}. {}", path,
+                    std::strerror(errno),
+                    is_read_only ? "If it comes from a Kubernetes Secret, change the Secret instead"
+                                 : "Run this as root, or as the owner of its directory"));
+  }
+  return {};
+}
+
+// A rekey writes the key into authorityFile, which must not happen to a public certificate file.
+Result<void> must_have_single_ca_file(const config::Config& settings) {
+  const std::string key_file = key_file_of_authority(settings);
+  if (key_file.empty()) return {};
+  return failure(ExitCode::kConflict,
+                 fmt::format("nothing was changed: topoctl does not replace a CA that is in two "
+                             "files. Renew {} and {} where they come from; the server reloads them",
+                             settings.client_tls.authority_file, key_file));
+}
+
 Result<int> run_rekey(Context& context, const RekeyOptions& options) {
   const auto place = TRY(installation_meant(context, options.where));
   if (options.resumes) return resume_rekey(context, place).map([] { return kDone; });
   const auto server = TRY(RunningServer::open(context, place));
   context.use_local_server(place.config_file);
-  if (options.finishes) return retire_old_cas(context, server, place, options);
   const config::Config& settings = server.settings();
+  // --finish changes the tree, and needs to write no file.
+  if (!options.finishes) TRY(must_own_secrets(settings));
+  TRY(must_have_single_ca_file(settings));
+  if (options.finishes) return retire_old_cas(context, server, place, options);
   if (settings.peer_secret_next_file.empty()) {
     return failure(ExitCode::kUsage, place.config_file +
                                          " lacks peerSecretNextFile=" + place.next_secret_file() +

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <cerrno>
 #include <filesystem>
 #include <thread>
 
@@ -19,6 +20,20 @@ client::Options by_socket(const Context& context, const config::Config& settings
           .call_timeout_ms = static_cast<int32_t>(context.timeout_ms()),
           .tls = tls_of(settings)};
 }
+
+// A user other than root needs access to the server's files and to its socket.
+Result<Installation> accessible_installation(const Where& where) {
+  auto place = TRY(Installation::locate(where));
+  if (place.unit.empty() || geteuid() == 0) return place;
+  const auto settings = settings_of(place);
+  if (!settings && settings.error().code == ExitCode::kNotFound) return place;
+  if (settings && (access(socket_of(*settings).c_str(), W_OK) == 0 || errno != EACCES))
+    return place;
+  return failure(
+      ExitCode::kForbidden,
+      "run this as root, or as the user of the server: " +
+          (settings ? "this user may not open " + socket_of(*settings) : settings.error().what));
+}
 }  // namespace
 
 Result<Installation> installation_meant(const Context& context, const Where& where) {
@@ -28,13 +43,13 @@ Result<Installation> installation_meant(const Context& context, const Where& whe
                    "this command needs the secrets of a member, and acts on the local server: run "
                    "it on a member, without --servers and --context");
   }
-  if (!where.name.empty() || !where.dir.empty()) return Installation::at(where);
+  if (!where.name.empty() || !where.dir.empty()) return accessible_installation(where);
   const std::string file =
       options.topod_config.empty() ? usual_topod_config() : options.topod_config;
   const std::filesystem::path path = std::filesystem::absolute(file).lexically_normal();
-  if (path == kUsualTopodConfig) return Installation::at({});
+  if (path == kUsualTopodConfig) return accessible_installation({});
   if (path.parent_path() == storage::parent_of(kUsualTopodConfig) && path.extension() == ".cfg") {
-    return Installation::at({.name = path.stem(), .dir = ""});
+    return accessible_installation({.name = path.stem(), .dir = ""});
   }
   auto place = TRY(Installation::at({.name = "", .dir = path.parent_path()}));
   place.config_file = path;
