@@ -104,6 +104,8 @@ void append_ids(std::string& text, std::string_view key, const std::set<ServerId
 void append_agreed(std::string& text, const Settings& settings) {
   for (const Guest& guest : settings.guests) {
     fmt::format_to(std::back_inserter(text), "guest.{}={}\n", guest.id.value(), guest.line);
+    if (guest.cell.empty()) continue;
+    fmt::format_to(std::back_inserter(text), "guestCell.{}={}\n", guest.id.value(), guest.cell);
   }
   const FileDifferences file = differences_in(settings.config, settings.agreed.members);
   append_ids(text, "differsInFile", file.all());

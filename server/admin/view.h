@@ -66,7 +66,8 @@ struct DirectorySizes {
 // A server that is no member, as its leader knows it.
 struct Guest {
   ServerId id;
-  std::string line;  // behind "server.N=", as its own file has it; empty: that says nothing
+  std::string line;       // behind "server.N=", as its own file has it; empty: that says nothing
+  std::string cell = {};  // behind "cell.N=" in that file
 };
 
 // What the server was told, and what it made of it.

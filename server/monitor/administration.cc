@@ -20,6 +20,12 @@ std::string line_of(ServerId guest, std::string_view lines) {
   return state::parse_member(guest, line) ? std::string(line) : std::string();
 }
 
+std::string cell_of_guest(ServerId guest, std::string_view lines) {
+  const auto told = state::parse_configuration(lines).value_or(state::Configuration());
+  const auto own = std::ranges::find(told.members, guest, &state::ConfiguredMember::id);
+  return own == told.members.end() ? "" : own->cell;
+}
+
 // The lowest id above `last` of a connection of either protocol.
 std::optional<ConnectionId> connection_after(const replica::Replica& replica, ConnectionId last) {
   std::optional<ConnectionId> lowest;
@@ -123,7 +129,8 @@ std::vector<admin::Guest> Administration::guests() const {
   if (leader == nullptr) return guests;
   for (const auto& [server, learner] : leader->learners()) {
     if (!replica_.zab().membership().is_guest(server)) continue;
-    guests.push_back({server, line_of(server, learner.lines)});
+    guests.push_back(
+        {server, line_of(server, learner.lines), cell_of_guest(server, learner.lines)});
   }
   return guests;
 }

@@ -33,6 +33,16 @@ std::string refusals_in(const std::vector<MemberReport>& reports) {
   return text;
 }
 
+// "cell.4=zone1"; empty if the newcomer's file names no cell, or the leader is too old to tell.
+std::string cell_word(ServerId id, const std::vector<MemberReport>& reports) {
+  const std::string number = std::to_string(id.value());
+  for (const MemberReport& report : reports) {
+    const auto told = report.conf.find("guestCell." + number);
+    if (told != report.conf.end()) return "cell." + number + "=" + told->second;
+  }
+  return "";
+}
+
 bool is_member(const state::Configuration& present, ServerId id) {
   return std::any_of(present.members.begin(), present.members.end(),
                      [&](const auto& member) { return member.id == id; });
@@ -70,8 +80,12 @@ Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
   bool has_told = false;
   while (std::any_of(words.begin(), words.end(), is_unknown)) {
     const auto reports = ask_members(*servers, {context.timeout_ms(), znodes.tls()});
-    for (std::string& word : words) {
-      if (is_unknown(word)) word = with_line(word, reports);
+    for (auto word = words.begin(); word != words.end(); ++word) {
+      if (!is_unknown(*word)) continue;
+      const std::string cell = cell_word(*number_alone(*word), reports);
+      *word = with_line(*word, reports);
+      // A cell on the command line comes later, and so replaces this one.
+      if (!cell.empty() && !is_unknown(*word)) word = words.insert(word + 1, cell);
     }
     const auto missing = std::find_if(words.begin(), words.end(), is_unknown);
     if (missing == words.end() || std::none_of(reports.begin(), reports.end(), serves_guests)) {

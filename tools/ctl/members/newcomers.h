@@ -17,7 +17,8 @@ namespace topod::ctl {
 [[nodiscard]] std::string with_line(const std::string& word,
                                     const std::vector<MemberReport>& reports);
 
-// The same for all words that name no member. Waits for those that have not been heard of yet.
+// The same for all words that name no member, each followed by the cell that its own file names.
+// Waits for those that have not been heard of yet.
 [[nodiscard]] Result<std::vector<std::string>> with_lines(
     Context& context, Znodes& znodes, const state::Configuration& present,
     std::vector<std::string> words, std::chrono::steady_clock::time_point deadline);
