@@ -208,8 +208,9 @@ std::optional<int64_t> lost_for_ms(const loop::PeerStats& peer, const Moment& no
 std::string status_text(const Stats& stats) {
   const std::string& last_refusal = stats.refused_peers.last;
   const std::string refused = last_refusal.empty() ? "" : "Last refused: " + last_refusal + "\n";
-  if (stats.role == Role::kStandalone) return refused;
-  std::string text;
+  std::string text =
+      stats.awaits_data ? "No data: beginsEmpty=false, so it waits for a member with data\n" : "";
+  if (stats.role == Role::kStandalone) return text + refused;
   for (const loop::PeerStats& peer : stats.peers) {
     const std::string& details =
         peer.state == loop::PeerState::kLinked ? peer.address : peer.last_error;

@@ -88,6 +88,7 @@ struct Stats {
   bool votes = false;
   bool file_differs = false;    // in the members from the data, which count
   bool awaits_answers = false;  // it was alone, and its file names other voters now
+  bool awaits_data = false;     // its data directory is empty, and beginsEmpty is false
   bool is_given_up = false;     // another ensemble has gone on in the place of its own
   bool has_diverged = false;
   bool members_change = false;  // this is not finished

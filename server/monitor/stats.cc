@@ -133,6 +133,7 @@ admin::Stats Administration::stats() const {
       .votes = zab.membership().votes(),
       .file_differs = file_differs(config_, replica_),
       .awaits_answers = zab.bootstrap().awaits_answers(),
+      .awaits_data = zab.bootstrap().seeks_lost_data() && !config_.begins_empty,
       .is_given_up = zab.bootstrap().is_given_up(),
       .has_diverged = zab.diverged(),
       .members_change = !zab.membership().is_settled(),

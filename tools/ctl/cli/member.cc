@@ -72,6 +72,17 @@ void read_membership(std::string_view key, std::string_view value,
 // "Peer 3: waiting (h3:2888: server 3 and server 1 ...: give both ...)". Other failures to connect
 // name no server.
 std::optional<LinkRefusal> refusal_in(const std::string& line) {
+  // Both ends may say this of each other, so the advice cannot name the one that is wrong.
+  if (line.find("(it belongs to another ensemble") != std::string::npos) {
+    return LinkRefusal{"the two hold the data of different ensembles",
+                       "keep the data of the members that have a leader, and rebuild the other "
+                       "member: see maintenance.md#rebuilding-a-members-data"};
+  }
+  if (line.find("(it would found an ensemble with other data") != std::string::npos) {
+    return LinkRefusal{"the two were started with different data",
+                       "restore the same backup on every voter: see "
+                       "backup-restore.md#restoring-an-ensemble"};
+  }
   const size_t why = line.find(": ", line.find(" ("));
   if (why == std::string::npos || !line.ends_with(')')) return std::nullopt;
   const std::string text = line.substr(why + 2, line.size() - why - 3);
@@ -109,6 +120,7 @@ void read_status_line(const std::string& line, MemberReport& report) {
     report.last_refused = line;
   }
   report.is_given_up |= line.starts_with("Given up");
+  report.awaits_data |= line.starts_with("No data");
   report.voters_differ |= line.starts_with("Not voting");
 }
 
@@ -156,6 +168,10 @@ MemberReport ask(const client::Address& server, const Asking& asking) {
     const std::string line(trimmed(srvr->substr(0, srvr->find('\n'))));
     report.unreachable = line.empty() ? client::why_unanswered({}) : line;
     if (report.is_waiting) report.unreachable = "it is running but has no leader";
+    if (report.awaits_data) {
+      report.unreachable =
+          "it is empty and has beginsEmpty=false, so it waits for a member with data";
+    }
   }
   const int64_t sent_us = wall_us();
   const auto mntr = client::four_letter_word(server, "mntr", timeout, asking.tls);

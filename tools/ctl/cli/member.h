@@ -80,6 +80,7 @@ struct MemberReport {
   std::vector<PeerReport> peers;
   std::string last_refused;    // the line about the last peer that it refused, only for display
   bool is_given_up = false;    // `topoctl member recover` has replaced its ensemble
+  bool awaits_data = false;    // its data directory is empty, and beginsEmpty is false
   bool voters_differ = false;  // only released versions report this
   // Set while it has data from running alone and waits for the other voters of its file.
   std::optional<int64_t> own_znodes;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "proto/base/check.h"
@@ -114,6 +115,18 @@ constexpr Cause kCauses[] = {
      "a majority has lost its data: {running} of {members} members are running, {withData} with "
      "data and {blank} empty",
      kRestoreAll, "quorum.lost server.waits"},
+    {"data.lost/all", kProblem,
+     "no member has data: all data directories are empty, and beginsEmpty=false forbids an empty "
+     "tree",
+     "check that the data volumes are mounted. If the data is lost, restore a backup: see "
+     "backup-restore.md#restoring-an-ensemble. Only a new ensemble may start with beginsEmpty=true",
+     kOfNoLeader},
+    {"data.lost/running", kProblem,
+     "no running member has data: {running} of {members} members are running with empty data "
+     "directories, and beginsEmpty=false forbids an empty tree",
+     "start the other members. If they have no data either, restore a backup: see "
+     "backup-restore.md#restoring-an-ensemble",
+     kOfNoLeader},
     {"voters.differ/all", kProblem,
      "the configured voters differ from those that the ensemble was bootstrapped with", kVotersBack,
      "server.cut_off server.waits"},
@@ -676,6 +689,32 @@ std::string filled(std::string_view pattern, const Json& numbers) {
   return text.append(pattern);
 }
 
+// A pod has no systemd. A longer phrase precedes the phrases that it contains.
+constexpr std::pair<std::string_view, std::string_view> kPodPhrases[] = {
+    {"on that machine, ", ""},
+    {"on each server, ", "for each server, "},
+    {"systemctl status 'topod-sync@*'", "kubectl get cronjobs"},
+    {"systemctl status topod", "kubectl describe pod POD"},
+    {"systemctl start topod", "kubectl delete pod POD"},
+    {"systemctl restart topod", "kubectl delete pod POD"},
+    {"`journalctl -u topod` and `journalctl -k`",
+     "`kubectl logs --previous POD` and `kubectl describe pod POD`"},
+    {"journalctl -u 'topod-backup@*'", "kubectl logs job/JOB"},
+    {"journalctl -u topod -n 50", "kubectl logs --tail=50 POD"},
+    {"journalctl -u topod", "kubectl logs POD"},
+    {"journalctl -k", "kubectl get events"},
+    {"on one member (topod-backup@.timer)", "(a CronJob)"},
+};
+
+std::string advice_for_here(std::string advice) {
+  if (std::getenv("KUBERNETES_SERVICE_HOST") == nullptr) return advice;
+  for (const auto& [phrase, in_pod] : kPodPhrases) {
+    const size_t at = advice.find(phrase);
+    if (at != std::string::npos) advice.replace(at, phrase.size(), in_pod);
+  }
+  return advice;
+}
+
 }  // namespace
 
 std::string_view impact_of_id(std::string_view id) {
@@ -706,7 +745,7 @@ bool explains(const Cause& cause, std::string_view id) {
 Finding finding_of(std::string_view key, std::string where, Json numbers) {
   const Cause& cause = cause_of(key);
   Finding finding{cause.severity, std::move(where), filled(cause.sentence, numbers),
-                  filled(cause.advice, numbers)};
+                  advice_for_here(filled(cause.advice, numbers))};
   finding.key = cause.key;
   finding.impact = impact_of_id(finding.id());
   finding.numbers = std::move(numbers);

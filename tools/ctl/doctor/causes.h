@@ -1,4 +1,5 @@
-// Everything that doctor can say, in one table: for the terminal and for the page. Pure.
+// Everything that doctor can say, in one table: for the terminal and for the page. Pure,
+// except that advice names kubectl in place of systemd if KUBERNETES_SERVICE_HOST is set.
 #pragma once
 
 #include <cstdint>

@@ -78,6 +78,9 @@ class Diagnosis : doctor::Findings {
     for (const MemberReport& report : reports_) {
       if (report.answers()) judge_member(report);
     }
+    for (const MemberReport& report : reports_) {
+      if (report.is_waiting) judge_refused_links(report);
+    }
     say_what_is_well();
     return std::move(findings_);
   }
@@ -194,6 +197,8 @@ class Diagnosis : doctor::Findings {
       key = "quorum.lost/refused";  // a server that refuses another one runs, and has its data
     } else if (2 * running <= members) {
       key = "quorum.unseen";
+    } else if (with_data == 0 && any([](const auto& report) { return report.awaits_data; })) {
+      key = running == members ? "data.lost/all" : "data.lost/running";
     } else if (with_data > 0 && 2 * (members - blank) <= members) {
       key = "data.lost";
       numbers.update({{"withData", with_data}, {"blank", blank}});
@@ -334,14 +339,20 @@ class Diagnosis : doctor::Findings {
   }
 
   void judge_links(const MemberReport& report) {
+    judge_refused_links(report);
     for (const PeerReport& peer : report.peers) {
-      if (peer.is_linked) continue;
-      const auto& refusal = peer.refusal;
-      Finding& finding =
-          refusal ? add("members.refuse", report,
-                        {{"member", peer.id}, {"why", refusal->why}, {"remedy", refusal->advice}})
-                  : add("link.lost", report, {{"member", peer.id}, {"line", peer.line}});
-      finding.servers.push_back(peer.id);
+      if (peer.is_linked || peer.refusal) continue;
+      add("link.lost", report, {{"member", peer.id}, {"line", peer.line}})
+          .servers.push_back(peer.id);
+    }
+  }
+
+  void judge_refused_links(const MemberReport& report) {
+    for (const PeerReport& peer : report.peers) {
+      if (peer.is_linked || !peer.refusal) continue;
+      add("members.refuse", report,
+          {{"member", peer.id}, {"why", peer.refusal->why}, {"remedy", peer.refusal->advice}})
+          .servers.push_back(peer.id);
     }
   }
 
