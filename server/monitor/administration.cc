@@ -21,9 +21,11 @@ std::string line_of(ServerId guest, std::string_view lines) {
 }
 
 std::string cell_of_guest(ServerId guest, std::string_view lines) {
-  const auto told = state::parse_configuration(lines).value_or(state::Configuration());
-  const auto own = std::ranges::find(told.members, guest, &state::ConfiguredMember::id);
-  return own == told.members.end() ? "" : own->cell;
+  const std::string key = "\ncell." + std::to_string(guest.value()) + "=";
+  const size_t found = lines.find(key);
+  if (found == std::string_view::npos) return {};
+  lines.remove_prefix(found + key.size());
+  return std::string(lines.substr(0, lines.find('\n')));
 }
 
 // The lowest id above `last` of a connection of either protocol.

@@ -57,6 +57,18 @@ class OnAMachineOfAMember(ChangesCase):
         self.member('remove', 4, 5, '--yes')
         self.assertEqual(self.ensemble.voters(), [1, 2, 3])
 
+    def test_newcomers_bring_their_cells_unless_the_command_names_one(self):
+        self.begin()
+        self.member('move', 'cell.1=a', 'cell.2=a', 'cell.3=a')
+        for number in (4, 5):
+            newcomer = self.ensemble.newcomer(number)
+            newcomer.config[f'cell.{number}'] = 'a'
+            newcomer.launch()
+        self.ensemble.change('add', 4, 5, 'cell.5=b')
+        listed = self.tool('member', 'list', '-o', 'json').json
+        self.assertEqual([one.get('cell') for one in listed], ['a', 'a', 'a', 'a', 'b'])
+        self.assertNotIn('cells.unnamed', self.tool('doctor', '-o', 'json').out)
+
     def test_another_secret_permits_nothing(self):
         self.begin(1)
         folder = self.ensemble[1].folder
