@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <spawn.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -362,15 +363,15 @@ Result<void> must_own_secrets(const config::Config& settings) {
   for (const std::string& path : {settings.peer_secret_file, settings.peer_secret_next_file,
                                   settings.client_tls.authority_file}) {
     if (path.empty()) continue;
-    const bool is_mounted_read_only = access(path.c_str(), W_OK) != 0 && errno == EROFS;
-    if (!is_mounted_read_only && access(storage::parent_of(path).c_str(), W_OK) == 0) continue;
-    const bool is_read_only = errno == EROFS;
-    return failure(
-        ExitCode::kForbidden,
-        fmt::format("nothing was changed: {} cannot be replaced: {}. {}", path,
-                    std::strerror(errno),
-                    is_read_only ? "If it comes from a Kubernetes Secret, change the Secret instead"
-                                 : "Run this as root, or as the owner of its directory"));
+    struct statvfs mount {};
+    const bool is_read_only = statvfs(path.c_str(), &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0;
+    if (!is_read_only && access(storage::parent_of(path).c_str(), W_OK) == 0) continue;
+    const std::string why =
+        is_read_only
+            ? "it is on a read-only mount. For a Kubernetes Secret, change the Secret instead"
+            : std::string(std::strerror(errno)) + ". Its directory must be writable";
+    return failure(ExitCode::kForbidden,
+                   "nothing was changed: " + path + " cannot be replaced: " + why);
   }
   return {};
 }
