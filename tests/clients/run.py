@@ -71,6 +71,8 @@ def main():
     parser.add_argument('--burdened', action='store_true',
                         help='now and then servers stand still and all cores are busy')
     arguments = parser.parse_args()
+    # The tests expect the same advice from topoctl when they run in a pod.
+    os.environ.pop('KUBERNETES_SERVICE_HOST', None)
     # A shell's background job ignores it, and so would all programs under test.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     # As under nohup, which is meant for us alone: what is handled here is not ignored by them.

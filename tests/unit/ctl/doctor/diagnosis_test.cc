@@ -4,9 +4,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <string>
 
 #include "tests/unit/ctl/members/reports.h"
+#include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/judgement.h"
 
 namespace topod::ctl {
@@ -391,6 +393,23 @@ TEST(Doctor, SaysWhyMembersThatRunDoNotElect) {
   EXPECT_THAT(troubles({refused, waiting("h2:2181"), waiting("h3:2181")}),
               Contains(HasSubstr("h1:2181: the server is not connected to a member: "
                                  "Peer 4: waiting (it has other data)")));
+}
+
+TEST(Doctor, NoAdviceInAPodNamesSystemd) {
+  setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1", 1);
+  for (const doctor::Cause& cause : doctor::all_causes()) {
+    Json numbers = Json::object();
+    for (std::string_view text : {cause.sentence, cause.advice}) {
+      for (size_t open = 0; (open = text.find('{')) != std::string_view::npos;) {
+        text.remove_prefix(text.find_first_not_of("{$", open));
+        numbers[std::string(text.substr(0, text.find('}')))] = "";
+      }
+    }
+    numbers["logs"] = "systemctl status topod; journalctl -u topod -n 50";
+    EXPECT_THAT(doctor::finding_of(cause.key, "", numbers).advice,
+                Not(testing::ContainsRegex("systemctl|journalctl")));
+  }
+  unsetenv("KUBERNETES_SERVICE_HOST");
 }
 
 TEST(Doctor, KnowsWhatToDoWhenAMajorityHasLostItsData) {
