@@ -48,6 +48,9 @@ hot_code = {'include_directories' : root_include, 'implicit_include_directories'
 cold_options = get_option('optimization') in ['1', '2'] ? ['optimization=g'] : []
 cold_code = hot_code + {'override_options' : cold_options}
 
+# The tarball and the image keep their libraries here (tools/lib/portable.sh).
+bundled_libraries = '$ORIGIN/../lib/topod'
+
 threads = dependency('threads')
 
 # asio is headers only and ships no pkg-config file.

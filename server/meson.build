@@ -48,4 +48,5 @@ topod = executable('topod', 'main.cc',
   kwargs : hot_code,
   dependencies : server_dep,
   link_whole : [core_lib, serving_lib, storage_lib, commit],
+  install_rpath : bundled_libraries,
   install : true)

@@ -31,4 +31,5 @@ bench_dep = declare_dependency(
 topobench = executable('topobench', 'main.cc',
   implicit_include_directories : false,
   dependencies : [bench_dep, threads],
+  install_rpath : bundled_libraries,
   install : true)

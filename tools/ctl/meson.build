@@ -35,4 +35,5 @@ commands_lib = static_library('commands', command_sources, 'main.cc',
 topoctl = executable('topoctl',
   dependencies : ctl_dep,
   link_whole : [core_lib, storage_lib, client_lib, proxy_lib, commands_lib, commit],
+  install_rpath : bundled_libraries,
   install : true)

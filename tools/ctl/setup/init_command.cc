@@ -296,7 +296,7 @@ Result<int> run_init(Context& context, const InitOptions& options) {
     }
     return write_secrets(context, options.secrets, TRY(authority_for(context, options)));
   }
-  const auto place = TRY(Installation::at(options.server.where));
+  const auto place = TRY(prepare_installation(options.server.where));
   std::optional<NewCell> cell;
   if (!options.global.empty()) cell = TRY(NewCell::interrupted(place));
   if (place.has_server() && options.server.ensures && !cell) {

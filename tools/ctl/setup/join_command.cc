@@ -292,7 +292,7 @@ Result<void> must_know_member(const RunningServer& server, const std::string& ad
 }
 
 Result<int> run_join(Context& context, const JoinOptions& options) {
-  const auto place = TRY(Installation::at(options.server.where));
+  const auto place = TRY(prepare_installation(options.server.where));
   const auto is_joining = [&] { return access(place.joining_file().c_str(), F_OK) == 0; };
   if (place.has_server() && options.server.ensures && !is_joining() && !options.runs) {
     return ensure_server(context, place, options.server, [&](const RunningServer& server) {

@@ -34,8 +34,7 @@ void execute(std::vector<std::string> words) {
 }
 
 // Whether it has worked; it says why not.
-bool systemctl(std::vector<std::string> words) {
-  words.insert(words.begin(), {"systemctl", "--quiet"});
+bool run_to_end(std::vector<std::string> words) {
   const pid_t child = fork();
   if (child == 0) {
     execute(std::move(words));
@@ -45,8 +44,19 @@ bool systemctl(std::vector<std::string> words) {
   return child > 0 && waitpid(child, &status, 0) == child && status == 0;
 }
 
+bool systemctl(std::vector<std::string> words) {
+  words.insert(words.begin(), {"systemctl", "--quiet"});
+  return run_to_end(std::move(words));
+}
+
+// Only the tarball has this script.
+std::string tarball_installer() { return own_folder() + "/topod-install"; }
+bool is_from_tarball() { return access(tarball_installer().c_str(), F_OK) == 0; }
+
 // The one that was built or installed with this program.
-std::string server_program() {
+std::string server_program(const Installation& place) {
+  // The user topod may be unable to read the directory where the tarball was unpacked.
+  if (!place.unit.empty() && is_from_tarball()) return "/usr/local/bin/topod";
   for (const char* way : {"/topod", "/../../server/topod"}) {
     if (std::string path = own_folder() + way; access(path.c_str(), X_OK) == 0) return path;
   }
@@ -65,6 +75,15 @@ pid_t process_at(const std::string& socket) {
 }
 
 }  // namespace
+
+Result<Installation> prepare_installation(const Where& where) {
+  if (where.dir.empty() && geteuid() == 0 && is_from_tarball() &&
+      !run_to_end({tarball_installer(), "--if-absent"})) {
+    return failure(ExitCode::kFailed,
+                   "no server was created, because " + tarball_installer() + " failed");
+  }
+  return Installation::at(where);
+}
 
 Service::Service(const Installation& place)
     : place_(place),
@@ -131,7 +150,7 @@ Result<void> Service::must_run() {
 }
 
 Failure Service::become() const {
-  const std::string program = server_program();
+  const std::string program = server_program(place_);
   const FileOwner& user = place_.of_data;
   const bool is_ready = place_.unit.empty() || (setgroups(0, nullptr) == 0 &&
                                                 setgid(user.group) == 0 && setuid(user.user) == 0);

@@ -11,6 +11,10 @@
 
 namespace topod::ctl {
 
+// The place for a new server. If this program is in an unpacked tarball, that is installed first,
+// because it brings the user and the units.
+[[nodiscard]] Result<Installation> prepare_installation(const Where& where);
+
 class Service {
  public:
   explicit Service(const Installation& place);
