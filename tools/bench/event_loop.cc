@@ -1,5 +1,6 @@
 #include "tools/bench/event_loop.h"
 
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -39,8 +40,9 @@ void EventLoop::turn(Nanoseconds timeout) {
   timespec limit{};
   limit.tv_sec = static_cast<time_t>(sleep / kSecond);
   limit.tv_nsec = static_cast<long>(sleep % kSecond);
-  const int count =
-      epoll_pwait2(epoll_, ready_.data(), static_cast<int>(ready_.size()), &limit, nullptr);
+  // The tarball supports glibc 2.34, which has no wrapper for this call.
+  const int count = static_cast<int>(
+      syscall(SYS_epoll_pwait2, epoll_, ready_.data(), ready_.size(), &limit, nullptr, 0));
   for (int i = 0; i < count; ++i) {
     const epoll_event& event = ready_[static_cast<size_t>(i)];
     static_cast<Watcher*>(event.data.ptr)->on_ready(event.events);
