@@ -52,7 +52,7 @@ Json unknown_json(const pb::UnknownFieldSet& fields) {
       case pb::UnknownField::TYPE_FIXED64: entry["fixed64"] = field.fixed64(); break;
       case pb::UnknownField::TYPE_GROUP: entry["group"] = unknown_json(field.group()); break;
       case pb::UnknownField::TYPE_LENGTH_DELIMITED: {
-        const std::string& bytes = field.length_delimited();
+        const std::string bytes(field.length_delimited());
         const bool text = !bytes.empty() && is_readable_text(bytes);
         entry[text ? "text" : "hex"] = text ? bytes : to_hex(bytes);
         break;
@@ -186,7 +186,7 @@ class Setter {
         pb::Message* part = field_.is_repeated() ? reflect_.AddMessage(&message_, &field_)
                                                  : reflect_.MutableMessage(&message_, &field_);
         const Filled filled = fill_message(*part, value);
-        if (!filled) return tl::unexpected(field_.name() + ": " + filled.error());
+        if (!filled) return tl::unexpected(std::string(field_.name()) + ": " + filled.error());
         return {};
       }
     }
@@ -218,7 +218,7 @@ class Setter {
     if (!number) {
       std::string names;
       for (int i = 0; i < field_.enum_type()->value_count(); ++i) {
-        names += (i > 0 ? ", " : "") + field_.enum_type()->value(i)->name();
+        names.append(i > 0 ? ", " : "").append(field_.enum_type()->value(i)->name());
       }
       return wrong(field_.name(), "one of " + names);
     }
@@ -250,7 +250,8 @@ Filled fill_map(pb::Message& message, const FieldDescriptor& field, const Json& 
     pb::Message& entry = *message.GetReflection()->AddMessage(&message, &field);
     entry.GetReflection()->SetString(&entry, field.message_type()->map_key(), key);
     const Filled filled = Setter(entry, *field.message_type()->map_value())(value);
-    if (!filled) return tl::unexpected(field.name() + "." + key + ": " + filled.error());
+    if (!filled)
+      return tl::unexpected(std::string(field.name()) + "." + key + ": " + filled.error());
   }
   return {};
 }
