@@ -6,7 +6,6 @@ project('topod', 'cpp', 'c',
     'cpp_std=c++20',
     'c_std=c11',
     'warning_level=3',
-    'werror=true',
     'buildtype=debugoptimized',
     'b_ndebug=false',
   ])
@@ -63,7 +62,16 @@ protobuf_dep = dependency('protobuf')
 xxhash_dep = dependency('libxxhash')
 # storage/lmdb_pages.cc reads the page format of LMDB 0.9, which 1.0 has changed. Its development
 # versions are numbered from 0.9.90.
-lmdb_dep = dependency('lmdb', version : ['>=0.9', '<0.9.90'])
+# LMDB itself ships no pkg-config file; only some distributions add one. The same holds for snappy.
+lmdb_dep = dependency('lmdb', required : false)
+if not lmdb_dep.found()
+  lmdb_dep = cpp.find_library('lmdb', has_headers : 'lmdb.h')
+endif
+if not cpp.compiles('''#include <lmdb.h>
+    static_assert(MDB_VERSION_MAJOR == 0 && MDB_VERSION_MINOR == 9 && MDB_VERSION_PATCH < 90);''',
+    dependencies : lmdb_dep)
+  error('this version of LMDB has another page format: install a release of LMDB 0.9')
+endif
 fmt_dep = dependency('fmt')
 spdlog_dep = dependency('spdlog')
 crypto_dep = dependency('libcrypto')
@@ -72,12 +80,16 @@ gssapi_dep = [dependency('krb5-gssapi'), dependency('krb5')]
 prometheus_dep = dependency('prometheus-cpp-core')
 zlib_dep = dependency('zlib')
 nghttp2_dep = dependency('libnghttp2')
-snappy_dep = dependency('snappy')
+snappy_dep = dependency('snappy', required : false)
+if not snappy_dep.found()
+  snappy_dep = cpp.find_library('snappy', has_headers : 'snappy.h')
+endif
 json_dep = dependency('nlohmann_json')
 cli11_dep = dependency('CLI11')
-gtest_dep = dependency('gtest', main : false)
-gmock_dep = dependency('gmock', main : false)
-gtest_main_dep = dependency('gtest', main : true)
+has_tests = get_option('auto_features').enabled()
+gtest_dep = dependency('gtest', main : false, required : has_tests)
+gmock_dep = dependency('gmock', main : false, required : has_tests)
+gtest_main_dep = dependency('gtest', main : true, required : has_tests)
 rapidcheck_dep = dependency('rapidcheck', method : 'cmake', modules : ['rapidcheck'], required : false)
 
 protoc = find_program('protoc')

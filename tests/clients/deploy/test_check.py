@@ -91,6 +91,29 @@ class Counting(SmallProject):
         self.assert_ends(check(self.here, '--full', 'source', 'sim'), 0, '2 passed, 0 failed')
 
 
+class Warnings(SmallProject):
+    def are_errors_after(self, *words, **environment):
+        subprocess.run(['tools/build', *words], cwd=self.here, capture_output=True, check=True,
+                       env={name: value for name, value in os.environ.items() if name != 'WERROR'}
+                       | environment)
+        return self.are_errors()
+
+    def are_errors(self):
+        options = (self.here / 'build/release/meson-info/intro-buildoptions.json').read_text()
+        return next(one['value'] for one in json.loads(options) if one['name'] == 'werror')
+
+    def test_they_are_errors_in_the_check_but_not_for_a_user(self):
+        self.assertFalse(self.are_errors_after(WERROR=''))
+        check(self.here, 'sim')
+        self.assertTrue(self.are_errors())
+        self.assertTrue(self.are_errors_after(WERROR=''), 'tools/serve would compile it all again')
+        self.assertFalse(self.are_errors_after(WERROR='false'))
+        self.assertTrue(self.are_errors_after('release', '--test', '--suite=sim', WERROR='false'))
+
+    def test_a_developer_builds_as_the_check_does(self):
+        self.assertTrue(self.are_errors_after())
+
+
 class Stamps(SmallProject):
     def left(self, clone):
         said = check(clone, '--left').stdout
