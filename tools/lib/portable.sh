@@ -88,7 +88,8 @@ make_tarball() {
 
 # make_image PREFIX FILE TAG: an OCI archive. conf/kubernetes/Containerfile repeats its settings.
 make_image() {
-  local image=$work/image layout=$work/layout path applet
+  local image=$work/image layout=$work/layout path applet created
+  created=$(date -u -d "@$epoch" +%FT%TZ)
   make_portable "$1" "$image/usr"
   rm -r "$image"/usr/lib/{systemd,sysusers.d}
   mkdir -p "$image"/{dev,proc,sys,run,etc/topod,var/lib}
@@ -118,8 +119,8 @@ make_image() {
   archive -f "$work/layer.tar" -C "$image" .
   umoci init --layout "$layout"
   umoci new --image "$layout:$3"
-  umoci raw add-layer --no-history --image "$layout:$3" "$work/layer.tar"
-  umoci config --no-history --image "$layout:$3" --created "$(date -u -d "@$epoch" +%FT%TZ)" \
+  umoci raw add-layer --image "$layout:$3" --history.created "$created" "$work/layer.tar"
+  umoci config --no-history --image "$layout:$3" --created "$created" \
     --config.user 10001:10001 --config.volume /var/lib/topod --config.stopsignal SIGTERM \
     --config.exposedports={2181,2888,7000,8080}/tcp --config.env PATH=/usr/bin \
     --config.entrypoint topod --config.cmd={--data-dir,/var/lib/topod,--client-port,2181}

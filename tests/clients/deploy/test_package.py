@@ -23,7 +23,9 @@ mkdir "$1/changes" "$1/work" "$1/root"
 mount -t overlay overlay -o "lowerdir=/,upperdir=$1/changes,workdir=$1/work" "$1/root"
 mount -t proc proc "$1/root/proc"
 mount -t tmpfs tmpfs "$1/root/tmp"
-cp "$2" "$1/root/tmp/topod.deb"
+touch "$1/root/dev/null"
+mount --bind /dev/null "$1/root/dev/null"
+cp "$2"/* "$1/root/tmp"
 ip link set lo up
 exec chroot "$1/root" sh -euc "$3"
 """
@@ -32,7 +34,7 @@ serve() {
   setpriv --reuid topod --regid topod --clear-groups \\
     topod --config /etc/topod/topod.cfg 2>/dev/null &
 }
-install() { dpkg --no-triggers --install /tmp/topod.deb >/dev/null; }
+install() { dpkg --no-triggers --install /tmp/topod_*.deb >/dev/null; }
 """
 # Each has a name, an address, and the folders of topod as the package has left them.
 THREE_MACHINES = """
@@ -94,17 +96,25 @@ PATH=/run/bin:$PATH
 
 
 def run_on_a_machine(package, script):
-    """The script's result, as root of a machine where nothing lasts."""
+    """The script's result, as root of a machine where nothing lasts.
+
+    /tmp there has the package and the files beside it.
+    """
     with tempfile.TemporaryDirectory(prefix='machine-') as folder:
         return subprocess.run(
             ['unshare', '--mount', '--net', '--pid', '--fork', '--kill-child',
-             'sh', '-euc', MACHINE, 'sh', folder, package, SERVE + script],
+             'sh', '-euc', MACHINE, 'sh', folder, package.parent, SERVE + script],
             env={'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'LC_ALL': 'C.UTF-8'},
             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False)
 
 
-def build(folder):
-    done = subprocess.run([REPOSITORY / 'tools/package', BUILD, folder], check=False,
+def need_a_machine(case, package):
+    if os.geteuid() != 0 or run_on_a_machine(package, 'dpkg -l dpkg').returncode:
+        case.skipTest('this needs root, and leave to mount folders')
+
+
+def build(folder, *options):
+    done = subprocess.run([REPOSITORY / 'tools/package', *options, BUILD, folder], check=False,
                           capture_output=True, text=True, timeout=300,
                           env={**os.environ, 'DPKG_DEB_COMPRESSOR_TYPE': 'none'})
     assert done.returncode == 0, done.stderr
@@ -157,8 +167,7 @@ class Package(unittest.TestCase):
             subprocess.run(['sh', '-n', SCRIPTS / name], check=True, timeout=60)
 
     def test_three_commands_make_a_closed_ensemble_of_three_machines(self):
-        if os.geteuid() != 0 or run_on_a_machine(self.package, 'dpkg -l dpkg').returncode:
-            self.skipTest('this needs root, and leave to mount folders')
+        need_a_machine(self, self.package)
         done = run_on_a_machine(self.package, THREE_MACHINES + """
             join=$(on 1 topoctl init | tail -n 1)
             on 2 $join | tail -n 1
@@ -193,8 +202,7 @@ class Package(unittest.TestCase):
             'refused 6']), done.stderr)
 
     def test_init_enables_the_nightly_backup_under_systemd(self):
-        if os.geteuid() != 0 or run_on_a_machine(self.package, 'dpkg -l dpkg').returncode:
-            self.skipTest('this needs root, and leave to mount folders')
+        need_a_machine(self, self.package)
         done = run_on_a_machine(self.package, WITH_SYSTEMCTL + """
             init() { topoctl init --address 127.0.0.1 "$@" > /dev/null; }
             init --name us-east1
@@ -206,8 +214,7 @@ class Package(unittest.TestCase):
         self.assertEqual((done.returncode, done.stdout), (0, 'topod/us-east1\n'), done.stderr)
 
     def test_the_proxy_starts_as_the_manual_says_and_an_upgrade_leaves_it_running(self):
-        if os.geteuid() != 0 or run_on_a_machine(self.package, 'dpkg -l dpkg').returncode:
-            self.skipTest('this needs root, and leave to mount folders')
+        need_a_machine(self, self.package)
         steps = manual('Setting it up', 'proxy.md')[0].replace('g1:', '127.0.0.1:')
         done = run_on_a_machine(self.package, """
             install
@@ -229,8 +236,7 @@ class Package(unittest.TestCase):
         self.assertFalse([one for one in patterns if fnmatch.fnmatch('topod-proxy.service', one)])
 
     def test_it_is_installed_serves_and_goes_without_the_data(self):
-        if os.geteuid() != 0 or run_on_a_machine(self.package, 'dpkg -l dpkg').returncode:
-            self.skipTest('this needs root, and leave to mount folders')
+        need_a_machine(self, self.package)
         done = run_on_a_machine(self.package, """
             install
             serve
