@@ -25,7 +25,21 @@ mount -t tmpfs tmpfs "$1/dev"
 mknod -m 666 "$1/dev/null" c 1 3
 mount -t tmpfs -o "mode=$(stat -c %a "$1/var/lib/topod")" tmpfs "$1/var/lib/topod"
 ip link set lo up
+/usr/bin/python3 -c "$5"
 exec env -i "$3" "$(command -v chroot)" --userspec "$2" "$1" sh -euc "$4"
+"""
+# Without resolv.conf, glibc asks 127.0.0.1. This server gives that address for every name.
+DNS = """
+import os, socket
+server = socket.socket(type=socket.SOCK_DGRAM)
+server.bind(('127.0.0.1', 53))
+if os.fork() == 0:
+    while True:
+        query, client = server.recvfrom(512)
+        is_ipv4 = query[-3] == 1
+        header = query[:2] + bytes([0x81, 0x80, 0, 1, 0, is_ipv4, 0, 0, 0, 0])
+        record = bytes.fromhex('c00c 0001 0001 00000000 0004 7f000001')
+        server.sendto(header + query[12:] + record * is_ipv4, client)
 """
 
 
@@ -52,7 +66,8 @@ class Image(unittest.TestCase):
         if subprocess.run([*unshare, 'true'], check=False).returncode:
             self.skipTest('this needs root, and leave to mount folders')
         done = subprocess.run(
-            [*unshare, 'sh', '-euc', CONTAINER, 'sh', self.root, user, *self.config['Env'], script],
+            [*unshare, 'sh', '-euc', CONTAINER, 'sh', self.root, user, *self.config['Env'], script,
+             DNS],
             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout.splitlines()
@@ -62,7 +77,7 @@ class Image(unittest.TestCase):
         for user in self.config['User'], '54321:54321':
             with self.subTest(user):
                 self.assertEqual(self.run_as(user, command + """ >&2 &
-                    topoctl --servers 127.0.0.1:2181 --request-timeout 60 put /hello world
+                    topoctl --servers topod.test:2181 --request-timeout 60 put /hello world
                     topoctl get /hello
                     cd /var/lib/topod
                     mkdir -p backups/2000-01-01T000000Z
