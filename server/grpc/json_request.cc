@@ -61,17 +61,17 @@ std::string enum_error(const FieldDescriptor* field, std::string_view value) {
   if (!value.empty() && value.find_first_not_of("0123456789") == std::string_view::npos) return {};
   std::string names;
   for (int i = 0; i < field->enum_type()->value_count(); ++i) {
-    const std::string& name = field->enum_type()->value(i)->name();
+    const std::string_view name = field->enum_type()->value(i)->name();
     if (name == value) return {};
     names.append(i == 0 ? "" : ", ").append(name);
   }
   return "unknown value \"" + std::string(value.substr(0, kQuotedBytesMax)) + "\" for " +
-         field->name() + ": use one of " + names;
+         std::string(field->name()) + ": use one of " + names;
 }
 
 bool is_revision_or_lease(const FieldDescriptor* field) {
   if (field == nullptr || field->type() != FieldDescriptor::TYPE_INT64) return false;
-  const std::string& name = field->name();
+  const std::string_view name = field->name();
   return name.ends_with("revision") || name == "rev" || name == "lease" || name == "id";
 }
 
@@ -95,7 +95,8 @@ bool may_be_rounded(std::string_view number) {
 // Empty: the value is acceptable.
 std::string rounding_error(const FieldDescriptor* field, std::string_view value) {
   if (!is_revision_or_lease(field) || !may_be_rounded(value)) return {};
-  return "the value " + std::string(value.substr(0, kQuotedBytesMax)) + " for " + field->name() +
+  return "the value " + std::string(value.substr(0, kQuotedBytesMax)) + " for " +
+         std::string(field->name()) +
          " may have been rounded, and revisions and lease ids must be exact: send all digits, as "
          "an integer or a string. With lua-cjson, call encode_number_precision(16)";
 }

@@ -52,9 +52,9 @@ Json unknown_json(const pb::UnknownFieldSet& fields) {
       case pb::UnknownField::TYPE_FIXED64: entry["fixed64"] = field.fixed64(); break;
       case pb::UnknownField::TYPE_GROUP: entry["group"] = unknown_json(field.group()); break;
       case pb::UnknownField::TYPE_LENGTH_DELIMITED: {
-        const std::string bytes(field.length_delimited());
+        const std::string_view bytes = field.length_delimited();
         const bool text = !bytes.empty() && is_readable_text(bytes);
-        entry[text ? "text" : "hex"] = text ? bytes : to_hex(bytes);
+        entry[text ? "text" : "hex"] = text ? std::string(bytes) : to_hex(bytes);
         break;
       }
     }
