@@ -163,7 +163,7 @@ class Tarball(unittest.TestCase):
             """, 'root', 'topod')
 
     def test_only_topod_install_upgrades_and_removal_keeps_the_data(self):
-        errors = self.assert_prints(WITH_SYSTEMCTL + NEWER + """
+        script = WITH_SYSTEMCTL + NEWER + """
             init bin/topoctl init
             init /tmp/newer/bin/topoctl init --ensure || echo refused $?
             cmp bin/topod /usr/local/bin/topod
@@ -175,7 +175,9 @@ class Tarball(unittest.TestCase):
             cut -d' ' -f1,2 /run/asked
             find /usr/local ! -type d
             ls /etc/topod/topod.cfg /var/lib/topod/myid
-            """, 'refused 1', 'topoctl topod topod-install topod-keep-backup',
+            """
+        errors = self.assert_prints(
+            script, 'refused 1', 'topoctl topod topod-install topod-keep-backup',
             'daemon-reload', 'try-restart topod.service', 'stop topod.service', 'daemon-reload',
             '/etc/topod/topod.cfg', '/var/lib/topod/myid')
         self.assertIn('upgrade with /tmp/newer/bin/topod-install', errors)
