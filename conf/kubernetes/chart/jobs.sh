@@ -1,0 +1,155 @@
+#!/bin/sh
+# The jobs of the chart: bootstrap DEADLINE, restore, scale and backup.
+#
+# The members never create an ensemble themselves, so that lost volumes cannot cause an empty one.
+# To bootstrap or restore, this script runs a temporary server, the seed. The members copy its data
+# and become the voters, and the seed leaves. Its data directory is on the backup volume, so that
+# another attempt can continue.
+set -eu
+umask 077
+
+seed=/backups/seed
+seed_id=255
+# This file proves that the ensemble has existed, even before its first backup.
+marker=/backups/bootstrapped
+ids=$(seq "$REPLICAS")
+restore_command="kubectl -n $NAMESPACE create job --from=cronjob/$NAME-restore restore"
+
+refuse() {
+  echo "$*" >&2
+  exit 10
+}
+
+host_of() { echo "$NAME-$(($1 - 1)).$DOMAIN"; }
+
+# Runs topoctl as the superuser against the servers in $1.
+as_admin() {
+  admin=/run/secrets/topod-admin
+  topoctl --tls-ca $admin/ca.crt --tls-cert $admin/tls.crt --tls-key $admin/tls.key --servers "$@"
+}
+
+on_members() {
+  as_admin "$(host_of 1):2181,$(host_of 2):2181,$(host_of 3):2181" --request-timeout 60 "$@"
+}
+
+on_seed() { topoctl --topod-config /tmp/seed.cfg --request-timeout 600 "$@"; }
+
+list_backups() { ls /backups | grep -E '^[0-9]{4}-.*Z\.topod$' || true; }
+
+# Prints the pods that have data, once every member has answered.
+pods_with_data() {
+  for id in $ids; do
+    reported=
+    while :; do
+      answer=$(as_admin "$(host_of "$id"):2181" four srvr 2>&1) || true
+      case $answer in *Zxid:*) break ;; esac
+      [ "$answer" = "$reported" ] || echo "Waiting for the pod $NAME-$((id - 1)): $answer" >&2
+      reported=$answer
+      sleep 1
+    done
+    echo "$answer" | grep -qx 'Zxid: 0x0' || echo "$NAME-$((id - 1))"
+  done
+}
+
+# Prints the server.N entries of the pods, with the role $1.
+entries() {
+  for id in $ids; do echo "$id=$(host_of "$id"):2888:3888:$1;;2181"; done
+}
+
+cells() {
+  for id in $ids; do
+    sed -n "s/^cell\.$(((id - 1) % 3 + 1))=/cell.$id=/p" /etc/topod/topod.cfg
+  done
+}
+
+run_seed() {
+  own='dataDir|serverId|beginsEmpty|logLevel|admin\.serverAddress|certificateNames|(server|cell)\.[0-9]+'
+  grep -vE "^($own)=" /etc/topod/topod.cfg > /tmp/seed.cfg
+  printf '%s\n' "dataDir=$seed" "serverId=$seed_id" "server.$seed_id=$POD_ADDRESS:2888:3888" \
+    logLevel=warn >> /tmp/seed.cfg
+  topod --config /tmp/seed.cfg &
+  until members=$(on_seed member list --lines 2> /dev/null); do
+    kill -0 $!
+    sleep 1
+  done
+  echo "$members" | grep -q '^server\.1=' || on_seed member add $(entries observer) $(cells)
+  on_seed member set --wait 3600 --yes $(entries participant)
+  kill $!
+  wait $!
+  touch $marker
+  rm -rf $seed
+}
+
+# Adds and removes pods. Members outside this release stay.
+scale() {
+  members=$(on_members member list --lines) || {
+    echo "The membership was not checked, because $NAME has no quorum. Run topoctl doctor in a pod." >&2
+    exit 1
+  }
+  present=$(echo "$members" | sed -n "s/^server\.\([0-9]*\)=$NAME-[0-9]*\.$DOMAIN:.*/\1/p")
+  missing=$(echo "$ids" | grep -vxF "$present" || true)
+  surplus=$(echo "$present" | grep -vxF "$ids" || true)
+  [ -z "$missing" ] || on_members member add --wait 3600 $missing
+  [ -z "$surplus" ] || on_members member remove --yes $surplus
+  echo "$NAME has $REPLICAS members."
+}
+
+backup() {
+  rm -f /backups/new.topod
+  on_members backup /backups/new.topod
+  topod-keep-backup /backups "$KEEP"
+}
+
+bootstrap() {
+  with_data=$(pods_with_data)
+  if [ -z "$with_data" ]; then
+    [ ! -e $marker ] && [ -z "$(list_backups)" ] ||
+      refuse "No empty topology was created, because the backup volume shows that $NAME has existed." \
+        "Restore it: $restore_command. To start anew, uninstall it and delete that volume's claim."
+    [ "$(date +%s)" -lt "$1" ] ||
+      refuse "No empty topology was created, because this release was installed over a day ago." \
+        "Restore it: $restore_command. To start anew, uninstall and install it."
+    rm -rf $seed
+    mkdir $seed
+  fi
+  [ ! -e $seed ] || run_seed
+  touch $marker
+  scale
+}
+
+# BACKUP is the name of a backup in the volume, or "upload". The default is the newest backup.
+unpack_backup() {
+  newest=$(list_backups | tail -n 1)
+  chosen=${BACKUP:-$newest}
+  if [ "$chosen" = upload ]; then
+    chosen=../tmp/upload.topod
+    echo "Waiting up to an hour for the file /tmp/upload.topod."
+    for _ in $(seq 3600); do [ -e /tmp/upload.topod ] || sleep 1; done
+  fi
+  [ -n "$chosen" ] && [ -e "/backups/$chosen" ] ||
+    refuse "Nothing was restored, because there is no backup ${BACKUP:-in the volume}." \
+      "Set BACKUP to upload, or to one of these:" $(list_backups)
+  rm -rf $seed $seed.new
+  set -- topoctl restore "/backups/$chosen" --data-dir $seed.new --server-id $seed_id
+  # The newest backup supplies later revocations, and keeps the zxids rising. It is of no use if it
+  # is older than the chosen one, or corrupt.
+  { [ -n "$newest" ] && "$@" --revocations-from "/backups/$newest"; } || "$@" ||
+    refuse "Nothing was restored. Set BACKUP to upload, or to one of these:" $(list_backups)
+  mv $seed.new $seed
+}
+
+restore() {
+  with_data=$(pods_with_data)
+  if [ -z "$with_data" ]; then
+    unpack_backup
+  elif [ ! -e $seed ]; then
+    refuse "Nothing was restored, because these pods have data:" $with_data. \
+      "Back that data up, delete the volume claims and pods of all members, and create this job again."
+  fi
+  run_seed
+  # A later restore needs a backup of this ensemble to keep the zxids rising.
+  KEEP=$((KEEP + 1))
+  backup
+}
+
+"$@"

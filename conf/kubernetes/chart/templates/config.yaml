@@ -1,0 +1,10 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{ include "topod.labels" . }}
+data:
+  topod.cfg: |
+    {{- include "topod.config" . | trim | nindent 4 }}
+  jobs.sh: |
+    {{- .Files.Get "jobs.sh" | nindent 4 }}

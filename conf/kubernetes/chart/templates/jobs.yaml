@@ -1,0 +1,134 @@
+{{- $name := .Release.Name }}
+
+{{- /* The spec of a Job that runs jobs.sh. Takes (list . ARGUMENT...). */}}
+{{- define "topod.job" -}}
+{{- $root := first . }}
+{{- $name := $root.Release.Name }}
+{{- $hasBackups := ne (index . 1) "scale" }}
+{{- $runsServer := has (index . 1) (list "bootstrap" "restore") }}
+backoffLimit: 6
+# jobs.sh exits with 10 if another attempt cannot help.
+podFailurePolicy:
+  rules: [{action: FailJob, onExitCodes: {operator: In, values: [10]}}]
+template:
+  metadata:
+    labels: {{ include "topod.jobLabels" $root }}
+    annotations: {{ toJson $root.Values.podAnnotations }}
+  spec:
+    restartPolicy: Never
+    {{- include "topod.pod" $root | nindent 4 }}
+    containers:
+      - name: job
+        {{- include "topod.container" $root | nindent 8 }}
+        command: [sh, /etc/topod/jobs.sh]
+        args: {{ rest . | toStrings | toJson }}
+        env:
+          - {name: NAME, value: {{ quote $name }}}
+          - {name: NAMESPACE, value: {{ quote $root.Release.Namespace }}}
+          - {name: DOMAIN, value: {{ include "topod.domain" $root }}}
+          - {name: REPLICAS, value: {{ quote $root.Values.replicas }}}
+          - {name: KEEP, value: {{ quote $root.Values.backup.keep }}}
+          - {name: POD_ADDRESS, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+        {{- if $hasBackups }}
+        # A restore, also the trial after each backup, loads the whole tree.
+        resources: {{ merge (dict "requests" (dict "cpu" "100m")) (deepCopy $root.Values.resources) | toJson }}
+        {{- else }}
+        resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 128Mi}}
+        {{- end }}
+        volumeMounts:
+          - {name: tmp, mountPath: /tmp}
+          - {name: config, mountPath: /etc/topod, readOnly: true}
+          - {name: admin, mountPath: /run/secrets/topod-admin, readOnly: true}
+          {{- if $hasBackups }}
+          - {name: backups, mountPath: /backups}
+          {{- end }}
+          {{- if $runsServer }}
+          - {name: peer, mountPath: /run/secrets/topod, readOnly: true}
+          - {name: tls, mountPath: /run/secrets/topod-tls, readOnly: true}
+          {{- end }}
+    volumes:
+      - {name: tmp, emptyDir: {}}
+      - {name: config, configMap: {name: {{ $name }}}}
+      - {name: admin, secret: {secretName: {{ $name }}-admin, defaultMode: 0440}}
+      {{- if $hasBackups }}
+      - {name: backups, persistentVolumeClaim: {claimName: {{ $root.Values.backup.existingClaim | default (print $name "-backups") }}}}
+      {{- end }}
+      {{- if $runsServer }}
+      - {name: peer, secret: {secretName: {{ $name }}-peer, defaultMode: 0440}}
+      - {name: tls, secret: {secretName: {{ include "topod.tlsSecret" $root }}, defaultMode: 0440}}
+      {{- end }}
+{{- end }}
+
+{{- /* The permission to bootstrap expires, because a rollback to revision 1 creates this Job again. */}}
+{{- $task := list . "scale" }}
+{{- if and .Release.IsInstall .Values.bootstrap }}
+{{- $task = list . "bootstrap" (now | unixEpoch | add 86400) }}
+{{- end }}
+{{- $spec := include "topod.job" $task }}
+# Makes the pods the voters of the ensemble. A Job cannot be changed, so each revision has its own.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-members-{{ print .Release.Revision $spec | sha256sum | trunc 6 }}
+  labels: {{ include "topod.jobLabels" . }}
+spec:
+  {{- $spec | nindent 2 }}
+
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if gt (dig "spec" "replicas" 0 $running | int) (int .Values.replicas) }}
+---
+# Removes members before their pods are deleted. Until then, deleted pods would count as failures.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-scale-down
+  labels: {{ include "topod.jobLabels" . }}
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  {{- include "topod.job" (list . "scale") | nindent 2 }}
+{{- end }}
+
+{{- if not .Values.backup.existingClaim }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ $name }}-backups
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  accessModes: [ReadWriteOnce]
+  {{- with .Values.backup.className }}
+  storageClassName: {{ quote . }}
+  {{- end }}
+  resources: {requests: {storage: {{ .Values.backup.size }}}}
+{{- end }}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}-backup
+  labels: {{ include "topod.jobLabels" . }}
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  concurrencyPolicy: Forbid
+  successfulJobsHistoryLimit: 1
+  jobTemplate:
+    spec:
+      # A backup that hangs would otherwise prevent all later ones.
+      activeDeadlineSeconds: 14400
+      {{- include "topod.job" (list . "backup") | nindent 6 }}
+---
+# This CronJob never runs. It is the template for `kubectl create job --from`.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}-restore
+  labels: {{ include "topod.jobLabels" . }}
+spec:
+  suspend: true
+  schedule: 0 0 31 2 *
+  jobTemplate:
+    spec:
+      {{- include "topod.job" (list . "restore") | nindent 6 }}

@@ -1,0 +1,1 @@
+../../prometheus/topod_alerts.yml
