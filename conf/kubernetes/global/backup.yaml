@@ -1,3 +1,4 @@
+# This file is generated from cell/backup.yaml. Change your copy as you like.
 # A nightly backup of the first member, verified by a test restore. The job creates it inside that
 # member's container, the only place where a running server's data can be read safely, and copies it
 # out.

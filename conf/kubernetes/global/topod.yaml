@@ -1,3 +1,4 @@
+# This file is generated from the chart. Change your copy as you like.
 # A DNS name for each pod, for peers and clients. Members must find each other before they are
 # ready, because readiness requires a quorum.
 apiVersion: v1
@@ -46,8 +47,9 @@ spec:
   # Bootstrapping needs all members at once. Updates are still rolling.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
-  # A restarted member catches up before the next one is stopped.
-  minReadySeconds: 5
+  # A restarted pod has a new address. The next pod is stopped only after the old address has left
+  # the DNS caches, which keep it for 30 s.
+  minReadySeconds: 35
   selector:
     matchLabels: {app.kubernetes.io/name: topod, app.kubernetes.io/instance: topod-global}
   template:
@@ -69,36 +71,47 @@ spec:
           whenUnsatisfiable: DoNotSchedule
           labelSelector:
             matchLabels: {app.kubernetes.io/name: topod, app.kubernetes.io/instance: topod-global}
-      automountServiceAccountToken: false
-      enableServiceLinks: false
       # A shutdown transfers leadership, answers pending requests (5 s at most), and writes a
       # checkpoint.
       terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        # Gives the group access to the volume and the secret, which must not be world-readable.
         fsGroup: 10001
+        runAsGroup: 10001
+        runAsUser: 10001
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       initContainers:
-        # Derives the server id from the pod's name: topod-global-0 is server.1.
+        # Completes the configuration for this pod. Pod 0 is server 1.
         - name: identity
           image: topod
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           command: [sh, -euc]
           args:
             - |
-              number=$(( ${POD_NAME##*-} + 1 ))
+              index=${POD_NAME##*-}
+              number=$((index + 1))
+              config=/run/topod/topod.cfg
               mkdir -p /var/lib/topod/data
               echo $number > /var/lib/topod/data/myid
-              sed "s/POD_ADDRESS/$POD_ADDRESS/" /etc/topod/topod.cfg > /run/topod/topod.cfg
-              # A pod without a server.N entry announces its own address. That does not make it a
-              # voter.
-              grep -q "^server.$number=" /run/topod/topod.cfg ||
-                echo "server.$number=$POD_NAME.topod-global:2888:3888:observer" >> /run/topod/topod.cfg
+              sed "s/POD_ADDRESS/$POD_ADDRESS/; s/POD_NAMESPACE/$POD_NAMESPACE/g
+                s/POD_NAME/$POD_NAME/g; s/SERVER_ID/$number/" /etc/topod/topod.cfg > $config
+              # A pod without a server.N entry announces its own address and cell. That does not
+              # make it a voter.
+              grep -q "^server.$number=" $config || {
+                entry=$(sed -n "s/^server\.1=[^.]*\(\.[^:]*\):2888:3888[^;]*/\1:2888:3888:observer/p" $config)
+                cell=$(sed -n "s/^cell\.$((index % 3 + 1))=//p" $config)
+                echo "server.$number=$POD_NAME${entry:-.topod-global:2888:3888:observer}"
+                grep -q "^cell.$number=" $config || [ -z "$cell" ] || echo "cell.$number=$cell"
+              } >> $config
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: POD_ADDRESS, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
           volumeMounts: &mounts
             - {name: data, mountPath: /var/lib/topod}
@@ -108,18 +121,17 @@ spec:
             - {name: config, mountPath: /etc/topod, readOnly: true}
             - {name: peer, mountPath: /run/secrets/topod, readOnly: true}
             - {name: tls, mountPath: /run/secrets/topod-tls, readOnly: true}
-          securityContext: &least
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}
       containers:
         - name: topod
           image: topod
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           command: [topod]
           args: [--config, /run/topod/topod.cfg]
           volumeMounts: *mounts
-          securityContext: *least
           ports:
             - {name: client, containerPort: 2181}
             - {name: peer, containerPort: 2888}
@@ -147,11 +159,17 @@ spec:
           # topod reads this memory limit from its cgroup, and refuses writes that add data at 80 %
           # of it, before the kernel would kill the process. There is no CPU limit, because
           # throttling makes a member slow for its peers.
-          resources: {requests: {cpu: 500m, memory: 512Mi}, limits: {memory: 2Gi}}
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
       volumes:
         - {name: run, emptyDir: {medium: Memory, sizeLimit: 1Mi}}
         - {name: tmp, emptyDir: {sizeLimit: 64Mi}}
         - {name: config, configMap: {name: topod-global}}
+        # topod refuses secrets that everyone can read. The group fsGroup owns these files.
         - {name: peer, secret: {secretName: topod-global-peer, defaultMode: 0440}}
         - {name: tls, secret: {secretName: topod-global-tls, defaultMode: 0440, optional: true}}
   volumeClaimTemplates:

@@ -43,17 +43,21 @@ if os.fork() == 0:
 """
 
 
+def unpack(archive, folder):
+    (folder / 'layout').mkdir()
+    output_of('tar', '-C', folder / 'layout', '-xf', archive)
+    output_of('umoci', 'raw', 'unpack', '--rootless', '--image', f'{folder}/layout:{VERSION}',
+              folder / 'root')
+    return folder / 'root'
+
+
 class Image(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
         folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix='image-')))
         cls.archive = build(folder, '--image')
-        cls.root = folder / 'root'
-        (folder / 'layout').mkdir()
-        output_of('tar', '-C', folder / 'layout', '-xf', cls.archive)
-        output_of('umoci', 'raw', 'unpack', '--rootless', '--image',
-                  f'{folder}/layout:{VERSION}', cls.root)
+        cls.root = unpack(cls.archive, folder)
         with tarfile.open(cls.archive) as archive:
             def blob(described):
                 return json.load(archive.extractfile(

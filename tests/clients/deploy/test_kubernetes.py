@@ -1,11 +1,9 @@
 """The Kubernetes manifests: their parts fit together, and topod accepts what they render.
 
-There is no cluster here: what a kubelet would do with a pod is done by hand, and its probes are
-asked of real processes on the ports that the manifest names.
+These tests need no root. The suite `pods` runs the manifests in namespaces.
 """
 
 import json
-import os
 import pathlib
 import re
 import shutil
@@ -64,9 +62,10 @@ class Manifest:
         for mount in self.identity['volumeMounts']:
             (folder / mount['mountPath'][1:]).mkdir(parents=True, exist_ok=True)
         (folder / 'etc/topod/topod.cfg').write_text(self.config)
-        environment = {'PATH': '/usr/bin:/bin', 'POD_NAME': pod, 'POD_ADDRESS': POD_ADDRESS}
+        environment = {'PATH': '/usr/bin:/bin', 'POD_NAME': pod, 'POD_ADDRESS': POD_ADDRESS,
+                       'POD_NAMESPACE': 'topo'}
         wanted = {each['name'] for each in self.identity['env']}
-        assert wanted == {'POD_NAME', 'POD_ADDRESS'}, wanted
+        assert wanted == environment.keys() - {'PATH'}, wanted
         subprocess.run([*self.identity['command'], *map(below, self.identity['args'])],
                        env=environment, check=True, timeout=60)
         config = below(self.container['args'][1])
@@ -97,7 +96,7 @@ class Parts:
         self.assertEqual(members(self.manifest.config), [1, 2, 3])
         for number, pod in enumerate(self.manifest.pods(), 1):
             host, peer_port, _ = self.manifest.setting(f'server.{number}').split(':')
-            self.assertEqual(host, f'{pod}.{service}')
+            self.assertEqual(host, f'{pod}.{service}.POD_NAMESPACE.svc')
             self.assertEqual(int(peer_port), self.manifest.ports()['peer'])
 
     def test_members_find_each_other_before_they_are_ready(self):
@@ -164,7 +163,10 @@ class Parts:
         self.assertEqual(context['fsGroup'], context['runAsGroup'])
 
     def test_pods_need_no_rights(self):
-        self.assertIs(self.manifest.pod['securityContext']['runAsNonRoot'], True)
+        context = self.manifest.pod['securityContext']
+        self.assertIs(context['runAsNonRoot'], True)
+        self.assertIn(f'\nUSER {context["runAsUser"]}:{context["runAsGroup"]}\n',
+                      (MANIFESTS / 'Containerfile').read_text())
         for container in (self.manifest.container, self.manifest.identity):
             self.assertEqual(container['securityContext'], {
                 'allowPrivilegeEscalation': False, 'readOnlyRootFilesystem': True,
@@ -256,10 +258,18 @@ class Rendered(unittest.TestCase):
                 self.assertEqual(myid, '5\n')
                 service = manifest.headless['metadata']['name']
                 self.assertTrue(config.endswith(
-                    f'\nserver.5={name}-4.{service}:2888:3888:observer\n'), config)
+                    f'\nserver.5={name}-4.{service}.topo.svc:2888:3888:observer\n'
+                    f'cell.5={manifest.setting("cell.2")}\n'), config)
                 self.assertEqual(members(config), [1, 2, 3, 5])
                 done = check(config, 5, ['/run/secrets/topod'])
                 self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_a_configuration_with_the_short_names_of_earlier_releases_still_works(self):
+        manifest = Manifest('cell')
+        manifest.config = manifest.config.replace('.POD_NAMESPACE.svc:', ':')
+        with tempfile.TemporaryDirectory(prefix='pod-') as folder:
+            config, _ = manifest.rendered(pathlib.Path(folder), 'topod-zone1-3')
+        self.assertIn('\nserver.4=topod-zone1-3.topod-zone1:2888:3888:observer\n', config)
 
 
 @unittest.skipUnless(shutil.which('kubectl'), 'there is no kubectl here')
@@ -311,30 +321,3 @@ class Kustomized(unittest.TestCase):
         self.assertEqual(pod['nodeSelector'], {'topology.kubernetes.io/zone': 'europe-west4-a'})
         for container in pod['containers'] + pod['initContainers']:
             self.assertTrue(container['image'].startswith('registry.example.com/topod:'))
-
-
-class Image(unittest.TestCase):
-    """The Containerfile cannot be built without a registry; what it says of this tree can be
-    compared."""
-
-    text = (MANIFESTS / 'Containerfile').read_text()
-
-    def test_it_runs_as_the_user_of_the_manifests(self):
-        for manifest in BOTH:
-            context = manifest.pod['securityContext']
-            self.assertIn(f'\nUSER {context["runAsUser"]}:{context["runAsGroup"]}\n', self.text)
-
-    def test_it_builds_what_it_installs_from_what_it_copies_and_no_tests(self):
-        with tempfile.TemporaryDirectory(prefix='image-') as name:
-            source, build = pathlib.Path(name) / 'source', pathlib.Path(name) / 'build'
-            for paths in re.findall(r'^COPY (?!--from)(.+) \S+$', self.text, re.MULTILINE):
-                for path in paths.split():
-                    (source / path).parent.mkdir(parents=True, exist_ok=True)
-                    subprocess.run(['cp', '-rT', REPOSITORY / path, source / path], check=True)
-            subprocess.run(['meson', 'setup', build, source], capture_output=True, check=True,
-                           timeout=300)
-            inputs = subprocess.run(['ninja', '-C', build, '-t', 'inputs', 'all'], check=True,
-                                    capture_output=True, text=True, timeout=60).stdout.split()
-        built = {os.path.relpath(os.path.join(build, path), source) for path in inputs}
-        self.assertLessEqual({'server/main.cc', 'tools/ctl/main.cc', 'tools/bench/main.cc'}, built)
-        self.assertEqual({path for path in built if path.startswith('tests/')}, set())
