@@ -14,7 +14,7 @@ jobs:
         stages:
           - source transcripts wire libraries differential sim unit clients released upgrade
           - topoctl page tls identity joining deployment etcd monitoring deploy
-          - incidents crashes locks memory proxy
+          - incidents crashes locks memory proxy pods
           - ensemble
           - members
           - more_worlds

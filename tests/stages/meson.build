@@ -78,6 +78,11 @@ features = {
   'benchmarks' : [
     'topoctl.test_topobench.Topobench.test_its_own_root_is_made_anew_each_time_and_deleted_at_last'],
   'Kubernetes manifests' : ['deploy.test_kubernetes.Rendered'],
+  'Helm chart and image' : ['pods.test_chart', 'pods.test_lifecycle.Installation'],
+  'tarball, and building without apt' : [
+    'deploy.test_tarball.Tarball.test_it_needs_only_glibc_2_34_openssl_3_and_kerberos',
+    'deploy.test_tarball.Tarball.test_init_gives_a_service_and_a_nightly_backup_that_can_be_restored',
+    'deploy.test_setup'],
   'Debian package' : [
     'deploy.test_package.Package.test_it_is_installed_serves_and_goes_without_the_data'],
   'data and names of every release' : ['released'],
@@ -107,6 +112,7 @@ client_suites = {
   'joining' : {'suites' : ['joining', 'extended']},
   'deployment' : {'suites' : ['deployment', 'extended']},
   'proxy' : {'suites' : ['proxy', 'extended', sanitized]},
+  'pods' : {'suites' : ['pods', 'extended'], 'depends' : [client_archive, generated_documents]},
   'ui' : {'suites' : ['page', 'extended']},
   'tls' : {'suites' : ['tls', 'extended']},
   'identity' : {'suites' : ['identity', 'extended', sanitized]},

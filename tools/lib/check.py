@@ -23,7 +23,7 @@ EXPECTED_SKIPS = ROOT / 'tests/stages/expected_skips.txt'
 EXTRA_PROCESSES = 3
 
 QUICK = 'source transcripts wire libraries differential sim unit smoke'.split()
-EXTENDED = ('topoctl page incidents tls identity joining deployment proxy etcd monitoring '
+EXTENDED = ('topoctl page incidents tls identity joining deployment pods proxy etcd monitoring '
             'released crashes asan more_worlds deploy locks ensemble clients memory').split()
 FULL = ('fuzz fuzz_second fuzz_third members upgrade sim_second sim_third sim_fourth mutants model '
         'clang_tidy asan_clients tsan tsan_clients').split()

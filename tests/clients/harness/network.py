@@ -53,7 +53,7 @@ class Network:
         _ip('-n', self._hub, 'link', 'add', 'bridge', 'type', 'bridge')
         _ip('-n', self._hub, 'link', 'set', 'bridge', 'up')
         for number in range(1, count + 1):
-            self._attach(number)
+            self.attach(number)
 
     def _add(self, name):
         full = f'{self._prefix}-{name}'
@@ -61,7 +61,7 @@ class Network:
         self._names.append(full)
         return full
 
-    def _attach(self, number):
+    def attach(self, number):
         name = self._add(str(number))
         port = f'member{number}'
         _ip('-n', self._hub, 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'net',
@@ -114,14 +114,14 @@ class Network:
             subprocess.run(['ip', 'netns', 'del', self._names.pop()], check=False, timeout=20,
                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
-    def new_socket(self, number):
+    def new_socket(self, number, kind=socket.SOCK_STREAM):
         """A socket of that member's namespace. A namespace is one of a thread: made in another."""
         made = []
 
         def make():
             with open(f'/var/run/netns/{self.name(number)}', 'rb') as namespace:
                 if _libc.setns(namespace.fileno(), CLONE_NEWNET) == 0:
-                    made.append(socket.socket())
+                    made.append(socket.socket(type=kind))
 
         thread = threading.Thread(target=make)
         thread.start()

@@ -1,0 +1,1 @@
+"""topod on Kubernetes: the chart, and pods that run from it and from the Kustomize files."""

@@ -1,0 +1,193 @@
+"""The objects that the chart renders."""
+
+import subprocess
+import tempfile
+import unittest
+
+import yaml
+
+from harness.earlier import VERSION
+from harness.server import REPOSITORY
+
+from .chart import CHART, MANIFESTS, Refused, kustomize_files, render, render_files
+from .node import secret_files, selects
+
+GLOBAL, CELL = 'topod-global', 'topod-zone1'
+OPERATOR = ['monitoring.coreos.com/v1']
+
+
+def of_kind(objects, kind):
+    return {name: each for (its_kind, name), each in objects.items() if its_kind == kind}
+
+
+def pod_templates(objects):
+    for each in objects.values():
+        spec = each.get('spec', {})
+        if template := spec.get('jobTemplate', {}).get('spec', spec).get('template'):
+            yield template
+
+
+def installed(name, objects):
+    for each in objects.values():
+        each['metadata'].setdefault('annotations', {})['meta.helm.sh/release-name'] = name
+    return list(objects.values())
+
+
+def tasks(objects):
+    return sorted(job['spec']['template']['spec']['containers'][0]['args'][0]
+                  for job in of_kind(objects, 'Job').values())
+
+
+class Values(unittest.TestCase):
+
+    def test_bad_values_are_refused_by_name(self):
+        for name, values in {
+            'replicas': {'replicas': 4},
+            'replica': {'replica': 3},
+            'cell': {'cell': 'a\nbeginsEmpty=true'},
+            'spread': {'spread': 'racks'},
+            'storage.size': {'storage': {'size': 10}},
+            'backup.keep': {'backup': {'keep': 0}},
+            'backup.schedule': {'backup': {'schedule': 'nightly'}},
+            'image.tag': {'image': {'tag': 0.2}},
+            'tls.issuerRef': {'tls': {'issuerRef': {'kind': 'Issuer'}}},
+            'securityContext.runAsUser': {'securityContext': {'runAsUser': 0}},
+            'settings.logLevel': {'settings': {'logLevel': 'info\nbeginsEmpty=true'}},
+            'settings.beginsEmpty': {'settings': {'beginsEmpty': True}},
+            'settings.zookeeper.clientPort': {'settings': {'zookeeper.clientPort': 2182}},
+        }.items():
+            with self.subTest(name), self.assertRaisesRegex(Refused, name):
+                render(GLOBAL, values)
+        with self.assertRaisesRegex(Refused, 'The release name 1.2'):
+            render('1.2')
+
+    def test_the_chart_and_the_example_have_the_version_of_the_project(self):
+        chart = yaml.safe_load((CHART / 'Chart.yaml').read_text())
+        self.assertEqual((chart['version'], chart['appVersion']), (VERSION, VERSION))
+        self.assertIn(f'image: topod:{VERSION}\n',
+                      (MANIFESTS / 'examples/proxy-sidecar.yaml').read_text())
+
+    def test_placement_and_image_apply_to_members_and_jobs(self):
+        values = {'nodeSelector': {'zone': 'a'}, 'tolerations': [{'operator': 'Exists'}],
+                  'priorityClassName': 'high'}
+        templates = list(pod_templates(render(CELL, {
+            **values, 'image': {'repository': 'example.com:5000/topod', 'pullSecrets': ['pull']},
+            'securityContext': dict.fromkeys(('runAsUser', 'runAsGroup', 'fsGroup'))})))
+        self.assertEqual(len(templates), 4)
+        for pod in (each['spec'] for each in templates):
+            self.assertEqual({key: pod[key] for key in values}, values)
+            self.assertEqual(pod['imagePullSecrets'], [{'name': 'pull'}])
+            self.assertEqual(pod['containers'][0]['image'], f'example.com:5000/topod:{VERSION}')
+            self.assertNotIn('runAsUser', pod['securityContext'])
+
+    def test_the_notes_name_the_service_and_the_secret(self):
+        notes = render_files(CELL)['NOTES.txt']
+        self.assertRegex(notes, f'{CELL}-client.topo.svc:2181, .* the Secret {CELL}-client')
+
+    def test_the_kustomize_directories_are_generated_from_the_chart(self):
+        for path, text in kustomize_files().items():
+            self.assertEqual(path.read_text(), text, 'Run python3 -m pods.chart in tests/clients.')
+
+
+class Secrets(unittest.TestCase):
+
+    def setUp(self):
+        self.first = render(GLOBAL)
+        self.cluster = installed(GLOBAL, self.first)
+
+    def data(self, objects):
+        return {name: each['data'] for name, each in of_kind(objects, 'Secret').items()}
+
+    def upgrade_without(self, name):
+        cluster = [each for each in self.cluster
+                   if (each['kind'], each['metadata']['name']) != ('Secret', name)]
+        return render(GLOBAL, revision=2, cluster=cluster)
+
+    def test_neither_an_upgrade_nor_a_second_installation_replaces_one(self):
+        self.assertEqual(len(self.data(self.first)), 4)
+        for revision in (1, 2):
+            again = render(GLOBAL, revision=revision, cluster=self.cluster)
+            self.assertEqual(self.data(again), self.data(self.first))
+            self.assertTrue(all(each['immutable'] for each in of_kind(again, 'Secret').values()))
+
+    def test_an_upgrade_reissues_a_certificate_but_no_ca_or_peer_secret(self):
+        for name in ('topod-ca', f'{GLOBAL}-peer'):
+            with self.assertRaisesRegex(Refused, f'The Secret {name} is missing'):
+                self.upgrade_without(name)
+        before, after = self.data(self.first), self.data(self.upgrade_without(f'{GLOBAL}-client'))
+        self.assertEqual([name for name in before if before[name] != after[name]],
+                         [f'{GLOBAL}-client'])
+
+    def test_a_cell_uses_the_ca_of_the_first_release_and_does_not_own_it(self):
+        secrets = of_kind(render(CELL, {'cell': 'zone1'}, cluster=self.cluster), 'Secret')
+        self.assertEqual(sorted(secrets), [f'{CELL}-admin', f'{CELL}-client', f'{CELL}-peer'])
+        with tempfile.NamedTemporaryFile() as ca:
+            ca.write(secret_files(self.first['Secret', 'topod-ca'])['tls.crt'])
+            ca.flush()
+            subprocess.run(['openssl', 'verify', '-purpose', 'sslclient', '-CAfile', ca.name],
+                           input=secret_files(secrets[f'{CELL}-client'])['tls.crt'], check=True,
+                           capture_output=True, timeout=60)
+
+    def test_without_create_secrets_and_bootstrap_the_output_is_reproducible(self):
+        values = {'createSecrets': False, 'bootstrap': False, 'tls': {'issuerRef': {'name': 'ca'}}}
+        objects = render(GLOBAL, values)
+        self.assertEqual(objects, render(GLOBAL, values))
+        self.assertEqual(of_kind(objects, 'Secret'), {})
+
+
+class Jobs(unittest.TestCase):
+
+    def test_only_an_installation_bootstraps(self):
+        first = render(GLOBAL)
+        self.assertEqual(tasks(first), ['bootstrap'])
+        self.assertEqual(tasks(render(GLOBAL, {'bootstrap': False})), ['scale'])
+        self.assertEqual(tasks(render(GLOBAL, revision=2, cluster=first.values())), ['scale'])
+        self.assertIs(first['CronJob', f'{GLOBAL}-restore']['spec']['suspend'], True)
+
+    def test_members_are_removed_before_their_pods_and_scaling_restarts_no_pod(self):
+        five = render(GLOBAL, {'replicas': 5})
+        three = render(GLOBAL, revision=2, cluster=five.values())
+        hook = three['Job', f'{GLOBAL}-scale-down']
+        self.assertEqual(hook['metadata']['annotations']['helm.sh/hook'], 'pre-upgrade')
+        self.assertEqual(three['StatefulSet', GLOBAL]['spec']['template'],
+                         five['StatefulSet', GLOBAL]['spec']['template'])
+
+
+class Surroundings(unittest.TestCase):
+
+    def test_only_the_own_pods_reach_the_peer_port_and_nobody_the_status_port(self):
+        source = {'podSelector': {'matchLabels': {'app': 'vitess'}}}
+        objects = render(GLOBAL, {'networkPolicy': {'clients': [source]}})
+        rules = objects['NetworkPolicy', GLOBAL]['spec']['ingress']
+
+        def ports(pod):
+            return {port['port'] for rule in rules for port in rule['ports'] if any(
+                selects(each.get('podSelector', {}).get('matchLabels', {}), pod)
+                for each in rule['from'])}
+        for pod in pod_templates(objects):
+            self.assertEqual(ports(pod), {2181, 2888, 7000})
+        for pod in pod_templates(render(CELL)):
+            self.assertEqual(ports(pod), {7000})
+        self.assertEqual(ports({'metadata': {'labels': {'app': 'vitess'}}}), {2181, 7000})
+
+    def test_monitoring_follows_the_operator_and_has_the_alerts_once(self):
+        def kinds(values, api_versions):
+            objects = render(GLOBAL, values, api_versions=api_versions)
+            return {kind for kind, _ in objects} & {'PodMonitor', 'PrometheusRule'}
+        self.assertEqual(kinds({}, []), set())
+        self.assertEqual(kinds({}, OPERATOR), {'PodMonitor', 'PrometheusRule'})
+        self.assertEqual(kinds({'cell': 'zone1'}, OPERATOR), {'PodMonitor'})
+        self.assertEqual(kinds({'monitoring': {'rules': True, 'podMonitor': False}}, []),
+                         {'PrometheusRule'})
+
+    def test_the_alert_rules_are_those_of_the_project_with_advice_for_pods(self):
+        def expressions(rules):
+            return [each['expr'].strip() for each in rules['groups'][0]['rules']]
+        rules = render(GLOBAL, api_versions=OPERATOR)['PrometheusRule', GLOBAL]['spec']
+        original = yaml.safe_load((REPOSITORY / 'conf/prometheus/topod_alerts.yml').read_text())
+        self.assertEqual(expressions(rules), expressions(original))
+        self.assertNotRegex(yaml.safe_dump(rules), 'systemctl|journalctl')
+        with tempfile.NamedTemporaryFile('w') as file:
+            yaml.safe_dump(rules, file)
+            subprocess.run(['promtool', 'check', 'rules', file.name], check=True, timeout=60,
+                           capture_output=True)

@@ -1,0 +1,127 @@
+"""Certificates from an issuer, and the examples for Vitess."""
+
+import re
+import subprocess
+
+import yaml
+
+from deployment.machines import manual
+
+from .case import Case
+from .chart import MANIFESTS, render
+from .node import secret_files
+
+GLOBAL, CELL = 'topod-global', 'topod-zone1'
+
+
+class Certificates(Case):
+
+    def openssl(self, *words):
+        subprocess.run(['openssl', 'req', '-x509', '-nodes', '-newkey', 'ec', '-pkeyopt',
+                        'ec_paramgen_curve:P-256', *words], cwd=self.cluster.directory, check=True,
+                       capture_output=True, timeout=60)
+
+    def issue(self, spec, days):
+        """Writes the Secret that cert-manager would write for a Certificate."""
+        usage = ','.join(f'{side}Auth' for side in ('server', 'client')
+                         if f'{side} auth' in spec['usages'])
+        names = ','.join(f'DNS:{name}' for name in spec.get('dnsNames', []))
+        self.openssl('-CA', 'ca.crt', '-CAkey', 'ca.key', '-out', 'tls.crt', '-keyout', 'tls.key',
+                     '-subj', f'/CN={spec["commonName"]}' if 'commonName' in spec else '/',
+                     '-days', str(days), '-addext', 'basicConstraints=critical,CA:FALSE',
+                     '-addext', f'extendedKeyUsage={usage}',
+                     *(['-addext', f'subjectAltName=critical,{names}'] if names else []))
+        self.secret(spec['secretName'], {name: self.read(name)
+                                         for name in ('tls.crt', 'tls.key', 'ca.crt')})
+
+    def read(self, name):
+        return (self.cluster.directory / name).read_bytes()
+
+    def test_the_secrets_serve_as_they_are_and_a_renewal_needs_no_restart(self):
+        self.openssl('-subj', '/CN=issuer', '-days', '999', '-out', 'ca.crt', '-keyout', 'ca.key')
+        objects = render(CELL, {'tls': {'issuerRef': {'name': 'issuer'}}})
+        for (kind, _), each in objects.items():
+            if kind == 'Certificate':
+                self.issue(each['spec'], 90)
+        self.helm(CELL, cell='zone1', tls={'serverSecret': f'{CELL}-tls'})
+        self.assertIsNone(self.cluster.find('Secret', 'topod-ca'))
+        self.etcdctl(f'{CELL}-client.topo.svc', f'{CELL}-client', 'put', '/a', 'b')
+        self.assert_healthy(f'{CELL}-0')
+        self.run_job('night', f'{CELL}-backup')
+
+        pod = self.cluster.pods[f'{CELL}-1']
+        starts = pod.starts
+        self.issue(objects['Certificate', f'{CELL}-tls']['spec'], 200)
+
+        def is_renewed():
+            metrics = pod.get(7000, '/metrics')[1]
+            seconds = re.findall(r'\ntopod_tls_certificate_expiry_seconds\S* (\S+)', metrics)
+            return min(map(float, seconds)) > 100 * 86400
+        self.cluster.await_that(is_renewed, 'the renewed certificate')
+        self.assertEqual(pod.starts, starts)
+
+    def test_the_ca_is_replaced_in_three_rounds_and_the_previous_certificate_keeps_working(self):
+        self.helm(CELL, cell='zone1')
+        old = secret_files(self.cluster.find('Secret', 'topod-ca'))
+        self.openssl('-subj', '/CN=new CA', '-days', '999', '-out', 'ca.crt', '-keyout', 'ca.key')
+        new = {'tls.crt': self.read('ca.crt'), 'tls.key': self.read('ca.key')}
+        for number, authorities in enumerate(([old, new], [new, old], [new]), 1):
+            self.secret(f'ca-{number}', {**authorities[0], 'tls.crt': b''.join(
+                each['tls.crt'] for each in authorities)})
+            previous = self.cluster.find('Secret', f'{CELL}-client')
+            self.secret(f'client-{number}', secret_files(previous))
+            for name in ('client', 'admin'):
+                self.cluster.delete('Secret', f'{CELL}-{name}')
+            self.helm(CELL, cell='zone1', tls={'caSecret': f'ca-{number}'})
+            for secret in (f'client-{number}', f'{CELL}-client'):
+                self.etcdctl(f'{CELL}-client', secret, 'put', '/a', 'b')
+        self.assert_healthy(f'{CELL}-0')
+
+
+class Vitess(Case):
+
+    def example(self, name):
+        return yaml.safe_load((MANIFESTS / 'examples' / name).read_text())
+
+    def test_one_certificate_reaches_both_ensembles_directly_and_through_the_sidecar(self):
+        self.helm(GLOBAL)
+        self.helm(CELL, cell='zone1')
+        spec = self.example('vitess-operator.yaml')['spec']
+        secret = spec['vitessDashboard']['extraVolumes'][0]['secret']['secretName']
+        self.assertEqual({path.split('/')[-1] for path in spec['extraVitessFlags'].values()},
+                         set(self.cluster.find('Secret', secret)['data']))
+        servers = {GLOBAL: spec['globalLockserver'], CELL: spec['cells'][0]['lockserver']}
+        for name, server in servers.items():
+            host = server['external']['address'].removesuffix(':2181')
+            self.etcdctl(host, secret, 'put', '/who', name)
+
+        (script,) = manual('Connecting Vitess', 'kubernetes.md')
+        asked = subprocess.check_output(['sh', '-c', script.replace('kubectl', 'echo kubectl')],
+                                        text=True)
+        for words in map(str.split, asked.splitlines()):
+            self.topoctl(words[4], *words[7:])
+        self.topoctl(f'{GLOBAL}-1', 'status', '--cells')
+
+        deployment = self.example('proxy-sidecar.yaml')
+        deployment['spec']['replicas'] = 0
+        self.cluster.apply(deployment)
+        spec = deployment['spec']['template']['spec']
+        pod = self.cluster.node.start({'metadata': {'name': 'vtgate'}, 'spec': {
+            **spec, 'initContainers': [], 'containers': spec['initContainers']}})
+        self.cluster.await_that(lambda: pod.is_ready() and pod.probe('startup'), 'the proxy')
+
+        def read(port):
+            return pod.run('topoctl', '--servers', f'127.0.0.1:{port}', '--request-timeout', '60',
+                           'get', '--raw', '/who').stdout.decode()
+        self.assertEqual((read(2180), read(2191)), (GLOBAL, CELL))
+
+    def test_a_member_issues_a_certificate_as_the_manual_says(self):
+        self.helm(GLOBAL)
+        (script,) = manual('Certificates and Secrets', 'kubernetes.md')
+        done = self.cluster.pods[f'{GLOBAL}-0'].run('sh', '-c', script.split("'")[1])
+        subprocess.run(['tar', 'x'], input=done.stdout, cwd=self.cluster.directory, check=True)
+        ca, certificate = self.cluster.directory / 'ca.pem', self.cluster.directory / 'reports.pem'
+        subprocess.run(self.cluster.node.client(
+            '/usr/bin/etcdctl', f'--endpoints=https://{GLOBAL}-client.topo:2181', f'--cacert={ca}',
+            f'--cert={certificate}', f'--key={certificate}', '--dial-timeout=60s',
+            '--command-timeout=60s', 'get', '/a'), check=True, timeout=300)

@@ -1,0 +1,155 @@
+"""An ensemble from the chart, from its installation to the loss of all volumes."""
+
+import json
+import subprocess
+import time
+
+from topoctl.tool import topoctl_binary
+
+from .case import Case
+from .chart import NAMESPACE, Refused
+from .real_cluster import BINARIES
+
+NAME = 'topod-global'
+PODS = [f'{NAME}-{index}' for index in range(5)]
+CLIENT = f'{NAME}-client'
+
+
+class Installation(Case):
+
+    def test_a_client_reaches_the_ensemble_by_every_name_and_only_with_a_certificate(self):
+        self.helm(NAME)
+        self.assertEqual(self.voters(PODS[0]), [1, 2, 3])
+        self.assert_healthy(PODS[0])
+        if BINARIES:
+            zones = [self.cluster.pods[name].spec['nodeName'][0] for name in PODS[:3]]
+            self.assertEqual(sorted(zones), ['a', 'b', 'c'])
+        for host in (CLIENT, NAME, f'{PODS[1]}.{NAME}'):
+            for suffix in ('', '.topo', '.topo.svc', '.topo.svc.cluster.local'):
+                self.etcdctl(host + suffix, CLIENT, 'put', '/key', host)
+                self.assertIn(host, self.etcdctl(CLIENT, CLIENT, 'get', '/key'))
+        ca, _, _ = self.credentials(CLIENT)
+        for options in ([], ['--tls-ca', ca]):
+            done = subprocess.run(
+                self.cluster.node.client(topoctl_binary(), '--servers', f'{CLIENT}:2181', *options,
+                                         '--request-timeout', '1', 'get', '/key'),
+                capture_output=True, timeout=300, check=False)
+            self.assertEqual((done.returncode, done.stdout), (3, b''), done.stderr)
+
+
+class Lifecycle(Case):
+
+    def secrets(self):
+        return {each['metadata']['name']: each['data'] for each in self.cluster.list('Secret')
+                if not each['metadata']['name'].startswith('sh.helm')}
+
+    def lose_all_volumes(self):
+        self.cluster.lose_volumes(*PODS[:3])
+        self.assert_waiting(PODS[:3])
+
+    def value_and_zxid(self):
+        self.cluster.await_ready(NAME)
+        self.assertEqual(self.voters(PODS[0]), [1, 2, 3])
+        put = json.loads(self.etcdctl(CLIENT, CLIENT, 'put', '/other', 'x', '-w', 'json'))
+        return self.topoctl(PODS[2], 'get', '--raw', '/key'), put['header']['revision']
+
+    def test_upgrade_lost_volume_and_scaling_lose_no_write(self):
+        self.helm(NAME)
+        secrets = self.secrets()
+        writer = self.start_writer(NAME, CLIENT)
+        values = {'settings': {'historyDays': 7, 'maxMemoryBytes': 1_000_000_000}}
+        self.helm(NAME, **values)
+        for name in PODS[:3]:
+            config = self.cluster.pods[name].run('cat', '/run/topod/topod.cfg').stdout
+            self.assertIn(b'\nmaxMemoryBytes=1000000000\n', config)
+
+        self.await_write(writer)
+        self.cluster.lose_volumes(PODS[0])
+        self.cluster.await_ready(NAME)
+        self.assert_healthy(PODS[0])
+
+        addresses = [self.cluster.pods[name].address for name in PODS[:3]]
+        # The second time, pods 3 and 4 return with the volumes of removed members.
+        for _ in range(2):
+            self.await_write(writer)
+            self.helm(NAME, replicas=5, **values)
+            self.assertEqual(self.voters(PODS[4]), [1, 2, 3, 4, 5])
+            self.assert_healthy(PODS[4])
+            self.await_write(writer)
+            self.helm(NAME, replicas=3, **values)
+            self.assertEqual(self.voters(PODS[0]), [1, 2, 3])
+        self.assert_healthy(PODS[0])
+        self.assertEqual([self.cluster.pods[name].address for name in PODS[:3]], addresses)
+        self.assert_no_write_lost(writer)
+        self.assertEqual(self.secrets(), secrets)
+
+        self.cluster.delete('Secret', f'{NAME}-peer')
+        with self.assertRaisesRegex(Refused, f'The Secret {NAME}-peer is missing'):
+            self.cluster.helm(NAME, values)
+
+    def test_backup_total_loss_and_restore(self):
+        self.helm(NAME)
+        self.topoctl(PODS[0], 'put', '/key', 'monday')
+        monday = self.run_job('monday', f'{NAME}-backup').split('/backups/')[-1].split()[0]
+        self.topoctl(PODS[0], 'put', '/key', 'tuesday')
+        second = int(time.time())
+        self.cluster.await_that(lambda: int(time.time()) > second, 'another name for the backup')
+        self.run_job('tuesday', f'{NAME}-backup')
+        metrics = ''.join(self.cluster.pods[name].get(7000, '/metrics')[1] for name in PODS[:3])
+        self.assertRegex(metrics, r'\ntopod_last_backup_time_seconds [1-9]')
+        results = [self.value_and_zxid()]
+        self.assertIn('these pods have data', self.run_job('early', f'{NAME}-restore', False))
+
+        self.lose_all_volumes()
+        self.assertIn('restore', self.topoctl(PODS[0], 'doctor', code=7))
+        self.assertIn(monday, self.run_job('typo', f'{NAME}-restore', False, BACKUP='sunday'))
+        self.run_job('newest', f'{NAME}-restore')
+        results.append(self.value_and_zxid())
+        self.assert_healthy(PODS[0])
+        # The restore is not repeated for a member that loses its volume later.
+        self.topoctl(PODS[0], 'put', '/key', 'wednesday')
+        self.cluster.lose_volumes(PODS[2])
+        results.append(self.value_and_zxid())
+
+        self.cluster.uninstall(NAME)
+        for name in PODS[:3]:
+            self.cluster.delete('PersistentVolumeClaim', f'data-{name}')
+        self.cluster.helm(NAME, {})
+        self.assertFalse(self.cluster.await_job(self.members_job(NAME)))
+        self.assertIn(f'kubectl -n {NAMESPACE} create job --from=cronjob/{NAME}-restore',
+                      self.cluster.job_log(self.members_job(NAME)))
+        self.assert_waiting(PODS[:3])
+        self.run_job('older', f'{NAME}-restore', BACKUP=monday)
+        results.append(self.value_and_zxid())
+
+        values, zxids = zip(*results)
+        self.assertEqual(values, ('tuesday', 'tuesday', 'wednesday', 'monday'))
+        self.assertEqual(list(zxids), sorted(zxids))
+
+    def test_the_last_member_is_salvaged_and_an_interrupted_restore_continues(self):
+        self.helm(NAME)
+        self.run_job('night', f'{NAME}-backup')
+        self.topoctl(PODS[1], 'put', '/key', 'after the backup')
+        self.cluster.delete('Pod', PODS[1])  # The backup of a restarted member has every write.
+        self.cluster.await_ready(NAME)
+        self.cluster.lose_volumes(PODS[0], PODS[2])
+        salvage = self.cluster.pods[PODS[1]].run(
+            'topoctl', 'backup', '--data-dir', '/var/lib/topod/data', '-')
+        self.assertEqual(salvage.returncode, 0, salvage.stderr)
+        self.lose_all_volumes()
+
+        self.cluster.create_job('upload', f'{NAME}-restore', BACKUP='upload')
+        self.cluster.await_that(lambda: 'upload.topod' in self.cluster.job_log('upload'), 'the job')
+        (job,) = self.cluster.job_pods('upload')
+        # Without two of the new voters, the seed cannot hand over.
+        absent = [self.cluster.pods[name].number for name in PODS[1:3]]
+        for number in absent:
+            self.cluster.node.network.unplug(number)
+        job.run('sh', '-c', 'cat > /tmp/part && mv /tmp/part /tmp/upload.topod',
+                stdin=salvage.stdout)
+        self.cluster.await_that(self.cluster.pods[PODS[0]].is_ready, 'a member with data')
+        job.stop()
+        for number in absent:
+            self.cluster.node.network.plug(number)
+        self.assertTrue(self.cluster.await_job('upload'), self.cluster.logs())
+        self.assertEqual(self.value_and_zxid()[0], 'after the backup')
