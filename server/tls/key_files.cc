@@ -21,7 +21,7 @@ bool is_self_signed(const CertificatePtr& certificate) {
 }  // namespace
 
 tl::expected<KeyFiles, std::string> KeyFiles::read(const std::string& path) {
-  return read_decoded(path).and_then([&](std::string bytes) { return of(path, std::move(bytes)); });
+  return read_decoded(path).and_then([&](std::string text) { return of(path, std::move(text)); });
 }
 
 tl::expected<KeyFiles, std::string> KeyFiles::of(std::string path, std::string bytes) {
