@@ -145,10 +145,8 @@ samples = get_option('datadir') / 'topod'
 install_data('conf/topod.cfg', install_dir : samples)
 sample_folders = ['ansible', 'cells', 'grafana', 'haproxy', 'kubernetes', 'prometheus', 'systemd']
 foreach folder : sample_folders
-  install_subdir('conf' / folder, install_dir : samples, exclude_files : 'chart/topod_alerts.yml')
+  install_subdir('conf' / folder, install_dir : samples)
 endforeach
-# In the source tree, the chart has a symbolic link to this file.
-install_data('conf/prometheus/topod_alerts.yml', install_dir : samples / 'kubernetes/chart')
 foreach sample : ['topod.cfg'] + sample_folders
   install_symlink(sample,
     install_dir : documents / 'conf',

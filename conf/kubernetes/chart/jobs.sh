@@ -7,6 +7,7 @@
 # another attempt can continue.
 set -eu
 umask 077
+trap 'exit 143' TERM
 
 seed=/backups/seed
 seed_id=255
@@ -96,8 +97,7 @@ scale() {
 
 backup() {
   rm -f /backups/new.topod
-  on_members backup /backups/new.topod
-  topod-keep-backup /backups "$KEEP"
+  on_members backup /backups/new.topod && topod-keep-backup /backups "$KEEP"
 }
 
 bootstrap() {
@@ -125,6 +125,7 @@ unpack_backup() {
     chosen=../tmp/upload.topod
     echo "Waiting up to an hour for the file /tmp/upload.topod."
     for _ in $(seq 3600); do [ -e /tmp/upload.topod ] || sleep 1; done
+    [ -z "$(pods_with_data)" ] || refuse "Nothing was restored, because the pods now have data."
   fi
   [ -n "$chosen" ] && [ -e "/backups/$chosen" ] ||
     refuse "Nothing was restored, because there is no backup ${BACKUP:-in the volume}." \
@@ -132,8 +133,13 @@ unpack_backup() {
   rm -rf $seed $seed.new
   set -- topoctl restore "/backups/$chosen" --data-dir $seed.new --server-id $seed_id
   # The newest backup supplies later revocations, and keeps the zxids rising. It is of no use if it
-  # is older than the chosen one, or corrupt.
-  { [ -n "$newest" ] && "$@" --revocations-from "/backups/$newest"; } || "$@" ||
+  # is older than the chosen one, or corrupt. The exit code is 6 if it is of another ensemble.
+  code=1
+  if [ "${newest:-$chosen}" != "$chosen" ]; then
+    "$@" --revocations-from "/backups/$newest" 2> /tmp/error && code=0 || code=$?
+  fi
+  [ $code != 6 ] || refuse "$(cat /tmp/error)"
+  [ $code = 0 ] || "$@" ||
     refuse "Nothing was restored. Set BACKUP to upload, or to one of these:" $(list_backups)
   mv $seed.new $seed
 }
@@ -149,7 +155,8 @@ restore() {
   run_seed
   # A later restore needs a backup of this ensemble to keep the zxids rising.
   KEEP=$((KEEP + 1))
-  backup
+  backup || echo "No new backup was taken. Take one now." >&2
+  echo "$NAME is restored."
 }
 
 "$@"

@@ -1,1 +1,358 @@
-../../prometheus/topod_alerts.yml
+# This file is generated from conf/prometheus. Change your copy as you like.
+# Alerting rules for topod. The label `ensemble` comes from the scrape configuration. Severity `page`
+# needs a response now, `ticket` on the next working day. Each runbook_url points at the manual that
+# the package installs; replace its prefix if you publish the manual on a web server.
+groups:
+  - name: topod
+    rules:
+      - alert: TopodDown
+        expr: up{job="topod"} == 0
+        for: 30s
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} is down or cannot be scraped.'
+          action: Run kubectl describe pod and kubectl logs for that pod. If the machine was replaced, update the scrape targets.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddown
+
+      - alert: TopodLoopStuck
+        # A server that has just started may still be loading its data.
+        expr: topod_loop_answered == 0 unless on (instance) time() - process_start_time_seconds < 600
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: The event loop of {{ $labels.instance }} of {{ $labels.ensemble }} is not responding.
+          action: Its clients hang. Take a stack trace of the process, then restart it.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodloopstuck
+
+      - alert: TopodRestarts
+        expr: changes(process_start_time_seconds{job="topod"}[30m]) > 3
+        labels: {severity: page}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} restarted more than 3 times in 30 minutes.'
+          action: Run kubectl logs for that pod; the last lines before each exit give the cause.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrestarts
+
+      - alert: TopodNotServing
+        expr: topod_serving == 0
+        for: 30s
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} is running but not serving clients.'
+          action: Run topoctl four srvr to see why, and check its peer connections (topod_peer_linked).
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodnotserving
+
+      - alert: TopodNoLeader
+        # A serving member has a leader, whether or not the leader can be scraped.
+        expr: >
+          count by (ensemble) (up{job="topod"}) unless on (ensemble)
+          sum by (ensemble) (topod_serving) > 0
+        for: 15s
+        labels: {severity: page}
+        annotations:
+          summary: The ensemble {{ $labels.ensemble }} has no leader, so all writes fail.
+          action: Run topoctl doctor. A majority of the voters must be up and able to reach each other.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodnoleader
+
+      - alert: TopodQuorumAtRisk
+        # If no member serves, quorum is already lost, and TopodNoLeader fires. A member that is not
+        # scraped counts if the leader reports it, or if a follower does while the leader is not scraped.
+        expr: >
+          sum by (ensemble) (topod_serving * topod_votes) > 0
+          <= floor(max by (ensemble) (topod_quorum_voters) / 2) + 1
+          and max by (ensemble) (topod_quorum_voters) > 1
+          unless (max by (ensemble) (topod_available_voters and ignoring (role) topod_role{role="leader"} == 1)
+            or max by (ensemble) (topod_available_voters and topod_serving == 1))
+          > floor(max by (ensemble) (topod_quorum_voters) / 2) + 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: One more voter failure in {{ $labels.ensemble }} loses quorum.
+          action: Run topoctl status, then restart or replace the members that are down.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodquorumatrisk
+
+      - alert: TopodSlowDisk
+        # Across a restart, Prometheus may detect the reset of only one of the two counters.
+        expr: >
+          rate(topod_log_flush_duration_seconds_sum[2m])
+          / (rate(topod_log_flush_duration_seconds_count[2m]) > 0) > 0.02
+          unless changes(process_start_time_seconds[2m]) > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: An fsync takes {{ $value | humanizeDuration }} on {{ $labels.instance }} of {{ $labels.ensemble }}.
+          action: Every write waits for an fsync on a majority. Check the disk with iostat -x 1, and give dataDir a dedicated disk.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodslowdisk
+
+      - alert: TopodNoDiskSpace
+        expr: topod_no_disk_space == 1 unless topod_data_directory_lost == 1
+        labels: {severity: page}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} refuses writes because a disk is full.'
+          action: Free disk space (topoctl status shows each member's). Writes resume automatically.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodnodiskspace
+
+      - alert: TopodMemoryFull
+        expr: topod_memory_full == 1
+        labels: {severity: page}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} has reached its memory limit, so writes that add data are refused.'
+          action: Run topoctl doctor to see what holds the memory. Delete data or raise the memory cap; writes resume automatically.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodmemoryfull
+
+      - alert: TopodMemoryHigh
+        expr: >
+          sum without (kind) (topod_memory_used_bytes) / (topod_memory_limit_bytes > 0) > 0.75
+          unless topod_memory_full == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} uses {{ $value | humanizePercentage }} of its memory limit.'
+          action: Run topoctl doctor to see what holds the memory. Delete data or raise the memory cap before writes are refused.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodmemoryhigh
+
+      - alert: TopodFollowerLags
+        expr: topod_follower_lag_transactions > 10000
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: Server {{ $labels.server }} of {{ $labels.ensemble }} is far behind its leader.
+          action: Its reads are stale. Check its fsync latency (topod_log_flush_duration_seconds) and its network.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfollowerlags
+
+      - alert: TopodPeerUnlinked
+        # A server that is cut off misses all others, too. Only the most missed servers are reported.
+        expr: >
+          count by (ensemble, server) (topod_peer_linked == 0) == on (ensemble) group_left
+          max by (ensemble) (count by (ensemble, server) (topod_peer_linked == 0))
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: Server {{ $labels.server }} of {{ $labels.ensemble }} has no peer connection to {{ $value }} of the other members.
+          action: Run topoctl doctor for the connection error. If the server is running, check the firewall on its peer port.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodpeerunlinked
+
+      - alert: TopodLeaderChanges
+        # The leader's id would miss a leader that is deposed and re-elected between two scrapes.
+        expr: max by (ensemble) (changes(topod_epoch[10m])) > 5
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.ensemble }} had more than 5 leader elections in 10 minutes.'
+          action: Run topoctl doctor --since -15m. If disk stalls or packet loss are the cause, fix them.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodleaderchanges
+
+      - alert: TopodWriteOutage
+        # Also reports a gap that fell between two scrapes. The gap is the ensemble's if a majority
+        # of the voters had one. The value is the time at which the last of them stopped committing.
+        expr: >
+          max by (ensemble) (topod_last_write_outage_start_time_seconds
+            and topod_last_write_outage_seconds > 3 and topod_votes == 1)
+          and count by (ensemble) (topod_last_write_outage_seconds > 3 and topod_votes == 1
+            and topod_last_write_outage_start_time_seconds + topod_last_write_outage_seconds > time() - 600)
+          > max by (ensemble) (topod_quorum_voters) / 2
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.ensemble }} could commit no writes for more than 3 s, from {{ $value | humanizeTimestamp }}.'
+          action: Run topoctl doctor --since -30m to find the cause. An election normally pauses writes for less than a second.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodwriteoutage
+
+      - alert: TopodDiverged
+        expr: topod_diverged == 1 or increase(topod_digest_mismatches_total[10m]) > 0
+        labels: {severity: page}
+        annotations:
+          summary: The data of {{ $labels.instance }} of {{ $labels.ensemble }} has diverged from that of the majority.
+          action: Keep its damaged-N directory. Run topoctl doctor to see whether acknowledged writes were lost.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddiverged
+
+      - alert: TopodCheckpointOld
+        expr: topod_checkpoint_age_seconds > 60
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} has changes older than a minute that are not checkpointed.'
+          action: A restart would be slow. Check whether its disk is slow or full.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodcheckpointold
+
+      - alert: TopodStoreNearlyFull
+        expr: topod_store_used_bytes / topod_store_map_bytes > 0.8
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: The on-disk database of {{ $labels.instance }} of {{ $labels.ensemble }} uses over 80% of its memory map.
+          action: Run topoctl du / to see what is growing. If the growth is expected, raise mapBytes.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodstorenearlyfull
+
+      - alert: TopodFilesRunOut
+        expr: process_open_fds{job="topod"} / process_max_fds{job="topod"} > 0.8
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} uses over 80% of its file descriptor limit.'
+          action: New connections are refused at the limit. Run topoctl top to find a client that leaks connections, or raise LimitNOFILE.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilesrunout
+
+      - alert: TopodCertificateEnds
+        expr: topod_tls_certificate_expiry_seconds < 14 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: 'A certificate of {{ $labels.instance }} of {{ $labels.ensemble }} expires in {{ $value | humanizeDuration }}.'
+          action: Replace the certificate files. The server reloads them without a restart.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodcertificateends
+
+      - alert: TopodRevocationListEnds
+        # A healthy CA publishes the next CRL before this point, whether a CRL lasts a day or a month.
+        expr: topod_tls_revocation_list_expiry_seconds < topod_tls_revocation_list_lifetime_seconds / 10
+        labels: {severity: page}
+        annotations:
+          summary: 'A revocation list of {{ $labels.instance }} of {{ $labels.ensemble }} expires in {{ $value | humanizeDuration }}.'
+          action: Install the CA's next list. Without a valid list, all certificates from that CA are refused.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrevocationlistends
+
+      - alert: TopodSessionsLost
+        expr: sum by (ensemble) (increase(topod_sessions_lost_total[5m])) > 10
+        labels: {severity: ticket}
+        annotations:
+          summary: Sessions of {{ $labels.ensemble }} are expiring, which releases their locks.
+          action: Run topoctl doctor. Look for clients that pause for longer than their session timeout, or cannot reach any member.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodsessionslost
+
+      - alert: TopodLockWait
+        expr: max by (ensemble, path) (topod_lock_long_wait_seconds) > 300
+        labels: {severity: ticket}
+        annotations:
+          summary: A client has waited over five minutes for the lock {{ $labels.path }} in {{ $labels.ensemble }}.
+          action: Run topoctl locks to see the holder and its reason.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlockwait
+
+      - alert: TopodDiskLow
+        expr: >
+          min without (directory) (topod_disk_free_bytes / topod_disk_size_bytes < 0.1
+            and topod_disk_free_bytes < 20 * 2^30)
+          unless topod_no_disk_space == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: A disk of {{ $labels.instance }} of {{ $labels.ensemble }} has only {{ $value | humanizePercentage }} free.
+          action: Free space or enlarge the disk before writes are refused. topoctl status shows the free space of each member.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddisklow
+
+      - alert: TopodDataDirectoryLost
+        expr: topod_data_directory_lost == 1
+        labels: {severity: page}
+        annotations:
+          summary: The data directory of {{ $labels.instance }} of {{ $labels.ensemble }} was deleted while the server was running.
+          action: If other members have the data, restart this server. On a single server, run topoctl export first.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topoddatadirectorylost
+
+      - alert: TopodBackupOld
+        # A backup of any member counts, even if that member is down now.
+        expr: >
+          time() - max by (ensemble) (max_over_time(topod_last_backup_time_seconds[2d])) > 2 * 86400
+          and (max by (ensemble) (topod_last_backup_time_seconds) > 0
+            or max by (ensemble) (topod_uptime_seconds) > 2 * 86400)
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.ensemble }} has had no backup for more than two days.'
+          action: Check the backup job's log.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodbackupold
+
+      - alert: TopodHistoryInterrupted
+        expr: topod_history_no_disk_space == 1 or increase(topod_history_failures_total[10m]) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.ensemble }} cannot write its history, so a restore to a point in time may fail.'
+          action: Check the free space of its disk, and kubectl logs for the error.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodhistoryinterrupted
+
+      - alert: TopodRestartWouldFail
+        expr: topod_restart_would_fail == 1 or max without (port) (topod_tls_files_unusable) == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: The configuration or key files of {{ $labels.instance }} of {{ $labels.ensemble }} are unusable, so it would not survive a restart.
+          action: Do not restart it. Run topoctl doctor to see which file is affected, and fix that file.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrestartwouldfail
+
+      - alert: TopodFileDiffers
+        expr: topod_file_differs == 1
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: The configuration file of {{ $labels.instance }} of {{ $labels.ensemble }} lists other members than the ensemble has.
+          action: Update its server.N entries to match topoctl member list.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilediffers
+
+      - alert: TopodDuplicateServer
+        expr: sum by (ensemble) (increase(topod_duplicate_server_refusals_total[10m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: Two processes of {{ $labels.ensemble }} use the same server id.
+          action: Run topoctl doctor --since -15m for the address of the second process, and stop it. It is usually a cloned machine.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodduplicateserver
+
+      - alert: TopodClientCertificateExpires
+        # The alert resolves a week after the expiry, because the client is then renewed or no longer in
+        # use.
+        expr: >
+          max by (ensemble, client) (topod_tls_client_certificate_expiry_seconds) < 30 * 86400 > -7 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: The certificate of the client {{ $labels.client }} of {{ $labels.ensemble }} expires in {{ $value | humanizeDuration }}.
+          action: Issue a new one with topoctl client NAME and install it, or revoke a client that is no longer used.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodclientcertificateexpires
+
+      - alert: TopodCaExpires
+        expr: min by (ensemble) (topod_tls_ca_expiry_seconds) < 90 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: The CA of {{ $labels.ensemble }} expires in {{ $value | humanizeDuration }}.
+          action: Replace the CA, and then every client certificate. kubernetes.md has the steps.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodcaexpires
+
+      - alert: TopodHandshakesRefused
+        # Probes that connect and then send nothing or disconnect are not counted.
+        expr: >
+          sum by (ensemble, reason) (increase(topod_tls_handshake_failures_total{reason!~"silent|broken_off"}[10m])) > 10
+        labels: {severity: ticket}
+        annotations:
+          summary: TLS handshakes with clients of {{ $labels.ensemble }} are failing ({{ $labels.reason }}).
+          action: Run topoctl doctor --since -15m to see the address and certificate of each client.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodhandshakesrefused
+
+      - alert: TopodRequestsDenied
+        expr: sum by (ensemble) (increase(topod_denied_requests_total[10m])) > 10
+        labels: {severity: ticket}
+        annotations:
+          summary: Requests to {{ $labels.ensemble }} are denied for lack of permission.
+          action: Run topoctl doctor --since -15m to see the client and the path, and check the ACL with topoctl acl.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrequestsdenied
+
+      - alert: TopodRequestsTooLarge
+        expr: sum by (ensemble) (increase(topod_oversized_requests_total[10m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: Requests to {{ $labels.ensemble }} exceed jute.maxbuffer.
+          action: Run topoctl doctor --since -15m to see the client and the size. Write smaller values, or raise jute.maxbuffer on all members.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrequeststoolarge
+
+      - alert: TopodForeignServer
+        expr: count by (ensemble) (count by (ensemble, ensemble_id) (topod_cluster_info{ensemble_id!=""} and on (job, instance) topod_serving == 1)) > 1
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: The servers of {{ $labels.ensemble }} belong to different ensembles, so its clients see different trees.
+          action: Run topoctl doctor on a member to find the server, and stop it. Usually init was repeated on a reinstalled machine.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodforeignserver
+
+      - alert: TopodRevocationMissing
+        # topod-sync@.timer copies a revocation within a minute. An ensemble that is down serves no client.
+        expr: >
+          max by (deployment_name, ensemble) (topod_client_revocations_checksum and on (job, instance) topod_serving == 1)
+          < on (deployment_name) group_left max by (deployment_name) (topod_client_revocations_checksum)
+        for: 3m
+        labels: {severity: page}
+        annotations:
+          summary: '{{ $labels.ensemble }} still accepts a client that its deployment has revoked.'
+          action: Run topoctl cells sync in a global pod.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrevocationmissing

@@ -1,6 +1,6 @@
-"""Renders the chart without Helm, and generates the Kustomize directories from it.
+"""Renders the chart without Helm, and writes the generated files in conf/kubernetes.
 
-After a change to the chart, run `python3 -m pods.chart` in tests/clients.
+After a change to the chart or to the alert rules, run `python3 -m pods.chart` in tests/clients.
 """
 
 import atexit
@@ -20,6 +20,12 @@ MANIFESTS = REPOSITORY / 'conf/kubernetes'
 CHART = MANIFESTS / 'chart'
 NAMESPACE = 'topo'
 GENERATED = '# This file is generated from {}. Change your copy as you like.\n'
+POD_ADVICE = {'systemctl status topod': 'kubectl describe pod',
+              'journalctl -u topod there': 'kubectl logs for that pod',
+              'journalctl -u topod': 'kubectl logs',
+              ', or enable topod-backup@.timer on one member': '',
+              ', and check topod-sync@.timer on the global members': ' in a global pod',
+              'topoctl rekey replaces the built-in CA': 'kubernetes.md has the steps'}
 
 
 class Refused(Exception):
@@ -73,8 +79,8 @@ def render(name, values=None, **options):
             for each in yaml.safe_load_all(text) if each}
 
 
-def kustomize_files():
-    """Returns the generated files by path."""
+def generated_files():
+    """Returns their text by path."""
     files = {}
     for directory, name, cell in (('cell', 'topod-zone1', 'zone1'), ('global', 'topod-global', '')):
         values = {'cell': cell, 'tls': {'serverSecret': f'{name}-tls'}}
@@ -86,9 +92,14 @@ def kustomize_files():
         files[MANIFESTS / directory / 'topod.yaml'] = GENERATED.format('the chart') + text
     backup = (MANIFESTS / 'cell/backup.yaml').read_text().replace('zone1', 'global')
     files[MANIFESTS / 'global/backup.yaml'] = GENERATED.format('cell/backup.yaml') + backup
+    # A link would break when the chart is copied.
+    alerts = (REPOSITORY / 'conf/prometheus/topod_alerts.yml').read_text()
+    for advice, in_pod in POD_ADVICE.items():
+        alerts = alerts.replace(advice, in_pod)
+    files[CHART / 'topod_alerts.yml'] = GENERATED.format('conf/prometheus') + alerts
     return files
 
 
 if __name__ == '__main__':
-    for path, content in kustomize_files().items():
+    for path, content in generated_files().items():
         path.write_text(content)

@@ -9,7 +9,7 @@ import yaml
 from harness.earlier import VERSION
 from harness.server import REPOSITORY
 
-from .chart import CHART, MANIFESTS, Refused, kustomize_files, render, render_files
+from .chart import CHART, MANIFESTS, Refused, generated_files, render, render_files
 from .node import secret_files, selects
 
 GLOBAL, CELL = 'topod-global', 'topod-zone1'
@@ -84,8 +84,8 @@ class Values(unittest.TestCase):
         notes = render_files(CELL)['NOTES.txt']
         self.assertRegex(notes, f'{CELL}-client.topo.svc:2181, .* the Secret {CELL}-client')
 
-    def test_the_kustomize_directories_are_generated_from_the_chart(self):
-        for path, text in kustomize_files().items():
+    def test_the_generated_files_are_current(self):
+        for path, text in generated_files().items():
             self.assertEqual(path.read_text(), text, 'Run python3 -m pods.chart in tests/clients.')
 
 

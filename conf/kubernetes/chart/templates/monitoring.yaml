@@ -26,10 +26,5 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{ toJson $monitoring.labels }}
 spec:
-  {{- .Files.Get "topod_alerts.yml"
-    | replace "systemctl status topod" "kubectl describe pod"
-    | replace "journalctl -u topod there" "kubectl logs for that pod"
-    | replace "journalctl -u topod" "kubectl logs"
-    | replace ", or enable topod-backup@.timer on one member" ""
-    | nindent 2 }}
+  {{- .Files.Get "topod_alerts.yml" | nindent 2 }}
 {{- end }}
