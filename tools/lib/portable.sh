@@ -76,6 +76,7 @@ make_tarball() {
   top=$(basename "$2" .tar.gz)
   make_portable "$1" "$work/$top"
   cp conf/tarball/topod-install "$work/$top/bin"
+  sed -i 's|file:///usr/share/|file:///usr/local/share/|' "$work/$top/share/topod/prometheus/topod_alerts.yml"
   (cd "$work/$top" && find . -type f -printf '%P\0' | LC_ALL=C sort -z | xargs -0 sha256sum) >"$work/sums"
   mv "$work/sums" "$work/$top/lib/topod/SHA256SUMS"
   archive --mode=u=rwX,go=rX -C "$work" "$top" | gzip -n >"$2"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The jobs of the chart: bootstrap DEADLINE, restore, scale and backup.
+# The jobs of the chart: bootstrap, restore, scale and backup.
 #
 # The members never create an ensemble themselves, so that lost volumes cannot cause an empty one.
 # To bootstrap or restore, this script runs a temporary server, the seed. The members copy its data
@@ -20,6 +20,9 @@ refuse() {
   echo "$*" >&2
   exit 10
 }
+
+# Shows the output of a command only if it fails.
+quietly() { "$@" > /tmp/output 2>&1 || { cat /tmp/output >&2 && false; }; }
 
 host_of() { echo "$NAME-$(($1 - 1)).$DOMAIN"; }
 
@@ -54,7 +57,7 @@ pods_with_data() {
 
 # Prints the server.N entries of the pods, with the role $1.
 entries() {
-  for id in $ids; do echo "$id=$(host_of "$id"):2888:3888:$1;;2181"; done
+  for id in $ids; do echo "$id=$(host_of "$id"):2888:3888:$1;;$(host_of "$id"):2181"; done
 }
 
 cells() {
@@ -67,14 +70,17 @@ run_seed() {
   own='dataDir|serverId|beginsEmpty|logLevel|admin\.serverAddress|certificateNames|(server|cell)\.[0-9]+'
   grep -vE "^($own)=" /etc/topod/topod.cfg > /tmp/seed.cfg
   printf '%s\n' "dataDir=$seed" "serverId=$seed_id" "server.$seed_id=$POD_ADDRESS:2888:3888" \
-    logLevel=warn >> /tmp/seed.cfg
+    logLevel=error >> /tmp/seed.cfg
+  # An old backup may have a feature level without membership changes, or without etcd's writes.
+  grep -q '^featureLevelMax=' /tmp/seed.cfg || echo featureLevelMax=5 >> /tmp/seed.cfg
   topod --config /tmp/seed.cfg &
   until members=$(on_seed member list --lines 2> /dev/null); do
     kill -0 $!
     sleep 1
   done
-  echo "$members" | grep -q '^server\.1=' || on_seed member add $(entries observer) $(cells)
-  on_seed member set --wait 3600 --yes $(entries participant)
+  echo "Copying the data to the members, which then become the voters."
+  echo "$members" | grep -q '^server\.1=' || quietly on_seed member add $(entries observer) $(cells)
+  quietly on_seed member set --wait 3600 --yes $(entries participant)
   kill $!
   wait $!
   touch $marker
@@ -91,7 +97,7 @@ scale() {
   missing=$(echo "$ids" | grep -vxF "$present" || true)
   surplus=$(echo "$present" | grep -vxF "$ids" || true)
   [ -z "$missing" ] || on_members member add --wait 3600 $missing
-  [ -z "$surplus" ] || on_members member remove --yes $surplus
+  [ -z "$surplus" ] || quietly on_members member remove --yes $surplus
   echo "$NAME has $REPLICAS members."
 }
 
@@ -106,8 +112,8 @@ bootstrap() {
     [ ! -e $marker ] && [ -z "$(list_backups)" ] ||
       refuse "No empty topology was created, because the backup volume shows that $NAME has existed." \
         "Restore it: $restore_command. To start anew, uninstall it and delete that volume's claim."
-    [ "$(date +%s)" -lt "$1" ] ||
-      refuse "No empty topology was created, because this release was installed over a day ago." \
+    grep -qsx true /run/bootstrap/allowed ||
+      refuse "No empty topology was created, because only helm install may do that." \
         "Restore it: $restore_command. To start anew, uninstall and install it."
     rm -rf $seed
     mkdir $seed
@@ -130,6 +136,7 @@ unpack_backup() {
   [ -n "$chosen" ] && [ -e "/backups/$chosen" ] ||
     refuse "Nothing was restored, because there is no backup ${BACKUP:-in the volume}." \
       "Set BACKUP to upload, or to one of these:" $(list_backups)
+  echo "Restoring ${chosen##*/}."
   rm -rf $seed $seed.new
   set -- topoctl restore "/backups/$chosen" --data-dir $seed.new --server-id $seed_id
   # The newest backup supplies later revocations, and keeps the zxids rising. It is of no use if it
@@ -155,7 +162,7 @@ restore() {
   run_seed
   # A later restore needs a backup of this ensemble to keep the zxids rising.
   KEEP=$((KEEP + 1))
-  backup || echo "No new backup was taken. Take one now." >&2
+  quietly backup || echo "No new backup was taken. Take one now." >&2
   echo "$NAME is restored."
 }
 

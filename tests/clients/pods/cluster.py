@@ -52,23 +52,29 @@ class Cluster:
 
     def helm(self, name, values):
         """Installs or upgrades a release, and does not wait for its pods."""
-        revision, before = self._releases.get(name, (0, {}))
-        objects = chart.render(name, values, revision=revision + 1, cluster=self._objects.values())
+        revisions = self._releases.setdefault(name, [{}])
+        objects = chart.render(name, values, revision=len(revisions),
+                               cluster=self._objects.values())
         for key, each in list(objects.items()):
             annotations = each['metadata'].setdefault('annotations', {})
             annotations['meta.helm.sh/release-name'] = name
             if 'helm.sh/hook' in annotations:
                 self.apply(objects.pop(key))
-                assert self.await_job(key[1]), self.logs()
-                self.delete(*key)
-        self._replace(before, objects)
-        self._releases[name] = revision + 1, objects
+                if key[0] == 'Job':
+                    assert self.await_job(key[1]), self.logs()
+                    self.delete(*key)
+        self._replace(revisions, objects)
+
+    def roll_back(self, name, revision):
+        self._replace(self._releases[name], self._releases[name][revision])
 
     def uninstall(self, name):
-        self._replace(self._releases.pop(name)[1], {})
+        self._replace(self._releases.pop(name), {})
         self.step()
 
-    def _replace(self, before, objects):
+    def _replace(self, revisions, objects):
+        before = revisions[-1]
+        revisions.append(objects)
         for key in before.keys() - objects.keys():
             if 'helm.sh/resource-policy' not in before[key]['metadata']['annotations']:
                 self.delete(*key)

@@ -129,6 +129,9 @@ class RealCluster(Cluster):
         (self.directory / 'values.json').write_text(json.dumps(values))
         self.run_helm('upgrade', '--install', name, CHART, '--values', 'values.json')
 
+    def roll_back(self, name, revision):
+        self.run_helm('rollback', name, str(revision))
+
     def uninstall(self, name):
         self.run_helm('uninstall', name)
         self.await_that(lambda: not self.job_pods(name), 'the end of the pods')

@@ -128,8 +128,8 @@ class Secrets(unittest.TestCase):
                            input=secret_files(secrets[f'{CELL}-client'])['tls.crt'], check=True,
                            capture_output=True, timeout=60)
 
-    def test_without_create_secrets_and_bootstrap_the_output_is_reproducible(self):
-        values = {'createSecrets': False, 'bootstrap': False, 'tls': {'issuerRef': {'name': 'ca'}}}
+    def test_without_create_secrets_the_output_is_reproducible(self):
+        values = {'createSecrets': False, 'tls': {'issuerRef': {'name': 'ca'}}}
         objects = render(GLOBAL, values)
         self.assertEqual(objects, render(GLOBAL, values))
         self.assertEqual(of_kind(objects, 'Secret'), {})

@@ -117,8 +117,12 @@ class Vitess(Case):
 
     def test_a_member_issues_a_certificate_as_the_manual_says(self):
         self.helm(GLOBAL)
+        # This entry names no host for clients.
+        third = f'{GLOBAL}-2.{GLOBAL}.topo.svc.cluster.local'
+        self.topoctl(f'{GLOBAL}-0', 'member', 'move', f'3={third}:2888:3888;;2181')
         (script,) = manual('Certificates and Secrets', 'kubernetes.md')
         done = self.cluster.pods[f'{GLOBAL}-0'].run('sh', '-c', script.split("'")[1])
+        self.assertIn(f'{third}:2181', done.stderr.decode())
         subprocess.run(['tar', 'x'], input=done.stdout, cwd=self.cluster.directory, check=True)
         ca, certificate = self.cluster.directory / 'ca.pem', self.cluster.directory / 'reports.pem'
         subprocess.run(self.cluster.node.client(

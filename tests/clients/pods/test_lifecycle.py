@@ -2,8 +2,10 @@
 
 import json
 import subprocess
+import tarfile
 import time
 
+from harness.server import REPOSITORY
 from topoctl.tool import topoctl_binary
 
 from .case import Case
@@ -13,6 +15,8 @@ from .real_cluster import BINARIES
 NAME = 'topod-global'
 PODS = [f'{NAME}-{index}' for index in range(5)]
 CLIENT = f'{NAME}-client'
+UPLOAD = ('sh', '-c', 'cat > /tmp/part && mv /tmp/part /tmp/upload.topod')
+OLD_DATA = REPOSITORY / 'tests/clients/released/samples/e28a8b9/single.tar.xz'
 
 
 class Installation(Case):
@@ -46,6 +50,11 @@ class Lifecycle(Case):
     def lose_all_volumes(self):
         self.cluster.lose_volumes(*PODS[:3])
         self.assert_waiting(PODS[:3])
+
+    def start_upload(self):
+        self.cluster.create_job('upload', f'{NAME}-restore', BACKUP='upload')
+        self.cluster.await_that(lambda: 'upload.topod' in self.cluster.job_log('upload'), 'the job')
+        return self.cluster.job_pods('upload')[0]
 
     def value_and_zxid(self):
         self.cluster.await_ready(NAME)
@@ -126,6 +135,32 @@ class Lifecycle(Case):
         self.assertEqual(values, ('tuesday', 'tuesday', 'wednesday', 'monday'))
         self.assertEqual(list(zxids), sorted(zxids))
 
+    def test_no_upgrade_or_rollback_creates_a_topology_even_without_the_backup_volume(self):
+        self.helm(NAME)
+        self.lose_all_volumes()
+        self.cluster.helm(NAME, {'backup': {'keep': 5}})
+        self.cluster.delete('PersistentVolumeClaim', f'{NAME}-backups')
+        self.cluster.await_that(
+            lambda: not self.cluster.find('PersistentVolumeClaim', f'{NAME}-backups'), 'the loss')
+        self.cluster.roll_back(NAME, 1)
+        self.assertFalse(self.cluster.await_job(self.members_job(NAME)))
+        self.assertIn('only helm install may', self.cluster.job_log(self.members_job(NAME)))
+        self.assert_waiting(PODS[:3])
+
+    def test_a_backup_of_the_first_release_is_restored_into_a_new_installation(self):
+        old = self.cluster.directory / 'old'
+        with tarfile.open(OLD_DATA) as data:
+            data.extractall(old)
+        backup = subprocess.check_output([topoctl_binary(), 'backup', '--data-dir', old / '1', '-'],
+                                         timeout=300)
+        self.cluster.helm(NAME, {'bootstrap': False, 'replicas': 5})
+        self.start_upload().run(*UPLOAD, stdin=backup)
+        self.assertTrue(self.cluster.await_job('upload'), self.cluster.logs())
+        self.cluster.await_ready(NAME)
+        self.assertEqual(self.voters(PODS[0]), [1, 2, 3, 4, 5])
+        self.assertGreater(len(self.topoctl(PODS[4], 'ls', '/').split()), 1)
+        self.etcdctl(CLIENT, CLIENT, 'put', '/key', 'value')
+
     def test_the_last_member_is_salvaged_and_an_interrupted_restore_continues(self):
         self.helm(NAME)
         self.run_job('night', f'{NAME}-backup')
@@ -138,15 +173,12 @@ class Lifecycle(Case):
         self.assertEqual(salvage.returncode, 0, salvage.stderr)
         self.lose_all_volumes()
 
-        self.cluster.create_job('upload', f'{NAME}-restore', BACKUP='upload')
-        self.cluster.await_that(lambda: 'upload.topod' in self.cluster.job_log('upload'), 'the job')
-        (job,) = self.cluster.job_pods('upload')
+        job = self.start_upload()
         # Without two of the new voters, the seed cannot hand over.
         absent = [self.cluster.pods[name].number for name in PODS[1:3]]
         for number in absent:
             self.cluster.node.network.unplug(number)
-        job.run('sh', '-c', 'cat > /tmp/part && mv /tmp/part /tmp/upload.topod',
-                stdin=salvage.stdout)
+        job.run(*UPLOAD, stdin=salvage.stdout)
         self.cluster.await_that(self.cluster.pods[PODS[0]].is_ready, 'a member with data')
         job.stop()
         for number in absent:

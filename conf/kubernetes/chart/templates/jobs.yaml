@@ -1,11 +1,12 @@
 {{- $name := .Release.Name }}
 
-{{- /* The spec of a Job that runs jobs.sh. Takes (list . ARGUMENT...). */}}
+{{- /* The spec of a Job that runs jobs.sh. Takes (list . TASK). */}}
 {{- define "topod.job" -}}
 {{- $root := first . }}
 {{- $name := $root.Release.Name }}
-{{- $hasBackups := ne (index . 1) "scale" }}
-{{- $runsServer := has (index . 1) (list "bootstrap" "restore") }}
+{{- $task := last . }}
+{{- $hasBackups := ne $task "scale" }}
+{{- $runsServer := has $task (list "bootstrap" "restore") }}
 backoffLimit: 6
 # jobs.sh exits with 10 if another attempt cannot help.
 podFailurePolicy:
@@ -21,7 +22,7 @@ template:
       - name: job
         {{- include "topod.container" $root | nindent 8 }}
         command: [sh, /etc/topod/jobs.sh]
-        args: {{ rest . | toStrings | toJson }}
+        args: [{{ $task }}]
         env:
           - {name: NAME, value: {{ quote $name }}}
           - {name: NAMESPACE, value: {{ quote $root.Release.Namespace }}}
@@ -43,6 +44,7 @@ template:
           - {name: backups, mountPath: /backups}
           {{- end }}
           {{- if $runsServer }}
+          - {name: bootstrap, mountPath: /run/bootstrap, readOnly: true}
           - {name: peer, mountPath: /run/secrets/topod, readOnly: true}
           - {name: tls, mountPath: /run/secrets/topod-tls, readOnly: true}
           {{- end }}
@@ -54,17 +56,23 @@ template:
       - {name: backups, persistentVolumeClaim: {claimName: {{ $root.Values.backup.existingClaim | default (print $name "-backups") }}}}
       {{- end }}
       {{- if $runsServer }}
+      - {name: bootstrap, configMap: {name: {{ $name }}-bootstrap, optional: true}}
       - {name: peer, secret: {secretName: {{ $name }}-peer, defaultMode: 0440}}
       - {name: tls, secret: {secretName: {{ include "topod.tlsSecret" $root }}, defaultMode: 0440}}
       {{- end }}
 {{- end }}
 
-{{- /* The permission to bootstrap expires, because a rollback to revision 1 creates this Job again. */}}
-{{- $task := list . "scale" }}
-{{- if and .Release.IsInstall .Values.bootstrap }}
-{{- $task = list . "bootstrap" (now | unixEpoch | add 86400) }}
-{{- end }}
-{{- $spec := include "topod.job" $task }}
+{{- $bootstraps := and .Release.IsInstall .Values.bootstrap }}
+{{- $spec := include "topod.job" (list . (ternary "bootstrap" "scale" $bootstraps)) }}
+# A rollback to revision 1 runs the bootstrap job again. It does not run this hook, so the job then
+# finds the value of the last upgrade.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-bootstrap
+  annotations: {helm.sh/hook: "pre-install,pre-upgrade"}
+data: {allowed: {{ quote $bootstraps }}}
+---
 # Makes the pods the voters of the ensemble. A Job cannot be changed, so each revision has its own.
 apiVersion: batch/v1
 kind: Job
