@@ -704,6 +704,8 @@ constexpr std::pair<std::string_view, std::string_view> kPodPhrases[] = {
     {"journalctl -u topod", "kubectl logs POD"},
     {"journalctl -k", "kubectl get events"},
     {"on one member (topod-backup@.timer)", "(a CronJob)"},
+    {"#restoring-an-ensemble", "#on-kubernetes"},
+    {". Only a new ensemble may start with beginsEmpty=true", ""},
 };
 
 std::string advice_for_here(std::string advice) {

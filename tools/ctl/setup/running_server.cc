@@ -81,8 +81,11 @@ std::vector<std::string> client_addresses(const config::Config& settings,
   addresses.reserve(ensemble.members.size());
   for (const state::ConfiguredMember& member : ensemble.members) {
     const auto& published = settings.secure_client_port >= 0 ? member.secure_client : member.client;
-    addresses.push_back(
-        to_string(published.value_or(HostPort{member.addresses.front().host, port})));
+    HostPort address = published.value_or(HostPort{"", port});
+    if (address.host.empty() || is_any_address(address.host)) {
+      address.host = member.addresses.front().host;
+    }
+    addresses.push_back(to_string(address));
   }
   return addresses;
 }
