@@ -1,5 +1,5 @@
 #!/bin/sh
-# The jobs of the chart: bootstrap, restore, scale and backup.
+# The jobs of the chart: bootstrap, restore, scale, shrink and backup.
 #
 # The members never create an ensemble themselves, so that lost volumes cannot cause an empty one.
 # To bootstrap or restore, this script runs a temporary server, the seed. The members copy its data
@@ -87,17 +87,35 @@ run_seed() {
   rm -rf $seed
 }
 
-# Adds and removes pods. Members outside this release stay.
-scale() {
+# Prints the ids of the members that are pods of this release. Other members are left alone.
+pod_members() {
   members=$(on_members member list --lines) || {
-    echo "The membership was not checked, because $NAME has no quorum. Run topoctl doctor in a pod." >&2
+    echo "The members of $NAME cannot be read. Run topoctl doctor in a pod." >&2
+    return 1
+  }
+  echo "$members" | sed -n "s/^server\.\([0-9]*\)=$NAME-[0-9]*\.$DOMAIN:.*/\1/p"
+}
+
+remove_surplus() {
+  surplus=$(echo "$1" | grep -vxF "$ids" || true)
+  [ -z "$surplus" ] || quietly on_members member remove --yes $surplus
+}
+
+# An ensemble without a quorum can still be rolled back, if that deletes no pod.
+shrink() {
+  present=$(pod_members) || ! nslookup -type=a "$(host_of $((REPLICAS + 1)))." > /dev/null
+  remove_surplus "$present"
+}
+
+scale() {
+  present=$(pod_members)
+  missing=$(echo "$ids" | grep -vxF "$present" || true)
+  [ -z "$missing" ] || on_members member add --wait 240 $missing || {
+    echo "Check the new pods. If one has kept a volume from before a restore, delete its volume" \
+      "claim and the pod." >&2
     exit 1
   }
-  present=$(echo "$members" | sed -n "s/^server\.\([0-9]*\)=$NAME-[0-9]*\.$DOMAIN:.*/\1/p")
-  missing=$(echo "$ids" | grep -vxF "$present" || true)
-  surplus=$(echo "$present" | grep -vxF "$ids" || true)
-  [ -z "$missing" ] || on_members member add --wait 3600 $missing
-  [ -z "$surplus" ] || quietly on_members member remove --yes $surplus
+  remove_surplus "$present"
   echo "$NAME has $REPLICAS members."
 }
 

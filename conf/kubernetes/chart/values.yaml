@@ -6,7 +6,8 @@ cell: ""
 replicas: 3
 # Whether `helm install` creates an empty topology. An upgrade never does.
 bootstrap: true
-# Further lines of topod.cfg, such as {historyDays: 7}. A change causes a rolling restart.
+# Further lines of topod.cfg, such as {historyDays: 7}. A change causes a rolling restart. topod checks
+# them when the first pod restarts, and an invalid value stops the rollout there.
 settings: {}
 
 image:
@@ -54,8 +55,6 @@ tls:
   serverSecret: ""
   # In place of both: an issuer of cert-manager, such as {name: topo, kind: ClusterIssuer}.
   issuerRef: {}
-  # The common name of the superuser's certificate, which is in the Secret RELEASE-admin.
-  adminName: topod-admin
   # Further DNS names of the members, such as that of a load balancer.
   extraNames: []
 

@@ -64,7 +64,7 @@ def render_files(name, values=None, revision=1, cluster=(), api_versions=()):
         'Release': {'Name': name, 'Namespace': NAMESPACE, 'Revision': revision,
                     'IsInstall': revision == 1, 'IsUpgrade': revision > 1},
         'APIVersions': dict.fromkeys(api_versions, True),
-        'Cluster': {f'{each["kind"]}/{each["metadata"]["name"]}': each for each in cluster},
+        'Cluster': list(cluster),
     }), capture_output=True, text=True, timeout=300, check=False)
     if done.returncode:
         raise Refused(done.stderr)

@@ -17,6 +17,10 @@ from .node import Node
 DEADLINE_S = 600
 
 
+def annotation(manifest, name):
+    return manifest['metadata'].get('annotations', {}).get(f'helm.sh/{name}', '')
+
+
 class Cluster:
 
     def __init__(self, image):
@@ -55,31 +59,30 @@ class Cluster:
         revisions = self._releases.setdefault(name, [{}])
         objects = chart.render(name, values, revision=len(revisions),
                                cluster=self._objects.values())
-        for key, each in list(objects.items()):
-            annotations = each['metadata'].setdefault('annotations', {})
-            annotations['meta.helm.sh/release-name'] = name
-            if 'helm.sh/hook' in annotations:
-                self.apply(objects.pop(key))
+        self._replace(revisions, objects, 'pre-upgrade' if revisions[1:] else 'pre-install')
+
+    def roll_back(self, name, revision):
+        self._replace(self._releases[name], self._releases[name][revision], 'pre-rollback')
+
+    def uninstall(self, name):
+        self._replace(self._releases.pop(name), {}, 'pre-delete')
+        self.step()
+
+    def _replace(self, revisions, objects, event):
+        for key in sorted(objects, key=lambda key: key[0] == 'Job'):
+            if event in annotation(objects[key], 'hook'):
+                self.apply(objects[key])
                 if key[0] == 'Job':
                     assert self.await_job(key[1]), self.logs()
                     self.delete(*key)
-        self._replace(revisions, objects)
-
-    def roll_back(self, name, revision):
-        self._replace(self._releases[name], self._releases[name][revision])
-
-    def uninstall(self, name):
-        self._replace(self._releases.pop(name), {})
-        self.step()
-
-    def _replace(self, revisions, objects):
-        before = revisions[-1]
-        revisions.append(objects)
-        for key in before.keys() - objects.keys():
-            if 'helm.sh/resource-policy' not in before[key]['metadata']['annotations']:
+        for key, each in revisions[-1].items():
+            is_kept = annotation(each, 'hook') or annotation(each, 'resource-policy')
+            if key not in objects and not is_kept:
                 self.delete(*key)
         for each in objects.values():
-            self.apply(each)
+            if not annotation(each, 'hook'):
+                self.apply(each)
+        revisions.append(objects)
 
     def _start(self, name, owner, volumes=(), **spec):
         template = owner['spec']['template']

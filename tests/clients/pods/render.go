@@ -60,8 +60,19 @@ func main() {
 			return value, err
 		},
 		"lookup": func(_, kind, _, name string) object {
-			found, _ := input["Cluster"].(object)[kind+"/"+name].(object)
-			return found
+			var items []any
+			for _, each := range input["Cluster"].([]any) {
+				if found := each.(object); found["kind"] == kind {
+					if found["metadata"].(object)["name"] == name {
+						return found
+					}
+					items = append(items, found)
+				}
+			}
+			if name == "" {
+				return object{"items": items}
+			}
+			return object{}
 		},
 	})
 	_, err := chart.ParseGlob(filepath.Join(os.Args[1], "templates", "*"))

@@ -10,6 +10,7 @@ from harness.earlier import VERSION
 from harness.server import REPOSITORY
 
 from .chart import CHART, MANIFESTS, Refused, generated_files, render, render_files
+from .cluster import annotation
 from .node import secret_files, selects
 
 GLOBAL, CELL = 'topod-global', 'topod-zone1'
@@ -27,15 +28,9 @@ def pod_templates(objects):
             yield template
 
 
-def installed(name, objects):
-    for each in objects.values():
-        each['metadata'].setdefault('annotations', {})['meta.helm.sh/release-name'] = name
-    return list(objects.values())
-
-
-def tasks(objects):
-    return sorted(job['spec']['template']['spec']['containers'][0]['args'][0]
-                  for job in of_kind(objects, 'Job').values())
+def tasks(objects, hook=''):
+    return [job['spec']['template']['spec']['containers'][0]['args'][0]
+            for job in of_kind(objects, 'Job').values() if annotation(job, 'hook') == hook]
 
 
 class Values(unittest.TestCase):
@@ -47,6 +42,7 @@ class Values(unittest.TestCase):
             'cell': {'cell': 'a\nbeginsEmpty=true'},
             'spread': {'spread': 'racks'},
             'storage.size': {'storage': {'size': 10}},
+            'resources.limits.memory': {'resources': {'limits': {'memory': '2GB'}}},
             'backup.keep': {'backup': {'keep': 0}},
             'backup.schedule': {'backup': {'schedule': 'nightly'}},
             'image.tag': {'image': {'tag': 0.2}},
@@ -73,7 +69,7 @@ class Values(unittest.TestCase):
         templates = list(pod_templates(render(CELL, {
             **values, 'image': {'repository': 'example.com:5000/topod', 'pullSecrets': ['pull']},
             'securityContext': dict.fromkeys(('runAsUser', 'runAsGroup', 'fsGroup'))})))
-        self.assertEqual(len(templates), 4)
+        self.assertEqual(len(templates), 5)
         for pod in (each['spec'] for each in templates):
             self.assertEqual({key: pod[key] for key in values}, values)
             self.assertEqual(pod['imagePullSecrets'], [{'name': 'pull'}])
@@ -93,32 +89,32 @@ class Secrets(unittest.TestCase):
 
     def setUp(self):
         self.first = render(GLOBAL)
-        self.cluster = installed(GLOBAL, self.first)
+        self.cluster = self.first.values()
 
-    def data(self, objects):
-        return {name: each['data'] for name, each in of_kind(objects, 'Secret').items()}
-
-    def upgrade_without(self, name):
-        cluster = [each for each in self.cluster
-                   if (each['kind'], each['metadata']['name']) != ('Secret', name)]
-        return render(GLOBAL, revision=2, cluster=cluster)
+    def without(self, name):
+        return [each for key, each in self.first.items() if key != ('Secret', name)]
 
     def test_neither_an_upgrade_nor_a_second_installation_replaces_one(self):
-        self.assertEqual(len(self.data(self.first)), 4)
+        secrets = of_kind(self.first, 'Secret').values()
+        self.assertEqual([each['immutable'] for each in secrets], [True] * 4)
         for revision in (1, 2):
             again = render(GLOBAL, revision=revision, cluster=self.cluster)
-            self.assertEqual(self.data(again), self.data(self.first))
-            self.assertTrue(all(each['immutable'] for each in of_kind(again, 'Secret').values()))
+            self.assertEqual(of_kind(again, 'Secret'), {})
 
     def test_an_upgrade_reissues_a_certificate_but_no_ca_or_peer_secret(self):
         for name in ('topod-ca', f'{GLOBAL}-peer'):
             with self.assertRaisesRegex(Refused, f'The Secret {name} is missing'):
-                self.upgrade_without(name)
-        before, after = self.data(self.first), self.data(self.upgrade_without(f'{GLOBAL}-client'))
-        self.assertEqual([name for name in before if before[name] != after[name]],
-                         [f'{GLOBAL}-client'])
+                render(GLOBAL, revision=2, cluster=self.without(name))
+        upgrade = render(GLOBAL, revision=2, cluster=self.without(f'{GLOBAL}-client'))
+        self.assertEqual(list(of_kind(upgrade, 'Secret')), [f'{GLOBAL}-client'])
 
-    def test_a_cell_uses_the_ca_of_the_first_release_and_does_not_own_it(self):
+    def test_no_installation_creates_a_ca_that_is_still_in_use(self):
+        with self.assertRaisesRegex(Refused, f'would not fit the StatefulSet {GLOBAL}'):
+            render(CELL, cluster=self.without('topod-ca'))
+        with self.assertRaisesRegex(Refused, f'would not fit the Secret {GLOBAL}-admin'):
+            render(GLOBAL, cluster=[self.first['Secret', f'{GLOBAL}-admin']])
+
+    def test_a_cell_uses_the_ca_of_the_first_release(self):
         secrets = of_kind(render(CELL, {'cell': 'zone1'}, cluster=self.cluster), 'Secret')
         self.assertEqual(sorted(secrets), [f'{CELL}-admin', f'{CELL}-client', f'{CELL}-peer'])
         with tempfile.NamedTemporaryFile() as ca:
@@ -147,8 +143,7 @@ class Jobs(unittest.TestCase):
     def test_members_are_removed_before_their_pods_and_scaling_restarts_no_pod(self):
         five = render(GLOBAL, {'replicas': 5})
         three = render(GLOBAL, revision=2, cluster=five.values())
-        hook = three['Job', f'{GLOBAL}-scale-down']
-        self.assertEqual(hook['metadata']['annotations']['helm.sh/hook'], 'pre-upgrade')
+        self.assertEqual(tasks(three, 'pre-upgrade,pre-rollback'), ['shrink'])
         self.assertEqual(three['StatefulSet', GLOBAL]['spec']['template'],
                          five['StatefulSet', GLOBAL]['spec']['template'])
 

@@ -96,6 +96,16 @@ class Lifecycle(Case):
         with self.assertRaisesRegex(Refused, f'The Secret {NAME}-peer is missing'):
             self.cluster.helm(NAME, values)
 
+    def test_a_rollback_removes_members_first_and_keeps_a_renewed_certificate(self):
+        self.helm(NAME)
+        self.cluster.delete('Secret', CLIENT)
+        self.helm(NAME, replicas=7)
+        secrets = self.secrets()
+        self.cluster.roll_back(NAME, 1)
+        self.cluster.await_ready(NAME)
+        self.assertEqual(self.voters(PODS[0]), [1, 2, 3])
+        self.assertEqual(self.secrets(), secrets)
+
     def test_backup_total_loss_and_restore(self):
         self.helm(NAME)
         self.topoctl(PODS[0], 'put', '/key', 'monday')
@@ -168,8 +178,12 @@ class Lifecycle(Case):
         self.cluster.delete('Pod', PODS[1])  # The backup of a restarted member has every write.
         self.cluster.await_ready(NAME)
         self.cluster.lose_volumes(PODS[0], PODS[2])
-        salvage = self.cluster.pods[PODS[1]].run(
-            'topoctl', 'backup', '--data-dir', '/var/lib/topod/data', '-')
+        self.cluster.await_that(
+            lambda: PODS[0] in self.cluster.pods and 'waiting' in self.cluster.pods[PODS[0]].log(),
+            'the empty member')
+        empty, salvage = (self.cluster.pods[name].run('topoctl', 'backup', '-')
+                          for name in PODS[:2])
+        self.assertEqual((empty.returncode, empty.stdout), (1, b''), empty.stderr)
         self.assertEqual(salvage.returncode, 0, salvage.stderr)
         self.lose_all_volumes()
 

@@ -342,7 +342,13 @@ Result<LocalBackup> make_backup(const BackupSource& source, const BackupTarget& 
   LocalBackup backup;
   const auto copy = [&](const std::string& to) -> topod::Result<DatedTree> {
     auto copied = copy_data(source, to, backup.may_be_stale);
-    if (!copied || !backup.may_be_stale || !source.require_quorum) return copied;
+    if (!copied || !backup.may_be_stale) return copied;
+    if (!source.require_quorum) {
+      if (copied->tree.meta.zxid != Zxid()) return copied;
+      // An operator who salvages an ensemble would take this for its data.
+      return topod::failure("no backup was made: the member of " + source.data_dir +
+                            " has no data. Back up another member");
+    }
     return topod::failure("no backup was made: the server of " + source.data_dir +
                           " is stopped or has no quorum, so its data may be stale. Back up another "
                           "member, or omit --require-quorum to salvage these data");

@@ -80,7 +80,7 @@ securityContext:
   "secureClientPort" 2181
   "sslQuorum" true
   "peerSecretFile" "/run/secrets/topod/secret"
-  "X509AuthenticationProvider.superUser" (print "CN=" .Values.tls.adminName)
+  "X509AuthenticationProvider.superUser" "CN=topod-admin"
   "quorumListenOnAllIPs" true
   "admin.serverPort" 8080
   "admin.serverAddress" "POD_ADDRESS"

@@ -5,7 +5,7 @@
 {{- $root := first . }}
 {{- $name := $root.Release.Name }}
 {{- $task := last . }}
-{{- $hasBackups := ne $task "scale" }}
+{{- $hasBackups := not (has $task (list "scale" "shrink")) }}
 {{- $runsServer := has $task (list "bootstrap" "restore") }}
 backoffLimit: 6
 # jobs.sh exits with 10 if another attempt cannot help.
@@ -83,20 +83,21 @@ spec:
   {{- $spec | nindent 2 }}
 
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- if gt (dig "spec" "replicas" 0 $running | int) (int .Values.replicas) }}
+{{- $shrinks := gt (dig "spec" "replicas" 0 $running | int) (int .Values.replicas) }}
+{{- $spec = include "topod.job" (list . "shrink") }}
 ---
-# Removes members before their pods are deleted. Until then, deleted pods would count as failures.
+# Removes members before their pods are deleted, because deleted voters count as failures.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-scale-down
+  name: {{ $name }}-shrink-{{ sha256sum $spec | trunc 6 }}
   labels: {{ include "topod.jobLabels" . }}
   annotations:
-    helm.sh/hook: pre-upgrade
+    helm.sh/hook: {{ ternary "pre-upgrade,pre-rollback" "pre-rollback" $shrinks }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    argocd.argoproj.io/hook: Skip
 spec:
-  {{- include "topod.job" (list . "scale") | nindent 2 }}
-{{- end }}
+  {{- $spec | nindent 2 }}
 
 {{- if not .Values.backup.existingClaim }}
 ---

@@ -1,60 +1,69 @@
 {{- $name := .Release.Name }}
 {{- $namespace := .Release.Namespace }}
 {{- $tls := .Values.tls }}
-{{- $clients := dict (print $name "-client") "vitess" (print $name "-admin") $tls.adminName }}
+{{- $clients := dict (print $name "-client") "vitess" (print $name "-admin") "topod-admin" }}
 
 {{- if .Values.createSecrets }}
-{{- /* A Secret that exists keeps its data. It stays in the manifest only if this release made it. */}}
-{{- $hasCa := not (include "topod.serverSecret" .) }}
+{{- $missing := dict }}
 {{- $peer := print $name "-peer" }}
-{{- $data := dict }}
-{{- $foreign := list }}
-{{- range concat (list $peer) (ternary (append (keys $clients) $tls.caSecret) list $hasCa) }}
-{{- $found := lookup "v1" "Secret" $namespace . }}
-{{- if $found }}
-{{- $_ := set $data . ($found.data | default dict) }}
-{{- if ne (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $found) $name }}
-{{- $foreign = append $foreign . }}
+{{- if not (lookup "v1" "Secret" $namespace $peer) }}
+{{- if .Release.IsUpgrade }}
+{{- fail (printf "The Secret %s is missing, and the running members would refuse a new one. Create it from your copy, or from /run/secrets/topod/secret in a pod." $peer) }}
 {{- end }}
-{{- else if and $.Release.IsUpgrade (not (hasKey $clients .)) }}
-{{- fail (printf "The Secret %s is missing, and an upgrade does not create it anew, because the running members would refuse the new one. Create it from your copy, and repeat the upgrade." .) }}
-{{- end }}
+{{- $_ := set $missing $peer (dict "secret" (randAlphaNum 64 | b64enc)) }}
 {{- end }}
 
-{{- if not (hasKey $data $peer) }}
-{{- $_ := set $data $peer (dict "secret" (randAlphaNum 64 | b64enc)) }}
+{{- if not (include "topod.serverSecret" .) }}
+{{- $ca := get (lookup "v1" "Secret" $namespace $tls.caSecret) "data" }}
+{{- if not $ca }}
+{{- $users := list }}
+{{- range get (lookup "apps/v1" "StatefulSet" $namespace "") "items" | default list }}
+{{- if .spec.template.spec | toJson | contains (printf "\"secretName\":%q" $tls.caSecret) }}
+{{- $users = append $users (print "the StatefulSet " .metadata.name) }}
 {{- end }}
-{{- if $hasCa }}
-{{- if not (hasKey $data $tls.caSecret) }}
+{{- end }}
+{{- range keys $clients | sortAlpha }}
+{{- if lookup "v1" "Secret" $namespace . }}
+{{- $users = append $users (print "the Secret " .) }}
+{{- end }}
+{{- end }}
+{{- if or $users .Release.IsUpgrade }}
+{{- fail (printf "The Secret %s is missing, and a new CA would not fit %s. Create it from your copy, or from /run/secrets/topod-tls in a pod." $tls.caSecret (join " or " $users | default "the clients")) }}
+{{- end }}
 {{- $new := genCAWithKey "topod CA" 3650 (genPrivateKey "ecdsa") }}
-{{- $_ := set $data $tls.caSecret (dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key)) }}
-{{- end }}
-{{- $ca := get $data $tls.caSecret }}
-{{- if not (and (get $ca "tls.crt") (get $ca "tls.key")) }}
+{{- $ca = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) }}
+{{- $_ := set $missing $tls.caSecret $ca }}
+{{- else if not (and (get $ca "tls.crt") (get $ca "tls.key")) }}
 {{- fail (printf "The Secret %s of tls.caSecret lacks tls.crt or tls.key. Name the Secret of a CA." $tls.caSecret) }}
 {{- end }}
+
 {{- /* These certificates last as long as the CA, whose expiry has an alert. */}}
 {{- range $secret, $commonName := $clients }}
-{{- if not (hasKey $data $secret) }}
+{{- if not (lookup "v1" "Secret" $namespace $secret) }}
 {{- $signer := buildCustomCert (get $ca "tls.crt") (get $ca "tls.key") }}
 {{- $new := genSignedCertWithKey $commonName nil nil 36500 $signer (genPrivateKey "ecdsa") }}
-{{- $_ := set $data $secret (dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) "ca.crt" (get $ca "tls.crt")) }}
+{{- $_ := set $missing $secret (dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) "ca.crt" (get $ca "tls.crt")) }}
 {{- end }}
 {{- end }}
 {{- end }}
 
-{{- range $secret, $files := $data }}
-{{- if not (has $secret $foreign) }}
+{{- range $secret, $files := $missing }}
 ---
+# A hook is not part of the release, so no upgrade, rollback or uninstallation touches this Secret.
 apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $secret }}
-  annotations: {helm.sh/resource-policy: keep}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    # Of two simultaneous installations, one fails at the CA, before it stores a certificate.
+    helm.sh/hook-weight: {{ eq $secret $tls.caSecret | ternary "-2" "-1" | quote }}
+    # The default policy would delete an existing Secret, and so would Argo CD at every sync.
+    helm.sh/hook-delete-policy: hook-failed
+    argocd.argoproj.io/hook: Skip
 type: {{ hasKey $files "tls.crt" | ternary "kubernetes.io/tls" "Opaque" }}
 immutable: true
 data: {{ toJson $files }}
-{{- end }}
 {{- end }}
 {{- end }}
 
