@@ -141,6 +141,8 @@ bootstrap() {
   scale
 }
 
+choices() { echo "BACKUP can be:" $(list_backups) upload; }
+
 # BACKUP is the name of a backup in the volume, or "upload". The default is the newest backup.
 unpack_backup() {
   newest=$(list_backups | tail -n 1)
@@ -153,7 +155,7 @@ unpack_backup() {
   fi
   [ -n "$chosen" ] && [ -e "/backups/$chosen" ] ||
     refuse "Nothing was restored, because there is no backup ${BACKUP:-in the volume}." \
-      "Set BACKUP to upload, or to one of these:" $(list_backups)
+      "$(choices)"
   echo "Restoring ${chosen##*/}."
   rm -rf $seed $seed.new
   set -- topoctl restore "/backups/$chosen" --data-dir $seed.new --server-id $seed_id
@@ -165,7 +167,7 @@ unpack_backup() {
   fi
   [ $code != 6 ] || refuse "$(cat /tmp/error)"
   [ $code = 0 ] || "$@" ||
-    refuse "Nothing was restored. Set BACKUP to upload, or to one of these:" $(list_backups)
+    refuse "Nothing was restored. $(choices)"
   mv $seed.new $seed
 }
 

@@ -97,6 +97,8 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     argocd.argoproj.io/hook: Skip
 spec:
+  # The job must not remove members long after Helm has given up.
+  activeDeadlineSeconds: 180
   {{- $spec | nindent 2 }}
 
 {{- if not .Values.backup.existingClaim }}
