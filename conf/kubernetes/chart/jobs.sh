@@ -32,9 +32,8 @@ as_admin() {
   topoctl --tls-ca $admin/ca.crt --tls-cert $admin/tls.crt --tls-key $admin/tls.key --servers "$@"
 }
 
-on_members() {
-  as_admin "$(host_of 1):2181,$(host_of 2):2181,$(host_of 3):2181" --request-timeout 60 "$@"
-}
+servers=$(host_of 1):2181,$(host_of 2):2181,$(host_of 3):2181
+on_members() { as_admin "$servers" --request-timeout 60 "$@"; }
 
 on_seed() { topoctl --topod-config /tmp/seed.cfg --request-timeout 600 "$@"; }
 
@@ -65,6 +64,9 @@ cells() {
     sed -n "s/^cell\.$(((id - 1) % 3 + 1))=/cell.$id=/p" /etc/topod/topod.cfg
   done
 }
+
+# An interrupted seed is needed only while the members have no quorum without it.
+needs_seed() { [ -e $seed ] && ! as_admin "$servers" member list > /dev/null 2>&1; }
 
 run_seed() {
   own='dataDir|serverId|beginsEmpty|logLevel|admin\.serverAddress|certificateNames|(server|cell)\.[0-9]+'
@@ -136,7 +138,7 @@ bootstrap() {
     rm -rf $seed
     mkdir $seed
   fi
-  [ ! -e $seed ] || run_seed
+  if [ -z "$with_data" ] || needs_seed; then run_seed; fi
   touch $marker
   scale
 }
@@ -175,7 +177,7 @@ restore() {
   with_data=$(pods_with_data)
   if [ -z "$with_data" ]; then
     unpack_backup
-  elif [ ! -e $seed ]; then
+  elif ! needs_seed; then
     refuse "Nothing was restored, because these pods have data:" $with_data. \
       "Back that data up, delete the volume claims and pods of all members, and create this job again."
   fi

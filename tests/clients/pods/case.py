@@ -23,6 +23,7 @@ from .cluster import Cluster
 from .node import secret_files
 from .real_cluster import BINARIES, RealCluster
 
+UPLOAD = ('sh', '-c', 'cat > /tmp/part && mv /tmp/part /tmp/upload.topod')
 # Writes until its input closes, and answers each line of input after its next write. It then prints
 # the acknowledged znodes that are missing, the number of acknowledged ones, and the longest pause.
 WRITER = """
@@ -83,6 +84,11 @@ class Case(unittest.TestCase):
         self.cluster.create_job(name, cron_job, **environment)
         self.assertEqual(self.cluster.await_job(name), succeeds, self.cluster.job_log(name))
         return self.cluster.job_log(name)
+
+    def start_upload(self, name):
+        self.cluster.create_job('upload', f'{name}-restore', BACKUP='upload')
+        self.cluster.await_that(lambda: 'upload.topod' in self.cluster.job_log('upload'), 'the job')
+        return self.cluster.job_pods('upload')[0]
 
     def topoctl(self, pod, *words, code=0):
         done = self.cluster.pods[pod].run('topoctl', *words)

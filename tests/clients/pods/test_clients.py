@@ -7,7 +7,7 @@ import yaml
 
 from deployment.machines import manual
 
-from .case import Case
+from .case import UPLOAD, Case
 from .chart import MANIFESTS, render
 from .node import secret_files
 
@@ -114,6 +114,18 @@ class Vitess(Case):
             return pod.run('topoctl', '--servers', f'127.0.0.1:{port}', '--request-timeout', '60',
                            'get', '--raw', '/who').stdout.decode()
         self.assertEqual((read(2180), read(2191)), (GLOBAL, CELL))
+
+    def test_a_cell_refuses_the_backup_of_the_global_ensemble(self):
+        self.helm(GLOBAL)
+        self.helm(CELL, cell='zone1')
+        self.topoctl(f'{CELL}-0', 'cells', 'adopt', 'prod', '--as', 'zone1', '--yes')
+        self.topoctl(f'{GLOBAL}-0', 'cells', 'adopt', 'prod', '--yes')
+        self.run_job('night', f'{CELL}-backup')
+        backup = self.cluster.pods[f'{GLOBAL}-0'].run('topoctl', 'backup', '-').stdout
+        self.cluster.lose_volumes(*(f'{CELL}-{index}' for index in range(3)))
+        self.start_upload(CELL).run(*UPLOAD, stdin=backup)
+        self.assertFalse(self.cluster.await_job('upload'))
+        self.assertIn('the backup is of prod/global', self.cluster.job_log('upload'))
 
     def test_a_member_issues_a_certificate_as_the_manual_says(self):
         self.helm(GLOBAL)

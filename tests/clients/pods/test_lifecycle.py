@@ -8,14 +8,13 @@ import time
 from harness.server import REPOSITORY
 from topoctl.tool import topoctl_binary
 
-from .case import Case
+from .case import UPLOAD, Case
 from .chart import NAMESPACE, Refused
 from .real_cluster import BINARIES
 
 NAME = 'topod-global'
 PODS = [f'{NAME}-{index}' for index in range(5)]
 CLIENT = f'{NAME}-client'
-UPLOAD = ('sh', '-c', 'cat > /tmp/part && mv /tmp/part /tmp/upload.topod')
 OLD_DATA = REPOSITORY / 'tests/clients/released/samples/e28a8b9/single.tar.xz'
 
 
@@ -50,11 +49,6 @@ class Lifecycle(Case):
     def lose_all_volumes(self):
         self.cluster.lose_volumes(*PODS[:3])
         self.assert_waiting(PODS[:3])
-
-    def start_upload(self):
-        self.cluster.create_job('upload', f'{NAME}-restore', BACKUP='upload')
-        self.cluster.await_that(lambda: 'upload.topod' in self.cluster.job_log('upload'), 'the job')
-        return self.cluster.job_pods('upload')[0]
 
     def value_and_zxid(self):
         self.cluster.await_ready(NAME)
@@ -164,7 +158,7 @@ class Lifecycle(Case):
         backup = subprocess.check_output([topoctl_binary(), 'backup', '--data-dir', old / '1', '-'],
                                          timeout=300)
         self.cluster.helm(NAME, {'bootstrap': False, 'replicas': 5})
-        self.start_upload().run(*UPLOAD, stdin=backup)
+        self.start_upload(NAME).run(*UPLOAD, stdin=backup)
         self.assertTrue(self.cluster.await_job('upload'), self.cluster.logs())
         self.cluster.await_ready(NAME)
         self.assertEqual(self.voters(PODS[0]), [1, 2, 3, 4, 5])
@@ -187,7 +181,7 @@ class Lifecycle(Case):
         self.assertEqual(salvage.returncode, 0, salvage.stderr)
         self.lose_all_volumes()
 
-        job = self.start_upload()
+        job = self.start_upload(NAME)
         # Without two of the new voters, the seed cannot hand over.
         absent = [self.cluster.pods[name].number for name in PODS[1:3]]
         for number in absent:
