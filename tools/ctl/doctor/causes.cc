@@ -693,7 +693,7 @@ std::string filled(std::string_view pattern, const Json& numbers) {
 constexpr std::pair<std::string_view, std::string_view> kPodPhrases[] = {
     {"on that machine, ", ""},
     {"on each server, ", "for each server, "},
-    {"systemctl status 'topod-sync@*'", "kubectl get cronjobs"},
+    {", and check its timer on the global members: `systemctl status 'topod-sync@*'`", ""},
     {"systemctl status topod", "kubectl describe pod POD"},
     {"systemctl start topod", "kubectl delete pod POD"},
     {"systemctl restart topod", "kubectl delete pod POD"},

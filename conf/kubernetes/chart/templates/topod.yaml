@@ -1,8 +1,8 @@
 {{- $name := .Release.Name }}
 {{- $labels := include "topod.labels" . }}
 {{- $spread := include "topod.spread" . }}
-{{- if not (regexMatch "^[a-z][-a-z0-9]{0,39}$" $name) }}
-{{- fail (printf "The release name %s cannot name the Services and Jobs. Use up to 40 letters, digits and dashes, and begin with a letter." $name) }}
+{{- if or (not (regexMatch "^[a-z][-a-z0-9]{0,39}$" $name)) (regexMatch "^(y|n|yes|no|on|off|true|false|null)$" $name) }}
+{{- fail (printf "The release name %s cannot name the Services and Jobs. Use a name such as topod-zone1, with up to 40 letters, digits and dashes." $name) }}
 {{- end -}}
 # A DNS name for each pod, for peers and clients. Members must find each other before they are
 # ready, because readiness requires a quorum.
