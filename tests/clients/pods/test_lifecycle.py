@@ -32,12 +32,12 @@ class Installation(Case):
                 self.etcdctl(host + suffix, CLIENT, 'put', '/key', host)
                 self.assertIn(host, self.etcdctl(CLIENT, CLIENT, 'get', '/key'))
         ca, _, _ = self.credentials(CLIENT)
-        for options in ([], ['--tls-ca', ca]):
+        for options, code in (([], 3), (['--tls-ca', ca], 5)):
             done = subprocess.run(
                 self.cluster.node.client(topoctl_binary(), '--servers', f'{CLIENT}:2181', *options,
                                          '--request-timeout', '1', 'get', '/key'),
                 capture_output=True, timeout=300, check=False)
-            self.assertEqual((done.returncode, done.stdout), (3, b''), done.stderr)
+            self.assertEqual((done.returncode, done.stdout), (code, b''), done.stderr)
 
 
 class Lifecycle(Case):
