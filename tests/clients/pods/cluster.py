@@ -23,6 +23,8 @@ def annotation(manifest, name):
 
 class Cluster:
 
+    poll_s = 0.1
+
     def __init__(self, image):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix='cluster-'))
         self.node = Node(self.directory, image, self.find)
@@ -152,7 +154,7 @@ class Cluster:
 
     def await_that(self, holds, what):
         return await_that(lambda: self.step() or holds(), lambda: what + self.logs(), DEADLINE_S,
-                          poll_s=0.1)
+                          self.poll_s)
 
     def await_job(self, name):
         """Returns whether the Job has succeeded."""

@@ -21,10 +21,12 @@ BINARIES = os.environ.get('KUBERNETES_BIN')
 GROUPS = {'StatefulSet': 'apis/apps/v1', 'Job': 'apis/batch/v1', 'CronJob': 'apis/batch/v1',
           'PodDisruptionBudget': 'apis/policy/v1'}
 PROXY_PORT = 8001
-ZONES = 'aabbcc'
+ZONES = 'aaabbbccc'
 
 
 class RealCluster(Cluster):
+
+    poll_s = 0.7
 
     def __init__(self, image):
         super().__init__(image)

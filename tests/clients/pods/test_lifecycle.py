@@ -1,5 +1,6 @@
 """An ensemble from the chart, from its installation to the loss of all volumes."""
 
+import itertools
 import json
 import subprocess
 import tarfile
@@ -182,14 +183,13 @@ class Lifecycle(Case):
         self.lose_all_volumes()
 
         job = self.start_upload(NAME)
-        # Without two of the new voters, the seed cannot hand over.
-        absent = [self.cluster.pods[name].number for name in PODS[1:3]]
-        for number in absent:
-            self.cluster.node.network.unplug(number)
+        # Without a peer connection to two of the new voters, the seed cannot hand over.
+        for name, port in itertools.product(PODS[1:3], ('sport', 'dport')):
+            subprocess.run([*self.cluster.node.enter(job.number), 'ip', 'rule', 'add', 'to',
+                            self.cluster.pods[name].address, 'ipproto', 'tcp', port, '2888',
+                            'blackhole'], check=True, timeout=60)
         job.run(*UPLOAD, stdin=salvage.stdout)
         self.cluster.await_that(self.cluster.pods[PODS[0]].is_ready, 'a member with data')
         job.stop()
-        for number in absent:
-            self.cluster.node.network.plug(number)
         self.assertTrue(self.cluster.await_job('upload'), self.cluster.logs())
         self.assertEqual(self.value_and_zxid()[0], 'after the backup')
