@@ -51,7 +51,7 @@ class CellNetwork(network.Network):
                 os.close(device)
         self._send_rules()
 
-    def _attach(self, number):
+    def attach(self, number):
         name = self._add(str(number))
         with self.inside(number):
             device = os.open(TUN_DEVICE, os.O_RDWR | os.O_NONBLOCK)
