@@ -105,8 +105,11 @@ remove_surplus() {
 
 # An ensemble without a quorum can still be rolled back, if that deletes no pod.
 shrink() {
-  present=$(pod_members) || ! nslookup -type=a "$(host_of $((REPLICAS + 1)))." > /dev/null
-  remove_surplus "$present"
+  if present=$(pod_members); then
+    remove_surplus "$present"
+  elif nslookup -type=a "$(host_of $((REPLICAS + 1)))." > /dev/null; then
+    exit 1
+  fi
 }
 
 scale() {

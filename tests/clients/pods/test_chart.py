@@ -147,6 +147,16 @@ class Jobs(unittest.TestCase):
         self.assertEqual(three['StatefulSet', GLOBAL]['spec']['template'],
                          five['StatefulSet', GLOBAL]['spec']['template'])
 
+    def test_unreadable_members_stop_a_scale_down_but_no_other_rollback(self):
+        """The real topoctl would wait a minute before it fails, so functions replace it and DNS."""
+        for has_surplus_pod, code in (('true', 1), ('false', 0)):
+            script = f'topoctl() {{ return 3; }}; nslookup() {{ {has_surplus_pod}; }}; . "$0"'
+            done = subprocess.run(
+                ['busybox', 'sh', '-c', script, CHART / 'jobs.sh', 'shrink'], capture_output=True,
+                env={'PATH': '/usr/bin:/bin', 'NAME': GLOBAL, 'NAMESPACE': 'topo', 'REPLICAS': '3',
+                     'DOMAIN': 'example'}, timeout=60, check=False)
+            self.assertEqual(done.returncode, code, done.stderr)
+
 
 class Surroundings(unittest.TestCase):
 
