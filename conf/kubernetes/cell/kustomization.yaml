@@ -22,7 +22,7 @@ configMapGenerator:
 
 images:
   - name: topod
-    newTag: 0.2.0
+    newTag: 0.3.0
     # The registry that has the image of ../Containerfile.
     #newName: registry.example.com/topod
 
