@@ -59,6 +59,7 @@ std::string text_of(Word word, const Stats& stats, const AdminSource& source, Mo
     case Word::kGtmk: return std::to_string(source.trace_mask());
     case Word::kHash: return hash_text(source.digest_log());
     case Word::kIsro: return isro_text(stats);
+    case Word::kLcks: return start(source.etcd_locks());
     case Word::kMntr:
       return mntr_text(mntr_stats(version, stats, source.machine_stats(), source.quotas()));
     case Word::kRuok: return "imok";
@@ -68,6 +69,7 @@ std::string text_of(Word word, const Stats& stats, const AdminSource& source, Mo
     case Word::kPast:
     case Word::kStmk: return {};  // they have an argument
     case Word::kWchc: return start(wchc_text(source));
+    case Word::kWche: return start(source.etcd_watches());
     case Word::kWchp: return start(wchp_text(source));
     case Word::kWchs: return wchs_text(source.watch_summary());
   }
@@ -115,6 +117,9 @@ void Whitelist::set(std::span<const std::string> names) {
     if (name == "*") allowed = ~0U;
     if (const std::optional<Word> word = parse_word(name)) allowed |= bit_of(*word);
   }
+  // These two show for etcd clients what cons and wchc show for ZooKeeper clients.
+  if ((allowed & bit_of(Word::kCons)) != 0) allowed |= bit_of(Word::kLcks);
+  if ((allowed & bit_of(Word::kWchc)) != 0) allowed |= bit_of(Word::kWche);
   allowed_ = allowed;
 }
 

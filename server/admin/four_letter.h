@@ -30,6 +30,7 @@ enum class Word {
   kGtmk,
   kHash,
   kIsro,
+  kLcks,
   kMntr,
   kPast,
   kRuok,
@@ -38,6 +39,7 @@ enum class Word {
   kStat,
   kStmk,
   kWchc,
+  kWche,
   kWchp,
   kWchs,
 };

@@ -133,10 +133,10 @@ void add_clients(const Stats& stats, MetricFamilies& families) {
       "topod_sessions_lost_total",
       "Sessions, and etcd leases with a lock, that expired while this server was the leader.",
       number(stats.requests.sessions_expired));
-  families.gauge("topod_watches", "Watches registered by this server's clients.",
+  families.gauge("topod_watches", "Watches registered by this server's ZooKeeper and etcd clients.",
                  number(stats.watches));
-  families.counter("topod_watch_events_total", "Watch events sent to clients.",
-                   number(stats.clients.notifications));
+  families.counter("topod_watch_events_total", "Watch events sent to ZooKeeper and etcd clients.",
+                   number(stats.clients.notifications + stats.etcd_watch_events));
 }
 
 void add_loads(const std::vector<LoadMetrics>& loads, const std::string& by,
@@ -242,6 +242,12 @@ void add_server_metrics(const MetricsView& view, MetricFamilies& families) {
                   "path, without elections. Reported by the leader.");
   for (const LockWait& wait : view.long_lock_waits) {
     families.add(static_cast<double>(wait.wait_us) * 1e-6, {{"path", wait.path}});
+  }
+  families.family("topod_lock_abandoned", MetricType::Gauge,
+                  "For up to ten Vitess locks that will not expire soon: 1 if this server has no "
+                  "sign that the holder is alive. A lock is abandoned if no member reports 0.");
+  for (const auto& [path, is_abandoned] : view.lasting_locks) {
+    families.add(is_abandoned ? 1 : 0, {{"path", path}});
   }
   families.counter(
       "topod_lock_contenders_not_followed_total",

@@ -86,6 +86,7 @@ struct MetricsView {
   std::map<std::string, NamespaceMetrics> by_namespace;
   std::vector<LockMetrics> locks;
   std::vector<LockWait> long_lock_waits;
+  std::map<std::string, bool> lasting_locks;  // by path: whether the lock seems abandoned
   uint64_t locks_not_followed = 0;
   FailureCounts failures;
   EarlierMetrics a_minute_ago;

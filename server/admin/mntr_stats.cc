@@ -222,7 +222,7 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
   list.ours("slow_readers_closed", stats.port.slow_readers_closed);
   list.ours("soft_quota_exceeded", stats.soft_quota_excesses);
   list.ours("watches_refused", stats.watches_refused);
-  list.ours("watch_events_sent", stats.clients.notifications);
+  list.ours("watch_events_sent", stats.clients.notifications + stats.etcd_watch_events);
   list.counter("unrecoverable_error_count",
                "Unrecoverable errors. Always 0: the first one ends the process.", 0);
   list.counter("stale_sessions_expired", "Sessions that expired while this server was the leader.",

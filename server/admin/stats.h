@@ -120,6 +120,7 @@ struct Stats {
   replica::RequestStats requests;
   Histogram etcd_writes_us;
   uint64_t watches = 0;
+  uint64_t etcd_watch_events = 0;
   uint64_t watches_refused = 0;
   std::vector<CertificateStats> certificates;
 

@@ -16,6 +16,7 @@
 
 #include "proto/ids.h"
 #include "server/admin/environment.h"
+#include "server/admin/long_text.h"
 #include "server/admin/stats.h"
 #include "server/config/config.h"
 #include "server/replica/connection.h"
@@ -140,6 +141,10 @@ class AdminSource {
                                                                state::Cursor&) const = 0;
   [[nodiscard]] virtual std::map<std::string, std::set<SessionId>> watches_by_path(
       state::Cursor&) const = 0;
+
+  // The answers to lcks and wche.
+  [[nodiscard]] virtual LongText etcd_locks() const = 0;
+  [[nodiscard]] virtual LongText etcd_watches() const = 0;
 
   // Oldest first; those that the server remembers.
   [[nodiscard]] virtual std::vector<DigestEntry> digest_log() const = 0;

@@ -298,6 +298,7 @@ void Server::serve_monitoring() {
                                                    administration_->stats(), loop_->rejections(),
                                                    administration_->free_bytes()};
                                              }});
+  administration_->set_locks(meters_->locks());
   administration_->set_recorder(*recorder_);
   slow_turns_.emplace(*replica_, system::thread_cpu_us);
   monitoring_.serve_metrics_on(listener_->etcd());

@@ -1,8 +1,12 @@
 #include "server/monitor/administration.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "proto/base/escape.h"
+#include "server/monitor/lock_owner.h"
 #include "server/monitor/namespace_quotas.h"
 #include "server/system/disk.h"
 
@@ -222,6 +226,34 @@ std::map<std::string, std::set<SessionId>> Administration::watches_by_path(
     }
   }
   return result;
+}
+
+admin::LongText Administration::etcd_locks() const {
+  NodeId last;
+  while (const auto key = locks_->next_etcd_key(last)) {
+    const LockOwner owner = owner_of_lock(replica_, *key, clock_.now());
+    const std::string client = owner.connection ? net_.describe(*owner.connection).peer : "";
+    co_yield fmt::format("lease={:#x} ttlMs={} leftMs={} idleMs={} abandoned={:d} client={}\n",
+                         static_cast<uint64_t>(key->lease.value()), owner.ttl_ms, owner.left_ms,
+                         owner.idle_ms, owner.seems_abandoned, client);
+  }
+  co_yield "\n";
+}
+
+// As in wchc, each client is followed by its keys. An asterisk marks the prefix of a range.
+admin::LongText Administration::etcd_watches() const {
+  replica::EtcdWatches::WatchId id{};
+  ConnectionId listed;
+  while (const state::KeyRange* range = replica_.etcd().watches().next(id)) {
+    std::string lines;
+    if (std::exchange(listed, id.stream.connection) != id.stream.connection) {
+      lines = net_.describe(listed).peer + "\n";
+    }
+    lines += "\t";
+    lines += range->is_single() ? escaped(range->key()) : escaped(range->common_prefix()) + "*";
+    co_yield lines + "\n";
+  }
+  co_yield "\n";
 }
 
 std::vector<admin::DigestEntry> Administration::digest_log() const {

@@ -19,6 +19,7 @@
 #include "server/loop/housekeeper.h"
 #include "server/loop/interfaces.h"
 #include "server/loop/peer_stats.h"
+#include "server/monitor/lock_tracker.h"
 #include "server/monitor/recorder.h"
 #include "server/replica/replica.h"
 #include "server/system/clock.h"
@@ -52,9 +53,10 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   void set_memory(const loop::MemoryStats& memory) { memory_ = &memory; }
   void set_history(std::function<loop::HistoryStats()> history) { history_ = std::move(history); }
 
-  // Both before the first word.
+  // These three are called before the first word.
   void set_housekeeper(const loop::Housekeeper& housekeeper) { housekeeper_ = &housekeeper; }
   void set_recorder(const Recorder& recorder) { recorder_ = &recorder; }
+  void set_locks(const LockTracker& locks) { locks_ = &locks; }
 
   // Of the ports with TLS, as they are now and later.
   void set_certificates(const std::vector<admin::CertificateStats>& certificates) {
@@ -93,6 +95,8 @@ class Administration final : public loop::Administrator, public admin::AdminSour
                                                        state::Cursor& cursor) const override;
   [[nodiscard]] std::map<std::string, std::set<SessionId>> watches_by_path(
       state::Cursor& cursor) const override;
+  [[nodiscard]] admin::LongText etcd_locks() const override;
+  [[nodiscard]] admin::LongText etcd_watches() const override;
   [[nodiscard]] std::vector<admin::DigestEntry> digest_log() const override;
   [[nodiscard]] std::string past(int64_t since_ms) const override {
     return recorder_->past(since_ms, clock_.now());
@@ -117,6 +121,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   const system::Clock& clock_;
   const loop::Housekeeper* housekeeper_ = nullptr;
   const Recorder* recorder_ = nullptr;
+  const LockTracker* locks_ = nullptr;
   const loop::MemoryStats* memory_ = nullptr;
   const loop::PeerView* peers_ = nullptr;
   const loop::PeerNet* channels_ = nullptr;

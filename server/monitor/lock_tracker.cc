@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "proto/base/path_prefix.h"
+#include "server/state/etcd/keys.h"
 
 namespace topod::monitor {
 
@@ -37,9 +38,13 @@ bool is_named_after(std::string_view name, int64_t lease) {
 
 bool is_contender(const state::Tree& tree, state::NodeSlot slot) {
   const state::NodeFields fields = tree.fields(slot);
-  return fields.kind == state::NodeKind::kEphemeral &&
-         (is_sequential(tree.name(slot)) ||
-          is_named_after(tree.name(slot), fields.owner_or_ttl_ms));
+  if (fields.kind == state::NodeKind::kEphemeral &&
+      (is_sequential(tree.name(slot)) || is_named_after(tree.name(slot), fields.owner_or_ttl_ms))) {
+    return true;
+  }
+  const state::NodeSlot queue = tree.parent(slot);
+  return queue != state::kNoNode && tree.name(queue) == "locks" && tree.data(slot) &&
+         state::is_vitess_lock_queue(tree.path(queue));
 }
 
 }  // namespace
@@ -49,11 +54,23 @@ void LockTracker::restart(const state::State& state, int64_t now_us) {
   queues_.clear();
   parents_.clear();
   held_.clear();
+  etcd_keys_.clear();
   restarted_us_ = now_us;
   std::vector<NodeId> present;
   for (const auto& [id, session] : state.sessions) {
     present.insert(present.end(), session.ephemerals.begin(), session.ephemerals.end());
   }
+  // No session lists the permanent keys.
+  const state::Tree& tree = state.tree;
+  tree.for_each_in_subtree(tree.find("/"), [&](state::NodeSlot slot) {
+    state.work.add(1);
+    const state::NodeSlot queue = tree.parent(slot);
+    if (queue != state::kNoNode && tree.name(queue) == "locks" &&
+        tree.fields(slot).kind != state::NodeKind::kEphemeral) {
+      present.push_back(tree.id(slot));
+    }
+    return true;
+  });
   std::sort(present.begin(), present.end());
   for (const NodeId id : present) {
     state.work.add(1);
@@ -95,11 +112,18 @@ void LockTracker::appeared(const state::State& state, state::NodeSlot slot, int6
     labels_.hold(queue.label);
     if (path.ends_with("/locks")) queue.use = Use::kLock;
     if ((path + "/").find("/elections/") != std::string::npos) queue.use = Use::kElection;
+    queue.is_vitess_lock = state::is_vitess_lock_queue(path);
   }
   parents_.emplace(id, directory);
   Contender contender;
   contender.is_reader = is_reader(tree.name(slot));
-  contender.session = SessionId(tree.fields(slot).owner_or_ttl_ms);
+  const state::NodeFields fields = tree.fields(slot);
+  contender.created_ms = fields.ctime_ms;
+  if (fields.kind == state::NodeKind::kEphemeral) {
+    contender.session = SessionId(fields.owner_or_ttl_ms);
+  }
+  const state::Session* const owner = state.sessions.find(contender.session);
+  if (owner == nullptr || state::is_lease(*owner)) etcd_keys_.insert(id);
   if (since == Since::kNow) contender.since_us = now_us;
   const auto it = queue.contenders.emplace(id, contender).first;
   grant(queue, it, contender.since_us, counts);
@@ -118,7 +142,7 @@ void LockTracker::gone(const state::State& state, const state::Changes& changes,
     } else {
       const auto& revoked = changes.revoked;
       const bool is_lost =
-          state.sessions.find(contender.session) == nullptr &&
+          contender.session != SessionId{} && state.sessions.find(contender.session) == nullptr &&
           std::find(revoked.begin(), revoked.end(), contender.session) == revoked.end();
       ++(is_lost ? stats.lost : stats.released);
       if (contender.since_us) stats.hold_us.add(now_us - *contender.since_us);
@@ -126,6 +150,7 @@ void LockTracker::gone(const state::State& state, const state::Changes& changes,
   }
   if (contender.holds && --held_.at(contender.session) == 0) held_.erase(contender.session);
   parents_.erase(id);
+  etcd_keys_.erase(id);
   const auto next = queue.contenders.erase(it);
   if (queue.contenders.empty()) {
     labels_.release(queue.label);
@@ -189,6 +214,17 @@ std::vector<admin::LockWait> LockTracker::longest_waits(const state::Tree& tree,
     longest.push_back(std::move(wait));
   }
   return longest;
+}
+
+std::optional<LockTracker::EtcdKey> LockTracker::next_etcd_key(NodeId& last) const {
+  const auto next = etcd_keys_.upper_bound(last);
+  if (next == etcd_keys_.end()) return std::nullopt;
+  last = *next;
+  const NodeId directory = parents_.at(last);
+  const Queue& queue = queues_.at(directory);
+  const Contender& contender = queue.contenders.at(last);
+  return EtcdKey{directory, contender.session, contender.created_ms,
+                 contender.holds && queue.is_vitess_lock};
 }
 
 uint64_t LockTracker::held_by(SessionId session) const {

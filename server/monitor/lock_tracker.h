@@ -2,7 +2,8 @@
 // directories of sequential ephemeral znodes, in which the oldest znode holds the lock (for a
 // shared lock, all that are older than the first exclusive one). So every sequential ephemeral
 // znode counts as a contender, as does every znode that is named after its lease, as in etcd's
-// recipes. Members of a group that use such names appear to wait forever.
+// recipes. Members of a group that use such names appear to wait forever. In the queue of a Vitess
+// lock, every key counts, even a permanent one.
 //
 // Reads only the state's changes. Loop thread only. Times are monotonic, in microseconds.
 #pragma once
@@ -10,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -62,6 +64,15 @@ class LockTracker {
   // queues that may be elections come after those that are known to be locks.
   [[nodiscard]] std::vector<admin::LockWait> longest_waits(const state::Tree& tree, size_t count,
                                                            int64_t min_us, int64_t now_us) const;
+  // A contender that has a lease, or that is permanent and has the lease 0.
+  struct EtcdKey {
+    NodeId queue;
+    SessionId lease;
+    int64_t created_ms = 0;  // since 1970
+    bool holds_vitess_lock = false;
+  };
+  // Advances `last` to the next such contender, in the order of their creation.
+  [[nodiscard]] std::optional<EtcdKey> next_etcd_key(NodeId& last) const;
   [[nodiscard]] uint64_t held_by(SessionId session) const;
   [[nodiscard]] uint64_t not_followed() const { return not_followed_; }
 
@@ -70,6 +81,7 @@ class LockTracker {
     bool is_reader = false;
     bool holds = false;
     SessionId session;
+    int64_t created_ms = 0;
     std::optional<int64_t> since_us;  // start of the wait or hold; none: before this server watched
   };
   // As far as the path tells: Vitess and topoctl name the directory of a lock "locks".
@@ -78,6 +90,7 @@ class LockTracker {
     std::map<NodeId, Contender> contenders;  // ids ascend as sequence numbers do
     size_t label = 0;
     Use use = Use::kUnknown;
+    bool is_vitess_lock = false;
   };
 
   enum class Since { kNow, kUnknown };
@@ -95,6 +108,7 @@ class LockTracker {
   std::unordered_map<NodeId, NodeId> parents_;  // of the contenders
   std::unordered_map<NodeId, Queue> queues_;    // by directory
   std::unordered_map<SessionId, uint32_t> held_;
+  std::set<NodeId> etcd_keys_;
   uint64_t not_followed_ = 0;
   int64_t restarted_us_ = 0;
 };

@@ -3,6 +3,7 @@ monitor_sources = files(
   'client_usage.cc',
   'failures.cc',
   'load_meter.cc',
+  'lock_owner.cc',
   'lock_tracker.cc',
   'meters.cc',
   'metrics_source.cc',

@@ -5,6 +5,7 @@
 
 #include "proto/base/address.h"
 #include "proto/base/path_prefix.h"
+#include "server/monitor/lock_owner.h"
 #include "server/monitor/request_path.h"
 #include "server/system/clock.h"
 
@@ -126,6 +127,21 @@ std::vector<admin::LockWait> Meters::longest_lock_waits(size_t count, int64_t mi
     waits[0].path = std::string(first_components(waits[0].path, 1));
   }
   return waits;
+}
+
+std::map<std::string, bool> Meters::lasting_locks(size_t count, Moment now) const {
+  const state::Tree& tree = replica_.state().tree;
+  std::map<std::string, bool> locks;
+  NodeId last;
+  while (const auto key = locks_.next_etcd_key(last)) {
+    const LockOwner owner = owner_of_lock(replica_, *key, now);
+    const state::NodeSlot queue = tree.by_id(key->queue);
+    if (!owner.is_lasting || queue == state::kNoNode) continue;
+    const std::string path = tree.path(queue);
+    locks.emplace(path_depth_ == 0 ? first_components(path, 1) : path, owner.seems_abandoned);
+    if (locks.size() == count) break;
+  }
+  return locks;
 }
 
 void Meters::client_closes(ConnectionId id) {

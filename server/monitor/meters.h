@@ -59,6 +59,9 @@ class Meters final : public loop::Observer {
 
   [[nodiscard]] const LoadMeter& load() const { return load_; }
   [[nodiscard]] const LockTracker& locks() const { return locks_; }
+  // The paths of the oldest `count` Vitess locks that will not expire soon, and whether each seems
+  // abandoned to this server.
+  [[nodiscard]] std::map<std::string, bool> lasting_locks(size_t count, Moment now) const;
   // As `LockTracker::longest_waits`.
   [[nodiscard]] std::vector<admin::LockWait> longest_lock_waits(size_t count, int64_t min_us,
                                                                 int64_t now_us) const;

@@ -6,6 +6,7 @@ namespace {
 
 // Each of these locks is a time series, so only a few unusual waits are shown.
 constexpr size_t kLongLockWaitsMax = 10;
+constexpr size_t kLastingLocksMax = 10;
 constexpr int64_t kLongLockWaitMinUs = 60'000'000;
 
 std::vector<admin::LoadMetrics> load_of(const BoundedLabels<LoadMeter::Load>& labels) {
@@ -65,6 +66,7 @@ admin::MetricsView MetricsSource::view() const {
     view.long_lock_waits =
         meters.longest_lock_waits(kLongLockWaitsMax, kLongLockWaitMinUs, now.monotonic_us);
   }
+  if (view.stats.is_serving) view.lasting_locks = meters.lasting_locks(kLastingLocksMax, now);
   view.failures = meters.failure_counts();
   view.locks_not_followed = meters.locks().not_followed();
   return view;

@@ -162,7 +162,8 @@ admin::Stats Administration::stats() const {
       .clients = clients.stats(),
       .requests = clients.request_stats(),
       .etcd_writes_us = replica_.etcd().writes_us(),
-      .watches = clients.watches().watch_count(),
+      .watches = clients.watches().watch_count() + replica_.etcd().watches().count(),
+      .etcd_watch_events = replica_.etcd().watches().events_sent(),
       .watches_refused = clients.watches().refusals(),
       .certificates =
           certificates_ == nullptr ? std::vector<admin::CertificateStats>{} : *certificates_,

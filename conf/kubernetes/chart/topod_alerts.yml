@@ -223,6 +223,27 @@ groups:
           action: Run topoctl locks to see the holder and its reason.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlockwait
 
+      # Only the member that has the holder's connection reports 0.
+      - alert: TopodLockAbandoned
+        expr: min by (ensemble, path) (topod_lock_abandoned) == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: The Vitess lock {{ $labels.path }} in {{ $labels.ensemble }} seems abandoned, and will not expire soon.
+          action: Run topoctl locks to see the holder, and the command that breaks the lock.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlockabandoned
+
+      # Vitess gives up after 45 s, so its waits never reach TopodLockWait.
+      - alert: TopodLockTimeouts
+        expr: >
+          max by (ensemble, path) (topod_lock_longest_hold_seconds{path!~".*/elections(/.*)?"}) > 600
+          and sum by (ensemble, path) (increase(topod_lock_ends_total{end="given_up"}[10m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: A lock below {{ $labels.path }} in {{ $labels.ensemble }} has been held for over ten minutes, and clients give up waiting.
+          action: Run topoctl locks to see the holder and its reason.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlocktimeouts
+
       - alert: TopodDiskLow
         expr: >
           min without (directory) (topod_disk_free_bytes / topod_disk_size_bytes < 0.1

@@ -322,6 +322,7 @@ void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effec
   if (keeps_history_) watches_.applied(effects);
   if (!is_active_) return;
   now_ = now;
+  if (effects.closed_session != SessionId{}) renewals_.erase(effects.closed_session);
   reserve_.applied(parts_.state, parts_.forwarding.memory_space());
   if (watches_.has_observed()) answer_observers();
   if (entry.has_etcd_write() && !effects.ignored) answer_write(entry, effects);
@@ -344,6 +345,9 @@ void EtcdClients::answer_write(const entry::Entry& entry, const state::Effects& 
   Call& call = calls_.at(stream);
   call.write = 0;
   writes_us_.add(took_us);
+  if (effects.session != SessionId{}) {
+    renewals_[effects.session] = {stream.connection, now_.monotonic_ms()};
+  }
   reserve_.charge(stream.connection);
   Usage& usage = connections_.find(stream.connection)->usage;
   usage.slowest_us.note(op_of(call.method), took_us);

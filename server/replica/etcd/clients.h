@@ -106,6 +106,9 @@ class EtcdClients {
   // The state was replaced by a later one.
   void state_replaced() {
     if (keeps_history_) watches_.begin();
+    std::erase_if(renewals_, [&](const auto& one) {
+      return parts_.state.sessions.find(one.first) == nullptr;
+    });
   }
 
   void collect(std::vector<EtcdAnswer>& answers);
@@ -142,6 +145,12 @@ class EtcdClients {
   }
   [[nodiscard]] bool keeps_history() const { return keeps_history_; }
   [[nodiscard]] const EtcdWatches& watches() const { return watches_; }
+  // The last grant or renewal of a lease by a client of this server.
+  struct Renewal {
+    ConnectionId connection;
+    int64_t monotonic_ms = 0;
+  };
+  [[nodiscard]] const std::map<SessionId, Renewal>& renewals() const { return renewals_; }
 
  private:
   struct Call {
@@ -266,6 +275,7 @@ class EtcdClients {
   std::map<EtcdStream, Move> moves_;
   std::map<uint64_t, Write> writes_;  // by their forward numbers
   size_t write_bytes_ = 0;
+  std::map<SessionId, Renewal> renewals_;
   Histogram writes_us_;
   std::vector<AuditEvent> refusals_;
   std::vector<Read> held_;                       // messages of any method, while `must_hold`

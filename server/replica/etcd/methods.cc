@@ -468,6 +468,7 @@ void EtcdClients::keep_alive(const EtcdStream& stream, SessionId lease) {
   response.set_id(lease.value());
   if (session != nullptr && state::is_lease(*session)) {
     response.set_ttl(state::lifetime_ms(*session) / 1000);
+    renewals_[lease] = {stream.connection, now_.monotonic_ms()};
   }
   answers_.tell(stream, std::move(response));
   answered(stream);

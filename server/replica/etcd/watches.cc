@@ -392,6 +392,7 @@ void EtcdWatches::add(const WatchId& id, const Watch& watch, const EtcdEvent& ev
     send(id, response, event.zxid == response.last);
   }
   append_event(response.events, event, watch.wants_past);
+  ++events_sent_;
   response.bytes += bytes;
   if (std::exchange(response.last, event.zxid) != event.zxid) ++response.revisions;
 }

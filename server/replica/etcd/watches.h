@@ -73,6 +73,20 @@ class EtcdWatches {
   [[nodiscard]] bool are_behind() const { return !behind_.empty(); }
   void tick(Moment now);
 
+  struct WatchId {
+    EtcdStream stream;
+    int64_t number = 0;
+    auto operator<=>(const WatchId&) const = default;
+  };
+  // Advances `id` to the next watch, and returns its keys. Returns null after the last watch.
+  [[nodiscard]] const state::KeyRange* next(WatchId& id) const {
+    const auto found = watches_.upper_bound(id);
+    if (found == watches_.end()) return nullptr;
+    id = found->first;
+    return &found->second.range;
+  }
+  [[nodiscard]] uint64_t count() const { return watches_.size(); }
+  [[nodiscard]] uint64_t events_sent() const { return events_sent_; }
   [[nodiscard]] uint64_t count_of(ConnectionId id) const {
     const auto found = counts_.find(id);
     return found == counts_.end() ? 0 : found->second.watches;
@@ -86,11 +100,6 @@ class EtcdWatches {
   }
 
  private:
-  struct WatchId {
-    EtcdStream stream;
-    int64_t number = 0;
-    auto operator<=>(const WatchId&) const = default;
-  };
   struct Watch {
     state::KeyRange range;
     Zxid from;  // the first revision that it wants
@@ -171,6 +180,7 @@ class EtcdWatches {
   };
   std::map<ConnectionId, Held> counts_;
   size_t memory_bytes_ = 0;
+  uint64_t events_sent_ = 0;
   std::map<EtcdStream, int64_t> next_numbers_;
   std::set<EtcdStream> awaiting_progress_;  // their requests could not be answered at once
   int64_t progress_ms_ = 0;                 // when it was last told

@@ -123,6 +123,16 @@ std::optional<LockSpelling> lock_spelling(uint32_t level, std::string_view path,
   return std::nullopt;
 }
 
+bool is_vitess_lock_queue(std::string_view directory) {
+  if (!directory.ends_with("/locks")) return false;
+  const auto above = [](std::string_view path) { return path.substr(0, path.rfind('/')); };
+  const std::string_view locked = above(directory);
+  const std::string_view keyspace =
+      above(locked).ends_with("/shards") ? above(above(locked)) : locked;
+  return above(keyspace).ends_with("/keyspaces") || locked.ends_with("/routing_rules") ||
+         locked.find("/internal/named_locks/") != std::string_view::npos;
+}
+
 bool is_lock_path(std::string_view path) {
   const std::string_view directory = parent_path(path);
   return is_sequence_name(last_component(path)) && !directory.empty() &&

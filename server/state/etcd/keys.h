@@ -77,6 +77,9 @@ enum class LockSpelling : uint8_t {
                                                         SessionId lease);
 // Whether this is the path of a sequential znode in the queue of a lock or an election.
 [[nodiscard]] bool is_lock_path(std::string_view path);
+// Whether Vitess queues in this directory to lock a keyspace, a shard, a workflow or the routing
+// rules. Vitess waits for every key in such a directory, whatever its name or owner.
+[[nodiscard]] bool is_vitess_lock_queue(std::string_view directory);
 
 // The lease that a key of this form locks with; 0: the key has another form.
 [[nodiscard]] SessionId lock_in(std::string_view key, int base = 10);

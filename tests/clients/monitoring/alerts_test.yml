@@ -202,6 +202,37 @@ tests:
               action: Run topoctl locks to see the holder and its reason.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlockwait
 
+  - name: one lock is abandoned, another has a connected holder, and an election has a leader
+    interval: 1m
+    input_series:
+      - {series: 'topod_lock_abandoned{ensemble="e",instance="a",path="/dead/locks"}', values: 1x10}
+      - {series: 'topod_lock_abandoned{ensemble="e",instance="b",path="/dead/locks"}', values: 1x10}
+      - {series: 'topod_lock_abandoned{ensemble="e",instance="a",path="/live/locks"}', values: 1x10}
+      - {series: 'topod_lock_abandoned{ensemble="e",instance="b",path="/live/locks"}', values: 0x10}
+      - {series: 'topod_lock_longest_hold_seconds{ensemble="e",path="/dead"}', values: 600+60x10}
+      - {series: 'topod_lock_ends_total{ensemble="e",path="/dead",end="given_up"}', values: 0+1x10}
+      - {series: 'topod_lock_longest_hold_seconds{ensemble="e",path="/live"}', values: 600+60x10}
+      - {series: 'topod_lock_ends_total{ensemble="e",path="/live",end="given_up"}', values: 3x10}
+      - {series: 'topod_lock_longest_hold_seconds{ensemble="e",path="/elections"}', values: 600+60x10}
+      - {series: 'topod_lock_ends_total{ensemble="e",path="/elections",end="given_up"}', values: 0+1x10}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: TopodLockAbandoned
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e, path: /dead/locks}
+            exp_annotations:
+              summary: The Vitess lock /dead/locks in e seems abandoned, and will not expire soon.
+              action: Run topoctl locks to see the holder, and the command that breaks the lock.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlockabandoned
+      - eval_time: 2m
+        alertname: TopodLockTimeouts
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e, path: /dead}
+            exp_annotations:
+              summary: A lock below /dead in e has been held for over ten minutes, and clients give up waiting.
+              action: Run topoctl locks to see the holder and its reason.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodlocktimeouts
+
   - name: memory is high on a, full on b, and without a cap on c
     interval: 1m
     input_series:

@@ -86,6 +86,8 @@ class SampleSource : public AdminSource {
   [[nodiscard]] std::vector<NamespaceQuota> quotas() const override {
     return {{"vitess", 100, -1, 7, 93}};
   }
+  [[nodiscard]] LongText etcd_locks() const override { co_yield "\n"; }
+  [[nodiscard]] LongText etcd_watches() const override { co_yield "\n"; }
   [[nodiscard]] int64_t trace_mask() const override { return 306; }
   [[nodiscard]] Settings settings() const override {
     return {config, 2181, 0, "/var/lib/topod", "/var/lib/topod", 0, 0};
