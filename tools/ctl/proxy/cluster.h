@@ -34,6 +34,10 @@ class Cluster {
   // Restarts the probe, because a new connection has failed on a certificate.
   void certificate_refused(const std::string& why);
   void set_seeds(std::vector<client::Address> seeds) { route_.seeds = std::move(seeds); }
+  // Reads the members and cells again after the next health check.
+  void refresh_view() {
+    for (const auto& [endpoint, probe] : probes_) probe->refresh_view();
+  }
 
   [[nodiscard]] const Route& route() const { return route_; }
   // Null while no member is known to be healthy. Connections that exist may still recover.

@@ -77,6 +77,8 @@ class Probe {
   [[nodiscard]] const Target& target() const { return target_; }
   // The duration of the last health check.
   [[nodiscard]] Clock::duration round_trip() const { return round_trip_; }
+  // Reads the view again after the next health check.
+  void refresh_view() { view_due_ = {}; }
 
  private:
   using Step = void (Probe::*)(const GrpcClient::Response&);

@@ -163,6 +163,8 @@ void Port::add(tcp::socket socket) {
   };
   metrics_.connections.Increment();
   cluster_.set_active(true);
+  // A Vitess process that is starting connects to its cell next, whose port may be new.
+  if (cluster_.route().is_global()) cluster_.refresh_view();
 }
 
 class Proxy {
