@@ -56,6 +56,26 @@ class Creating(DeploymentCase):
         self.assertFalse((machine.folder / 'new-cell').exists())
         self.assertEqual(self.top.tool('cells', '-o', 'json').json[0]['root'], '/vitess/zone1')
 
+    def test_a_cell_is_reached_after_a_mirror_has_overwritten_its_record(self):
+        cell = self.cell('zone1')
+        cell.tool('put', '/name', 'zone1')
+        old = f'{self.machine().address},{self.machine().address}'
+        self.top.tool('put', '--json', '/vitess/global/cells/zone1/CellInfo',
+                      f'{{"server_address": "{old}", "root": "/vitess/zone1"}}')
+        self.assertEqual(self.top.tool('--cell', 'zone1', 'get', '/name').out.strip(), 'zone1')
+        self.assertIn(f'cell update --cell-servers {cell.address} zone1',
+                      self.top.tool('--request-timeout', 5, 'validate', code=7).out)
+
+    def test_a_context_is_saved_in_the_file_that_is_read(self):
+        first, second = self.folder / 'first.conf', self.folder / 'second.conf'
+        self.top.tool('client', 'app', '--out', self.folder, '--save-context', '--config', first)
+        run_tool('--config', first, 'ls', '/')
+        named = {'TOPOCTL_CONFIG': str(second), 'HOME': str(self.folder)}
+        run_tool('--servers', self.top.address, '--tls-ca', self.folder / 'ca.pem',
+                 '--tls-cert', self.folder / 'app.pem', 'save-context', env=named)
+        run_tool('--context', 'prod', 'ls', '/', env=named)
+        self.assertFalse((self.folder / '.config').exists())
+
     def test_a_name_is_claimed_once(self):
         first, second = self.machine(), self.machine()
         invitations = [self.invite_cell('zone1', first).stdout for _ in range(2)]

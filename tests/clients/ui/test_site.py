@@ -231,6 +231,35 @@ class Site(PageCase, ToolCase):
         command = re.search('topoctl rm -r.*', page.text())[0]
         self.assertEqual(pasted(command), ['topoctl', 'rm', '-r', path])
 
+    def test_an_abandoned_lock_is_reported_and_its_name_fits(self):
+        self.tool('put', f'/vitess/global/internal/named_locks/shop/{"move" * 40}/locks/1', 'vtctld')
+        self.addCleanup(self.tool, 'rm', '-r', '/vitess/global/internal')
+        page = self.page(self.site(), width=1400)
+        fits = 'document.documentElement.scrollWidth <= innerWidth'
+        page.await_text('the key has no lease')
+        self.assertTrue(page.ask(fits))
+        self.assertTrue(page.ask('document.querySelector(".held table").offsetWidth < 700'))
+        self.go(page, 'locks')
+        page.await_text('permanent')
+        self.assertTrue(page.ask(fits))
+
+    def test_a_reshard_shows_which_shards_serve(self):
+        for shard, serves in {'0': True, '-80': False}.items():
+            self.tool('put', f'{KEYSPACE}split/shards/{shard}/Shard', '--json',
+                      json.dumps({'is_primary_serving': serves}))
+        self.addCleanup(self.tool, 'rm', '-r', f'{KEYSPACE}split')
+        page = self.page(self.site())
+        page.await_text('not serving')
+        self.go(page, 'shards')
+        served = '/vitess/zone1/keyspaces/split'
+        self.tool('put', f'{served}/SrvKeyspace', '--json', json.dumps({'partitions': [
+            {'served_type': kind, 'shard_references': [{'name': shard}]}
+            for kind, shard in {'PRIMARY': '0', 'REPLICA': '-80'}.items()]}))
+        self.addCleanup(self.tool, 'rm', '-r', served)
+        page.await_text('reads only')
+        page.await_text('writes only')
+        self.assertRegex(self.tool('shards', 'split').out, r'-80 .* replica\n.* primary\n')
+
     def test_long_names_can_be_told_apart(self):
         names = [f'a_name_that_is_long_and_begins_like_the_other_{end}' for end in ('one', 'two')]
         for name in names:

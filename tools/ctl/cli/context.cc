@@ -58,7 +58,9 @@ std::string home_directory() {
   return user == nullptr ? named : user->pw_dir;
 }
 
-std::string usual_config_file() {
+std::string config_file_of(const GlobalOptions& options) {
+  if (!options.config_file.empty()) return options.config_file;
+  if (std::string named = environment("TOPOCTL_CONFIG"); !named.empty()) return named;
   const std::string base = environment("XDG_CONFIG_HOME");
   return (base.empty() ? home_directory() + "/.config" : base) + "/topoctl/config";
 }
@@ -114,13 +116,11 @@ Result<void> stream_file(const std::string& path,
 
 Result<const ConfigFile*> Context::config() {
   if (config_) return &*config_;
-  std::string path = options_.config_file;
-  if (path.empty()) path = environment("TOPOCTL_CONFIG");
-  const bool was_named = !path.empty();
-  if (!was_named) path = usual_config_file();
+  const std::string path = config_file_of(options_);
+  const bool was_named = !options_.config_file.empty() || !environment("TOPOCTL_CONFIG").empty();
   // HOME may be somebody else's, as under sudo and in containers: there is none of ours there.
   std::error_code hidden;
-  if (!was_named && !std::filesystem::exists(path, hidden)) {
+  if ((!was_named || creates_config_) && !std::filesystem::exists(path, hidden)) {
     config_.emplace();
     return &*config_;
   }
@@ -383,7 +383,15 @@ Result<Context::CellAddress> Context::cell_address(const std::string& name) {
             " names no servers; to set them: topoctl cell update --cell-servers HOST:PORT,... " +
             shell_operand(name));
   }
-  return CellAddress{direct_servers(known.cells, name, servers), record->value("root", "/")};
+  CellAddress address{direct_servers(known.cells, name, servers), record->value("root", "/")};
+  // A migration overwrites the record with the addresses of the old servers. The record still
+  // counts if the registered servers cannot be reached, as from outside a load balancer.
+  if (registered != known.cells.end() &&
+      !share_server(address.servers, registered->second.servers) &&
+      cell(name, registered->second.servers)) {
+    address.servers = registered->second.servers;
+  }
+  return address;
 }
 
 Result<std::map<std::string, std::string>> Context::listed_cells() {

@@ -89,6 +89,8 @@ class Context {
   };
   // From its CellInfo, or from the registry if that is missing or has a loopback address.
   [[nodiscard]] Result<CellAddress> cell_address(const std::string& name);
+  // The command will create the configuration file, so a named one may be missing.
+  void allow_missing_config() { creates_config_ = true; }
   // The addresses in every valid CellInfo, by cell, as they are recorded.
   [[nodiscard]] Result<std::map<std::string, std::string>> listed_cells();
 
@@ -173,6 +175,7 @@ class Context {
   bool uses_local_server_ = false;
   std::optional<LocalServer> local_;
   std::shared_ptr<client::Tls> admin_tls_;  // signed by the CA of `local_`
+  bool creates_config_ = false;
   std::optional<Deployment> deployment_;
   std::optional<std::string> cell_servers_;  // of --cell, if `for_cell` has named them
   // By file. Read once: a pipe gives them only once, and there may be several connections.
@@ -183,8 +186,8 @@ class Context {
 
 // Where a shell has ~, also for what systemd starts, without HOME.
 [[nodiscard]] std::string home_directory();
-// Of topoctl itself.
-[[nodiscard]] std::string usual_config_file();
+// The file of topoctl's contexts: --config, TOPOCTL_CONFIG, or the one in the home directory.
+[[nodiscard]] std::string config_file_of(const GlobalOptions& options);
 
 // Keeps a large file of the wrong kind out of memory: a file of more than `bytes` is refused,
 // unless `accepts_start` accepts that many of its first bytes.

@@ -79,6 +79,11 @@ std::string direct_servers(const Registry& registry, const std::string& cell,
                                                                     : found->second.servers;
 }
 
+bool share_server(const std::string& one, const std::string& other) {
+  const std::vector<std::string> addresses = split(one, ',');
+  return std::ranges::find_first_of(addresses, split(other, ',')) != addresses.end();
+}
+
 bool names_proxy(const std::string& recorded, const std::string& servers) {
   const std::string port = loopback_port(recorded);
   return !port.empty() && std::ranges::none_of(split(servers, ','), [&](const std::string& one) {

@@ -42,6 +42,8 @@ using Registry = std::map<std::string, RegisteredCell>;
 // leads to a proxy that only Vitess's machines have, so the registered addresses replace it.
 [[nodiscard]] std::string direct_servers(const Registry& registry, const std::string& cell,
                                          const std::string& recorded);
+// Whether two lists of addresses have one in common, as they are written.
+[[nodiscard]] bool share_server(const std::string& one, const std::string& other);
 // Whether `recorded` is a loopback address, and not one of the cell's `servers`.
 [[nodiscard]] bool names_proxy(const std::string& recorded, const std::string& servers);
 

@@ -380,6 +380,11 @@ bool MemberReport::is_unknown() const {
   return runs || is_guess || is_refused || needs_tls || link == Link::kUp;
 }
 
+bool MemberReport::lists_etcd_clients() const {
+  const auto has = [&](const char* part) { return version.find(part) != std::string::npos; };
+  return has("-topod-") && !has("-topod-0.1.") && !has("-topod-0.2.");
+}
+
 bool MemberReport::has_agreed() const {
   const auto told = conf.find("version");
   return told != conf.end() && told->second != "0";

@@ -121,6 +121,8 @@ struct MemberReport {
   [[nodiscard]] bool is_unknown() const;
   // `configured` is what the ensemble has agreed on, whatever its files say.
   [[nodiscard]] bool has_agreed() const;
+  // The server knows lcks and wche. Any other server would count them as malformed requests.
+  [[nodiscard]] bool lists_etcd_clients() const;
   // For want of disk space; deletes go on.
   [[nodiscard]] bool refuses_writes() const { return number("writes_refused").value_or(0) != 0; }
   [[nodiscard]] std::optional<int64_t> number(const std::string& mntr_key) const;

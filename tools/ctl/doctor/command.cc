@@ -18,6 +18,7 @@
 #include "tools/ctl/doctor/judgement.h"
 #include "tools/ctl/doctor/machine.h"
 #include "tools/ctl/doctor/sources.h"
+#include "tools/ctl/locks/queues.h"
 #include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/vitess/cell_members.h"
 
@@ -193,6 +194,30 @@ std::vector<Finding> ask_as_superuser(Context& context, const LocalServer* local
   return findings;
 }
 
+// Adds the locks that need an operator. The tree is only searched if the members report one.
+void add_abandoned_locks(Context& context, const Owners& owners, std::vector<Finding>& findings) {
+  const auto is_fine = [&](const auto& owner) { return owners.trouble_of(owner.first).empty(); };
+  if (std::ranges::all_of(owners.by_session, is_fine)) return;
+  const auto queues = context.znodes().and_then([](Znodes* znodes) {
+    znodes->leave_out_unreadable();
+    return read_queues(*znodes, "/");
+  });
+  if (!queues) return context.warn("the locks cannot be read: " + queues.error().what);
+  for (const Queue& queue : *queues) {
+    const Contender& holder = queue.holders.front();
+    const std::string why = owners.trouble_of(holder.session);
+    if (why.empty()) continue;
+    std::erase_if(findings, [&](const Finding& one) {
+      return one.id() == "lock.wait" && one.where == queue.path;
+    });
+    findings.push_back(
+        doctor::finding_of("lock.abandoned", queue.named,
+                           {{"holder", holder_text(holder)},
+                            {"why", why},
+                            {"remedy", how_to_break(queue, context.options().cell)}}));
+  }
+}
+
 Result<int> judge_files(Context& context, const DoctorOptions& options) {
   if (!context.options().cell.empty()) {
     return failure(ExitCode::kUsage, "--record works offline, so --cell has no effect: remove it");
@@ -245,6 +270,8 @@ Result<Examination> examine(Context& context, const DoctorOptions& options) {
       doctor::judge(records, reports, span, context.options().cell.empty());
   findings.insert(findings.end(), of_rekey.begin(), of_rekey.end());
   findings.insert(findings.end(), of_superuser.begin(), of_superuser.end());
+  if (takes_sessions)
+    add_abandoned_locks(context, ask_owners(reports, servers.asking, false), findings);
   if (!options.when.is_given()) findings = doctor::as_of_now(std::move(findings));
   return Examination{std::move(findings), std::move(reports), missing, is_unreachable,
                      takes_sessions};

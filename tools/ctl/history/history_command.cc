@@ -163,7 +163,7 @@ Command history_command() {
           "standard error, and corruption also gives exit code 1.",
           "topoctl history /vitess/global/keyspaces/commerce/shards/0/Shard\n"
           "topoctl history -r --since 1h /vitess/global/keyspaces\n"
-          "topoctl --cell zone1 history -r --by vtctld --since 2h --until 1h /vitess/zone1\n"
+          "topoctl --cell zone1 history -r --by vitess --since 2h --until 1h /vitess/zone1\n"
           "topoctl history -r -o json /vitess | jq '.[] | select(.operation == \"delete\")'",
           reading(declare_history, run_history)};
 }

@@ -138,7 +138,7 @@ Command undo_command() {
       "exit code is 6 if one of the znodes has changed since, or if a lock is held above it.",
       "topoctl undo 0x16a1163b428a8\n"
       "topoctl undo 0x16a1163b428a1..0x16a1163b428a8 -r /vitess/global/keyspaces/customer\n"
-      "topoctl undo 0x16a1163b42000..0x16a1163b43fff --by vtctld --dry-run",
+      "topoctl undo 0x16a1163b42000..0x16a1163b43fff --by vitess --dry-run",
       with_options(declare_undo, run_undo)};
 }
 

@@ -4,9 +4,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
-#include <set>
 
-#include "tools/client/four_letter.h"
 #include "tools/client/lock.h"
 #include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/child_process.h"
@@ -33,38 +31,25 @@ void declare_locks(CLI::App& app, LocksOptions& options) {
                              "search only below these paths; / searches everything"));
 }
 
-// Where the sessions of an ensemble are connected, as far as its members tell.
-void find_sessions(const Znodes& znodes, int64_t timeout_ms, SessionPlaces& places) {
-  if (znodes.is_past()) return;
+// The locks are known without this, so a silent member gets only a part of the timeout.
+Owners find_owners(const Context& context, const Znodes& znodes) {
   const auto servers = client::parse_addresses(znodes.addresses());
-  if (!servers) return;
-  for (const MemberReport& member : ask_members(*servers, {timeout_ms, znodes.tls()})) {
-    if (!member.answers()) continue;
-    const auto address = client::parse_addresses(member.endpoint());
-    if (!address) continue;
-    const auto text = client::four_letter_word(address->front(), "cons",
-                                               std::chrono::milliseconds(timeout_ms), znodes.tls());
-    if (text) read_cons(*text, member.address, places);
-  }
+  if (znodes.is_past() || !servers) return {};
+  const Asking asking{std::max<int64_t>(context.timeout_ms() / 10, 1'000), znodes.tls()};
+  return ask_owners(ask_members(*servers, asking), asking);
 }
 
 struct Found {
-  std::vector<Queue> queues;
-  SessionPlaces places;
+  std::vector<OwnedQueues> ensembles;
   std::string where;  // it was looked
 };
 
-Result<void> look_below(Znodes& znodes, const std::string& root, Found& found) {
-  // Names first: a topology is large, and its locks are few.
-  const auto all = znodes.walk(root, {});
-  if (!all && all.error().code == ExitCode::kNotFound) return {};
-  if (!all) return tl::unexpected(all.error());
-  std::vector<std::string> ephemeral;
-  for (const Znode& znode : *all) {
-    if (znode.stat.ephemeral_owner != 0) ephemeral.push_back(znode.path);
+Result<void> look_below(const Context& context, Znodes& znodes, const std::string& cell,
+                        const std::string& root, Found& found) {
+  auto queues = TRY(read_queues(znodes, root));
+  if (!queues.empty()) {
+    found.ensembles.push_back({cell, std::move(queues), find_owners(context, znodes)});
   }
-  const auto contenders = TRY(znodes.get_all(ephemeral));
-  for (Queue& queue : find_queues(contenders)) found.queues.push_back(std::move(queue));
   return {};
 }
 
@@ -81,24 +66,19 @@ Result<Topology> find_topology(Context& context) {
 Result<int> list_everywhere(Context& context, Found& found) {
   const auto topology = TRY(find_topology(context));
   const auto global = TRY(context.global());
-  TRY(look_below(*global, topology.root, found));
+  TRY(look_below(context, *global, "", topology.root, found));
   found.where = topology.root;
-  std::set<std::string> asked = {global->addresses()};
-  find_sessions(*global, context.timeout_ms(), found.places);
   int code = kDone;
   for (const auto& [name, cell] : topology.cells) {
     const auto znodes = servers_of(context, name, cell);
-    const auto done =
-        znodes ? look_below(**znodes, cell.root, found) : tl::unexpected(znodes.error());
+    const auto done = znodes ? look_below(context, **znodes, name, cell.root, found)
+                             : tl::unexpected(znodes.error());
     if (!done) {
       context.warn("cell " + name + " was skipped: " + done.error().what);
       code = static_cast<int>(ExitCode::kUnreachable);
       continue;
     }
     found.where += ", in cell " + name;
-    if (asked.insert(cell.servers).second) {
-      find_sessions(**znodes, context.timeout_ms(), found.places);
-    }
   }
   return code;
 }
@@ -107,9 +87,9 @@ Result<int> list_everywhere(Context& context, Found& found) {
 // leaves some out.
 void tell_where(Output& out, const Found& found, bool was_chosen) {
   const bool is_part = !was_chosen && found.where != "/";
-  if (!found.queues.empty() && !is_part) return;
-  out.note((found.queues.empty() ? "there are no locks and no elections: searched below "
-                                 : "searched below ") +
+  if (!found.ensembles.empty() && !is_part) return;
+  out.note((found.ensembles.empty() ? "there are no locks and no elections: searched below "
+                                    : "searched below ") +
            found.where + (is_part ? "; `topoctl locks /` searches everything" : ""));
 }
 
@@ -125,12 +105,11 @@ Result<int> run_locks(Context& context, const LocksOptions& options) {
          options.paths.empty() ? std::vector<std::string>{"/"} : options.paths) {
       const auto there = TRY(znodes->exists(path));
       if (!there) return failure(ExitCode::kNotFound, path + ": there is no such znode");
-      TRY(look_below(*znodes, path, found));
+      TRY(look_below(context, *znodes, context.options().cell, path, found));
       found.where += (found.where.empty() ? "" : ", ") + path;
     }
-    find_sessions(*znodes, context.timeout_ms(), found.places);
   }
-  print_queues(context.out(), found.queues, found.places, TRY(context.znodes())->now_ms());
+  print_queues(context.out(), found.ensembles, TRY(context.znodes())->now_ms());
   tell_where(context.out(), found, was_chosen);
   return code;
 }
@@ -163,7 +142,8 @@ Result<Znode> find_holder(Znodes& znodes, const std::string& path) {
     std::vector<std::string> paths = {candidate};
     for (const std::string& name : children) paths.push_back(join_path(candidate, name));
     const auto found = TRY(znodes.get_all(paths));
-    if (!found.empty() && found.front().path == path && found.front().stat.ephemeral_owner != 0) {
+    if (!found.empty() && found.front().path == path &&
+        (found.front().stat.ephemeral_owner != 0 || is_vitess_lock_key(found.front()))) {
       return found.front();
     }
     const std::vector<Queue> queues = find_queues(found);
@@ -179,6 +159,8 @@ Result<Znode> find_holder(Znodes& znodes, const std::string& path) {
 
 Result<int> run_break(Context& context, const BreakOptions& options) {
   const auto znodes = TRY(context.znodes());
+  // The members are asked first, so that little time passes between the check and the deletion.
+  const Owners owners = find_owners(context, *znodes);
   const auto holder = TRY(find_holder(*znodes, options.path));
   const std::vector<Queue> queues = find_queues({holder});
   const std::string who = queues.empty() ? "" : queues.front().holders.front().who;
@@ -190,8 +172,10 @@ Result<int> run_break(Context& context, const BreakOptions& options) {
   Json json = {{"path", holder.path}, {"holder", who}, {"token", token}};
   json["session"] = hex_number(holder.stat.ephemeral_owner);
   json["done"] = options.dry_run ? "nothing" : "broken";
-  const std::string whose =
-      holder.path + " of " + who + ", session " + hex_number(holder.stat.ephemeral_owner);
+  const OwnerState state = owners.state_of(holder.stat.ephemeral_owner);
+  json["state"] = name_of(state);
+  const std::string whose = holder.path + " of " + who + ", session " +
+                            hex_number(holder.stat.ephemeral_owner) + " (" + name_of(state) + ")";
   if (options.dry_run) {
     context.out().print_done("would break " + whose + "; --token " + token +
                                  " instead of --dry-run breaks only this holder's lock",
@@ -199,9 +183,11 @@ Result<int> run_break(Context& context, const BreakOptions& options) {
     return kDone;
   }
   TRY(znodes->remove(holder.path, holder.stat.version));
+  const bool is_gone = state == OwnerState::kPermanent || state == OwnerState::kAbandoned;
   context.out().print_done(
       "broken: " + whose +
-          ". The holder's session is still open, and the holder may not notice at once",
+          (is_gone ? ""
+                   : ". The holder's session is still open, and the holder may not notice at once"),
       json);
   return kDone;
 }
@@ -425,7 +411,12 @@ std::vector<Command> lock_commands() {
        "Without a path, searches the global topology and all its cells, or the whole tree if "
        "there\n"
        "is no Vitess topology. Every sequential ephemeral child of a queue counts as a contender,\n"
-       "whichever client created it. TOKEN is a fencing token: it increases with each holder.",
+       "whichever client created it. TOKEN is a fencing token: it increases with each holder.\n\n"
+       "STATE is connected or disconnected, or unknown if a member has not answered. A Vitess "
+       "lock\n"
+       "that needs an operator is abandoned (its long lease has no connection), unrenewed (for "
+       "ten\n"
+       "minutes, despite a connection) or permanent (a key without a lease, left by a migration).",
        "topoctl locks\n"
        "topoctl locks / -o json | jq '.[] | select(.waiters != [])'\n"
        "topoctl locks break /vitess/global/keyspaces/commerce",

@@ -1,4 +1,5 @@
 ctl_sources += files(
+  'owners.cc',
   'queues.cc',
 )
 command_sources += files(

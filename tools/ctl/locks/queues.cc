@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/state/etcd/keys.h"
 #include "tools/client/core/queue.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/members/connections.h"
 #include "tools/ctl/nodes/value.h"
+#include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {
 
@@ -48,8 +49,8 @@ bool is_named_after_lease(const Znode* znode) {
   return name_in(znode->path) == hex_number(znode->stat.ephemeral_owner).substr(2);
 }
 
-// There the oldest one holds.
-Queue queue_of_leases(const std::string& path, std::vector<const Znode*> places) {
+// The oldest contender holds the lock.
+Queue queue_by_age(const std::string& path, std::vector<const Znode*> places) {
   std::sort(places.begin(), places.end(),
             [](const Znode* a, const Znode* b) { return a->stat.czxid < b->stat.czxid; });
   Queue queue = queue_at(path);
@@ -59,7 +60,7 @@ Queue queue_of_leases(const std::string& path, std::vector<const Znode*> places)
   return queue;
 }
 
-Json contender_json(const Contender& contender, const SessionPlaces& places) {
+Json contender_json(const Contender& contender, const Owners& owners, int64_t now_ms) {
   Json json;
   json["path"] = contender.path;
   json["holder"] = contender.who;
@@ -67,10 +68,42 @@ Json contender_json(const Contender& contender, const SessionPlaces& places) {
   json["since"] = time_text_ms(contender.since_ms);
   json["session"] = hex_number(contender.session);
   json["token"] = hex_number(contender.token);
-  const auto place = places.find(contender.session);
-  json["client"] = place == places.end() ? "" : place->second.client;
-  json["server"] = place == places.end() ? "" : place->second.server;
+  const Owner owner = owners.of(contender.session);
+  json["client"] = owner.client;
+  json["server"] = owner.server;
+  json["state"] = name_of(owners.state_of(contender.session));
+  if (const auto& lease = owner.lease) {
+    json["lease"] = {
+        {"ttlMs", lease->ttl_ms},
+        {"renewed", time_text_ms(now_ms - lease->idle_ms)},
+        {"expires", lease->left_ms < 0 ? Json() : Json(time_text_ms(now_ms + lease->left_ms))}};
+  }
   return json;
+}
+
+// Adds a row for each contender, and returns the queue as JSON.
+Json add_queue(Table& table, const Queue& queue, const Owners& owners, int64_t now_ms) {
+  Json entry = {{"kind", name_of(queue.kind)}, {"path", queue.named}, {"queue", queue.path}};
+  entry["holders"] = Json::array();
+  entry["waiters"] = Json::array();
+  const auto add = [&](const Contender& one, const Cell& place, const char* list) {
+    const Owner owner = owners.of(one.session);
+    const Cell state(name_of(owners.state_of(one.session)),
+                     owners.trouble_of(one.session).empty() ? Colour::kNone : Colour::kWarning);
+    table.add({name_of(queue.kind), queue.named, place, one.who, one.reason,
+               age_text(now_ms - one.since_ms), hex_number(one.session), owner.client, owner.server,
+               hex_number(one.token), state, owner.lease ? owner.lease->text() : ""});
+    entry[list].push_back(contender_json(one, owners, now_ms));
+  };
+  const bool election = queue.kind == Queue::Kind::kElection;
+  for (const Contender& one : queue.holders) {
+    add(one, Cell(election ? "leads" : "holds", Colour::kGood), "holders");
+  }
+  size_t place = 0;
+  for (const Contender& one : queue.waiters) {
+    add(one, Cell("waits " + std::to_string(++place), Colour::kDim), "waiters");
+  }
+  return entry;
 }
 
 }  // namespace
@@ -87,13 +120,13 @@ const char* name_of(Queue::Kind kind) {
 std::vector<Queue> find_queues(const std::vector<Znode>& znodes) {
   std::map<std::string, std::vector<const Znode*>> by_queue;
   for (const Znode& znode : znodes) {
-    if (znode.stat.ephemeral_owner != 0)
+    if (znode.stat.ephemeral_owner != 0 || is_vitess_lock_key(znode))
       by_queue[std::string(parent_of(znode.path))].push_back(&znode);
   }
   std::vector<Queue> queues;
   for (const auto& [path, members] : by_queue) {
-    if (std::all_of(members.begin(), members.end(), is_named_after_lease)) {
-      queues.push_back(queue_of_leases(path, members));
+    if (state::is_vitess_lock_queue(path) || std::ranges::all_of(members, is_named_after_lease)) {
+      queues.push_back(queue_by_age(path, members));
       continue;
     }
     std::vector<std::string> names;
@@ -113,41 +146,45 @@ std::vector<Queue> find_queues(const std::vector<Znode>& znodes) {
   return queues;
 }
 
-void read_cons(std::string_view text, const std::string& server, SessionPlaces& places) {
-  for (const Connection& one : connections_in(text)) {
-    if (const auto session = parse_number(one.session)) places[*session] = {one.peer, server};
+Result<std::vector<Queue>> read_queues(Znodes& znodes, const std::string& root) {
+  // The names are read first, because a topology is large and its locks are few.
+  const auto all = znodes.walk(root, {});
+  if (!all && all.error().code == ExitCode::kNotFound) return {};
+  if (!all) return tl::unexpected(all.error());
+  std::vector<std::string> contenders;
+  for (const Znode& znode : *all) {
+    if (znode.stat.ephemeral_owner != 0 || state::is_vitess_lock_queue(parent_of(znode.path))) {
+      contenders.push_back(znode.path);
+    }
   }
+  return find_queues(TRY(znodes.get_all(contenders)));
 }
 
-void print_queues(Output& out, const std::vector<Queue>& queues, const SessionPlaces& places,
-                  int64_t now_ms) {
-  Table table(
-      {"KIND", "PATH", "PLACE", "WHO", "REASON", "AGE", "SESSION", "CLIENT", "SERVER", "TOKEN"});
+std::string holder_text(const Contender& holder) {
+  return (holder.who.empty() ? "an unnamed client" : holder.who) +
+         (holder.reason.empty() ? "" : " (" + holder.reason + ")");
+}
+
+std::string how_to_break(const Queue& queue, const std::string& cell) {
+  return how_to_break_lock(cell, queue.named, queue.holders.front().token);
+}
+
+void print_queues(Output& out, const std::vector<OwnedQueues>& ensembles, int64_t now_ms) {
+  Table table({"KIND", "PATH", "PLACE", "WHO", "REASON", "AGE", "SESSION", "CLIENT", "SERVER",
+               "TOKEN", "STATE", "LEASE"});
   table.right(5);
   Json json = Json::array();
-  for (const Queue& queue : queues) {
-    Json entry = {{"kind", name_of(queue.kind)}, {"path", queue.named}, {"queue", queue.path}};
-    entry["holders"] = Json::array();
-    entry["waiters"] = Json::array();
-    const auto add = [&](const Contender& contender, const Cell& place, const char* list) {
-      const auto found = places.find(contender.session);
-      const SessionPlace at = found == places.end() ? SessionPlace{} : found->second;
-      table.add({name_of(queue.kind), queue.named, place, contender.who, contender.reason,
-                 age_text(now_ms - contender.since_ms), hex_number(contender.session), at.client,
-                 at.server, hex_number(contender.token)});
-      entry[list].push_back(contender_json(contender, places));
-    };
-    const bool election = queue.kind == Queue::Kind::kElection;
-    for (const Contender& one : queue.holders) {
-      add(one, Cell(election ? "leads" : "holds", Colour::kGood), "holders");
+  std::vector<std::string> notes;
+  for (const auto& [cell, queues, owners] : ensembles) {
+    for (const Queue& queue : queues) {
+      json.push_back(add_queue(table, queue, owners, now_ms));
+      const std::string trouble = owners.trouble_of(queue.holders.front().session);
+      if (trouble.empty()) continue;
+      notes.push_back(queue.named + ": " + trouble + "; " + how_to_break(queue, cell));
     }
-    size_t place = 0;
-    for (const Contender& one : queue.waiters) {
-      add(one, Cell("waits " + std::to_string(++place), Colour::kDim), "waiters");
-    }
-    json.push_back(std::move(entry));
   }
   out.print(table, json);
+  for (const std::string& note : notes) out.note(note);
 }
 
 }  // namespace topod::ctl

@@ -1,15 +1,14 @@
-// Locks and elections as an operator sees them: every queue of ephemeral sequential znodes, who
-// stands first, who waits, and through which connection. Pure functions.
+// Locks and elections as an operator sees them: the holders and waiters of each queue. Only
+// `read_queues` does I/O.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "tools/ctl/cli/output.h"
 #include "tools/ctl/cli/znodes.h"
+#include "tools/ctl/locks/owners.h"
 
 namespace topod::ctl {
 
@@ -18,8 +17,8 @@ struct Contender {
   std::string who;     // user@host, or what a candidate calls itself
   std::string reason;  // of a lock
   int64_t since_ms = 0;
-  int64_t session = 0;
-  int64_t token = 0;  // the znode's czxid
+  int64_t session = 0;  // 0 for a permanent key
+  int64_t token = 0;    // the znode's czxid
 };
 
 struct Queue {
@@ -32,19 +31,22 @@ struct Queue {
 };
 [[nodiscard]] const char* name_of(Queue::Kind kind);
 
-// Queues among these, which were read with the data of ephemeral znodes at least.
+// The znodes that may be contenders must have been read with their data.
 [[nodiscard]] std::vector<Queue> find_queues(const std::vector<Znode>& znodes);
+// A root that does not exist has no queues.
+[[nodiscard]] Result<std::vector<Queue>> read_queues(Znodes& znodes, const std::string& root);
 
-// Where a session is connected.
-struct SessionPlace {
-  std::string client;
-  std::string server;
+// "vitess@host (SwitchWrites)"
+[[nodiscard]] std::string holder_text(const Contender& holder);
+// Tells how to break the lock of the first holder. `cell` is empty for the global ensemble.
+[[nodiscard]] std::string how_to_break(const Queue& queue, const std::string& cell);
+
+// The queues of one ensemble, and their owners.
+struct OwnedQueues {
+  std::string cell;
+  std::vector<Queue> queues;
+  Owners owners;
 };
-using SessionPlaces = std::map<int64_t, SessionPlace>;
-// Adds what a server's answer to "cons" tells.
-void read_cons(std::string_view text, const std::string& server, SessionPlaces& places);
-
-void print_queues(Output& out, const std::vector<Queue>& queues, const SessionPlaces& places,
-                  int64_t now_ms);
+void print_queues(Output& out, const std::vector<OwnedQueues>& ensembles, int64_t now_ms);
 
 }  // namespace topod::ctl

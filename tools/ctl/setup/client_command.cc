@@ -346,18 +346,18 @@ Result<void> must_fit_deployment(Context& context, const RunningServer& server,
                      options.yes);
 }
 
-Result<void> save_client_context(const ClientOptions& options,
+Result<void> save_client_context(const Context& context, const ClientOptions& options,
                                  const std::vector<std::string>& addresses,
                                  const ClientFiles& files) {
   if (!options.adds_context) return {};
-  auto saved = save_context({options.name,
-                             fmt::to_string(fmt::join(addresses, ",")),
-                             "",
-                             files.has_password ? files.own : "",
-                             {files.ca, files.has_password ? "" : files.own}});
+  const std::string path = config_file_of(context.options());
+  auto saved = save_context(path, {options.name,
+                                   fmt::to_string(fmt::join(addresses, ",")),
+                                   "",
+                                   files.has_password ? files.own : "",
+                                   {files.ca, files.has_password ? "" : files.own}});
   if (saved && !*saved && !options.ensures) {
-    saved =
-        failure(ExitCode::kConflict, usual_config_file() + " has [" + options.name + "] already");
+    saved = failure(ExitCode::kConflict, path + " has [" + options.name + "] already");
   }
   if (saved) return {};
   return failure(saved.error().code, "the client's files were written, but " + saved.error().what);
@@ -386,7 +386,7 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
   }
   if (options.ensures && are_files_current(files, authority, list, options.name, access)) {
     const auto members = TRY(read_members(server.znodes()));
-    TRY(save_client_context(options, client_addresses(settings, members), files));
+    TRY(save_client_context(context, options, client_addresses(settings, members), files));
     say(context, files.own + " is valid, and nothing was changed.");
     return done_with(
         context,
@@ -403,7 +403,7 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
       TRY(options.has_password ? new_password(server, options.name)
                                : new_certificate(context, server, authority, options, access));
   TRY(write_owned(files.own, own, of_who_typed(0600)));
-  TRY(save_client_context(options, target.addresses, files));
+  TRY(save_client_context(context, options, target.addresses, files));
   return print_client(context, options, access, target, files);
 }
 
@@ -461,6 +461,7 @@ Result<int> run_client_remotely(Context& context, const ClientOptions& options) 
 }
 
 Result<int> run_client(Context& context, const ClientOptions& options) {
+  if (options.adds_context) context.allow_missing_config();
   if (options.revokes && options.adds_context) {
     return failure(ExitCode::kUsage, "--revoke excludes --save-context: remove one of them");
   }

@@ -1,5 +1,7 @@
 #include "tools/ctl/setup/commands.h"
 
+#include "proto/base/address.h"
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -46,6 +48,12 @@ void declare_new_server(CLI::App& app, NewServer& server) {
   app.add_option("--client-port", server.client_port, "port for clients (default: 2181)")
       ->type_name("PORT")
       ->check(is_port);
+  app.add_option("--client-address", server.client_address,
+                 "the only address on which to listen for clients (default: all)")
+      ->type_name("HOST")
+      ->check([](const std::string& host) {
+        return is_host(host) ? "" : "give a host name or an IP address, without a port: " + host;
+      });
   app.add_option("--peer-port", server.peer_port, "port for other members (default: 2888)")
       ->type_name("PORT")
       ->check(is_port);

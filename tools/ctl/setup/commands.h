@@ -53,7 +53,7 @@ using ServerCheck = std::function<Result<bool>(const RunningServer&)>;
 
 // Adds a section to topoctl's configuration file, with absolute paths. Returns false if an equal
 // section exists.
-[[nodiscard]] Result<bool> save_context(Sphere sphere);
+[[nodiscard]] Result<bool> save_context(const std::string& path, Sphere sphere);
 
 // Of members, for a file.
 [[nodiscard]] std::string new_secret();

@@ -39,6 +39,8 @@ Result<int> run_save_context(Context& context, const SaveContextOptions& options
     return failure(ExitCode::kUsage,
                    "give the servers to save with --servers, and their TLS options");
   }
+  const std::string path = config_file_of(given);
+  context.allow_missing_config();
   // This also proves that the options work.
   const std::string deployment = TRY(context.deployment())->identity.deployment;
   const std::string name = options.name.empty() ? deployment : options.name;
@@ -47,20 +49,24 @@ Result<int> run_save_context(Context& context, const SaveContextOptions& options
                    "these servers belong to no deployment: give the context a NAME");
   }
   const bool is_new =
-      TRY(save_context({name, given.servers, given.root, given.auth_file, given.tls}));
-  context.out().print_done(fmt::format("context {} is in {}", name, usual_config_file()),
-                           {{"context", name}, {"file", usual_config_file()}, {"changed", is_new}});
+      TRY(save_context(path, {name, given.servers, given.root, given.auth_file, given.tls}));
+  context.out().print_done(fmt::format("context {} is in {}", name, path),
+                           {{"context", name}, {"file", path}, {"changed", is_new}});
   return kDone;
 }
 
 }  // namespace
 
-Result<bool> save_context(Sphere sphere) {
+Result<bool> save_context(const std::string& path, Sphere sphere) {
   for (std::string* file :
        {&sphere.auth_file, &sphere.tls.ca, &sphere.tls.certificate, &sphere.tls.key}) {
     if (!file->empty() && !file->starts_with("~/")) *file = std::filesystem::absolute(*file);
   }
-  const std::string path = usual_config_file();
+  std::error_code ignored;
+  if (path == "-" || std::filesystem::is_other(path, ignored)) {
+    return failure(ExitCode::kUsage, "the context cannot be saved, because " + path +
+                                         " is not a regular file: name one with --config");
+  }
   std::string text = read_file(path).value_or("");
   const auto known = TRY(parse_config_file(text, path));
   if (const auto same = known.spheres.find(sphere.name); same != known.spheres.end()) {
@@ -74,13 +80,14 @@ Result<bool> save_context(Sphere sphere) {
 }
 
 Command save_context_command() {
-  return {"save-context",
-          group::kSetup,
-          "save --servers and the credentials as a context",
-          "Checks that they work, and adds them to ~/.config/topoctl/config. The first context\n"
-          "becomes the default.",
-          "topoctl --servers g1,g2,g3 --tls-ca ca.pem --tls-cert alice.pem save-context",
-          with_options(declare_save_context, run_save_context)};
+  return {
+      "save-context",
+      group::kSetup,
+      "save --servers and the credentials as a context",
+      "Checks that they work, and adds them to the file of --config or TOPOCTL_CONFIG, or else\n"
+      "to ~/.config/topoctl/config. The first context becomes the default.",
+      "topoctl --servers g1,g2,g3 --tls-ca ca.pem --tls-cert alice.pem save-context",
+      with_options(declare_save_context, run_save_context)};
 }
 
 }  // namespace topod::ctl

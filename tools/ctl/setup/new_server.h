@@ -20,6 +20,7 @@ struct NewServer {
   std::string key_store;
   bool skips_backups = false;
   bool ensures = false;
+  std::string client_address = {};  // empty: the client ports listen on all addresses
 };
 
 // Fails if a server could not be made so. Afterwards the key store is named by its whole path.

@@ -73,12 +73,20 @@ std::string own_settings(const Installation& place, const NewServer& server, uin
   return lines + fmt::format("serverId={}\nbeginsEmpty=false\n", number);
 }
 
+std::string port_settings(const std::string& key, int port, const NewServer& server) {
+  return setting(key, std::to_string(port)) +
+         (server.client_address.empty() ? "" : setting(key + "Address", server.client_address));
+}
+
 // With the port of its clients, so that the ensemble can tell them where it is.
 std::string own_lines(const NewServer& server, uint32_t number, std::string_view role,
                       bool has_only_tls) {
+  const std::string clients = server.client_address.empty()
+                                  ? std::to_string(server.client_port)
+                                  : to_string(HostPort{server.client_address, server.client_port});
   std::string lines =
       fmt::format("server.{}={}{};{}{}\n", number, peer_place(server.address, server.peer_port),
-                  role, has_only_tls ? ";" : "", server.client_port);
+                  role, has_only_tls ? ";" : "", clients);
   if (!server.cell.empty()) lines += fmt::format("cell.{}={}\n", number, server.cell);
   return lines;
 }
@@ -119,7 +127,7 @@ std::string peer_place(const std::string& host, uint16_t peer_port) {
 std::string first_settings(const Installation& place, const NewServer& server, bool takes_passwords,
                            const std::string& trust_store) {
   std::string text = fmt::format(kHead, "init") + own_settings(place, server, 1, true);
-  text += fmt::format("secureClientPort={}\nsslQuorum=true\n", server.client_port);
+  text += port_settings("secureClientPort", server.client_port, server) + "sslQuorum=true\n";
   text += kRequestLimit;
   if (!server.key_store.empty()) text += setting("ssl.keyStore.location", server.key_store);
   if (!trust_store.empty()) text += setting("ssl.trustStore.location", trust_store);
@@ -147,9 +155,9 @@ std::string newcomer_settings(const Installation& place, const NewServer& server
   std::string text = fmt::format(kHead, "join") +
                      own_settings(place, server, response.server, !response.authority.empty());
   text +=
-      setting(has_only_tls ? "secureClientPort" : "clientPort", std::to_string(server.client_port));
+      port_settings(has_only_tls ? "secureClientPort" : "clientPort", server.client_port, server);
   if (!has_only_tls && response.secure_client_port >= 0) {
-    text += setting("secureClientPort", std::to_string(response.secure_client_port));
+    text += port_settings("secureClientPort", response.secure_client_port, server);
   }
   if (!response.trust_store.empty()) text += setting("ssl.trustStore.location", place.trust_file());
   return text + copied_settings(response, server.key_store) + response.members + kRoleComment +

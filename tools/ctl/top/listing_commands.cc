@@ -115,6 +115,22 @@ struct ListedWatch {
   auto operator<=>(const ListedWatch&) const = default;
 };
 
+// In wchc and wche, each watcher is followed by its paths, which are indented by a tab.
+template <class Visit>
+void for_each_watch(const std::string& listing, const std::string& subtree, Visit visit) {
+  std::string watcher;
+  for (const std::string& line : split(listing, '\n')) {
+    if (!line.starts_with('\t')) {
+      watcher = line;
+      continue;
+    }
+    const std::string path = line.substr(1);
+    if (subtree == "/" || path == subtree || path == subtree + "*" || is_below(path, subtree)) {
+      visit(watcher, path);
+    }
+  }
+}
+
 Result<int> run_watches(Context& context, const WatchesOptions& options) {
   std::vector<ListedWatch> watches;
   const auto add = [&](const MemberReport& member, const Asking& asking) -> Result<void> {
@@ -123,19 +139,20 @@ Result<int> run_watches(Context& context, const WatchesOptions& options) {
     for (const Connection& one : connections_in(listing_of(member, "cons", asking).value_or(""))) {
       clients[one.session] = one.peer;
     }
-    // A session's id is followed by its paths, each indented by a tab.
-    std::string session;
-    for (const std::string& line : split(wchc, '\n')) {
-      if (!line.starts_with('\t')) {
-        session = line;
-        continue;
-      }
-      const std::string path = line.substr(1);
-      if (options.path != "/" && path != options.path && !is_below(path, options.path)) continue;
+    for_each_watch(wchc, options.path, [&](const std::string& session, const std::string& path) {
       if (options.session.empty() || parse_number(session) == parse_number(options.session)) {
         watches.push_back({path, session, clients[session], member.address});
       }
+    });
+    if (!options.session.empty()) return {};
+    if (!member.lists_etcd_clients()) {
+      context.out().note(name_of(member) + " cannot list etcd watches: that needs topod 0.3.0");
+      return {};
     }
+    const std::string wche = TRY(listing_of(member, "wche", asking));
+    for_each_watch(wche, options.path, [&](const std::string& peer, const std::string& key) {
+      watches.push_back({key, "etcd", peer, member.address});
+    });
     return {};
   };
   const int code = TRY(visit_members(context, add));
@@ -171,9 +188,9 @@ std::vector<Command> listing_commands() {
       {"watches", group::kServers, "list the watched paths of all members, with their sessions",
        "Requires wchc in 4lw.commands.whitelist. As in ZooKeeper, one-time watches on children "
        "are\n"
-       "not listed, and neither are the watches of etcd clients. `topoctl top --sort watches` "
-       "shows\n"
-       "the number of watches for each client.",
+       "not listed. A watch of an etcd client has the session \"etcd\", and ends in * if it covers "
+       "a\n"
+       "range of keys. `topoctl top --sort watches` shows the number of watches for each client.",
        "topoctl watches /vitess/zone1\n"
        "topoctl watches --session 0x100000a3f2b0001 -o json",
        reading(declare_watches, run_watches)},

@@ -121,6 +121,9 @@ std::vector<Difference> compare(const Exported& left, const Exported& right,
         if (options.keeps_null ? a->second.data != b->second.data
                                : a->second.data.value_or("") != b->second.data.value_or("")) {
           differences.push_back({Kind::kData, a->first});
+        } else if (counts(a->second) != counts(b->second) && a->second.data && b->second.data) {
+          // etcd's mirror copies a key without its lease.
+          differences.push_back({counts(a->second) ? Kind::kOnlyLeft : Kind::kOnlyRight, a->first});
         }
         const bool has_acls = a->second.has_acls && b->second.has_acls;
         if (options.acls && has_acls)

@@ -81,7 +81,9 @@ class Grouping {
         }
       }
     }
-    for (const Finding& finding : records_) add_record(finding);
+    for (const Finding& finding : records_) {
+      if (is_trouble(finding)) add_record(finding);
+    }
     return std::move(incidents_);
   }
 
@@ -243,6 +245,21 @@ class Grouping {
   std::vector<Incident> incidents_;
 };
 
+std::optional<Incident> abandoned(std::string_view root, const Queue& queue, const Owners& owners) {
+  const Contender& holder = queue.holders.front();
+  const std::string why = owners.trouble_of(holder.session);
+  if (why.empty()) return std::nullopt;
+  Incident incident{Severity::kWarning,
+                    "lock on " + lock_name(root, queue.named),
+                    why,
+                    "If " + holder_text(holder) + " is no longer at work, break the lock.",
+                    {"locks", "break", "--token", hex_number(holder.token), queue.named},
+                    "#/locks"};
+  incident.id = "lock.abandoned";
+  incident.since_ms = holder.since_ms;
+  return incident;
+}
+
 std::optional<Incident> waited_for(std::string_view root, const Queue& queue, int64_t now_ms) {
   if (queue.kind != Queue::Kind::kLock || queue.waiters.empty() || queue.holders.empty()) {
     return std::nullopt;
@@ -272,9 +289,9 @@ std::vector<Incident> incidents_of(const std::vector<JudgedEnsemble>& ensembles,
                                    const EnsembleQueues& global_queues, int64_t now_ms) {
   std::vector<Incident> incidents = Grouping(ensembles, topology, records).run();
   for (const Queue& queue : global_queues.queues) {
-    if (auto incident = waited_for(topology.root, queue, now_ms)) {
-      incidents.push_back(std::move(*incident));
-    }
+    auto incident = abandoned(topology.root, queue, global_queues.owners);
+    if (!incident) incident = waited_for(topology.root, queue, now_ms);
+    if (incident) incidents.push_back(std::move(*incident));
   }
   std::stable_sort(incidents.begin(), incidents.end(),
                    [](const Incident& a, const Incident& b) { return a.severity < b.severity; });

@@ -23,18 +23,6 @@ constexpr int64_t kDayAgainMs = 10 * kMinuteMs;
 constexpr int kLooksBetween = 15;
 constexpr auto kLookBetween = milliseconds(50);
 
-SessionPlaces places_of(const std::vector<MemberReport>& reports, const client::Tls* tls) {
-  SessionPlaces places;
-  for (const MemberReport& report : reports) {
-    const auto address = client::parse_addresses(report.endpoint());
-    if (!report.answers() || !address) continue;
-    const auto text =
-        client::four_letter_word(address->front(), "cons", milliseconds(kAnswerMs), tls);
-    if (text) read_cons(*text, report.address, places);
-  }
-  return places;
-}
-
 // Asks each member once, and again after an outage, in which its machine may have been replaced.
 void update_host_names(MemberPoller::Round& round) {
   constexpr std::string_view kKey = "host.name=";
@@ -117,7 +105,7 @@ void MemberPoller::run() {
   while (!is_ended_) {
     round.reports = ask_members(servers_, {kAnswerMs, tls_.get()});
     update_host_names(round);
-    round.places = wants_places_ ? places_of(round.reports, tls_.get()) : SessionPlaces();
+    round.owners = wants_owners_ ? ask_owners(round.reports, {kAnswerMs, tls_.get()}) : Owners();
     round.at_ms = wall_ms();
     ++round.number;
     follow_records(round);

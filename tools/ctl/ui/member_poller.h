@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/member.h"
-#include "tools/ctl/locks/queues.h"
+#include "tools/ctl/locks/owners.h"
 #include "tools/ctl/ui/stats.h"
 
 namespace topod::ctl::ui {
@@ -38,7 +38,7 @@ class MemberPoller {
     std::vector<MemberReport> reports;
     // What the members that answer call their machines, by address. A name may be empty.
     std::map<std::string, std::string> host_names;
-    SessionPlaces places;  // of sessions, while somebody wants to know them
+    Owners owners;  // empty unless `want_owners` is set
     // The last hour, and what clients are compared with. Asked for each `Stats::kStepMs`, and
     // counted.
     std::shared_ptr<const Records> records = std::make_shared<Records>();
@@ -47,7 +47,7 @@ class MemberPoller {
   };
   [[nodiscard]] Round last() const;
   // Where sessions are connected takes long to tell if there are many.
-  void want_places(bool wanted) { wants_places_ = wanted; }
+  void want_owners(bool wanted) { wants_owners_ = wanted; }
 
  private:
   void run();
@@ -59,7 +59,7 @@ class MemberPoller {
   const std::shared_ptr<client::Tls> tls_;
   const std::function<void()> on_change_;
   std::atomic<bool> is_ended_ = false;
-  std::atomic<bool> wants_places_ = false;
+  std::atomic<bool> wants_owners_ = false;
 
   // Of the thread. Records come in their own time: a member that dies is to be seen at once.
   Records day_before_;  // of who asks for them, as the next

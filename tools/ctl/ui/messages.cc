@@ -25,15 +25,16 @@ Json shard_json(const std::string& name, const Record& record) {
           {"version", record.stat.version}};
 }
 
-Json contender_json(const Contender& one, const SessionPlaces& places) {
-  const auto place = places.find(one.session);
-  const SessionPlace at = place == places.end() ? SessionPlace{} : place->second;
+Json contender_json(const Contender& one, const Owners& owners) {
+  const Owner at = owners.of(one.session);
   return {{"who", one.who},
           {"reason", one.reason},
           {"since", one.since_ms},
           {"session", hex_number(one.session)},
           {"client", at.client},
           {"server", at.server},
+          {"state", name_of(owners.state_of(one.session))},
+          {"lease", at.lease ? at.lease->text() : ""},
           {"token", hex_number(one.token)},
           {"path", one.path}};
 }
@@ -127,10 +128,15 @@ Json tablets_message(const std::string& name, const CellView& cell) {
                     {"type", string_of(record.value, "type")},
                     {"host", string_of(record.value, "hostname")}});
   }
-  return {{"type", "tablets"}, {"cell", name}, {"list", std::move(list)}};
+  return {{"type", "tablets"},
+          {"cell", name},
+          {"list", std::move(list)},
+          {"traffic", traffic_of(cell)}};
 }
 
 std::string lock_name(std::string_view root, const std::string& path) {
+  const std::string workflows = join_path(root, "internal/named_locks");
+  if (is_below(path, workflows)) return "workflow " + path.substr(workflows.size() + 1);
   const std::string keyspaces = join_path(root, "keyspaces");
   if (!is_below(path, keyspaces)) return path;
   std::string name = path.substr(keyspaces.size() + 1);
@@ -152,10 +158,10 @@ Json queues_message(std::string_view root, const std::vector<EnsembleQueues>& al
                    {"waiters", Json::array()},
                    {"past", Json::array()}};
       for (const Contender& who : queue.holders) {
-        json["holders"].push_back(contender_json(who, one.places));
+        json["holders"].push_back(contender_json(who, one.owners));
       }
       for (const Contender& who : queue.waiters) {
-        json["waiters"].push_back(contender_json(who, one.places));
+        json["waiters"].push_back(contender_json(who, one.owners));
       }
       const auto before = past.find(one.ensemble + queue.path);
       for (const PastHold& hold : before == past.end() ? std::vector<PastHold>() : before->second) {

@@ -34,7 +34,7 @@ struct PastHold {
 struct EnsembleQueues {
   std::string ensemble;
   std::vector<Queue> queues;
-  SessionPlaces places;
+  Owners owners;
 };
 [[nodiscard]] Json queues_message(std::string_view root, const std::vector<EnsembleQueues>& all,
                                   const std::map<std::string, std::vector<PastHold>>& past);

@@ -230,7 +230,7 @@ void ToposphereMonitor::look_at_queues(Ensemble& one, const std::vector<Znode>& 
   std::vector<Queue> queues = find_queues(znodes);
   note_past_holds(one.name, one.queues.queues, queues);
   one.queues.queues = std::move(queues);
-  one.poller->want_places(!one.queues.queues.empty());
+  one.poller->want_owners(!one.queues.queues.empty());
   changes_.take("queues " + one.name, facts_of(root_, one.queues), wall_ms());
 }
 
@@ -267,7 +267,7 @@ bool ToposphereMonitor::look_at_members(Ensemble& one) {
   if (was_silent != (one.judged.members.silent_since_ms() != 0)) must_check_ = true;
   one.judged.findings = doctor::as_of_now(doctor::judge(
       *round.records, round.reports, {round.at_ms - kRecentMs, round.at_ms}, one.name == kGlobal));
-  one.queues.places = std::move(round.places);
+  one.queues.owners = std::move(round.owners);
   if (one.judged.same_as.empty()) {
     changes_.take("members " + one.name, facts_of(one.name, one.judged.members), round.at_ms);
   }

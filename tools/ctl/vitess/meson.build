@@ -1,5 +1,7 @@
 ctl_sources += files(
   'cell_members.cc',
+  'routing_check.cc',
+  'serving_check.cc',
   'topology.cc',
   'topology_check.cc',
 )

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <span>
 
+#include "server/state/etcd/keys.h"
 #include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/nodes/inheritance.h"
@@ -27,8 +29,7 @@ struct NamedThing {
 constexpr std::array kGlobalThings = {
     NamedThing{"cells/*", "CellInfo"}, NamedThing{"cells_aliases/*", "CellsAlias"},
     NamedThing{"keyspaces/*", "Keyspace"}, NamedThing{"keyspaces/*/shards/*", "Shard"}};
-constexpr std::array kCellThings = {NamedThing{"tablets/*", "Tablet"},
-                                    NamedThing{"keyspaces/*", "SrvKeyspace"}};
+constexpr std::array kCellThings = {NamedThing{"tablets/*", "Tablet"}};
 
 std::vector<Unrecorded> find_unrecorded(const std::string& root, const std::vector<Znode>& znodes,
                                         std::span<const NamedThing> things) {
@@ -52,10 +53,9 @@ std::optional<Record> record_of(Topology& topology, const Znode& znode,
   if (!type) return std::nullopt;
   auto value = decode_record(*type, znode.data ? std::string_view(*znode.data) : "");
   if (!value) {
-    topology.troubles.push_back(
-        {Finding::Severity::kProblem, znode.path, value.error(),
-         "revert it from the history or a backup, or write it again from a JSON file: " +
-             command_in(cell, "put --json -f FILE") + " " + shell_operand(znode.path)});
+    topology.troubles.push_back({Finding::Severity::kProblem, znode.path, value.error(),
+                                 "write it again with `put --json`, or " +
+                                     how_to_undo(cell, {znode.path, {}, znode.stat})});
     return std::nullopt;
   }
   return Record{znode.path, std::move(*value), znode.stat};
@@ -76,14 +76,31 @@ void add_keyspace_file(Topology& topology, const std::vector<std::string>& parts
   }
 }
 
+// Every record is decoded, so that a corrupt one is reported.
+void add_other_file(Topology& topology, const Znode& znode) {
+  const auto record = record_of(topology, znode);
+  if (!record) return;
+  for (const RuleKind& kind : kRuleKinds) {
+    if (znode.path == join_path(topology.root, kind.path)) topology.rules[kind.field] = *record;
+  }
+}
+
 }  // namespace
+
+bool is_vitess_lock_key(const Znode& znode) {
+  return znode.data && state::is_vitess_lock_queue(parent_of(znode.path));
+}
 
 void add_global(Topology& topology, const std::string& root, const std::vector<Znode>& znodes) {
   topology.root = root;
   topology.unrecorded = find_unrecorded(root, znodes, kGlobalThings);
   for (const Znode& znode : znodes) {
     const std::vector<std::string> parts = components(root, znode.path);
-    if (parts.size() == 3 && parts[0] == "cells" && parts[2] == "CellInfo") {
+    if (is_vitess_lock_key(znode) && znode.stat.ephemeral_owner == 0) {
+      topology.permanent_locks.push_back({znode.path, {}, znode.stat});
+    } else if (is_vitess_lock_key(znode)) {
+      topology.locked.emplace(parent_of(parent_of(znode.path)));
+    } else if (parts.size() == 3 && parts[0] == "cells" && parts[2] == "CellInfo") {
       CellView& cell = topology.cells[parts[1]];
       if (auto record = record_of(topology, znode)) cell.info = std::move(*record);
       cell.servers = cell.recorded_servers();
@@ -93,7 +110,7 @@ void add_global(Topology& topology, const std::string& root, const std::vector<Z
     } else if (parts.size() >= 2 && parts[0] == "keyspaces") {
       add_keyspace_file(topology, parts, znode);
     } else if (!parts.empty()) {
-      (void)record_of(topology, znode);  // for what may be wrong with it
+      add_other_file(topology, znode);
     }
   }
 }
@@ -123,6 +140,7 @@ void add_cell(Topology& topology, const std::string& name, const std::vector<Zno
 }
 
 void bypass_proxies(Topology& topology, const Registry& registry) {
+  topology.registry = registry;
   for (auto& [name, cell] : topology.cells) {
     cell.servers = direct_servers(registry, name, cell.recorded_servers());
   }
@@ -130,6 +148,21 @@ void bypass_proxies(Topology& topology, const Registry& registry) {
 
 std::string command_in(const std::string& cell, const std::string& command) {
   return "topoctl " + command + (cell.empty() ? "" : " --cell=" + shell_word(cell));
+}
+
+std::string how_to_break_lock(const std::string& cell, const std::string& path, int64_t token) {
+  return "if the holder is no longer at work, break the lock: " + command_in(cell, "locks break") +
+         " --token " + hex_number(token) + " " + shell_operand(path);
+}
+
+std::string how_to_undo(const std::string& cell, const Record& record) {
+  return "take back the record's last change: " + command_in(cell, "undo") + " " +
+         hex_number(record.stat.mzxid) + " " + shell_operand(record.path);
+}
+
+std::string how_to_undelete(const std::string& cell, const std::string& path) {
+  return "if the record was deleted by mistake, this prints the command that restores it: " +
+         command_in(cell, "history") + " " + shell_operand(path);
 }
 
 // ---- reading -----------------------------------------------------------------------------------
@@ -175,12 +208,7 @@ Result<Topology> read_topology(Context& context, const TopologyParts& parts) {
     }
   }
   add_global(topology, root, all);
-  const auto has_loopback = [](const auto& cell) {
-    return !loopback_port(cell.second.servers).empty();
-  };
-  if (std::ranges::any_of(topology.cells, has_loopback)) {
-    bypass_proxies(topology, TRY(context.deployment())->cells);
-  }
+  bypass_proxies(topology, TRY(context.deployment())->cells);
   for (const std::string& name : parts.only) {
     if (!topology.cells.contains(name)) return no_cell(name);
   }
@@ -249,6 +277,26 @@ std::string string_of(const Json& record, const char* field) {
   const auto found = record.find(field);
   if (found == record.end()) return {};
   return found->is_string() ? found->get<std::string>() : found->dump();
+}
+
+const Json& field_of(const Json& record, std::string_view field) {
+  static const Json kMissing = Json::object();
+  const auto found = record.find(field);
+  return found == record.end() ? kMissing : *found;
+}
+
+Traffic traffic_of(const CellView& cell) {
+  Traffic traffic;
+  for (const auto& [keyspace, record] : cell.srv_keyspaces) {
+    for (const Json& partition : field_of(record.value, "partitions")) {
+      std::string type = string_of(partition, "served_type");
+      for (char& letter : type) letter = static_cast<char>(std::tolower(letter));
+      for (const Json& shard : field_of(partition, "shard_references")) {
+        traffic[keyspace + "/" + string_of(shard, "name")].insert(type);
+      }
+    }
+  }
+  return traffic;
 }
 
 std::string alias_text(const Json& alias) {

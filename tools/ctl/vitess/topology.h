@@ -3,6 +3,7 @@
 // Plain values; pure functions but for read_topology.
 #pragma once
 
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -53,11 +54,25 @@ struct KeyspaceView {
   std::map<std::string, Record> shards;
 };
 
+// One kind of routing rules.
+struct RuleKind {
+  const char* path;   // below the global root
+  const char* field;  // of SrvVSchema
+};
+inline constexpr std::array kRuleKinds = {
+    RuleKind{"RoutingRules", "routing_rules"}, RuleKind{"ShardRoutingRules", "shard_routing_rules"},
+    RuleKind{"routing_rules/keyspace/Rules", "keyspace_routing_rules"},
+    RuleKind{"MirrorRules", "mirror_rules"}};
+
 struct Topology {
   std::string root;
   std::map<std::string, CellView> cells;
   std::map<std::string, Record> aliases;  // of groups of cells
   std::map<std::string, KeyspaceView> keyspaces;
+  std::map<std::string, Record> rules;  // by the field of SrvVSchema that has their copy
+  std::set<std::string> locked;         // the directories whose lock a session or a lease holds
+  std::vector<Record> permanent_locks;  // the keys in lock queues that have neither
+  Registry registry;
   std::vector<Unrecorded> unrecorded;  // in the global topology
   std::vector<Finding> troubles;       // records that could not be decoded
 };
@@ -65,11 +80,21 @@ struct Topology {
 // Takes what it knows from the znodes below `root`, which were read with their data.
 void add_global(Topology& topology, const std::string& root, const std::vector<Znode>& znodes);
 void add_cell(Topology& topology, const std::string& cell, const std::vector<Znode>& znodes);
-// Gives each cell its `direct_servers`.
+// Stores the registry, and gives each cell its `direct_servers`.
 void bypass_proxies(Topology& topology, const Registry& registry);
 
 // A topoctl command with the option that selects the servers of `cell`, unless that is empty.
 [[nodiscard]] std::string command_in(const std::string& cell, const std::string& command);
+
+// Advice that ends in a command: for a lock whose holder has this token, for a record whose last
+// change was wrong, and for a record that was deleted.
+[[nodiscard]] std::string how_to_break_lock(const std::string& cell, const std::string& path,
+                                            int64_t token);
+[[nodiscard]] std::string how_to_undo(const std::string& cell, const Record& record);
+[[nodiscard]] std::string how_to_undelete(const std::string& cell, const std::string& path);
+
+// Whether Vitess would wait for this znode, which must have been read with its data.
+[[nodiscard]] bool is_vitess_lock_key(const Znode& znode);
 
 struct TopologyParts {
   bool keyspaces = true;
@@ -107,5 +132,10 @@ struct TopologyParts {
 [[nodiscard]] std::string address_of(const Json& tablet, const char* port);
 // "-80", "80-", "-" from a key range.
 [[nodiscard]] std::string range_text(const Json& record);
+// A repeated field, a map or a message of a record. A missing field is an empty object.
+[[nodiscard]] const Json& field_of(const Json& record, std::string_view field);
+// The tablet types, in lower case, that the vtgates of a cell route to each "keyspace/shard".
+using Traffic = std::map<std::string, std::set<std::string>>;
+[[nodiscard]] Traffic traffic_of(const CellView& cell);
 
 }  // namespace topod::ctl

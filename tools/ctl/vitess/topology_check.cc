@@ -30,15 +30,17 @@ std::string place_of(const Json& tablet) {
   return string_of(tablet, "keyspace") + "/" + string_of(tablet, "shard");
 }
 
-// Vitess ignores trailing zero bytes in the bound of a key range, which is given in hex.
-std::string normalized(std::string bound) {
-  while (bound.ends_with("00")) bound.resize(bound.size() - 2);
-  return bound;
-}
-
-std::string how_to_reach(const std::string& name, const CellView& cell) {
+std::string how_to_reach(const Registry& registry, const std::string& name, const CellView& cell) {
   if (cell.info.path.empty()) return "write a valid CellInfo record for it";
   const bool has_root = cell.root.starts_with('/');
+  const auto registered = registry.find(name);
+  if (has_root && registered != registry.end() &&
+      !share_server(cell.servers, registered->second.servers)) {
+    return "the registry has other servers for this cell. Correct the record, with --proxy-port "
+           "PORT if Vitess uses a proxy, and then restart Vitess: topoctl cell update "
+           "--cell-servers " +
+           shell_word(registered->second.servers) + " " + shell_operand(name);
+  }
   const bool needs_servers = has_root || cell.servers.empty();
   const bool keeps_record = has_root && names_proxy(cell.recorded_servers(), cell.servers);
   std::string advice = has_root && !cell.servers.empty() ? "start its servers, or " : "";
@@ -69,7 +71,11 @@ std::string how_to_list_tablets(const std::string& name, const CellView& cell, c
   const std::string guard =
       exists ? "--version " + std::to_string(found->second.stat.version) : "--create";
   return command_in(name, "put --json " + guard) + " " + shell_operand(path) + " " +
-         shell_word(record.dump(-1, ' ', false, Json::error_handler_t::replace));
+         json_word(record);
+}
+
+std::string how_to_reparent(const std::string& kind, const std::string& shard) {
+  return "run vtctldclient " + kind + "ReparentShard " + shell_operand(shard);
 }
 
 class Check {
@@ -81,12 +87,13 @@ class Check {
     for (const auto& [name, cell] : topology_.cells) check_cell(name, cell);
     for (const auto& [name, alias] : topology_.aliases) check_alias(alias);
     for (const auto& [name, keyspace] : topology_.keyspaces) {
-      check_ranges(name, keyspace);
       for (const auto& [shard, record] : keyspace.shards) check_shard(name, shard, record);
     }
     for (const auto& [name, cell] : topology_.cells) {
       if (cell.unreadable.empty()) check_contents(name, cell);
     }
+    check_serving(topology_, findings_);
+    check_routing(topology_, findings_);
     return std::move(findings_);
   }
 
@@ -101,8 +108,10 @@ class Check {
   void add_unrecorded(const Unrecorded& one, const std::string& cell = "") {
     const std::string record(one.record);
     problem(one.path, "the directory has no " + record + " record: Vitess lists it, and then fails",
-            "write its " + record +
-                " record again; if it was deleted on purpose, remove the leftovers: " +
+            "if it was deleted by mistake, `" + command_in(cell, "history") + " " +
+                shell_operand(join_path(one.path, record)) +
+                "` prints the command that restores it; if it was deleted on purpose, remove the "
+                "leftovers: " +
                 command_in(cell, "rm -r") + " " + shell_operand(one.path));
   }
 
@@ -115,7 +124,7 @@ class Check {
       problem(cell.info.path.empty() ? "cell " + name : cell.info.path,
               "cell " + name + (cell.servers.empty() ? "" : " at " + cell.servers) +
                   " cannot be read: " + cell.unreadable,
-              how_to_reach(name, cell));
+              how_to_reach(topology_.registry, name, cell));
       findings_.back().unreadable_cell = name;
     }
     for (const auto& [other_name, other] : topology_.cells) {
@@ -140,41 +149,13 @@ class Check {
     }
   }
 
-  // Shards that serve must cover all keyspace ids once.
-  void check_ranges(const std::string& name, const KeyspaceView& keyspace) {
-    std::vector<std::pair<std::string, std::string>> ranges;
-    for (const auto& [shard, record] : keyspace.shards) {
-      if (!record.value.value("is_primary_serving", false)) continue;
-      const Json range = record.value.value("key_range", Json::object());
-      ranges.emplace_back(normalized(string_of(range, "start")),
-                          normalized(string_of(range, "end")));
-    }
-    if (ranges.empty()) return;
-    std::sort(ranges.begin(), ranges.end());
-    bool whole = ranges.front().first.empty() && ranges.back().second.empty();
-    for (size_t i = 1; i < ranges.size(); ++i) {
-      whole = whole && ranges[i - 1].second == ranges[i].first && !ranges[i].first.empty();
-    }
-    if (whole) return;
-    std::string list;
-    for (const auto& [start, end] : ranges) {
-      list += list.empty() ? "" : ", ";
-      list += start;
-      list += "-";
-      list += end;
-    }
-    warning("keyspace " + name,
-            "the serving shards do not cover each keyspace id exactly once: " + list,
-            "finish or undo the resharding");
-  }
-
   void check_shard(const std::string& keyspace, const std::string& shard, const Record& record) {
     const std::string primary = alias_of(record.value, "primary_alias");
     const std::string here = keyspace + "/" + shard;
     if (primary.empty()) {
       if (record.value.value("is_primary_serving", false)) {
         warning(record.path, "the shard is serving but has no primary",
-                "reparent " + shell_word(here));
+                how_to_reparent("Planned", here));
       }
       return;
     }
@@ -182,21 +163,29 @@ class Check {
     const auto found = topology_.cells.find(cell);
     if (found != topology_.cells.end() && !found->second.unreadable.empty()) return;
     const Record* tablet = find_tablet(topology_, primary);
-    if (tablet == nullptr) {
+    if (found == topology_.cells.end()) {
+      problem(record.path, "its primary " + primary + " is in a cell that has no CellInfo record",
+              how_to_undelete("", cell_info_path(topology_.root, cell)));
+    } else if (tablet == nullptr) {
+      const std::string path = join_path(found->second.root, "tablets/" + primary + "/Tablet");
+      if (is_corrupt(topology_, path)) return;
       problem(record.path, "its primary " + primary + " has no tablet record",
-              "start that tablet, or reparent " + shell_word(here));
+              "restart that vttablet, or reparent " + shell_word(here) + " if it is gone; " +
+                  how_to_undelete(cell, path));
     } else if (place_of(tablet->value) != here) {
       problem(record.path, "its primary " + primary + " belongs to " + place_of(tablet->value),
-              "reparent " + shell_word(here));
+              "reparent " + shell_word(here) + "; if the Tablet record is wrong, " +
+                  how_to_undo(cell, *tablet));
     } else if (string_of(tablet->value, "type") != "PRIMARY") {
       problem(record.path,
               "its primary " + primary + " reports its type as " + string_of(tablet->value, "type"),
-              "reparent " + shell_word(here));
+              "restart that vttablet, or reparent " + shell_word(here) +
+                  "; if the record was edited by mistake, " + how_to_undo(cell, *tablet));
     } else if (tablet->value.contains("tablet_shutdown_time")) {
       warning(record.path,
               "its primary " + primary + " was shut down at " +
                   string_of(tablet->value, "tablet_shutdown_time"),
-              "start that tablet, or reparent " + shell_word(here));
+              "start that tablet, or " + how_to_reparent("Emergency", here));
     }
     const std::string end = range_text(record.value);
     if (shard.find('-') != std::string::npos && shard != end && end != "-") {
@@ -211,26 +200,7 @@ class Check {
     for (const auto& [place, record] : cell.replications) {
       check_replication(name, cell, place, record);
     }
-    for (const auto& [keyspace, record] : cell.srv_keyspaces) {
-      check_serving(name, keyspace, record);
-    }
-    for (const Unrecorded& one : cell.unrecorded) {
-      if (one.record != "SrvKeyspace") {
-        add_unrecorded(one, name);
-      } else if (has_tablets(cell, std::string(name_in(one.path)))) {
-        problem(one.path,
-                "the keyspace has no SrvKeyspace record: vtgates in " + name +
-                    " do not know the keyspace, which has tablets there",
-                "run vtctldclient RebuildKeyspaceGraph " + shell_operand(name_in(one.path)));
-      }
-    }
-    check_vschema(name, cell);
-  }
-
-  static bool has_tablets(const CellView& cell, const std::string& keyspace) {
-    return std::any_of(cell.tablets.begin(), cell.tablets.end(), [&](const auto& tablet) {
-      return string_of(tablet.second.value, "keyspace") == keyspace;
-    });
+    for (const Unrecorded& one : cell.unrecorded) add_unrecorded(one, name);
   }
 
   void check_tablet(const std::string& name, const CellView& cell, const std::string& alias,
@@ -238,6 +208,11 @@ class Check {
     const std::string own = alias_of(tablet.value, "alias");
     if (own != alias)
       problem(tablet.path, "the record belongs to tablet " + own, "restart the tablet");
+    // A tablet that has shut down has neither a host name nor ports.
+    if (tablet.value.contains("hostname") && address_of(tablet.value, "grpc").empty()) {
+      problem(tablet.path, "the record has no gRPC port, so vtgates cannot reach the tablet",
+              "restart the tablet, or " + how_to_undo(name, tablet));
+    }
     const std::string place = place_of(tablet.value);
     const Record* shard = find_shard(topology_, string_of(tablet.value, "keyspace"),
                                      string_of(tablet.value, "shard"));
@@ -285,64 +260,29 @@ class Check {
     }
   }
 
-  void check_serving(const std::string& cell, const std::string& keyspace, const Record& record) {
-    if (!topology_.keyspaces.contains(keyspace)) {
-      warning(record.path, "keyspace " + keyspace + " no longer exists",
-              command_in(cell, "rm") + " " + shell_operand(record.path));
-      return;
-    }
-    if (!record.value.contains("partitions")) return;
-    for (const Json& partition : record.value["partitions"]) {
-      for (const Json& reference : partition.value("shard_references", Json::array())) {
-        const std::string shard = string_of(reference, "name");
-        if (find_shard(topology_, keyspace, shard) != nullptr) continue;
-        problem(record.path,
-                "the record routes queries to shard " + shard + ", which does not exist",
-                "run vtctldclient RebuildKeyspaceGraph " + shell_operand(keyspace));
-        return;
-      }
-    }
-  }
-
-  void check_vschema(const std::string& name, const CellView& cell) {
-    if (!cell.srv_vschema) {
-      if (!cell.tablets.empty()) {
-        warning("cell " + name, "the cell has tablets but no SrvVSchema",
-                "run vtctldclient RebuildVSchemaGraph");
-      } else if (!topology_.keyspaces.empty() && cell.srv_keyspaces.empty() &&
-                 cell.replications.empty()) {
-        warning("cell " + name,
-                "the cell has no records at " + cell.root + ", although keyspaces exist",
-                "if they were deleted, revert that from the cell's history or a backup; if the "
-                "cell is new, run vtctldclient RebuildVSchemaGraph");
-      }
-      return;
-    }
-    const Json served = cell.srv_vschema->value.value("keyspaces", Json::object());
-    for (const auto& [keyspace, view] : topology_.keyspaces) {
-      if (!view.vschema) continue;
-      const Json there = served.value(keyspace, Json());
-      if (there == view.vschema->value) continue;
-      // A VSchema with nothing in it may be left out.
-      if (there.is_null() && view.vschema->value.empty()) continue;
-      warning(cell.srv_vschema->path,
-              "the record has " + std::string(there.is_null() ? "no" : "a different") +
-                  " VSchema for keyspace " + keyspace + "; compare " + view.vschema->path,
-              "run vtctldclient RebuildVSchemaGraph");
-    }
-    for (const auto& [keyspace, ignored] : served.items()) {
-      if (topology_.keyspaces.contains(keyspace)) continue;
-      warning(cell.srv_vschema->path,
-              "the record has a VSchema for keyspace " + keyspace + ", which does not exist",
-              "run vtctldclient RebuildVSchemaGraph");
-    }
-  }
-
   const Topology& topology_;
   std::vector<Finding> findings_;
 };
 
 }  // namespace
+
+bool is_corrupt(const Topology& topology, const std::string& path) {
+  return std::ranges::count(topology.troubles, path, &Finding::where) > 0;
+}
+
+void excuse_if_locked(const Topology& topology, const std::string& directory,
+                      std::vector<Finding>& findings, size_t first) {
+  if (!topology.locked.contains(join_path(topology.root, directory))) return;
+  for (size_t i = first; i < findings.size(); ++i) {
+    findings[i].severity = Severity::kNote;
+    findings[i].advice = "Vitess may be changing this, because " + directory +
+                         " is locked. Validate again after the release; see `topoctl locks`";
+  }
+}
+
+std::string json_word(const Json& json) {
+  return shell_word(json.dump(-1, ' ', false, Json::error_handler_t::replace));
+}
 
 std::vector<Finding> check_topology(const Topology& topology) { return Check(topology).run(); }
 

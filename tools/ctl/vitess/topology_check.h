@@ -11,4 +11,18 @@ namespace topod::ctl {
 // Of a topology that was read whole.
 [[nodiscard]] std::vector<Finding> check_topology(const Topology& topology);
 
+// The parts of `check_topology` that follow a query. The first checks the VSchemas, the routing
+// rules and each cell's SrvVSchema. The second checks the serving shards and each SrvKeyspace.
+void check_routing(const Topology& topology, std::vector<Finding>& findings);
+void check_serving(const Topology& topology, std::vector<Finding>& findings);
+
+// Whether the record at this path exists, but could not be decoded.
+[[nodiscard]] bool is_corrupt(const Topology& topology, const std::string& path);
+// Vitess changes a source and its copies one after another, under a lock. While this directory
+// below the global root is locked, the findings from index `first` on become notes.
+void excuse_if_locked(const Topology& topology, const std::string& directory,
+                      std::vector<Finding>& findings, size_t first);
+// The JSON as one word of a shell command.
+[[nodiscard]] std::string json_word(const Json& json);
+
 }  // namespace topod::ctl

@@ -1,4 +1,8 @@
 // Commands on what a topology holds: keyspaces, shards, tablets, show, validate.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <cctype>
 
 #include "tools/ctl/archive/past.h"
@@ -79,32 +83,65 @@ void declare_keyspace(CLI::App& app, KeyspaceOptions& options) {
       ->type_name("KEYSPACE");
 }
 
+bool has_idle_shard(const KeyspaceView& keyspace) {
+  return std::ranges::any_of(keyspace.shards, [](const auto& shard) {
+    return !shard.second.value.value("is_primary_serving", false);
+  });
+}
+
 struct ShardList {
   Table table{{"KEYSPACE", "SHARD", "RANGE", "PRIMARY", "SINCE", "SERVING"}};
   Json json = Json::array();
+  Traffic traffic;  // of all cells; only read during a Reshard
 };
 
 void add_shard(ShardList& list, const std::string& keyspace, const std::string& name,
                const Record& shard) {
   const std::string primary = alias_of(shard.value, "primary_alias");
   const bool serving = shard.value.value("is_primary_serving", false);
-  list.table.add({keyspace, name, range_text(shard.value),
-                  primary.empty() ? Cell("none", Colour::kWarning) : Cell(primary),
-                  string_of(shard.value, "primary_term_start_time"), serving ? "yes" : "no"});
   Json entry = {{"keyspace", keyspace}, {"shard", name}, {"primary", primary}};
   entry["serving"] = serving;
+  std::string serves = serving ? "yes" : "no";
+  if (!list.traffic.empty()) {
+    const std::set<std::string>& types = list.traffic[keyspace + "/" + name];
+    entry["traffic"] = types;
+    if (!types.empty()) serves = fmt::to_string(fmt::join(types, ","));
+  }
+  list.table.add({keyspace, name, range_text(shard.value),
+                  primary.empty() ? Cell("none", Colour::kWarning) : Cell(primary),
+                  string_of(shard.value, "primary_term_start_time"), serves});
   entry.update(record_json(shard));
   list.json.push_back(std::move(entry));
 }
 
+// A Reshard switches reads separately from writes, and only the cells record that.
+Result<Traffic> read_traffic(Context& context) {
+  Traffic all;
+  const auto topology =
+      TRY(read_topology(context, {.keyspaces = false, .only_below = "keyspaces"}));
+  for (const auto& [name, cell] : topology.cells) {
+    if (!cell.unreadable.empty()) {
+      context.out().note("the traffic of cell " + name + " is not shown: " + cell.unreadable);
+    }
+    for (auto& [shard, types] : traffic_of(cell)) all[shard].merge(types);
+  }
+  return all;
+}
+
 Result<int> run_shards(Context& context, const KeyspaceOptions& options) {
-  const auto topology = TRY(read_topology(context, {.cells = false}));
-  if (!options.keyspace.empty() && !topology.keyspaces.contains(options.keyspace)) {
-    return no_keyspace(options.keyspace);
+  auto topology = TRY(read_topology(context, {.cells = false}));
+  if (!options.keyspace.empty()) {
+    std::erase_if(topology.keyspaces,
+                  [&](const auto& one) { return one.first != options.keyspace; });
+    if (topology.keyspaces.empty()) return no_keyspace(options.keyspace);
   }
   ShardList list;
+  if (context.out().format() != Format::kText &&
+      std::ranges::any_of(topology.keyspaces,
+                          [](const auto& one) { return has_idle_shard(one.second); })) {
+    list.traffic = TRY(read_traffic(context));
+  }
   for (const auto& [keyspace, view] : topology.keyspaces) {
-    if (!options.keyspace.empty() && keyspace != options.keyspace) continue;
     for (const auto& [name, shard] : view.shards) add_shard(list, keyspace, name, shard);
   }
   context.out().print(list.table, list.json);
@@ -297,7 +334,13 @@ Result<int> run_show(Context& context, const ShowOptions& options) {
 Result<int> run_validate(Context& context, const NoOptions& options) {
   (void)options;
   const auto topology = TRY(read_topology(context, {}));
-  const std::vector<Finding> findings = validate_topology(context, topology);
+  std::vector<Finding> findings = validate_topology(context, topology);
+  // doctor and the UI report these keys together with the other abandoned locks.
+  for (const Record& key : topology.permanent_locks) {
+    findings.push_back({Finding::Severity::kWarning, key.path,
+                        "this lock key has no lease, so it never expires, and Vitess waits for it",
+                        how_to_break_lock("", key.path, key.stat.czxid)});
+  }
   print_findings(context.out(), findings);
   if (context.reads_past() && any_trouble(findings)) {
     context.out().note("this advice is for the past tree, but its commands change the present one");
@@ -324,7 +367,9 @@ std::vector<Command> topology_commands() {
        "topoctl keyspaces\n"
        "topoctl keyspaces -o json | jq '.[].shards'",
        at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_keyspaces))},
-      {"shards", group::kTopology, "list the shards and their primaries", "",
+      {"shards", group::kTopology, "list the shards and their primaries",
+       "During a Reshard, SERVING names the tablet types whose queries any cell sends to a shard.\n"
+       "With -o text, it only tells whether the shard takes writes.",
        "topoctl shards\n"
        "topoctl shards commerce -o text | cut -f2,4",
        at_any_time(Reads::kTopology, reading_with_gaps(declare_keyspace, run_shards))},
@@ -339,9 +384,9 @@ std::vector<Command> topology_commands() {
        "topoctl show customer/-80 -o json",
        at_any_time(Reads::kTopology, reading_with_gaps(declare_show, run_show))},
       {"validate", group::kTopology, "check the Vitess records for consistency, and suggest fixes",
-       "Checks shards and their primaries, tablets, replication and serving graphs, VSchemas,\n"
-       "cells with their roots and servers, and missing records. The exit code is 7\n"
-       "if there is a problem or a warning.",
+       "Checks shards and their primaries, tablets, VSchemas, routing rules, cells and missing\n"
+       "records, and compares each cell's SrvKeyspace and SrvVSchema with their sources. The exit\n"
+       "code is 7 if there is a problem or a warning.",
        "topoctl validate\n"
        "topoctl validate -o json | jq -r '.[] | select(.severity == \"problem\").what'",
        at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_validate))},

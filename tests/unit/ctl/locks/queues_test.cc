@@ -64,15 +64,49 @@ TEST(Queues, AreOnlyOfEphemeralSequentialZnodes) {
       find_queues({contender("/a/plain", "", 1), contender("/a/0000000001", "", 0)}).empty());
 }
 
-TEST(SessionPlaces, AreReadFromCons) {
-  SessionPlaces places;
-  read_cons(
+TEST(Queues, OfVitessIncludePermanentKeys) {
+  for (const std::string locked : {"/g/keyspaces/k", "/g/keyspaces/k/shards/0", "/g/routing_rules",
+                                   "/g/internal/named_locks/k/move"}) {
+    Znode copied = contender(locked + "/locks/7587899999999999999", "", 0);
+    Znode waiter = contender(locked + "/locks/0000000001", "", 1);
+    copied.stat.czxid = 1;
+    waiter.stat.czxid = 2;
+    const auto queues = find_queues({waiter, copied});
+    ASSERT_EQ(queues.size(), 1U) << locked;
+    EXPECT_EQ(queues[0].holders.at(0).path, copied.path);
+    EXPECT_EQ(queues[0].waiters.at(0).path, waiter.path);
+  }
+  EXPECT_TRUE(find_queues({contender("/locks/hello", "", 0),
+                           contender("/g/keyspaces/locks/Keyspace", "", 0)})
+                  .empty());
+}
+
+TEST(Owners, AreReadFromCons) {
+  Owners owners;
+  owners.read_cons(
       " /10.0.0.1:5555[1](queued=0,recved=1,sent=1,sid=0x10000000002,lop=PING,est=1)\n"
       " /10.0.0.2:6666[0](queued=0,recved=1,sent=0)\n\n",
-      "h1:2181", places);
-  ASSERT_EQ(places.size(), 1U);
-  EXPECT_EQ(places.at(0x10000000002).client, "10.0.0.1:5555");
-  EXPECT_EQ(places.at(0x10000000002).server, "h1:2181");
+      "h1:2181");
+  ASSERT_EQ(owners.by_session.size(), 1U);
+  EXPECT_EQ(owners.of(0x10000000002).client, "10.0.0.1:5555");
+  EXPECT_EQ(owners.of(0x10000000002).server, "h1:2181");
+}
+
+TEST(Owners, HaveAbandonedALockOnlyIfAllMembersSaySo) {
+  const auto state_with = [](const std::string& second_member, bool is_complete) {
+    Owners owners;
+    owners.is_complete = is_complete;
+    owners.read_lcks("lease=0x7 ttlMs=86400000 leftMs=5 idleMs=700000 abandoned=1 client=\n", "h1");
+    owners.read_lcks("lease=0x7 ttlMs=86400000 leftMs=-1 idleMs=9 " + second_member, "h2");
+    EXPECT_EQ(owners.of(7).lease.value_or(Lease{}).left_ms, 5);
+    EXPECT_EQ(owners.of(7).lease.value_or(Lease{}).idle_ms, 9);
+    return owners.state_of(7);
+  };
+  EXPECT_EQ(state_with("abandoned=0 client=a:1", true), OwnerState::kConnected);
+  EXPECT_EQ(state_with("abandoned=1 client=a:1", true), OwnerState::kUnrenewed);
+  EXPECT_EQ(state_with("abandoned=0 client=", true), OwnerState::kDisconnected);
+  EXPECT_EQ(state_with("abandoned=1 client=", true), OwnerState::kAbandoned);
+  EXPECT_EQ(state_with("abandoned=1 client=", false), OwnerState::kUnknown);
 }
 
 }  // namespace

@@ -15,6 +15,10 @@ using testing::Contains;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
+constexpr const char* kHalves = R"([{"name": "-80", "key_range": {"end": "80"}},
+                                    {"name": "80-", "key_range": {"start": "80"}}])";
+constexpr const char* kWhole = R"([{"name": "0"}])";
+
 // Paths and JSON of a small topology that is whole.
 class World {
  public:
@@ -35,9 +39,7 @@ class World {
         R"({"nodes": [{"tablet_alias": {"cell": "z1", "uid": 1}}]})");
     set("/z1/keyspaces/k/shards/80-/ShardReplication",
         R"({"nodes": [{"tablet_alias": {"cell": "z1", "uid": 2}}]})");
-    set("/z1/keyspaces/k/SrvKeyspace",
-        R"({"partitions": [{"served_type": "PRIMARY",
-                            "shard_references": [{"name": "-80"}, {"name": "80-"}]}]})");
+    route(kHalves, kHalves);
     set("/z1/SrvVSchema", R"({"keyspaces": {"k": {"sharded": true}}})");
   }
 
@@ -45,6 +47,15 @@ class World {
     const auto bytes = encode_record(*record_type_of(path), Json::parse(json));
     ASSERT_TRUE(bytes) << path << ": " << bytes.error();
     values_[path] = *bytes;
+  }
+  void route(const char* writes, const char* reads) {
+    Json record;
+    for (const std::string type : {"PRIMARY", "REPLICA", "RDONLY"}) {
+      record["partitions"].push_back(
+          {{"served_type", type},
+           {"shard_references", Json::parse(type == "PRIMARY" ? writes : reads)}});
+    }
+    set("/z1/keyspaces/k/SrvKeyspace", record.dump());
   }
   void set_tablet(int uid, const std::string& shard, const std::string& type) {
     const std::string number = std::to_string(uid);
@@ -64,6 +75,7 @@ class World {
       znode.path = path;
       znode.data = bytes;
       znode.stat.data_length = static_cast<int32_t>(bytes.size());
+      znode.stat.ephemeral_owner = path.ends_with("/locks/held") ? 1 : 0;
       znodes.push_back(znode);
     }
     Topology topology;
@@ -71,6 +83,7 @@ class World {
     for (auto& [name, cell] : topology.cells) add_cell(topology, name, znodes);
     std::vector<std::string> texts;
     for (const Finding& finding : check_topology(topology)) {
+      if (finding.severity == Finding::Severity::kNote) continue;
       texts.push_back(finding.where + ": " + finding.what);
     }
     return texts;
@@ -162,6 +175,7 @@ TEST(Validate, FindsGapsBetweenShardsThatServe) {
 TEST(Validate, IgnoresTrailingZeroBytesInKeyRanges) {
   World world;
   world.remove("/g/keyspaces/k/shards/80-/Shard");
+  world.remove("/z1/keyspaces/k/SrvKeyspace");
   world.set("/g/keyspaces/k/shards/8000-/Shard",
             R"({"key_range": {"start": "8000"}, "is_primary_serving": true})");
   EXPECT_THAT(world.findings(), testing::Not(Contains(HasSubstr("do not cover"))));
@@ -187,10 +201,76 @@ TEST(Validate, FindsServingGraphsOfWhatIsGone) {
   World world;
   world.remove("/g/keyspaces/k/shards/80-/Shard");
   const auto findings = world.findings();
-  EXPECT_THAT(findings,
-              Contains("/z1/keyspaces/k/SrvKeyspace: the record routes queries to shard 80-, which "
-                       "does not exist"));
+  EXPECT_THAT(
+      findings,
+      Contains("/g/keyspaces/k/shards/80-/Shard: a SrvKeyspace routes queries to shard 80-, which "
+               "does not exist"));
   EXPECT_THAT(findings, Contains(HasSubstr("its shard k/80- does not exist")));
+}
+
+TEST(Validate, AcceptsReadsButNoWritesOnAShardThatDoesNotServe) {
+  World world;
+  world.set("/g/keyspaces/k/shards/0/Shard", "{}");
+  world.route(kHalves, kWhole);
+  EXPECT_THAT(world.findings(), IsEmpty());
+  world.route(kWhole, kHalves);
+  const auto is_reported = Contains(HasSubstr("PRIMARY queries to shard 0, which does not serve"));
+  EXPECT_THAT(world.findings(), is_reported);
+  world.set_bytes("/g/keyspaces/k/locks/permanent", "");
+  EXPECT_THAT(world.findings(), is_reported);
+  world.set_bytes("/g/keyspaces/k/locks/held", "");
+  EXPECT_THAT(world.findings(), IsEmpty());
+}
+
+TEST(Validate, FindsKeyRangesThatAreRoutedWrongly) {
+  World world;
+  world.route(kHalves, R"([{"name": "-80", "key_range": {"end": "80"}}])");
+  EXPECT_THAT(world.findings(), Contains(HasSubstr("does not route the REPLICA queries")));
+  world.route(R"([{"name": "-80"}])", kHalves);
+  EXPECT_THAT(world.findings(), Contains(HasSubstr("by a wrong key range")));
+}
+
+TEST(Validate, ComparesEachKindOfRulesInAnyOrder) {
+  for (const RuleKind& kind : kRuleKinds) {
+    const std::string field = kind.field;
+    const char* from = field.ends_with("_routing_rules") ? "from_keyspace" : "from_table";
+    const Json first = {{from, "a"}};
+    const Json second = {{from, "b"}};
+    const auto differs = Contains(HasSubstr("the " + field + " that vtgates use differ"));
+    World world;
+    world.set("/z1/SrvVSchema", Json{{field, {{"rules", {first, second}}}}}.dump());
+    EXPECT_THAT(world.findings(), differs);
+    world.set(std::string("/g/") + kind.path, Json{{"rules", {second, first}}}.dump());
+    EXPECT_THAT(world.findings(), testing::Not(differs));
+  }
+}
+
+TEST(Validate, FindsRulesThatVtgateCannotFollow) {
+  for (const auto& [targets, fault] : {std::pair{R"(["gone.t"])", "which does not exist"},
+                                       {R"(["k.t"])", "has no table t"},
+                                       {R"(["t"])", "names no keyspace"},
+                                       {R"(["k.a", "k.b"])", "several targets"},
+                                       {"[]", "disables"}}) {
+    World world;
+    world.set("/g/RoutingRules",
+              std::string(R"({"rules": [{"from_table": "t", "to_tables": )") + targets + "}]}");
+    EXPECT_THAT(world.findings(), Contains(HasSubstr(fault)));
+  }
+}
+
+TEST(Validate, AcceptsADeniedTableOnlyIfItIsRoutedElsewhere) {
+  for (const auto& [path, rule] :
+       {std::pair{"/g/RoutingRules", R"({"from_table": "k.t", "to_tables": ["new.t"]})"},
+        {"/g/ShardRoutingRules", R"({"from_keyspace": "k", "to_keyspace": "new", "shard": "-80"})"},
+        {"/g/routing_rules/keyspace/Rules", R"({"from_keyspace": "k", "to_keyspace": "new"})"}}) {
+    World world;
+    world.set("/g/keyspaces/k/shards/-80/Shard",
+              R"({"key_range": {"end": "80"}, "is_primary_serving": true,
+                  "tablet_controls": [{"tablet_type": "PRIMARY", "denied_tables": ["t"]}]})");
+    EXPECT_THAT(world.findings(), Contains(HasSubstr("denies writes to table t")));
+    world.set(path, std::string(R"({"rules": [)") + rule + "]}");
+    EXPECT_THAT(world.findings(), testing::Not(Contains(HasSubstr("denies"))));
+  }
 }
 
 TEST(Validate, FindsAnotherVSchemaInACell) {

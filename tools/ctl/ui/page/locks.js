@@ -70,6 +70,7 @@ const contender_row = (one, place, is_first) =>
       // Where there is no room for columns.
       h('span', {class: 'through mono'}, one.session, one.client ? ` from ${one.client}` : ''),
     ),
+    h('td', {class: `owner ${one.state}`, title: one.lease}, one.state),
     h('td', {class: 'age'}, ago(one.since)),
     h('td', {class: 'wide mono', title: `token ${one.token}`}, one.session),
     h('td', {class: 'wide mono'}, one.client),
@@ -117,6 +118,7 @@ export function locks_view() {
                     [
                       ['', 'place'],
                       ['Owner and reason', 'who'],
+                      ['State', 'owner'],
                       ['Duration', 'age'],
                       ['Session', 'wide'],
                       ['Client', 'wide'],
@@ -134,6 +136,7 @@ export function locks_view() {
                 ),
               ),
               hold_line(queue),
+              queue.holders[0].lease ? h('p', {class: 'dim'}, `Lease: ${queue.holders[0].lease}`) : null,
               kind === 'lock' && !state.hello.write
                 ? h(
                     'div',

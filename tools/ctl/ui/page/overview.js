@@ -265,7 +265,7 @@ export function shard_row(shard, more) {
       'div',
       {role: 'cell', class: 'record'},
       h('span', {class: unseen ? 'unseen' : '', title: shard.primary}, short_alias(shard.primary) || 'no primary'),
-      h('span', {class: 'dim'}, ago(shard.since)),
+      shard.traffic ? h('span', {class: 'traffic'}, shard.traffic) : h('span', {class: 'dim'}, ago(shard.since)),
     ),
     state.cells.map((cell) =>
       h(
@@ -285,11 +285,13 @@ function keyspace_row(keyspace) {
   for (let i = 0; i < shards.length; i += per) {
     const some = shards.slice(i, i + per);
     const bad = some.some((shard) => findings_on(shard.id).length);
+    const is_idle = !some.some((shard) => shard.serving);
     parts.push(
-      h('i', {class: bad ? 'bad' : '', title: `${some[0].name}${per > 1 ? ` and ${per - 1} more` : ''}`}),
+      h('i', {class: bad ? 'bad' : is_idle ? 'idle' : '', title: `${some[0].name}${per > 1 ? ` and ${per - 1} more` : ''}`}),
     );
   }
   const lock = lock_of(keyspace.name);
+  const serving = shards.filter((shard) => shard.serving).length;
   const trouble = shards.some((shard) => findings_on(shard.id).length);
   return h(
     'div',
@@ -305,7 +307,7 @@ function keyspace_row(keyspace) {
       'div',
       {role: 'cell', class: 'record'},
       h('span', {class: 'strip'}, parts),
-      h('span', {class: 'dim'}, plural(shards.length, 'shard')),
+      h('span', {class: 'dim'}, serving < shards.length ? `${serving} of ${shards.length} serve` : plural(shards.length, 'shard')),
     ),
     state.cells.map((cell) => {
       const counts = {PRIMARY: 0, REPLICA: 0, RDONLY: 0};

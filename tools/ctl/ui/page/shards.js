@@ -161,6 +161,8 @@ function shard_detail(shard) {
       {},
       h('dt', {}, 'Keyspace'),
       h('dd', {}, h('a', {class: 'goto', href: to_shard(shard.keyspace)}, shard.keyspace)),
+      h('dt', {}, 'Traffic'),
+      h('dd', {}, shard.traffic || 'serving'),
       h('dt', {}, 'Primary'),
       h('dd', {}, shard.primary || 'none'),
       h('dt', {}, 'Since'),

@@ -7,6 +7,7 @@ export const state = {
   figures: new Map(),
   keyspaces: [],
   tablets: new Map(),
+  traffic: new Map(), // for each cell, the tablet types that its vtgates route to each shard
   queues: [],
   findings: null, // nobody has judged yet
   events: [],
@@ -63,6 +64,7 @@ const apply = {
   },
   tablets(m) {
     state.tablets.set(m.cell, m.list);
+    state.traffic.set(m.cell, m.traffic || {});
     index();
   },
   queues(m) {
@@ -88,10 +90,20 @@ export function take(message) {
   if (how) how(message);
 }
 
+// A Reshard switches reads and writes separately.
+function traffic_of(shard, id) {
+  const known = state.cells.filter((cell) => state.traffic.has(cell));
+  const types = known.flatMap((cell) => state.traffic.get(cell)[id] || []);
+  const has_reads = types.some((type) => type !== 'primary');
+  if (!shard.serving) return has_reads ? 'reads only' : 'not serving';
+  return types.length && !has_reads ? 'writes only' : 'serving';
+}
+
 // Shards by "keyspace/shard", each with its tablets by cell.
 function index() {
   state.shards = new Map();
   for (const keyspace of state.keyspaces) {
+    const is_resharding = keyspace.shards.some((shard) => !shard.serving);
     for (const shard of keyspace.shards) {
       const id = `${keyspace.name}/${shard.name}`;
       state.shards.set(id, {
@@ -99,6 +111,7 @@ function index() {
         id,
         keyspace: keyspace.name,
         durability: keyspace.durability,
+        traffic: is_resharding ? traffic_of(shard, id) : '',
         tablets: {},
       });
     }

@@ -1,0 +1,106 @@
+#include "tools/ctl/locks/owners.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "tools/client/four_letter.h"
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/members/connections.h"
+
+namespace topod::ctl {
+
+std::string Lease::text() const {
+  return "renewed " + age_text(idle_ms) + " ago" +
+         (left_ms < 0 ? "" : ", expires in " + age_text(left_ms));
+}
+
+const char* name_of(OwnerState state) {
+  switch (state) {
+    case OwnerState::kUnknown: break;
+    case OwnerState::kConnected: return "connected";
+    case OwnerState::kDisconnected: return "disconnected";
+    case OwnerState::kUnrenewed: return "unrenewed";
+    case OwnerState::kAbandoned: return "abandoned";
+    case OwnerState::kPermanent: return "permanent";
+  }
+  return "unknown";
+}
+
+void Owners::read_cons(std::string_view text, const std::string& server) {
+  for (const Connection& one : connections_in(text)) {
+    if (const auto session = parse_number(one.session))
+      by_session[*session] = {one.peer, server, {}};
+  }
+}
+
+// "lease=0x1f ttlMs=30000 leftMs=-1 idleMs=2500 abandoned=0 client=10.0.0.1:53164"
+void Owners::read_lcks(std::string_view text, const std::string& server) {
+  for (const std::string& line : split(text, '\n')) {
+    std::map<std::string, std::string> fields;
+    for (const std::string& field : split(line, ' ')) {
+      const size_t equals = field.find('=');
+      if (equals != std::string::npos) fields[field.substr(0, equals)] = field.substr(equals + 1);
+    }
+    const auto id = parse_number(fields["lease"]);
+    if (!id) continue;
+    Owner& owner = by_session[*id];
+    if (*id == 0) continue;
+    Lease& lease = owner.lease ? *owner.lease : owner.lease.emplace();
+    lease.ttl_ms = parse_number(fields["ttlMs"]).value_or(0);
+    lease.left_ms = std::max(lease.left_ms, parse_number(fields["leftMs"]).value_or(-1));
+    lease.idle_ms = std::min(lease.idle_ms, parse_number(fields["idleMs"]).value_or(0));
+    lease.is_abandoned &= fields["abandoned"] == "1";
+    if (fields["client"].empty()) continue;
+    owner.client = fields["client"];
+    owner.server = server;
+  }
+}
+
+Owner Owners::of(int64_t session) const {
+  const auto found = by_session.find(session);
+  return found == by_session.end() ? Owner{} : found->second;
+}
+
+OwnerState Owners::state_of(int64_t session) const {
+  if (session == 0) return OwnerState::kPermanent;
+  const Owner owner = of(session);
+  const bool is_abandoned = owner.lease && owner.lease->is_abandoned;
+  if (!owner.client.empty()) return is_abandoned ? OwnerState::kUnrenewed : OwnerState::kConnected;
+  if (!is_complete) return OwnerState::kUnknown;
+  return is_abandoned ? OwnerState::kAbandoned : OwnerState::kDisconnected;
+}
+
+std::string Owners::trouble_of(int64_t session) const {
+  const OwnerState state = state_of(session);
+  if (state == OwnerState::kPermanent) return "the key has no lease, so it never expires";
+  if (state != OwnerState::kAbandoned && state != OwnerState::kUnrenewed) return "";
+  const Lease lease = of(session).lease.value_or(Lease{});
+  return std::string(state == OwnerState::kAbandoned ? "the holder's connection is closed, and"
+                                                     : "the holder is connected, but") +
+         " its lease has not been renewed for " + age_text(lease.idle_ms) +
+         (lease.left_ms < 0 ? "" : " and only expires in " + age_text(lease.left_ms));
+}
+
+Owners ask_owners(const std::vector<MemberReport>& members, const Asking& asking,
+                  bool with_sessions) {
+  Owners owners;
+  owners.is_complete = std::ranges::any_of(members, &MemberReport::answers) &&
+                       std::ranges::none_of(members, &MemberReport::is_unknown);
+  for (const MemberReport& member : members) {
+    const auto address = client::parse_addresses(member.endpoint());
+    if (!member.answers() || !address) continue;
+    const auto ask = [&](const char* word) {
+      const std::chrono::milliseconds timeout(asking.timeout_ms);
+      auto text =
+          client::four_letter_word(address->front(), word, timeout, asking.tls).value_or("");
+      owners.is_complete &= !text.empty() && !is_whitelist_refusal(text);
+      return text;
+    };
+    if (with_sessions) owners.read_cons(ask("cons"), member.address);
+    if (member.lists_etcd_clients()) owners.read_lcks(ask("lcks"), member.address);
+    owners.is_complete &= member.lists_etcd_clients();
+  }
+  return owners;
+}
+
+}  // namespace topod::ctl
