@@ -31,7 +31,7 @@ def _reserve(port):
     return True
 
 
-def free_ports(count):
+def free_ports(count: int) -> list[int]:
     """Different ports that nobody listens on now, and that no other caller is given.
 
     They are not of those that the kernel gives to outgoing connections, if it leaves enough others:

@@ -1,0 +1,157 @@
+"""Installs the programs that Debian lacks: Vitess, MySQL and a current etcd. `tools/setup` runs it.
+
+Each installation is a directory in a cache outside the clone. The name of the directory depends on
+the pinned versions, so that clones with different versions can share the cache.
+"""
+import contextlib
+import fcntl
+import hashlib
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+
+MODULES = pathlib.Path(__file__).resolve().parents[2] / 'tests/modules'
+MYSQL_VERSION = '8.4.2'
+# Omitting debug information shortens the build.
+GO_FLAGS = ('-mod=readonly', '-buildvcs=false', '-gcflags=all=-dwarf=false', '-ldflags=-s -w')
+
+
+class SetupError(Exception):
+    """A failure whose message is meant for the user."""
+
+
+def cache() -> pathlib.Path:
+    """Vitess refuses to run as root, so root's cache is where other users can read it."""
+    if chosen := os.environ.get('TOPOD_CACHE'):
+        return pathlib.Path(chosen).resolve()
+    if os.geteuid() == 0:
+        return pathlib.Path('/var/cache/topod-tools')
+    return pathlib.Path(os.environ.get('XDG_CACHE_HOME') or pathlib.Path.home() / '.cache',
+                        'topod-tools')
+
+
+def module_home(module: str) -> pathlib.Path:
+    digest = hashlib.sha256((MODULES / module / 'go.mod').read_bytes()).hexdigest()
+    return cache() / f'{module}-{digest[:12]}'
+
+
+VITESS, ETCD, MYSQL = module_home('vitess'), module_home('etcd'), cache() / f'mysql-{MYSQL_VERSION}'
+
+
+@contextlib.contextmanager
+def step(description: str) -> Iterator[None]:
+    """Shows a step on standard error, and then its duration."""
+    began = time.monotonic()
+    print(f'{description} ...', end=' ', file=sys.stderr, flush=True)
+    try:
+        yield
+    except BaseException:
+        print('failed', file=sys.stderr, flush=True)
+        raise
+    print(f'{time.monotonic() - began:.0f} s', file=sys.stderr, flush=True)
+
+
+def run(command: list[str], directory: pathlib.Path, **variables: str) -> None:
+    done = subprocess.run(command, cwd=directory, env=os.environ | variables, text=True,
+                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, check=False)
+    if done.returncode:
+        raise SetupError(f'`{" ".join(command)}` failed. Fix the cause below and try again; '
+                         f'finished steps are kept.\n{done.stdout[-3000:].rstrip()}')
+
+
+def is_installed(home: pathlib.Path) -> bool:
+    return (home / 'installed').exists()
+
+
+def install_once(home: pathlib.Path, install: Callable[[], None]) -> None:
+    """A concurrent installation is awaited, and an interrupted one starts again."""
+    if is_installed(home):
+        return
+    home.parent.mkdir(parents=True, exist_ok=True)
+    with open(f'{home}.lock', 'w', encoding='utf-8') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not is_installed(home):
+            shutil.rmtree(home, ignore_errors=True)
+            install()
+            (home / 'installed').touch()
+
+
+def install_from_conda(name: str, home: pathlib.Path, *packages: str) -> None:
+    def install() -> None:
+        if not shutil.which('micromamba'):
+            raise SetupError(
+                f'{name} comes from conda-forge, but micromamba is not on the PATH. Install it '
+                '(https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html)'
+                ', and try again')
+        with step(f'Installing {name} from conda-forge into {home}'):
+            run(['micromamba', 'create', '--yes', '--quiet', '--root-prefix', f'{cache()}/conda',
+                 '--prefix', str(home), '--override-channels', '--channel', 'conda-forge',
+                 *packages], cache())
+    install_once(home, install)
+
+
+def go_release(text: str) -> tuple[int, int]:
+    """Returns (1, 26) for a go.mod or a `go version` that names 1.26.8."""
+    found = re.search(r'\bgo ?(\d+)\.(\d+)', text)
+    return (int(found[1]), int(found[2])) if found else (0, 0)
+
+
+def find_go(module: str) -> str:
+    needed = go_release((MODULES / module / 'go.mod').read_text())
+    if own := shutil.which('go'):
+        shown = subprocess.run([own, 'version'], cwd='/', capture_output=True, text=True,
+                               check=False)
+        if go_release(shown.stdout) >= needed:
+            return own
+    version = '.'.join(map(str, needed))
+    install_from_conda(f'Go {version}', cache() / f'go-{version}', f'go-nocgo={version}')
+    return f'{cache()}/go-{version}/bin/go'
+
+
+def run_go(module: str, *arguments: str) -> None:
+    """Go fetches the patch release that go.mod names, if its own is older."""
+    run([find_go(module), *arguments], MODULES / module, GOTOOLCHAIN='auto', GOROOT='',
+        CGO_ENABLED='0', GO111MODULE='on', GOWORK='off', GOGC='400')
+
+
+def build_tools(name: str, module: str) -> None:
+    """Builds each program of the `tool` block in the module's go.mod."""
+    def install() -> None:
+        find_go(module)
+        print(f'{name} is built once, into {home}. That takes several minutes.', file=sys.stderr)
+        with step(f'Downloading the Go modules of {name}'):
+            run_go(module, 'mod', 'download')
+        block = (MODULES / module / 'go.mod').read_text().partition('\ntool (')[2]
+        packages = block.partition(')')[0].split()
+        for number, package in enumerate(packages, 1):
+            with step(f'Building {package} ({number} of {len(packages)})'):
+                run_go(module, 'build', *GO_FLAGS, '-o', f'{home}/bin/', package)
+    home = module_home(module)
+    install_once(home, install)
+
+
+def main() -> int:
+    os.umask(0o022)
+    try:
+        if 'vitess' in sys.argv:
+            install_from_conda(f'MySQL {MYSQL_VERSION}', MYSQL, f'mysql-server={MYSQL_VERSION}',
+                               f'mysql-client={MYSQL_VERSION}')
+            build_tools('Vitess', 'vitess')
+        if 'etcd' in sys.argv:
+            build_tools('etcd', 'etcd')
+    except (SetupError, OSError) as error:
+        print(f'tools/setup: {error}', file=sys.stderr)
+        return 1
+    except KeyboardInterrupt:
+        return 130
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())
