@@ -17,6 +17,7 @@ jobs:
           - incidents crashes locks memory proxy pods
           - ensemble
           - members
+          - vitess vitess_life_cycle
           - more_worlds
           - sim_second
           - sim_third
@@ -39,6 +40,8 @@ jobs:
       - uses: actions/checkout@v7
         with: {fetch-depth: 0}
       - run: git config --global --add safe.directory "$PWD"
+      - uses: mamba-org/setup-micromamba@v2
+        with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - name: Take the first seed from the date
         run: echo "SEED_OFFSET=$(date -u +%Y%m%d)00000" | tee -a "$GITHUB_ENV"
       - run: tools/check --full ${{ matrix.stages }}

@@ -26,6 +26,8 @@ jobs:
             echo "The tag is $GITHUB_REF_NAME, but meson.build has $version. Use the tag v$version." >&2
             exit 1
           fi
+      - uses: mamba-org/setup-micromamba@v2
+        with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - run: .ci/run
       - if: github.ref_type == 'tag'
         run: tools/check --extended

@@ -41,6 +41,7 @@ features = {
   'topoctl put and get' : ['topoctl.test_data.Data'],
   'Vitess records' : ['topoctl.test_topology.Topology.test_lists_what_there_is'],
   'etcd API, and live migration from etcd' : ['etcd.test_etcdctl'],
+  'owners of locks and watches' : ['etcd.test_owners'],
   'killed leader' : ['ensemble.test_leader_kill'],
   'silent leader, and two failures of five' : ['ensemble.test_tolerance'],
   'silent cell' : ['ensemble.test_dark_cell'],
@@ -91,7 +92,7 @@ features = {
 # Client suites. `run` has the arguments of run.py, and defaults to the name. `shards` splits a long
 # suite into tests that run in parallel. `is_alone` is for suites that depend on their own timing.
 sanitized = ['asan_clients', 'tsan_clients']
-real_clients = ['kazoo_suite', 'c_client', 'java_cli', 'curator', 'go_client', 'vitess']
+real_clients = ['kazoo_suite', 'c_client', 'java_cli', 'curator', 'go_client']
 quick_incidents = ['incidents.test_incidents.Quick', 'incidents.test_table',
                    'incidents.test_production']
 client_suites = {
@@ -100,7 +101,7 @@ client_suites = {
   'differential' : {'suites' : ['differential', 'quick', sanitized]},
   'libraries' : {'suites' : ['libraries', 'quick'], 'run' : [
     'curator.test_curator.Curator.test_operations',
-    'vitess.test_vitess.Vitess.test_locks',
+    'go_client.test_go_client.GoClient.test_locks',
     'c_client.test_c_client.CClient.test_watches',
     'locks.test_exclusion.Exclusion.test_a_lock_with_kazoos_names_and_kazoos_lock_exclude_each_other',
     'etcd.test_etcdctl.Etcdctl.test_lock',
@@ -128,6 +129,12 @@ client_suites = {
   'slow_incidents' : {'suites' : ['incidents', 'full', 'full_size'], 'is_alone' : true,
                       'run' : ['incidents', '--without', quick_incidents[0],
                                '--without', quick_incidents[1], '--without', quick_incidents[2]]},
+  # Vitess's topo suite has deadlines of a few seconds.
+  'vitess' : {'suites' : ['vitess', 'extended'], 'is_alone' : true,
+              'run' : ['vitess.test_topo_suite', 'vitess.test_tour']},
+  'vitess_life_cycle' : {'suites' : ['vitess_life_cycle', 'extended'], 'shards' : 3,
+                         'run' : ['vitess.test_life_cycle', 'vitess.test_damage',
+                                  'vitess.test_migration']},
   'upgrade' : {'suites' : ['upgrade', 'full'], 'timeout' : 3600},
 }
 foreach feature, tests : features

@@ -1,4 +1,4 @@
-"""etcd's own Go client: a program of ours makes the calls of Vitess's etcd2 plug-in.
+"""etcd's own Go client, in a program of ours.
 
 The program is built once. Each of its groups of checks is a test.
 """
@@ -30,9 +30,6 @@ class GoClient(EtcdCase, TapCase):
 
     def test_directories(self):
         self.run_group('directories')
-
-    def test_files(self):
-        self.run_group('files')
 
     def test_leases(self):
         self.run_group('leases')

@@ -1,0 +1,1 @@
+"""topod under a real Vitess, which `tools/setup vitess etcd` installs."""

@@ -23,74 +23,11 @@ func create(client *clientv3.Client, key, value string) int64 {
 	return answer.Header.Revision
 }
 
-func update(client *clientv3.Client, key, value string, revision int64) int64 {
-	answer, err := client.Txn(soon()).If(hasVersion(key, revision)).Then(clientv3.OpPut(key, value)).Commit()
-	tap.Must(err, "update "+key)
-	if !answer.Succeeded {
-		return 0
-	}
-	return answer.Header.Revision
-}
-
 func get(client *clientv3.Client, key string, options ...clientv3.OpOption) *clientv3.GetResponse {
 	answer, err := client.Get(soon(), key, options...)
 	tap.Must(err, "get "+key)
 	tap.Check(answer.Header != nil && answer.Header.Revision > 0, "the answer for %s has a revision", key)
 	return answer
-}
-
-// remove returns whether the file had this version, and if not whether there is one at all.
-func remove(client *clientv3.Client, key string, revision int64) (bool, bool) {
-	answer, err := client.Txn(soon()).If(hasVersion(key, revision)).
-		Then(clientv3.OpDelete(key)).Else(clientv3.OpGet(key)).Commit()
-	tap.Must(err, "delete "+key)
-	if answer.Succeeded {
-		return true, true
-	}
-	return false, len(answer.Responses[0].GetResponseRange().Kvs) > 0
-}
-
-func checkFiles(endpoints string) {
-	client := connect(endpoints)
-	_, err := client.Get(soon(), "/files/", clientv3.WithSerializable())
-	tap.Error(nil, err, "opening a root without files")
-
-	const key = "/files/keyspaces/commerce/Keyspace"
-	tap.Equal(0, len(get(client, key).Kvs), "number of files before one is made")
-	first := create(client, key, "one")
-	tap.Check(first > 0, "a file is created")
-	tap.Equal(int64(0), create(client, key, "again"), "version of a file that exists")
-
-	file := get(client, key).Kvs[0]
-	tap.Equal("one", string(file.Value), "the file")
-	tap.Equal(first, file.ModRevision, "its version")
-	tap.Equal(first, file.CreateRevision, "the revision of its creation")
-	tap.Equal(int64(1), file.Version, "how often it was written")
-
-	second := update(client, key, "two", first)
-	tap.Check(second > first, "a file is updated by its version")
-	tap.Equal(int64(0), update(client, key, "three", first), "version after an update by an old one")
-	put, err := client.Put(soon(), key, "")
-	tap.Must(err, "put")
-	file = get(client, key).Kvs[0]
-	tap.Equal("", string(file.Value), "a file may be empty: it")
-	tap.Equal(put.Header.Revision, file.ModRevision, "the version that an update answers")
-	tap.Equal(int64(3), file.Version, "how often it was written")
-
-	done, exists := remove(client, key, second)
-	tap.Check(!done && exists, "a file is not deleted by an old version")
-	done, _ = remove(client, key, put.Header.Revision)
-	tap.Check(done, "a file is deleted by its version")
-	done, exists = remove(client, key, put.Header.Revision)
-	tap.Check(!done && !exists, "a file that is gone is told from one with another version")
-
-	create(client, key, "anew")
-	deleted, err := client.Delete(soon(), key)
-	tap.Must(err, "delete")
-	tap.Equal(int64(1), deleted.Deleted, "number of files deleted")
-	deleted, err = client.Delete(soon(), key)
-	tap.Must(err, "delete")
-	tap.Equal(int64(0), deleted.Deleted, "number of files deleted again")
 }
 
 func names(answer *clientv3.GetResponse) string {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"../../go_client/tap"
@@ -51,37 +50,6 @@ func checkLocks(endpoints string) {
 	client := connect(endpoints)
 	const directory = "/locks-of/keyspaces/commerce"
 	create(client, directory+"/Keyspace", "commerce")
-
-	const contenders, rounds = 4, 5
-	var holders, taken int32
-	ended := make(chan error, contenders)
-	for i := 0; i < contenders; i++ {
-		go func() {
-			own := connect(endpoints)
-			for round := 0; round < rounds; round++ {
-				lease, err := lock(context.Background(), own, directory)
-				if err != nil {
-					ended <- err
-					return
-				}
-				if atomic.AddInt32(&holders, 1) > 1 {
-					ended <- fmt.Errorf("two hold the lock")
-					return
-				}
-				atomic.AddInt32(&taken, 1)
-				atomic.AddInt32(&holders, -1)
-				if _, err := own.Revoke(soon(), lease); err != nil {
-					ended <- err
-					return
-				}
-			}
-			ended <- nil
-		}()
-	}
-	for i := 0; i < contenders; i++ {
-		tap.Within("a contender", func() error { return <-ended })
-	}
-	tap.Equal(int32(contenders*rounds), taken, "how often the lock was held")
 
 	lease, err := lock(soon(), client, directory)
 	tap.Must(err, "lock")

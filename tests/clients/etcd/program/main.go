@@ -1,4 +1,4 @@
-// Command program ENDPOINTS GROUP makes the calls of Vitess's etcd2 plug-in through etcd's own
+// Command program ENDPOINTS GROUP makes calls through etcd's own
 // client, and checks what they answer. ENDPOINTS are HOST:PORT, with commas between them.
 package main
 
@@ -73,7 +73,6 @@ func main() {
 		"elections":        checkElections,
 		"expiring":         checkExpiringCandidate,
 		"failover":         checkFailover,
-		"files":            checkFiles,
 		"leases":           checkLeases,
 		"lockservice":      checkLockService,
 		"history":          checkHistory,
