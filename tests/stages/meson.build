@@ -50,7 +50,7 @@ features = {
   'replacing a server' : [
     'joining.test_joining.Joining.test_a_lost_server_is_replaced_and_another_one_leaves'],
   'a deployment of nine servers' : ['deployment.test_manual.Manual'],
-  'proxy' : ['proxy.test_sessions', 'proxy.test_guards'],
+  'sessions behind the proxy' : ['proxy.test_sessions', 'proxy.test_guards'],
   'mutual TLS and identities' : ['tls.test_clients.Kazoo', 'identity.test_certificates.Enforced'],
   'zoo.cfg' : [
     'deploy.test_configurations.Samples.test_every_ensemble_is_accepted_on_each_of_its_machines'],
@@ -69,7 +69,7 @@ features = {
     'topoctl.test_backup_files.BackupFiles.test_a_network_backup_is_larger_than_the_memory_that_it_takes',
     'deploy.test_backups.Kubernetes.test_the_restore_procedure_of_the_manual'],
   'memory limit' : ['memory.test_cap.OneServer.test_large_znodes'],
-  'monitoring' : ['monitoring.test_https.HttpsTest.test_prometheus_scrapes_with_a_certificate'],
+  'scrapes with a certificate' : ['monitoring.test_https.HttpsTest.test_prometheus_scrapes_with_a_certificate'],
   'reloading, and named threads' : ['monitoring.test_reload', 'monitoring.test_threads'],
   'files that topoctl reads and writes' : ['topoctl.test_files'],
   'hardening and stack traces' : ['crashes.test_stack_trace'],
@@ -138,6 +138,7 @@ client_suites = {
   'upgrade' : {'suites' : ['upgrade', 'full'], 'timeout' : 3600},
 }
 foreach feature, tests : features
+  assert(feature not in client_suites, 'the feature would replace the suite ' + feature)
   client_suites += {feature : {'suites' : ['smoke', 'quick'], 'run' : tests,
                                'depends' : [client_archive, generated_documents]}}
 endforeach
