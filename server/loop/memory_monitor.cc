@@ -13,6 +13,7 @@ namespace {
 // What the allocator gives for one item of each kind, for tables that do not count themselves.
 constexpr size_t kReapableBytes = 64;         // a container or TTL znode
 constexpr size_t kSessionDeadlineBytes = 96;  // on the leader
+constexpr size_t kRenewalBytes = 64;
 constexpr size_t kDisconnectedSessionBytes = 96;
 constexpr size_t kLocalSessionBytes = 192;
 constexpr size_t kZooKeeperConnectionBytes = 2'560;  // without its buffers
@@ -66,6 +67,7 @@ MemoryUse count_memory(const replica::Replica& replica, const ClientPortStats& p
       .acls = state.acls.memory_bytes(),
       .sessions = state.sessions.memory_bytes() - owner_bytes +
                   replica.tracker().size() * kSessionDeadlineBytes +
+                  replica.etcd().renewals().size() * kRenewalBytes +
                   clients.disconnected_sessions() * kDisconnectedSessionBytes +
                   clients.local_sessions().size() * kLocalSessionBytes,
       .watches = clients.watches().memory_bytes() + etcd.watches().memory_bytes(),

@@ -50,8 +50,8 @@ def step(description: str) -> Iterator[None]:
     print(f'{description} ...', end=' ', file=sys.stderr, flush=True)
     try:
         yield
-    except BaseException:
-        print('failed', file=sys.stderr, flush=True)
+    except BaseException as error:
+        print('failed' if isinstance(error, Exception) else 'interrupted', file=sys.stderr)
         raise
     print(f'{time.monotonic() - began:.0f} s', file=sys.stderr, flush=True)
 

@@ -55,7 +55,7 @@ def exists(directory: pathlib.Path) -> bool:
 
 def install(topod: pathlib.Path | None) -> pathlib.Path:
     """Installs Vitess, and builds topod unless the user has named a binary. Returns the binary."""
-    if topod and not os.access(topod, os.X_OK):
+    if topod and not (topod.is_file() and os.access(topod, os.X_OK)):
         raise CellError(f'{topod} is not a program. Omit --binary to build topod')
     builds = [] if topod else [['build', 'release', 'server/topod', 'tools/ctl/topoctl']]
     for tool, *arguments in (['setup', 'vitess'], *builds):
@@ -156,6 +156,7 @@ def kill(directory: pathlib.Path, arguments: argparse.Namespace) -> None:
         process.pause()
     for process in chosen:
         process.end()
+    print('killed', ', '.join(process.name for process in chosen))
 
 
 def start(directory: pathlib.Path, arguments: argparse.Namespace) -> None:

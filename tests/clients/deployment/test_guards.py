@@ -68,6 +68,7 @@ class Creating(DeploymentCase):
 
     def test_a_context_is_saved_in_the_file_that_is_read(self):
         first, second = self.folder / 'first.conf', self.folder / 'second.conf'
+        first.touch()
         self.top.tool('client', 'app', '--out', self.folder, '--save-context', '--config', first)
         run_tool('--config', first, 'ls', '/')
         named = {'TOPOCTL_CONFIG': str(second), 'HOME': str(self.folder)}

@@ -59,6 +59,17 @@ class Owners(unittest.TestCase):
         self.assertIn(LOCK, waiter.stdout.readline())
         self.tool('validate')
 
+    def test_only_a_live_lock_excuses_a_finding_of_validate(self):
+        keyspace = '/vitess/global/keyspaces/shop'
+        self.tool('put', '--json', f'{keyspace}/Keyspace', '{}')
+        self.tool('put', '--json', f'{keyspace}/VSchema', '{"sharded": true, "tables": {"t": {}}}')
+        holder = start_etcdctl(self, self.server.address, 'lock', '--ttl=600', f'{keyspace}/locks')
+        holder.stdout.readline()
+        self.assertIn('is locked', self.tool('validate').out)
+        holder.kill()
+        await_that(lambda: self.holder()['state'] == 'disconnected', 'the holder is gone')
+        self.assertIn('no primary vindex', self.tool('validate', code=7).out)
+
     def test_watches_are_listed_and_counted(self):
         watchers = [start_etcdctl(self, self.server.address, 'watch', *words)
                     for words in (['/a/b'], ['--prefix', '/a/'])]

@@ -6,9 +6,7 @@ deployment/test_proxied_cells.py.
 """
 
 import json
-import pathlib
 import re
-import tempfile
 
 from harness.server import Topod
 
@@ -95,14 +93,15 @@ class Advice(ToolCase):
         self.put(f'{CELL}/keyspaces/gone/SrvKeyspace', {})
         self.follow('keyspace gone no longer exists')
 
-    def test_a_corrupt_record_is_written_again(self):
-        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / 'record.json'
-        file.write_text('{}')
+    def test_a_corrupt_record_is_restored(self):
         for path in (f'{GLOBAL}/keyspaces/shop/Keyspace', f'{GLOBAL}/routing_rules/keyspace/Rules',
                      f'{CELL}/keyspaces/shop/SrvKeyspace'):
             with self.subTest(path=path):
                 self.at(path, 'put', '-f', '-', stdin=b'\xff\xff')
-                self.follow('are not a valid', {'FILE': file})
+                self.at(path, *[word for word in self.command_for('are not a valid')[:-1]
+                                if word != '--cell=zone1'],
+                        '--yes', '--data-dir', self.server_of(path).data_dir)
+                self.assertEqual(self.findings(), [])
 
     def test_unlisted_tablets_are_added(self):
         self.put_tablet(2)
@@ -126,7 +125,7 @@ class Advice(ToolCase):
                 self.follow('cannot be read', blanks)
 
     def test_the_commands_of_vitess_have_their_arguments(self):
-        """Vitess is not installed, so these cannot be run."""
+        """The suite vitess runs such commands."""
         self.put(REPLICATION, listing(1, 2))
         self.assertEqual(self.command_for('which has no record', 'vtctldclient'),
                          ['ShardReplicationFix', 'zone1', 'shop/0'])
@@ -135,4 +134,4 @@ class Advice(ToolCase):
         self.assertEqual(self.command_for('no SrvVSchema', 'vtctldclient'), ['RebuildVSchemaGraph'])
         self.at(f'{CELL}/keyspaces/shop/SrvKeyspace', 'rm')
         self.assertEqual(self.command_for('no SrvKeyspace', 'vtctldclient'),
-                         ['RebuildKeyspaceGraph', 'shop'])
+                         ['RebuildKeyspaceGraph', '--cells=zone1', 'shop'])

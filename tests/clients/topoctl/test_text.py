@@ -214,9 +214,10 @@ class Commands(ToolCase):
         make_path(client, f'/vitess/zone1/keyspaces/{name}/shards')
         make_path(client, '/vitess/zone1/tablets/zone1-0000000999/Tablet',
                   field(5, name) + field(6, '0'))
-        self.assertIn(['vtctldclient', 'RebuildKeyspaceGraph', '--', name],
+        self.assertIn(['vtctldclient', 'RebuildKeyspaceGraph', '--cells=zone1', '--', name],
                       self.advice('validate', 'vtctldclient'))
-        self.assertIn(['reparent', f'{name}/0'], self.advice('validate', 'reparent'))
+        self.assertIn(['vtctldclient', 'PlannedReparentShard', '--', f'{name}/0'],
+                      self.advice('validate', 'vtctldclient'))
 
 
 class Logs(PrintableCase):

@@ -258,7 +258,7 @@ class Site(PageCase, ToolCase):
         self.addCleanup(self.tool, 'rm', '-r', served)
         page.await_text('reads only')
         page.await_text('writes only')
-        self.assertRegex(self.tool('shards', 'split').out, r'-80 .* replica\n.* primary\n')
+        self.assertRegex(self.tool('shards', 'split').out, r'-80 .* replica.*\n.* primary')
 
     def test_long_names_can_be_told_apart(self):
         names = [f'a_name_that_is_long_and_begins_like_the_other_{end}' for end in ('one', 'two')]

@@ -36,7 +36,7 @@ class Damage(VitessCase):
         log(f'{path}: {cause}')
         if breaks_inserts:
             errors = len(self.writer.errors)
-            await_that(lambda: len(self.writer.errors) > errors, 'an insert fails', deadline_s=60)
+            await_that(lambda: len(self.writer.errors) > errors, 'an insert fails')
         findings = self.topoctl('validate', '-o', 'json', code=7).json
         named = [one for one in findings if one['where'] == path and cause in one['what']]
         self.assertTrue(named, findings)
@@ -92,6 +92,11 @@ class Damage(VitessCase):
         self.vitess.vtctl('SetShardTabletControl', '--denied-tables=orders', 'shop/0', 'primary')
         self.vitess.vtctl('RefreshStateByShard', 'shop/0')
         self.cure(shard, 'denies writes')
+        self.vitess.vtctl('SetShardTabletControl', '--denied-tables=orders', 'shop/0', 'replica')
+        self.cure(shard, 'denies replica reads', False)
+        self.vitess.vtctl('SourceShardAdd', 'shop/0', '1', 'old/0')
+        self.vitess.vtctl('RefreshStateByShard', 'shop/0')
+        self.cure(shard, 'source shard')
         self.edit(shard, is_primary_serving=False)
         self.cure(shard, 'not marked as serving', False)
         self.at('rm', shard)
@@ -118,10 +123,8 @@ class Damage(VitessCase):
         self.await_copied(MOVE)
         before = self.read(f'{GLOBAL}/RoutingRules')
         self.vitess.vtctl(*MOVE, 'switchtraffic')
-        after = self.read(f'{GLOBAL}/RoutingRules')
         self.vitess.vtctl('ApplyRoutingRules', '--rules', json.dumps(before))
         self.cure(f'{GLOBAL}/keyspaces/shop/shards/0/Shard', 'denies writes')
-        self.vitess.vtctl('ApplyRoutingRules', '--rules', json.dumps(after))
         self.vitess.vtctl(*MOVE, 'complete')
 
     def damage_a_reshard(self):
@@ -132,7 +135,10 @@ class Damage(VitessCase):
         before = self.read(SRV_KEYSPACE)
         self.vitess.vtctl(*SPLIT, 'switchtraffic')
         self.edit(SRV_KEYSPACE, **before)
+        self.assertIn('which shards have the current rows', self.findings()[0]['advice'])
         self.cure(SRV_KEYSPACE, 'shard 0, which does not serve')
+        self.vitess.vtctl('SetShardIsPrimaryServing', 'sales/0', 'true')
+        self.cure('keyspace sales', 'exactly once', False)
         partitions = self.read(SRV_KEYSPACE)['partitions']
         last = partitions[0]['shard_references'].pop()
         self.edit(SRV_KEYSPACE, partitions=partitions)
@@ -146,7 +152,7 @@ class Damage(VitessCase):
 
     def damage_the_vschema(self):
         path = f'{GLOBAL}/keyspaces/sales/VSchema'
-        sequence = {'auto_increment': {'column': 'id', 'sequence': 'nowhere.ids'}}
+        sequence = {'auto_increment': {'column': 'id', 'sequence': 'no_ids'}}
         for cause, fields in {
                 'no sharded VSchema': {'sharded': False},
                 'undefined vindex': {'vindexes': {}},

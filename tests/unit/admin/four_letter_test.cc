@@ -44,7 +44,7 @@ TEST(FourLetter, TheDefaultWhitelistAllowsWhatIsCheapAndChangesNothing) {
   for (const Word word : all_words()) {
     const bool is_kept_off = word == Word::kCrst || word == Word::kSrst || word == Word::kStmk ||
                              word == Word::kGtmk || word == Word::kDump || word == Word::kWchc ||
-                             word == Word::kWchp;
+                             word == Word::kWche || word == Word::kWchp;
     EXPECT_EQ(whitelist.allows(word), !is_kept_off) << name_of(word);
   }
 }

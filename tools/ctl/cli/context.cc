@@ -386,8 +386,10 @@ Result<Context::CellAddress> Context::cell_address(const std::string& name) {
   CellAddress address{direct_servers(known.cells, name, servers), record->value("root", "/")};
   // A migration overwrites the record with the addresses of the old servers. The record still
   // counts if the registered servers cannot be reached, as from outside a load balancer.
-  if (registered != known.cells.end() &&
-      !share_server(address.servers, registered->second.servers) &&
+  const auto is_named = [&](const auto& one) {
+    return share_server(address.servers, one.second.servers);
+  };
+  if (registered != known.cells.end() && std::ranges::none_of(known.cells, is_named) &&
       cell(name, registered->second.servers)) {
     address.servers = registered->second.servers;
   }

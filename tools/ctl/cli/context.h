@@ -2,6 +2,7 @@
 // them, opened when they are first needed. One thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -44,6 +45,12 @@ class Context {
 
   [[nodiscard]] Output& out() { return output_; }
   [[nodiscard]] const GlobalOptions& options() const { return options_; }
+  // The timeout for details that a command can do without.
+  [[nodiscard]] int64_t short_timeout_ms() const {
+    return std::max<int64_t>(timeout_ms() / 10, 1'000);
+  }
+  // Later connections get the short timeout.
+  void shorten_timeout() { options_.timeout_s = static_cast<double>(short_timeout_ms()) / 1000; }
   [[nodiscard]] int64_t timeout_ms() const {
     return static_cast<int64_t>(options_.timeout_s * 1000);
   }

@@ -20,7 +20,7 @@
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/members/maintenance.h"
-#include "tools/ctl/vitess/cell_members.h"
+#include "tools/ctl/vitess/validation.h"
 
 namespace topod::ctl {
 

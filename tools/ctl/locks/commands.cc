@@ -31,14 +31,6 @@ void declare_locks(CLI::App& app, LocksOptions& options) {
                              "search only below these paths; / searches everything"));
 }
 
-// The locks are known without this, so a silent member gets only a part of the timeout.
-Owners find_owners(const Context& context, const Znodes& znodes) {
-  const auto servers = client::parse_addresses(znodes.addresses());
-  if (znodes.is_past() || !servers) return {};
-  const Asking asking{std::max<int64_t>(context.timeout_ms() / 10, 1'000), znodes.tls()};
-  return ask_owners(ask_members(*servers, asking), asking);
-}
-
 struct Found {
   std::vector<OwnedQueues> ensembles;
   std::string where;  // it was looked

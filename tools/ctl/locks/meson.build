@@ -1,5 +1,4 @@
 ctl_sources += files(
-  'owners.cc',
   'queues.cc',
 )
 command_sources += files(

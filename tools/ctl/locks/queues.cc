@@ -23,7 +23,7 @@ Contender contender_of(const Znode& znode) {
   contender.token = znode.stat.czxid;
   const std::string_view bytes = znode.data ? std::string_view(*znode.data) : "";
   if (const auto lock = client::parse_lock_contents(bytes)) {
-    contender.who = lock->user + "@" + lock->host;
+    contender.who = lock->user.empty() ? lock->host : lock->user + "@" + lock->host;
     contender.reason = lock->action;
   } else {
     contender.who = value_line(znode.path, znode.data, kReasonWidth);

@@ -8,7 +8,7 @@
 
 #include "tools/ctl/cli/output.h"
 #include "tools/ctl/cli/znodes.h"
-#include "tools/ctl/locks/owners.h"
+#include "tools/ctl/members/owners.h"
 
 namespace topod::ctl {
 

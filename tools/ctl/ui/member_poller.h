@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/member.h"
-#include "tools/ctl/locks/owners.h"
+#include "tools/ctl/members/owners.h"
 #include "tools/ctl/ui/stats.h"
 
 namespace topod::ctl::ui {

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "server/state/etcd/keys.h"
 #include "tools/ctl/cli/deployment.h"
 #include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
@@ -30,7 +31,7 @@ constexpr size_t kCopiedBytesMax = size_t{32} << 20;
 
 bool keeps_data(const Znode& znode) {
   return znode.stat.ephemeral_owner != 0 || record_type_of(znode.path).has_value() ||
-         znode.path == kRegistryPath;
+         znode.path == kRegistryPath || state::is_vitess_lock_queue(parent_of(znode.path));
 }
 
 size_t copied_bytes(const Znode& znode) {

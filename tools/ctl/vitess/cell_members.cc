@@ -13,7 +13,6 @@
 #include "tools/client/address.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
-#include "tools/ctl/vitess/topology_check.h"
 
 namespace topod::ctl {
 
@@ -115,15 +114,6 @@ std::optional<Finding> check_members(Context& context, const std::string& name,
                  "just before you restart all Vitess processes: topoctl cell update "
                  "--cell-servers " +
                      shell_word(found->corrected) + " " + shell_operand(name)};
-}
-
-std::vector<Finding> validate_topology(Context& context, const Topology& topology) {
-  std::vector<Finding> findings = check_topology(topology);
-  for (const auto& [name, cell] : topology.cells) {
-    if (!cell.unreadable.empty() || context.reads_past()) continue;
-    if (auto found = check_members(context, name, cell)) findings.push_back(std::move(*found));
-  }
-  return findings;
 }
 
 }  // namespace topod::ctl

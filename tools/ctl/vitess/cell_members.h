@@ -28,7 +28,4 @@ struct AddressMismatch {
 [[nodiscard]] std::optional<Finding> check_members(Context& context, const std::string& name,
                                                    const CellView& cell);
 
-// All findings of `topoctl validate`: those of `check_topology`, and of `check_members`.
-[[nodiscard]] std::vector<Finding> validate_topology(Context& context, const Topology& topology);
-
 }  // namespace topod::ctl

@@ -4,6 +4,7 @@ ctl_sources += files(
   'serving_check.cc',
   'topology.cc',
   'topology_check.cc',
+  'validation.cc',
 )
 command_sources += files(
   'cell_commands.cc',

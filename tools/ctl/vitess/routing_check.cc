@@ -35,11 +35,11 @@ std::multiset<std::string> unordered_rules(const Json& record) {
 }
 
 // MoveTables denies writes to its tables in the keyspace that does not have their traffic.
-std::set<std::string> denied_tables(const Record& shard) {
+std::set<std::string> denied_tables(const Record& shard, const std::string& type) {
   std::set<std::string> tables;
   if (!shard.value.value("is_primary_serving", false)) return tables;
   for (const Json& control : field_of(shard.value, "tablet_controls")) {
-    if (string_of(control, "tablet_type") != "PRIMARY") continue;
+    if (!equal_ignoring_case(string_of(control, "tablet_type"), type)) continue;
     for (const Json& table : field_of(control, "denied_tables"))
       tables.insert(table.get<std::string>());
   }
@@ -65,7 +65,9 @@ class RoutingCheck {
     for (const auto& [name, keyspace] : topology_.keyspaces) {
       const size_t first_of_keyspace = findings_.size();
       check_vschema(name, keyspace);
-      check_denied_tables(name, keyspace);
+      for (const char* type : {"primary", "replica", "rdonly"}) {
+        check_denied_tables(name, keyspace, type);
+      }
       excuse_if_locked(topology_, "keyspaces/" + name, findings_, first_of_keyspace);
     }
     // A rebuild would copy a faulty source into the cells.
@@ -161,7 +163,13 @@ class RoutingCheck {
     }
     const std::string sequence = string_of(field_of(table, "auto_increment"), "sequence");
     const TableName target = table_name_of(sequence);
-    if (target.keyspace.empty() || routes_.contains(sequence)) return "";
+    if (sequence.empty() || routes_.contains(sequence)) return "";
+    if (target.keyspace.empty()) {
+      const auto lists_it = [&](const auto& one) { return is_listed({one.first, target.table}); };
+      return std::ranges::any_of(topology_.keyspaces, lists_it)
+                 ? ""
+                 : "has a sequence that no VSchema lists";
+    }
     const std::string fault = fault_of_target(target);
     return fault.empty() ? "" : "has a sequence that " + fault;
   }
@@ -198,33 +206,53 @@ class RoutingCheck {
            std::ranges::any_of(rules("keyspace_routing_rules"), leads_away);
   }
 
-  [[nodiscard]] bool gets_writes(const std::string& keyspace, const std::string& table) const {
-    const auto qualified = routes_.find(keyspace + "." + table);
-    const auto plain = routes_.find(table);
-    return qualified == routes_.end() || qualified->second.keyspace == keyspace ||
-           (plain != routes_.end() && plain->second.keyspace == keyspace);
+  // The keyspace to which a rule sends this type of queries for a table, or else `otherwise`.
+  [[nodiscard]] std::string routed_keyspace(const std::string& table, const std::string& type,
+                                            const std::string& otherwise) const {
+    auto route = routes_.find(table + "@" + type);
+    if (route == routes_.end()) route = routes_.find(table);
+    return route == routes_.end() ? otherwise : route->second.keyspace;
   }
 
-  void check_denied_tables(const std::string& name, const KeyspaceView& keyspace) {
+  void check_denied_tables(const std::string& name, const KeyspaceView& keyspace,
+                           const std::string& type) {
     for (const auto& [shard, record] : keyspace.shards) {
-      for (const std::string& table : denied_tables(record)) {
-        if (!gets_writes(name, table) || is_routed_whole(name, shard)) continue;
-        findings_.push_back({Severity::kWarning, record.path,
-                             "the shard denies writes to table " + table +
-                                 ", but the routing rules do not send them elsewhere",
-                             how_to_admit_writes(name, shard, table)});
+      for (const std::string& table : denied_tables(record, type)) {
+        const bool gets_queries = routed_keyspace(name + "." + table, type, name) == name ||
+                                  routed_keyspace(table, type, "") == name;
+        if (!gets_queries || is_routed_whole(name, shard)) continue;
+        std::string advice = type == "primary" ? how_to_reroute(name, table) : "";
+        if (advice.empty()) {
+          advice = fmt::format(
+              "if no MoveTables workflow has this table, run vtctldclient SetShardTabletControl "
+              "--remove "
+              "--denied-tables={0} {1} {2} && vtctldclient RefreshStateByShard {1}",
+              shell_word(table), shell_operand(name + "/" + shard), type);
+        }
+        findings_.push_back(
+            {Severity::kWarning, record.path,
+             fmt::format(
+                 "the shard denies {} table {}, but the routing rules do not send them elsewhere",
+                 type == "primary" ? "writes to" : type + " reads of", table),
+             advice});
         return;
       }
     }
   }
 
-  [[nodiscard]] std::string how_to_admit_writes(const std::string& keyspace,
-                                                const std::string& shard,
-                                                const std::string& table) const {
-    const auto denies = [&](const auto& one) { return denied_tables(one.second).contains(table); };
+  // Returns an empty text unless another keyspace takes writes to a table of this name.
+  [[nodiscard]] std::string how_to_reroute(const std::string& keyspace,
+                                           const std::string& table) const {
+    const auto denies = [&](const auto& one) {
+      return denied_tables(one.second, "primary").contains(table);
+    };
     for (const auto& [other, view] : topology_.keyspaces) {
       if (!is_listed({other, table}) || std::ranges::any_of(view.shards, denies)) continue;
-      const std::set<std::string> names = {table, keyspace + "." + table, other + "." + table};
+      // MoveTables writes these nine rules, and derives the state of its workflow from them.
+      std::set<std::string> names;
+      for (const std::string& name : {table, keyspace + "." + table, other + "." + table}) {
+        names.insert({name, name + "@replica", name + "@rdonly"});
+      }
       Json corrected = Json::array();
       for (const Json& rule : rules("routing_rules")) {
         if (!names.contains(string_of(rule, "from_table"))) corrected.push_back(rule);
@@ -236,10 +264,7 @@ class RoutingCheck {
       return "if the table's current rows are in keyspace " + other +
              ", run vtctldclient ApplyRoutingRules --rules " + json_word({{"rules", corrected}});
     }
-    return fmt::format(
-        "if no MoveTables workflow has this table, run vtctldclient SetShardTabletControl --remove "
-        "--denied-tables={0} {1} primary && vtctldclient RefreshStateByShard {1}",
-        shell_word(table), shell_operand(keyspace + "/" + shard));
+    return "";
   }
 
   void report_missing(const std::string& name, const CellView& cell) {
@@ -262,7 +287,9 @@ class RoutingCheck {
     const Json& served = field_of(copy.value, "keyspaces");
     for (const auto& [name, keyspace] : topology_.keyspaces) {
       // A keyspace with an empty VSchema may be missing until the cell serves it.
-      const bool is_missing = !served.contains(name) && cell.srv_keyspaces.contains(name);
+      const auto graph = cell.srv_keyspaces.find(name);
+      const bool is_missing = !served.contains(name) && graph != cell.srv_keyspaces.end() &&
+                              graph->second.value.contains("partitions");
       if (!is_missing && field_of(served, name) == vschema_of(name)) continue;
       if (is_corrupt(topology_, vschema_path(name))) continue;
       findings_.push_back(
@@ -291,7 +318,7 @@ class RoutingCheck {
       findings_.push_back({Severity::kProblem, copy.path,
                            fmt::format("the {} that vtgates use differ from {}, for example in {}",
                                        kind.field, path, differing.front()),
-                           rebuild_});
+                           "if the global rules are the current ones, " + rebuild_});
       for (const auto& [name, keyspace] : topology_.keyspaces) {
         if (differing.front().find('"' + name) == std::string::npos) continue;
         excuse_if_locked(topology_, "keyspaces/" + name, findings_, findings_.size() - 1);

@@ -85,20 +85,35 @@ class ServingCheck {
   }
 
   void run() {
+    for (const auto& [shard, bounds] : serving_) check_source_shards(shard);
     // Vitess cannot rebuild a SrvKeyspace from incomplete sources, so those come first.
-    if (!cover_all_ids(serving_)) return report_sources();
+    const bool is_complete = cover_all_ids(serving_);
+    if (!is_complete) report_sources();
     for (const auto& [cell_name, cell] : topology_.cells) {
       if (!cell.unreadable.empty()) continue;
       const auto found = cell.srv_keyspaces.find(name_);
       if (found == cell.srv_keyspaces.end()) {
         report_missing(cell_name, cell);
-      } else {
+      } else if (is_complete) {
         compare(cell_name, found->second);
       }
     }
   }
 
  private:
+  void check_source_shards(const std::string& shard) {
+    const Record& record = keyspace_.shards.at(shard);
+    if (!record.value.contains("primary_alias")) return;
+    for (const Json& source : field_of(record.value, "source_shards")) {
+      findings_.push_back(
+          {Severity::kProblem, record.path,
+           "the serving shard has a source shard, so its primary refuses queries",
+           fmt::format(
+               "run vtctldclient SourceShardDelete {0} {1} && vtctldclient RefreshStateByShard {0}",
+               shell_operand(name_ + "/" + shard), source.value("uid", 0))});
+    }
+  }
+
   void report_sources() {
     const size_t before = findings_.size();
     for (const auto& [shard, bounds] : routed_) {
@@ -121,14 +136,20 @@ class ServingCheck {
     }
     if (serving_.empty() || findings_.size() > before) return;
     std::vector<std::string> ranges;
+    std::string advice = "finish or undo the resharding";
     for (const auto& [bounds, shard] : in_key_order(serving_)) {
       ranges.push_back(bounds.first + "-" + bounds.second);
+      if (routed_.empty() || routed_.contains(shard)) continue;
+      advice = fmt::format(
+          "no cell sends writes to shard {}; if that is right, run vtctldclient "
+          "SetShardIsPrimaryServing {} false",
+          shard, shell_operand(name_ + "/" + shard));
     }
     findings_.push_back(
         {Severity::kWarning, "keyspace " + name_,
          fmt::format("the serving shards do not cover each keyspace id exactly once: {}",
                      fmt::join(ranges, ", ")),
-         "finish or undo the resharding"});
+         advice});
   }
 
   // Vitess builds the record when the keyspace's first tablet starts in a cell. The topology does
@@ -199,7 +220,24 @@ class ServingCheck {
     if (fault.empty()) return;
     findings_.push_back(
         {severity, record.path, "the SrvKeyspace " + fault,
-         can_rebuild ? how_to_rebuild(cell) : how_to_correct(cell, record, corrected, enabled)});
+         caution_for(record) + (can_rebuild ? how_to_rebuild(cell)
+                                            : how_to_correct(cell, record, corrected, enabled))});
+  }
+
+  // The global records may be the outdated side, as after their restore. A rebuild would then send
+  // the writes to shards that lack rows.
+  [[nodiscard]] std::string caution_for(const Record& record) const {
+    const ShardRanges routed = routed_shards(partition_of(record, "PRIMARY"));
+    std::vector<std::string> others;
+    for (const auto& [shard, bounds] : routed) {
+      if (!serving_.contains(shard)) others.push_back(shard);
+    }
+    if (others.empty()) return "";
+    return fmt::format(
+        "first find out which shards have the current rows. If they are in {}, the Shard records "
+        "are "
+        "outdated: correct those with SetShardIsPrimaryServing, and do not rebuild. Otherwise, ",
+        fmt::join(others, ", "));
   }
 
   [[nodiscard]] std::string how_to_rebuild(const std::string& cell) const {

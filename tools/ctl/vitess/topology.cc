@@ -99,7 +99,7 @@ void add_global(Topology& topology, const std::string& root, const std::vector<Z
     if (is_vitess_lock_key(znode) && znode.stat.ephemeral_owner == 0) {
       topology.permanent_locks.push_back({znode.path, {}, znode.stat});
     } else if (is_vitess_lock_key(znode)) {
-      topology.locked.emplace(parent_of(parent_of(znode.path)));
+      topology.locked.emplace(parent_of(parent_of(znode.path)), znode.stat.ephemeral_owner);
     } else if (parts.size() == 3 && parts[0] == "cells" && parts[2] == "CellInfo") {
       CellView& cell = topology.cells[parts[1]];
       if (auto record = record_of(topology, znode)) cell.info = std::move(*record);

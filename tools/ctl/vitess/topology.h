@@ -69,9 +69,9 @@ struct Topology {
   std::map<std::string, CellView> cells;
   std::map<std::string, Record> aliases;  // of groups of cells
   std::map<std::string, KeyspaceView> keyspaces;
-  std::map<std::string, Record> rules;  // by the field of SrvVSchema that has their copy
-  std::set<std::string> locked;         // the directories whose lock a session or a lease holds
-  std::vector<Record> permanent_locks;  // the keys in lock queues that have neither
+  std::map<std::string, Record> rules;         // by the field of SrvVSchema that has their copy
+  std::multimap<std::string, int64_t> locked;  // directories, with each contender's session
+  std::vector<Record> permanent_locks;         // the keys in lock queues that have neither
   Registry registry;
   std::vector<Unrecorded> unrecorded;  // in the global topology
   std::vector<Finding> troubles;       // records that could not be decoded

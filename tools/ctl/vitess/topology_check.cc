@@ -107,12 +107,14 @@ class Check {
 
   void add_unrecorded(const Unrecorded& one, const std::string& cell = "") {
     const std::string record(one.record);
+    const auto keyspace = topology_.keyspaces.find(std::string(name_in(one.path)));
+    const bool has_shards = record == "Keyspace" && keyspace != topology_.keyspaces.end() &&
+                            !keyspace->second.shards.empty();
     problem(one.path, "the directory has no " + record + " record: Vitess lists it, and then fails",
-            "if it was deleted by mistake, `" + command_in(cell, "history") + " " +
-                shell_operand(join_path(one.path, record)) +
-                "` prints the command that restores it; if it was deleted on purpose, remove the "
-                "leftovers: " +
-                command_in(cell, "rm -r") + " " + shell_operand(one.path));
+            has_shards ? how_to_undelete(cell, join_path(one.path, record))
+                       : "write its " + record +
+                             " record again; if it was deleted on purpose, remove the leftovers: " +
+                             command_in(cell, "rm -r") + " " + shell_operand(one.path));
   }
 
   void check_cell(const std::string& name, const CellView& cell) {

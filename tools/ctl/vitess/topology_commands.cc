@@ -9,8 +9,8 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/vitess/cell_members.h"
 #include "tools/ctl/vitess/topology.h"
+#include "tools/ctl/vitess/validation.h"
 
 namespace topod::ctl {
 
@@ -92,7 +92,7 @@ bool has_idle_shard(const KeyspaceView& keyspace) {
 struct ShardList {
   Table table{{"KEYSPACE", "SHARD", "RANGE", "PRIMARY", "SINCE", "SERVING"}};
   Json json = Json::array();
-  Traffic traffic;  // of all cells; only read during a Reshard
+  Traffic traffic;  // only of the keyspaces that are being resharded
 };
 
 void add_shard(ShardList& list, const std::string& keyspace, const std::string& name,
@@ -102,8 +102,8 @@ void add_shard(ShardList& list, const std::string& keyspace, const std::string& 
   Json entry = {{"keyspace", keyspace}, {"shard", name}, {"primary", primary}};
   entry["serving"] = serving;
   std::string serves = serving ? "yes" : "no";
-  if (!list.traffic.empty()) {
-    const std::set<std::string>& types = list.traffic[keyspace + "/" + name];
+  if (const auto found = list.traffic.find(keyspace + "/" + name); found != list.traffic.end()) {
+    const std::set<std::string>& types = found->second;
     entry["traffic"] = types;
     if (!types.empty()) serves = fmt::to_string(fmt::join(types, ","));
   }
@@ -114,16 +114,36 @@ void add_shard(ShardList& list, const std::string& keyspace, const std::string& 
   list.json.push_back(std::move(entry));
 }
 
-// A Reshard switches reads separately from writes, and only the cells record that.
-Result<Traffic> read_traffic(Context& context) {
-  Traffic all;
-  const auto topology =
-      TRY(read_topology(context, {.keyspaces = false, .only_below = "keyspaces"}));
-  for (const auto& [name, cell] : topology.cells) {
-    if (!cell.unreadable.empty()) {
-      context.out().note("the traffic of cell " + name + " is not shown: " + cell.unreadable);
+// The tablet types that all cells route to the shard, and TYPE@CELL where the cells differ.
+std::set<std::string> types_of_shard(std::map<std::string, Traffic>& cells,
+                                     const std::string& shard) {
+  std::set<std::string> types;
+  for (auto& [name, traffic] : cells) {
+    for (const std::string& type : traffic[shard]) {
+      const auto has_type = [&](auto& other) { return other.second[shard].contains(type); };
+      types.insert(std::ranges::all_of(cells, has_type) ? type : fmt::format("{}@{}", type, name));
     }
-    for (auto& [shard, types] : traffic_of(cell)) all[shard].merge(types);
+  }
+  return types;
+}
+
+// A Reshard switches reads separately from writes, and only the cells record that.
+Result<Traffic> read_traffic(Context& context, const Topology& global) {
+  context.shorten_timeout();
+  const auto local = TRY(read_topology(context, {.keyspaces = false, .only_below = "keyspaces"}));
+  std::map<std::string, Traffic> cells;
+  for (const auto& [name, cell] : local.cells) {
+    if (!cell.srv_keyspaces.empty()) cells[name] = traffic_of(cell);
+    if (cell.unreadable.empty()) continue;
+    context.out().note("the traffic of cell " + name + " is not shown: " + cell.unreadable);
+  }
+  Traffic all;
+  for (const auto& [keyspace, view] : global.keyspaces) {
+    if (cells.empty() || !has_idle_shard(view)) continue;
+    for (const auto& [name, record] : view.shards) {
+      const std::string shard = keyspace + "/" + name;
+      all[shard] = types_of_shard(cells, shard);
+    }
   }
   return all;
 }
@@ -139,7 +159,7 @@ Result<int> run_shards(Context& context, const KeyspaceOptions& options) {
   if (context.out().format() != Format::kText &&
       std::ranges::any_of(topology.keyspaces,
                           [](const auto& one) { return has_idle_shard(one.second); })) {
-    list.traffic = TRY(read_traffic(context));
+    list.traffic = TRY(read_traffic(context, topology));
   }
   for (const auto& [keyspace, view] : topology.keyspaces) {
     for (const auto& [name, shard] : view.shards) add_shard(list, keyspace, name, shard);
@@ -338,14 +358,15 @@ Result<int> run_validate(Context& context, const NoOptions& options) {
   // doctor and the UI report these keys together with the other abandoned locks.
   for (const Record& key : topology.permanent_locks) {
     findings.push_back({Finding::Severity::kWarning, key.path,
-                        "this lock key has no lease, so it never expires, and Vitess waits for it",
+                        "this lock key has no lease, so it never expires, and can block Vitess",
                         how_to_break_lock("", key.path, key.stat.czxid)});
   }
   print_findings(context.out(), findings);
   if (context.reads_past() && any_trouble(findings)) {
     context.out().note("this advice is for the past tree, but its commands change the present one");
   }
-  if (!any_trouble(findings) && context.out().format() == Format::kTable) {
+  const bool is_in_flux = !findings.empty() && !topology.locked.empty();
+  if (!any_trouble(findings) && !is_in_flux && context.out().format() == Format::kTable) {
     size_t tablets = 0;
     for (const auto& [name, cell] : topology.cells) tablets += cell.tablets.size();
     if (topology.cells.empty() && topology.keyspaces.empty()) {
@@ -368,7 +389,7 @@ std::vector<Command> topology_commands() {
        "topoctl keyspaces -o json | jq '.[].shards'",
        at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_keyspaces))},
       {"shards", group::kTopology, "list the shards and their primaries",
-       "During a Reshard, SERVING names the tablet types whose queries any cell sends to a shard.\n"
+       "During a Reshard, SERVING names the tablet types whose queries go to a shard.\n"
        "With -o text, it only tells whether the shard takes writes.",
        "topoctl shards\n"
        "topoctl shards commerce -o text | cut -f2,4",

@@ -100,6 +100,7 @@ TEST(Owners, HaveAbandonedALockOnlyIfAllMembersSaySo) {
     owners.read_lcks("lease=0x7 ttlMs=86400000 leftMs=-1 idleMs=9 " + second_member, "h2");
     EXPECT_EQ(owners.of(7).lease.value_or(Lease{}).left_ms, 5);
     EXPECT_EQ(owners.of(7).lease.value_or(Lease{}).idle_ms, 9);
+    EXPECT_EQ(owners.trouble_of(7).empty(), second_member.starts_with("abandoned=0"));
     return owners.state_of(7);
   };
   EXPECT_EQ(state_with("abandoned=0 client=a:1", true), OwnerState::kConnected);

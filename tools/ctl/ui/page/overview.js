@@ -30,6 +30,16 @@ import {ui} from './ui.js';
 
 // ---- what is wrong -------------------------------------------------------------------------------
 
+// A Vitess command or a whole record at the end of the advice goes into the box for copying.
+function remedy({advice, command}) {
+  const [, text, cure] = /^(.*?(?::|run)) ((?:vtctldclient|topoctl put) .*)$/s.exec(advice) || [];
+  if (cure) return [h('p', {class: 'advice'}, linked(sentence(text.replace(/:$/, '')).replace(/\.?$/, ':'))), copyable(cure)];
+  return [
+    advice ? h('p', {class: 'advice'}, linked(sentence(advice))) : null,
+    command.length ? copyable(topoctl(...command)) : null,
+  ];
+}
+
 const incident = (one, i) =>
   h(
     'li',
@@ -53,8 +63,7 @@ const incident = (one, i) =>
             one.parts.map((part) => h('li', {}, linked(part))),
           )
         : null,
-      one.advice ? h('p', {class: 'advice'}, linked(sentence(one.advice))) : null,
-      one.command.length ? copyable(topoctl(...one.command)) : null,
+      remedy(one),
       one.said.length > 1
         ? h(
             'details',

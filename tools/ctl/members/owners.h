@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/member.h"
 
 namespace topod::ctl {
@@ -61,5 +62,7 @@ struct Owners {
 // The list of sessions can be long, so it is only fetched `with_sessions`.
 [[nodiscard]] Owners ask_owners(const std::vector<MemberReport>& members, const Asking& asking,
                                 bool with_sessions = true);
+// Asks the members behind this connection, and does not wait long for a silent one.
+[[nodiscard]] Owners find_owners(const Context& context, const Znodes& znodes);
 
 }  // namespace topod::ctl

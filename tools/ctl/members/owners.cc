@@ -1,4 +1,4 @@
-#include "tools/ctl/locks/owners.h"
+#include "tools/ctl/members/owners.h"
 
 #include <algorithm>
 #include <chrono>
@@ -73,12 +73,15 @@ OwnerState Owners::state_of(int64_t session) const {
 std::string Owners::trouble_of(int64_t session) const {
   const OwnerState state = state_of(session);
   if (state == OwnerState::kPermanent) return "the key has no lease, so it never expires";
-  if (state != OwnerState::kAbandoned && state != OwnerState::kUnrenewed) return "";
-  const Lease lease = of(session).lease.value_or(Lease{});
-  return std::string(state == OwnerState::kAbandoned ? "the holder's connection is closed, and"
-                                                     : "the holder is connected, but") +
-         " its lease has not been renewed for " + age_text(lease.idle_ms) +
-         (lease.left_ms < 0 ? "" : " and only expires in " + age_text(lease.left_ms));
+  const std::optional<Lease> lease = of(session).lease;
+  if (!lease || !lease->is_abandoned) return "";
+  std::string text = "the holder's connection is closed, and";
+  if (state == OwnerState::kUnrenewed) text = "the holder is connected, but";
+  if (state == OwnerState::kUnknown) {
+    text = "unless the holder uses a member that could not be asked,";
+  }
+  return text + " its lease has not been renewed for " + age_text(lease->idle_ms) +
+         (lease->left_ms < 0 ? "" : " and only expires in " + age_text(lease->left_ms));
 }
 
 Owners ask_owners(const std::vector<MemberReport>& members, const Asking& asking,
@@ -101,6 +104,13 @@ Owners ask_owners(const std::vector<MemberReport>& members, const Asking& asking
     owners.is_complete &= member.lists_etcd_clients();
   }
   return owners;
+}
+
+Owners find_owners(const Context& context, const Znodes& znodes) {
+  const auto servers = client::parse_addresses(znodes.addresses());
+  if (znodes.is_past() || !servers) return {};
+  const Asking asking{context.short_timeout_ms(), znodes.tls()};
+  return ask_owners(ask_members(*servers, asking), asking);
 }
 
 }  // namespace topod::ctl

@@ -1,0 +1,16 @@
+// The findings of `topoctl validate`, for a topology that Vitess may be changing. One thread.
+#pragma once
+
+#include <vector>
+
+#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/vitess/topology.h"
+
+namespace topod::ctl {
+
+// Runs `check_topology` and `check_members`. The ensembles are not read at one instant, so a record
+// is only reported if it is still wrong when the topology is read again.
+[[nodiscard]] std::vector<Finding> validate_topology(Context& context, const Topology& topology);
+
+}  // namespace topod::ctl
