@@ -132,7 +132,8 @@ client_suites = {
   # Vitess's topo suite has deadlines of a few seconds.
   'vitess' : {'suites' : ['vitess', 'extended'], 'is_alone' : true,
               'run' : ['vitess.test_topo_suite', 'vitess.test_tour']},
-  'vitess_life_cycle' : {'suites' : ['vitess_life_cycle', 'extended'], 'shards' : 3,
+  'vitess_life_cycle' : {'suites' : ['vitess_life_cycle', 'extended'], 'shards' : 2,
+                         'timeout' : 1200,
                          'run' : ['vitess.test_life_cycle', 'vitess.test_damage',
                                   'vitess.test_migration']},
   'upgrade' : {'suites' : ['upgrade', 'full'], 'timeout' : 3600},

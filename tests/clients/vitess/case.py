@@ -50,6 +50,12 @@ def command_in(advice):
     return re.search(r'(?:: |run )((?:topoctl|vtctldclient) .*)', advice)[1]
 
 
+class UnhurriedPrometheus(PrometheusAsPrinted):
+
+    def configuration(self, targets):
+        return super().configuration(targets).replace('500ms', '2s')
+
+
 class VitessCase(unittest.TestCase):
     plugin = 'etcd2'
     maxDiff = None
@@ -63,9 +69,7 @@ class VitessCase(unittest.TestCase):
         self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
         printed = self.deployment.on_member('global-1', 'client', 'prometheus', '--read-only',
                                             '--out', self.directory / 'prometheus')
-        jobs = printed[printed.index('scrape_configs:'):]
-        self.prometheus = PrometheusAsPrinted(
-            re.sub(r'( +)scheme:', r'\1scrape_interval: 2s\n\1scheme:', jobs), RULES)
+        self.prometheus = UnhurriedPrometheus(printed[printed.index('scrape_configs:'):], RULES)
         self.addCleanup(self.prometheus.close)
         self.excused_alerts = set(ALERTS_OF_THE_MACHINE)
         self._turns = itertools.count()

@@ -110,6 +110,7 @@ class Migration(VitessCase):
         self.assertIn(done.code, (0, 4, 7), done.err)
         if done.code == 4:
             return [done.err]
+        # The abandoned lock is expected to differ, because its copy has no lease.
         return [line for line in done.out.splitlines()
                 if '/' in line and 'internal' not in line] if done.code else []
 
