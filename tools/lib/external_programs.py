@@ -57,7 +57,8 @@ def step(description: str) -> Iterator[None]:
 
 
 def run(command: list[str], directory: pathlib.Path, **variables: str) -> None:
-    done = subprocess.run(command, cwd=directory, env=os.environ | variables, text=True,
+    environment = {'HOME': str(pathlib.Path.home()), **os.environ, **variables}
+    done = subprocess.run(command, cwd=directory, env=environment, text=True,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, check=False)
     if done.returncode:
