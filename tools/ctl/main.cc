@@ -11,6 +11,7 @@
 #include "storage/lmdb.h"
 #include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command_line.h"
+#include "tools/ctl/reports/no_session.h"
 
 namespace {
 
@@ -41,7 +42,7 @@ int main(int count, char** arguments) {
     std::fprintf(stderr, "topoctl: %s\n", library.error().text().c_str());
     return 1;
   }
-  const int code = topod::ctl::CommandLine().run(count, copy.data());
+  const int code = topod::ctl::CommandLine().run(count, copy.data(), topod::ctl::no_session);
   // ^C ends the script or the loop that we stand in only if it has ended us.
   if (code == 128 + SIGINT) {
     std::fflush(nullptr);

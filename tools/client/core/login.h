@@ -1,5 +1,6 @@
 // The client's side of a login by SASL: tokens that it exchanges with a server before anything is
-// asked. What they are is up to the mechanism; see tools/ctl/cli/logins.h. One for each connection.
+// asked. What they are is up to the mechanism; see tools/ctl/login/logins.h. One for each
+// connection.
 #pragma once
 
 #include <optional>

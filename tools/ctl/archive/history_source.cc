@@ -17,10 +17,10 @@
 #include "tools/client/four_letter.h"
 #include "tools/ctl/archive/free_memory.h"
 #include "tools/ctl/archive/remote_history.h"
-#include "tools/ctl/cli/gateway.h"
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/reports/gateway.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 

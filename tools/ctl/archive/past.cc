@@ -7,9 +7,9 @@
 #include "server/state/read.h"
 #include "tools/ctl/archive/backup.h"
 #include "tools/ctl/archive/free_memory.h"
-#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/reports/gateway.h"
 
 namespace topod::ctl {
 

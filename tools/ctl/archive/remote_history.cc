@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "tools/ctl/archive/temporary_files.h"
-#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/reports/gateway.h"
 
 namespace topod::ctl {
 

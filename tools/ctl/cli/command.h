@@ -31,6 +31,24 @@ inline constexpr const char* kSetup = "Setting up";
 inline constexpr const char* kServers = "Servers";
 }  // namespace group
 
+// Says how the global options apply to a command.
+struct Traits {
+  enum class Chroot : uint8_t {
+    kRefused,
+    kIgnored,   // the command reads no znodes
+    kPrefixed,  // the command's only path is its operand "path"
+  };
+  Chroot chroot = Chroot::kRefused;
+  bool takes_cell = true;
+  // The command prefers the local server's socket to the default context.
+  bool needs_superuser = false;
+};
+inline constexpr Traits kOnOnePath{.chroot = Traits::Chroot::kPrefixed};
+inline constexpr Traits kOnServers{.chroot = Traits::Chroot::kIgnored};
+inline constexpr Traits kOnMembers{.chroot = Traits::Chroot::kIgnored, .needs_superuser = true};
+// The command asks the global ensemble, or no server at all.
+inline constexpr Traits kWithoutCell{.takes_cell = false};
+
 struct Command {
   std::string name;  // "ls", or "cell add" of the group "cell"
   std::string heading;
@@ -39,6 +57,7 @@ struct Command {
   std::string examples;  // lines of a shell
   // Declares options, bound to values that live as long as the returned function.
   std::function<Run(CLI::App&)> configure;
+  Traits traits = {};
 };
 
 // Of a command that has no options of its own.
@@ -63,7 +82,7 @@ template <class Options>
                                                     Result<int> (*run)(Context&, const Options&)) {
   return [configure = with_options(declare, run)](CLI::App& app) -> Run {
     return [bound = configure(app)](Context& context) {
-      context.allow_read_only();
+      context.connections().allow_read_only();
       return bound(context);
     };
   };
@@ -76,7 +95,7 @@ template <class Options>
                                                                                  const Options&)) {
   return [configure = reading(declare, run)](CLI::App& app) -> Run {
     return [bound = configure(app)](Context& context) -> Result<int> {
-      context.leave_out_unreadable();
+      context.connections().leave_out_unreadable();
       const Result<int> ended = bound(context);
       return ended ? Result<int>(context.code_with_left_out(*ended)) : ended;
     };

@@ -6,7 +6,6 @@
 #include <cstdlib>
 #include <iterator>
 #include <map>
-#include <span>
 
 #include "server/config/decimal_options.h"
 #include "server/config/version.h"
@@ -45,33 +44,15 @@ constexpr const char* kFooter =
     "  topoctl status -o json | jq .\n"
     "  topoctl get --help\n\n";
 
-// They ask the global topology, or no server at all. What describes a toposphere (--servers, --root
-// and the like) may stand before every command, as in an alias; --cell says what is asked.
-constexpr std::string_view kWithoutCell[] = {
-    "cells",      "cell add", "cell update", "cell delete", "keyspaces",    "shards",  "show",
-    "validate",   "ui",       "cells adopt", "cells sync",  "save-context", "restore", "help",
-    "completion", "init",     "join",        "invite",      "client",       "leave",   "rekey"};
-
-// Their only path is the operand "path", which a chroot is put in front of.
-constexpr std::string_view kWithChroot[] = {
-    "ls", "tree",  "get",     "stat",    "put",     "edit",    "rm",     "find",
-    "du", "watch", "acl get", "acl set", "watches", "history", "revert", "undo"};
-// They read no znodes, so a chroot means nothing to them.
-constexpr std::string_view kWithoutPaths[] = {"status", "doctor",   "top",        "record",
-                                              "four",   "sessions", "member list"};
-
-bool is_among(std::span<const std::string_view> commands, std::string_view command) {
-  return std::ranges::find(commands, command) != commands.end();
-}
-
-Result<void> apply_chroot(const std::string& chroot, CLI::App& app, const std::string& command) {
-  if (chroot.empty() || is_among(kWithoutPaths, command)) return {};
-  CLI::Option* option = app.get_option_no_throw("path");
-  if (option == nullptr || !is_among(kWithChroot, command)) {
+Result<void> apply_chroot(const std::string& chroot, CLI::App& app, const std::string& command,
+                          Traits traits) {
+  if (chroot.empty() || traits.chroot == Traits::Chroot::kIgnored) return {};
+  if (traits.chroot == Traits::Chroot::kRefused) {
     return failure(ExitCode::kUsage, "`" + command + "` does not support a chroot: remove " +
                                          chroot +
                                          " from --servers, and start its paths or --root with it");
   }
+  CLI::Option* option = app.get_option("path");
   const std::string path = chroot + (option->empty() ? "/" : option->results().front());
   option->clear();
   option->add_result(path);
@@ -98,11 +79,7 @@ Failure explain_missing_key(Failure why, const CLI::App& app,
 }
 
 // Why an option would have no effect, whatever the command does; empty: none would.
-std::string useless_option(const GlobalOptions& options, const CLI::App& program,
-                           const CLI::App& app, const std::string& command) {
-  if (!options.cell.empty() && is_among(kWithoutCell, command)) {
-    return "`" + command + "` does not connect to a cell: remove --cell";
-  }
+std::string useless_option(const CLI::App& program, const CLI::App& app) {
   // "locks PATH break PATH": what is said to the first word is not for the second.
   const CLI::App* parent = app.get_parent();
   if (parent == &program) return "";
@@ -274,7 +251,7 @@ void CommandLine::add(const Command& command) {
   app->footer(examples +
               "\n"
               "For global options, such as -o json, see topoctl --help\n");
-  bound_.push_back({app, command.name, command.configure(*app)});
+  bound_.push_back({app, command.name, command.configure(*app), command.traits});
   config::use_decimal_numbers(*app);
 }
 
@@ -295,20 +272,24 @@ int CommandLine::complain(const CLI::ParseError& error, const std::string& unkno
   return report_failure({ExitCode::kUsage, what + "; see `" + name + " --help`"});
 }
 
-Result<int> CommandLine::run_parsed(const Bound& bound) {
+Result<int> CommandLine::run_parsed(const Bound& bound, ExplainFailure explain) {
   const ConnectString target = TRY(parse_connect_string(options_.servers));
   options_.servers = target.servers;
   options_.is_timeout_explicit = app_->count("--request-timeout") > 0;
-  Context context(options_, Output(format_named(options_.output), wants_colour(options_.colour)));
+  Context context(options_, Output(format_named(options_.output), wants_colour(options_.colour)),
+                  Connections(explain));
   TRY(context.check_files());
-  const std::string useless = useless_option(options_, *app_, *bound.app, bound.name);
+  if (!options_.cell.empty() && !bound.traits.takes_cell) {
+    return failure(ExitCode::kUsage,
+                   "`" + bound.name + "` does not connect to a cell: remove --cell");
+  }
+  const std::string useless = useless_option(*app_, *bound.app);
   if (!useless.empty()) return failure(ExitCode::kUsage, useless);
   if (!target.chroot.empty() && !options_.cell.empty()) {
     return failure(ExitCode::kUsage, "--cell does not support a chroot in --servers: use --root");
   }
-  context.prefer_local_server(bound.name.starts_with("member ") || bound.name == "leader move" ||
-                              bound.name == "cells sync");
-  TRY(apply_chroot(target.chroot, *bound.app, bound.name));
+  context.prefer_local_server(bound.traits.needs_superuser);
+  TRY(apply_chroot(target.chroot, *bound.app, bound.name, bound.traits));
   if (target.needs_tls) {
     const auto tls = TRY(context.tls());
     if (!tls) return failure(ExitCode::kUsage, "https needs the servers' CA: give --tls-ca FILE");
@@ -321,7 +302,7 @@ Result<int> CommandLine::run_parsed(const Bound& bound) {
   return ended;
 }
 
-int CommandLine::run(int count, const char* const* arguments) {
+int CommandLine::run(int count, const char* const* arguments, ExplainFailure explain) {
   const auto translation =
       translate(*app_, std::vector<std::string>(arguments + std::min(count, 1), arguments + count));
   if (!translation) return report_failure(translation.error());
@@ -333,7 +314,7 @@ int CommandLine::run(int count, const char* const* arguments) {
   }
   for (const Bound& bound : bound_) {
     if (!bound.app->parsed() || !bound.app->get_subcommands().empty()) continue;
-    const Result<int> ended = run_parsed(bound);
+    const Result<int> ended = run_parsed(bound, explain);
     if (ended) return *ended;
     return report_failure(explain_missing_key(ended.error(), *bound.app, translation->words));
   }

@@ -19,7 +19,7 @@ class CommandLine {
   CommandLine();
 
   // Parses, runs, prints; the exit code of the process.
-  [[nodiscard]] int run(int count, const char* const* arguments);
+  [[nodiscard]] int run(int count, const char* const* arguments, ExplainFailure explain);
 
   [[nodiscard]] const CLI::App& app() const { return *app_; }
 
@@ -28,12 +28,13 @@ class CommandLine {
     CLI::App* app = nullptr;
     std::string name;
     Run run;
+    Traits traits;
   };
   void add_global_options(CLI::App& app);
   void add(const Command& command);
   [[nodiscard]] CLI::App* parent_of(const std::string& group_name);
   [[nodiscard]] int complain(const CLI::ParseError& error, const std::string& unknown_word) const;
-  [[nodiscard]] Result<int> run_parsed(const Bound& bound);
+  [[nodiscard]] Result<int> run_parsed(const Bound& bound, ExplainFailure explain);
 
   GlobalOptions options_;
   std::unique_ptr<CLI::App> app_;

@@ -1,123 +1,29 @@
 #include "tools/ctl/cli/context.h"
 
-#include <pwd.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <atomic>
-#include <cerrno>
-#include <cstdlib>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
-#include <iostream>
 #include <utility>
 
-#include "storage/atomic_file.h"
-#include "tools/ctl/cli/logins.h"
 #include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/no_session.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 
-namespace {
-
-std::string environment(const char* name) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
-
-std::string with_home(const std::string& path) {
-  return path.starts_with("~/") ? home_directory() + path.substr(1) : path;
-}
-
-// A server may ask for no certificates, and then it does not know whose ours is. One that cannot
-// tell is older than that.
-bool is_known_by_certificate(client::Client& client, const client::Tls* tls) {
-  if (tls == nullptr || !tls->has_certificate()) return false;
-  const auto identities = client.who_am_i();
-  return !identities || std::ranges::any_of(*identities, [](const client::Identity& identity) {
-    return identity.scheme == "x509";
-  });
-}
-
-std::function<std::unique_ptr<client::Login>(const std::string&)> login_of(const Credentials& one) {
-  if (one.scheme == kKerberos) return ticket_login;
-  const size_t colon = one.secret.find(':');
-  return [user = one.secret.substr(0, colon), password = one.secret.substr(colon + 1)](
-             const std::string&) { return password_login(user, password); };
-}
-
-}  // namespace
-
-std::string home_directory() {
-  const std::string named = environment("HOME");
-  const passwd* user = named.empty() ? getpwuid(geteuid()) : nullptr;
-  return user == nullptr ? named : user->pw_dir;
-}
-
 std::string config_file_of(const GlobalOptions& options) {
   if (!options.config_file.empty()) return options.config_file;
-  if (std::string named = environment("TOPOCTL_CONFIG"); !named.empty()) return named;
-  const std::string base = environment("XDG_CONFIG_HOME");
+  if (std::string named = environment_value("TOPOCTL_CONFIG"); !named.empty()) return named;
+  const std::string base = environment_value("XDG_CONFIG_HOME");
   return (base.empty() ? home_directory() + "/.config" : base) + "/topoctl/config";
 }
-
-Result<std::string> read_file(const std::string& path, FileGuard guard) {
-  std::ifstream file;
-  if (path != "-") file.open(path, std::ios::binary);
-  if (!file || (file.is_open() && std::filesystem::is_directory(path))) {
-    return failure(ExitCode::kNotFound, path + " cannot be read: " +
-                                            (file ? "it is a directory" : std::strerror(errno)));
-  }
-  std::string bytes;
-  std::istream& input = file.is_open() ? file : std::cin;
-  std::array<char, BUFSIZ> piece{};
-  while (input.read(piece.data(), piece.size()).gcount() > 0) {
-    const bool is_accepted = bytes.size() > guard.bytes;
-    bytes.append(piece.data(), static_cast<size_t>(input.gcount()));
-    if (is_accepted || bytes.size() <= guard.bytes) continue;
-    if (guard.accepts_start == nullptr || !guard.accepts_start({bytes.data(), guard.bytes})) {
-      return failure(ExitCode::kUsage,
-                     (file.is_open() ? path : "standard input") + " " + guard.refusal);
-    }
-  }
-  if (input.bad()) {
-    return failure(ExitCode::kFailed, path + " cannot be read: " + std::strerror(errno));
-  }
-  return bytes;
-}
-
-Result<std::string> read_option_file(const std::string& path, FileGuard guard) {
-  auto text = read_file(path, guard);
-  if (!text) text.error().code = ExitCode::kUsage;
-  return text;
-}
-
-bool is_standard_output(const std::string& path) { return path == "-" || path == "/dev/stdout"; }
-
-Result<void> write_file(const std::string& path, std::string_view bytes) {
-  return stream_file(path, [&](const ByteSink& append) { return append(bytes); });
-}
-
-Result<void> stream_file(const std::string& path,
-                         const std::function<Result<void>(const ByteSink&)>& write) {
-  const auto explain = [&](const Error& error) {
-    return Failure(ExitCode::kFailed, path + " cannot be written: " + std::strerror(error.code));
-  };
-  storage::AtomicFile file(storage::posix_file_system(), path, {storage::FileUse::kOutput});
-  TRY(write([&](std::string_view bytes) { return file.append(bytes).map_error(explain); }));
-  return file.commit().map_error(explain);
-}
-
-// ---- which servers -----------------------------------------------------------------------------
 
 Result<const ConfigFile*> Context::config() {
   if (config_) return &*config_;
   const std::string path = config_file_of(options_);
-  const bool was_named = !options_.config_file.empty() || !environment("TOPOCTL_CONFIG").empty();
+  const bool was_named =
+      !options_.config_file.empty() || !environment_value("TOPOCTL_CONFIG").empty();
   // HOME may be somebody else's, as under sudo and in containers: there is none of ours there.
   std::error_code hidden;
   if ((!was_named || creates_config_) && !std::filesystem::exists(path, hidden)) {
@@ -136,9 +42,10 @@ Result<Sphere> Context::sphere() {
   }
   const auto file = TRY(config());
   const std::string servers =
-      options_.servers.empty() ? environment("TOPOCTL_SERVERS") : options_.servers;
-  std::string name = options_.sphere.empty() ? environment("TOPOCTL_CONTEXT") : options_.sphere;
-  if (name.empty()) name = environment("TOPOCTL_SPHERE");  // its name in release 0.1.0
+      options_.servers.empty() ? environment_value("TOPOCTL_SERVERS") : options_.servers;
+  std::string name =
+      options_.sphere.empty() ? environment_value("TOPOCTL_CONTEXT") : options_.sphere;
+  if (name.empty()) name = environment_value("TOPOCTL_SPHERE");  // its name in release 0.1.0
   // Servers that are named outright belong to no toposphere of the file, unless one is named too.
   if (name.empty() && servers.empty()) name = file->default_sphere;
   Sphere sphere;
@@ -165,9 +72,10 @@ void Context::use_local_server(std::string topod_config) {
 
 void Context::prefer_local_server(bool needs_superuser) {
   if (options_.topod_config.empty() && !needs_superuser) return;
-  const bool names_servers = !(options_.servers + options_.sphere + environment("TOPOCTL_SERVERS") +
-                               environment("TOPOCTL_CONTEXT") + environment("TOPOCTL_SPHERE"))
-                                  .empty();
+  const bool names_servers =
+      !(options_.servers + options_.sphere + environment_value("TOPOCTL_SERVERS") +
+        environment_value("TOPOCTL_CONTEXT") + environment_value("TOPOCTL_SPHERE"))
+           .empty();
   if (names_servers || has_credentials()) return;
   const ConfigFile* file = config().value_or(nullptr);
   if (file == nullptr || file->default_sphere.empty()) return;
@@ -180,7 +88,9 @@ void Context::prefer_local_server(bool needs_superuser) {
   } else if (!options_.cell.empty() || !has_socket) {
     // The context stays if it leads to the named server anyway, and may have the credentials for
     // it.
-    if (local->is_among(Context(options_, output_).addresses().value_or(""))) return;
+    if (local->is_among(
+            Context(options_, output_, connections_.without_sessions()).addresses().value_or("")))
+      return;
   }
   if (options_.root.empty()) options_.root = usual.root;
   use_local_server(local->settings->file);
@@ -189,7 +99,7 @@ void Context::prefer_local_server(bool needs_superuser) {
 // A user who gives credentials wants to be taken for their owner, and not for the superuser.
 bool Context::has_credentials() const {
   return !options_.tls.ca.empty() || !options_.auth_file.empty() ||
-         !environment("TOPOCTL_AUTH_FILE").empty();
+         !environment_value("TOPOCTL_AUTH_FILE").empty();
 }
 
 Result<std::string> Context::usual_servers() {
@@ -221,20 +131,6 @@ Result<Sphere> Context::sphere_of_cell(const std::string& name) {
   return chosen;
 }
 
-Result<std::vector<Credentials>> Context::credentials(const std::string& usual_auth_file) {
-  std::string file = options_.auth_file;
-  if (file.empty()) file = environment("TOPOCTL_AUTH_FILE");
-  if (file.empty()) file = usual_auth_file;
-  if (file.empty()) return std::vector<Credentials>();
-  file = with_home(file);
-  const auto read = credentials_.find(file);
-  if (read != credentials_.end()) return read->second;
-  const auto text = TRY(read_option_file(file));
-  auto parsed = parse_auth_file(text, file);
-  if (parsed) credentials_[file] = *parsed;
-  return parsed;
-}
-
 Result<std::shared_ptr<client::Tls>> Context::tls(const Sphere& sphere) {
   const client::TlsFiles& usual_files = sphere.tls;
   const client::TlsFiles& named = options_.tls;
@@ -248,16 +144,7 @@ Result<std::shared_ptr<client::Tls>> Context::tls(const Sphere& sphere) {
     if (!admin_tls_) admin_tls_ = tls_of(*local_->settings, tls::Access::kAdmin);
     return admin_tls_;
   }
-  if (files.ca.empty()) {
-    return failure(ExitCode::kUsage,
-                   "a client certificate requires TLS: also give the servers' CA with --tls-ca");
-  }
-  std::shared_ptr<client::Tls>& known =
-      tls_[files.ca + "\n" + files.certificate + "\n" + files.key];
-  if (known) return known;
-  auto loaded = client::Tls::load(files);
-  if (!loaded) return failure(ExitCode::kUsage, loaded.error());
-  return known = std::move(*loaded);
+  return connections_.tls(files);
 }
 
 Result<std::shared_ptr<client::Tls>> Context::tls() {
@@ -265,55 +152,24 @@ Result<std::shared_ptr<client::Tls>> Context::tls() {
   return tls(chosen);
 }
 
-Result<std::unique_ptr<client::Client>> Context::open_session(client::Options options) const {
-  options.allows_read_only = allows_read_only_;
-  options.fails_if_all_down = !options_.is_timeout_explicit;
-  auto client = client::Client::connect(options);
-  if (!client) return tl::unexpected(no_session(client.error(), options));
-  if (!(*client)->is_read_only()) return std::move(*client);
-  // Another server may have a quorum, and it would answer at once.
-  constexpr int32_t kLookMs = 1'000;
-  options.allows_read_only = false;
-  client::Options look = options;
-  look.call_timeout_ms = std::min(options.call_timeout_ms, kLookMs);
-  if (client::Client::connect(std::move(look))) {
-    client = client::Client::connect(std::move(options));
-    if (!client) return tl::unexpected(client.error());
-  } else {
-    warn((*client)->server().text() + " has no quorum and is read-only: its data may be stale");
-  }
-  return std::move(*client);
-}
-
 Result<client::Options> Context::options_for(const std::string& addresses,
                                              const Result<Sphere>& sphere) {
   TRY(sphere);
-  const auto known = TRY(credentials(sphere->auth_file));
+  std::string auth_file = options_.auth_file;
+  if (auth_file.empty()) auth_file = environment_value("TOPOCTL_AUTH_FILE");
+  if (auth_file.empty()) auth_file = sphere->auth_file;
   client::Options options;
+  if (!auth_file.empty()) TRY(connections_.add_credentials(with_home(auth_file), options));
   options.tls = TRY(tls(*sphere));
   options.servers = addresses;
   options.call_timeout_ms = static_cast<int32_t>(timeout_ms());
-  for (const Credentials& one : known) {
-    if (one.scheme == kSasl || one.scheme == kKerberos) {
-      options.log_in = login_of(one);
-    } else {
-      options.identities.push_back({one.scheme, one.secret});
-    }
-  }
   return options;
 }
 
 Result<Znodes*> Context::connect(const std::string& addresses, const Result<Sphere>& sphere) {
-  TRY(sphere);
-  std::unique_ptr<Znodes>& connection = connections_[addresses];
-  if (connection) return connection.get();
-  const auto options = TRY(options_for(addresses, sphere));
-  auto client = TRY(open_session(options));
-  const bool has_identity =
-      options.has_identity() || is_known_by_certificate(*client, options.tls.get());
-  connection = std::make_unique<Znodes>(addresses, options.tls, has_identity, std::move(client));
-  if (leaves_out_) connection->leave_out_unreadable();
-  return connection.get();
+  auto options = TRY(options_for(addresses, sphere));
+  options.fails_if_all_down = !options_.is_timeout_explicit;
+  return connections_.connect(options, [this](const std::string& what) { warn(what); });
 }
 
 Result<client::Options> Context::session_options() {
@@ -433,18 +289,15 @@ ClusterIdentity Context::expected_identity() const {
 Context Context::for_cell(const std::string& name, const std::string& servers) {
   // Files are read here, because a pipe can be read only once. The copy reports their errors.
   static_cast<void>(name.empty() ? session_options() : session_options(name, servers));
-  Context copy(options_, output_);
+  Context copy(options_, output_, connections_.without_sessions());
   copy.options_.cell = name;
   if (!name.empty() && !servers.empty()) copy.cell_servers_ = servers;
   copy.config_ = config_;
-  copy.allows_read_only_ = allows_read_only_;
   copy.has_sought_local_ = has_sought_local_;
   copy.uses_local_server_ = uses_local_server_;
   copy.local_ = local_;
   copy.admin_tls_ = admin_tls_;
   copy.deployment_ = deployment_;
-  copy.credentials_ = credentials_;
-  copy.tls_ = tls_;
   return copy;
 }
 
@@ -494,10 +347,6 @@ Result<Context::Place> Context::named(const std::string& name) {
   return Place{znodes, root.empty() ? "/" : without_slash(root)};
 }
 
-void Context::drop(const Znodes& znodes) {
-  std::erase_if(connections_, [&](const auto& one) { return one.second.get() == &znodes; });
-}
-
 Result<void> Context::check_files() const {
   const client::TlsFiles& tls = options_.tls;
   for (const std::string& file :
@@ -514,12 +363,8 @@ Result<void> Context::check_files() const {
 int Context::code_with_left_out(int code) const {
   constexpr size_t kNamed = 10;
   size_t count = 0;
-  for (const auto& [addresses, znodes] : connections_) {
-    if (!znodes) continue;  // it could not be made
-    for (const std::string& path : znodes->left_out()) {
-      if (++count > kNamed) continue;
-      warn(path + " was skipped: its ACL does not permit reading");
-    }
+  for (const std::string& path : connections_.left_out()) {
+    if (++count <= kNamed) warn(path + " was skipped: its ACL does not permit reading");
   }
   if (count > kNamed) warn("and " + std::to_string(count - kNamed) + " more");
   return code == 0 && count > 0 ? static_cast<int>(ExitCode::kForbidden) : code;

@@ -7,7 +7,7 @@
 
 #include "server/config/text_file.h"
 #include "server/tls/secrets.h"
-#include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/files.h"
 #include "tools/ctl/cli/super_znode.h"
 #include "tools/ctl/cli/text.h"
 

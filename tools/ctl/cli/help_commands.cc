@@ -56,11 +56,11 @@ std::vector<Command> help_commands() {
   return {{"help", "Help", "show help for topoctl or one of its commands", "",
            "topoctl help\n"
            "topoctl help cell add",
-           with_options(declare_help, run_help)},
+           with_options(declare_help, run_help), kWithoutCell},
           {"completion", "Help", "print a shell completion script for commands and paths", "",
            "source <(topoctl completion bash)\n"
            "topoctl completion bash > /etc/bash_completion.d/topoctl",
-           with_options(declare_completion, run_completion)}};
+           with_options(declare_completion, run_completion), kWithoutCell}};
 }
 
 }  // namespace topod::ctl

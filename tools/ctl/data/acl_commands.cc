@@ -6,9 +6,9 @@
 #include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/password.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/lockout.h"
+#include "tools/ctl/data/password.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/exported.h"
 #include "tools/ctl/transfer/source.h"
@@ -285,7 +285,7 @@ std::vector<Command> acl_commands() {
        "(change the ACL). An ACL applies only to its own znode, not to descendants.",
        "topoctl acl get /vitess/global\n"
        "topoctl acl get -r /vitess -o text | grep -v world:anyone",
-       at_any_time(Reads::kSubtree, reading(declare_acl_get, run_acl_get))},
+       at_any_time(Reads::kSubtree, reading(declare_acl_get, run_acl_get)), kOnOnePath},
       {"acl set", group::kData, "replace the ACL of a znode or a subtree",
        "The given entries replace the whole ACL. Passwords are never arguments, which other local\n"
        "users could read: topoctl prompts for them or reads them from a file, and sends only "
@@ -294,7 +294,7 @@ std::vector<Command> acl_commands() {
        "topoctl acl set -r --dry-run /vitess --user vitess:cdrwa world:anyone:r\n"
        "topoctl acl set /vitess/global/secret --user vitess:cdrwa --password-file vitess.password\n"
        "topoctl --auth-file me.auth acl set /app auth::cdrwa",
-       with_options(declare_acl_set, run_acl_set)},
+       with_options(declare_acl_set, run_acl_set), kOnOnePath},
       {"acl copy", group::kData, "copy ACLs from another znode, server, export or backup",
        "Data is not changed. A znode that the source lacks keeps its ACL. If the source is a "
        "file,\n"

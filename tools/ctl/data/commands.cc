@@ -382,12 +382,12 @@ std::vector<Command> data_commands() {
        "topoctl ls /vitess/global\n"
        "topoctl ls -l /vitess/zone1/tablets\n"
        "topoctl --cell zone1 ls / -o json",
-       at_any_time(Reads::kChildren, reading_with_gaps(declare_ls, run_ls))},
+       at_any_time(Reads::kChildren, reading_with_gaps(declare_ls, run_ls)), kOnOnePath},
       {"tree", group::kData, "show a znode and all its descendants", "",
        "topoctl tree /vitess\n"
        "topoctl tree --values --depth 3 /vitess/global/cells\n"
        "topoctl tree -o text / | grep locks",
-       at_any_time(Reads::kSubtree, reading_with_gaps(declare_tree, run_tree))},
+       at_any_time(Reads::kSubtree, reading_with_gaps(declare_tree, run_tree)), kOnOnePath},
       {"get", group::kData, "show the decoded data of a znode",
        "Vitess records are shown as JSON, with unknown fields listed by number under @unknown.\n"
        "Text is shown as text, and anything else in hex. On a terminal, unprintable characters "
@@ -396,10 +396,10 @@ std::vector<Command> data_commands() {
        "topoctl get /vitess/global/cells/zone1/CellInfo\n"
        "topoctl get -o json /vitess/zone1/tablets/zone1-0000000100/Tablet | jq .value.hostname\n"
        "topoctl get --raw /vitess/zone1/SrvVSchema > srv_vschema.bin",
-       at_any_time(Reads::kZnode, reading(declare_get, run_get))},
+       at_any_time(Reads::kZnode, reading(declare_get, run_get)), kOnOnePath},
       {"stat", group::kData, "show the versions, timestamps and ACL of a znode", "",
        "topoctl stat /vitess/global/keyspaces/commerce/shards/0/Shard",
-       at_any_time(Reads::kZnode, reading(declare_stat, run_stat))},
+       at_any_time(Reads::kZnode, reading(declare_stat, run_stat)), kOnOnePath},
       put_command(),
       {"edit", group::kData, "edit a znode's data in $EDITOR, with Vitess records as JSON",
        "Nothing is written if the text is unchanged, if it cannot be encoded (the editor opens\n"
@@ -407,7 +407,7 @@ std::vector<Command> data_commands() {
        "could not be written is saved to a file.",
        "topoctl edit /vitess/global/keyspaces/commerce/shards/0/Shard\n"
        "EDITOR='sed -i s/16100/16101/' topoctl edit /vitess/zone1/tablets/zone1-0000000100/Tablet",
-       with_options(declare_path, run_edit)},
+       with_options(declare_path, run_edit), kOnOnePath},
       {"rm", group::kData, "remove a znode, or a subtree with -r",
        "-r is not atomic: it also removes znodes that other clients create in the subtree while "
        "it\n"
@@ -415,7 +415,7 @@ std::vector<Command> data_commands() {
        "topoctl rm /vitess/global/metadata/owner\n"
        "topoctl rm -r --dry-run /vitess/zone3\n"
        "topoctl rm -r /vitess/zone3",
-       with_options(declare_rm, run_rm)},
+       with_options(declare_rm, run_rm), kOnOnePath},
   };
 }
 

@@ -1,6 +1,7 @@
 ctl_sources += files(
   'editor.cc',
   'lockout.cc',
+  'password.cc',
   'removal.cc',
 )
 command_sources += files(

@@ -243,7 +243,8 @@ Command put_command() {
       "topoctl put --json /vitess/global/cells/zone1/CellInfo \\\n"
       "    '{\"server_address\": \"topo1:2181\", \"root\": \"/vitess/zone1\"}'\n"
       "topoctl put --version 3 -f rules.txt /vitess/global/rules",
-      with_options(declare_put, run_put)};
+      with_options(declare_put, run_put),
+      kOnOnePath};
 }
 
 }  // namespace topod::ctl

@@ -249,12 +249,12 @@ std::vector<Command> search_commands() {
        "topoctl find / --ephemeral\n"
        "topoctl find / --larger 100000\n"
        "topoctl find /vitess --name '*-0000000100' --changed-within 60",
-       at_any_time(Reads::kSubtree, reading_with_gaps(declare_find, run_find))},
+       at_any_time(Reads::kSubtree, reading_with_gaps(declare_find, run_find)), kOnOnePath},
       {"du", group::kData, "show the size of subtrees",
        "Counts znode data only. Names, ACLs and server overhead are not included.",
        "topoctl du /\n"
        "topoctl du --depth 10 --top 20 /vitess",
-       at_any_time(Reads::kSubtree, reading_with_gaps(declare_du, run_du))},
+       at_any_time(Reads::kSubtree, reading_with_gaps(declare_du, run_du)), kOnOnePath},
   };
 }
 

@@ -179,7 +179,7 @@ std::vector<Command> watch_commands() {
        "topoctl watch /vitess/zone1/SrvVSchema\n"
        "topoctl watch -r /vitess/global -o json\n"
        "topoctl watch -n 1 /vitess/global/keyspaces/commerce/shards/0/Shard && echo changed",
-       with_options(declare_watch, run_watch)},
+       with_options(declare_watch, run_watch), kOnOnePath},
   };
 }
 

@@ -6,10 +6,10 @@
 #include <optional>
 #include <set>
 
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/finders.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl::doctor {
 

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "proto/base/check.h"
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl::doctor {
 

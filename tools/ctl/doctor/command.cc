@@ -10,7 +10,6 @@
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/clusters_compared.h"
@@ -20,6 +19,7 @@
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/members/maintenance.h"
+#include "tools/ctl/reports/servers.h"
 #include "tools/ctl/vitess/validation.h"
 
 namespace topod::ctl {
@@ -449,7 +449,8 @@ Command doctor_command() {
       "topoctl doctor --at 03:00\n"
       "topoctl doctor --between 02:50 03:20\n"
       "topoctl doctor --record /var/lib/topod --since -2h",
-      with_options(declare_doctor, run_doctor)};
+      with_options(declare_doctor, run_doctor),
+      kOnServers};
 }
 
 Command record_command() {
@@ -461,7 +462,8 @@ Command record_command() {
       "The output contains user names and log lines, but no znode data, passwords or keys.",
       "topoctl record > zone1.record\n"
       "topoctl doctor --record zone1.record --since 03:00",
-      with_options(declare_record, run_record)};
+      with_options(declare_record, run_record),
+      kOnServers};
 }
 
 }  // namespace topod::ctl

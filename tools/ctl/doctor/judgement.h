@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "tools/ctl/cli/finding.h"
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/doctor/records.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl::doctor {
 

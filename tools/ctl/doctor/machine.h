@@ -7,7 +7,7 @@
 
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/finding.h"
-#include "tools/ctl/cli/member.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 

@@ -165,7 +165,8 @@ Command history_command() {
           "topoctl history -r --since 1h /vitess/global/keyspaces\n"
           "topoctl --cell zone1 history -r --by vitess --since 2h --until 1h /vitess/zone1\n"
           "topoctl history -r -o json /vitess | jq '.[] | select(.operation == \"delete\")'",
-          reading(declare_history, run_history)};
+          reading(declare_history, run_history),
+          kOnOnePath};
 }
 
 }  // namespace topod::ctl

@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "tools/ctl/archive/history_source.h"
-#include "tools/ctl/cli/gateway.h"
+#include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/transfer/importer.h"
 
 namespace topod::ctl {

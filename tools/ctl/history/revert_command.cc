@@ -222,7 +222,8 @@ Command revert_command() {
           "topoctl revert /vitess/global/keyspaces/customer --at 5m\n"
           "topoctl revert /vitess/zone1 --at 2026-12-29T10:03:00Z --delete --dry-run\n"
           "topoctl revert /vitess/global --from /backup/2026-12-20.topod --yes",
-          with_options(declare_revert, run_revert)};
+          with_options(declare_revert, run_revert),
+          kOnOnePath};
 }
 
 }  // namespace topod::ctl

@@ -7,9 +7,9 @@
 #include <set>
 
 #include "server/state/path.h"
-#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/locks/queues.h"
+#include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/transfer/restore.h"
 
 namespace topod::ctl {

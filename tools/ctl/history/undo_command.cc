@@ -139,7 +139,8 @@ Command undo_command() {
       "topoctl undo 0x16a1163b428a8\n"
       "topoctl undo 0x16a1163b428a1..0x16a1163b428a8 -r /vitess/global/keyspaces/customer\n"
       "topoctl undo 0x16a1163b42000..0x16a1163b43fff --by vitess --dry-run",
-      with_options(declare_undo, run_undo)};
+      with_options(declare_undo, run_undo),
+      kOnOnePath};
 }
 
 }  // namespace topod::ctl

@@ -9,10 +9,10 @@
 #include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/nodes/inheritance.h"
+#include "tools/ctl/reports/member.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {

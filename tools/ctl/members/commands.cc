@@ -13,12 +13,12 @@
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/operator_login.h"
-#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/change.h"
 #include "tools/ctl/members/newcomers.h"
+#include "tools/ctl/members/operator_login.h"
 #include "tools/ctl/members/standby.h"
+#include "tools/ctl/reports/servers.h"
 
 namespace topod::ctl {
 
@@ -365,26 +365,27 @@ std::vector<Command> member_commands() {
        "quorum, prints the last known members and exits with 3.",
        "topoctl member list\n"
        "topoctl member list --lines >> zoo.cfg",
-       reading(declare_list, run_list)},
+       reading(declare_list, run_list), kOnMembers},
       {"member add", group::kServers, "add servers to the ensemble", kWaits,
        "topoctl member add 4 5\n"
        "topoctl member add '4=topo4:2888:3888;2181' '5=topo5:2888:3888:observer;2181'",
-       with_options(declare_newcomers, run_change<MemberAction::kAdd>)},
+       with_options(declare_newcomers, run_change<MemberAction::kAdd>), kOnMembers},
       {"member remove", group::kServers, "remove servers from the ensemble", kWaits,
        "topoctl member remove 4 5",
-       with_options(declare_numbers, run_change<MemberAction::kRemove>)},
+       with_options(declare_numbers, run_change<MemberAction::kRemove>), kOnMembers},
       {"member promote", group::kServers, "turn observers into voters", kWaits,
        "topoctl member promote 5",
-       with_options(declare_numbers, run_change<MemberAction::kPromote>)},
+       with_options(declare_numbers, run_change<MemberAction::kPromote>), kOnMembers},
       {"member demote", group::kServers, "turn voters into observers", kWaits,
-       "topoctl member demote 5", with_options(declare_numbers, run_change<MemberAction::kDemote>)},
+       "topoctl member demote 5", with_options(declare_numbers, run_change<MemberAction::kDemote>),
+       kOnMembers},
       {"member move", group::kServers, "change the addresses or cells of members", kWaits,
        "topoctl member move 3=topo9:2888:3888\n"
        "topoctl member move cell.3=zone2",
-       with_options(declare_lines, run_change<MemberAction::kMove>)},
+       with_options(declare_lines, run_change<MemberAction::kMove>), kOnMembers},
       {"member set", group::kServers, "replace the whole member list", kWaits,
        "topoctl member set 1 2 '6=topo6:2888:3888;2181'",
-       with_options(declare_both, run_change<MemberAction::kSet>)},
+       with_options(declare_both, run_change<MemberAction::kSet>), kOnMembers},
       recover_command(),
   };
 }

@@ -12,10 +12,10 @@
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/member.h"
-#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/maintenance.h"
+#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/servers.h"
 
 namespace topod::ctl {
 
@@ -326,13 +326,13 @@ std::vector<Command> ensemble_commands() {
        "systemctl restart topod && topoctl status --wait\n"
        "topoctl --cell zone1 status\n"
        "topoctl status -o json | jq '.[] | select(.role == \"leader\").address'",
-       with_options(declare_status, run_status)},
+       with_options(declare_status, run_status), kOnServers},
       doctor_command(),
       record_command(),
       {"four", group::kServers, "send a four-letter command to each server", "",
        "topoctl four ruok\n"
        "topoctl --servers topo1:2181 four mntr | grep zk_synced",
-       with_options(declare_four, run_four)},
+       with_options(declare_four, run_four), kOnServers},
   };
 }
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/member.h"
-#include "tools/ctl/cli/servers.h"
+#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/servers.h"
 
 namespace topod::ctl {
 

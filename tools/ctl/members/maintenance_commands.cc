@@ -11,10 +11,10 @@
 #include "proto/leader_move.h"
 #include "server/state/path.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/operator_login.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/connections.h"
 #include "tools/ctl/members/maintenance.h"
+#include "tools/ctl/members/operator_login.h"
 
 namespace topod::ctl {
 
@@ -278,7 +278,7 @@ std::vector<Command> maintenance_commands() {
        "the zk2 plug-in loses its locks with its connection. That does not change the exit code.",
        "topoctl member can-stop && systemctl restart topod && topoctl status --wait\n"
        "topoctl member can-stop 4 5 --wait 300",
-       with_options(declare_can_stop, run_can_stop)},
+       with_options(declare_can_stop, run_can_stop), kOnMembers},
       {"leader move", group::kServers, "transfer the leadership to another member",
        "Returns when the new leader serves. Clients keep their connections and sessions. If the\n"
        "successor cannot take over within a second, the leader stays and the exit code is 1.\n"
@@ -286,7 +286,7 @@ std::vector<Command> maintenance_commands() {
        "any user who can read its peerSecretFile is the superuser.",
        "topoctl leader move\n"
        "topoctl leader move 3",
-       with_options(declare_leader_move, run_leader_move)},
+       with_options(declare_leader_move, run_leader_move), kOnMembers},
   };
 }
 

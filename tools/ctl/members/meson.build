@@ -5,6 +5,7 @@ ctl_sources += files(
   'losses.cc',
   'maintenance.cc',
   'newcomers.cc',
+  'operator_login.cc',
   'owners.cc',
   'roles.cc',
   'standby.cc',

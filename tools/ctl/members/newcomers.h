@@ -8,7 +8,7 @@
 
 #include "server/state/configuration.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/member.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 

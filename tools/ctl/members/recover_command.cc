@@ -201,7 +201,8 @@ Command recover_command() {
       "first.",
       "topoctl member recover --show\n"
       "topoctl member recover --data-dir /var/lib/topod --lost 1,3 --yes",
-      with_options(declare_recover, run_recover)};
+      with_options(declare_recover, run_recover),
+      kOnMembers};
 }
 
 }  // namespace topod::ctl

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "server/join/invitations.h"
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/super_znode.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 

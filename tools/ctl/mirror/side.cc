@@ -36,7 +36,7 @@ Result<Znodes*> MirrorSide::connected() {
       const std::string why = znodes_->client().why_lost();
       return failure(ExitCode::kUnreachable, name_ + " cannot be reached: " + why);
     }
-    context_->drop(*znodes_);
+    context_->connections().drop(*znodes_);
     znodes_ = nullptr;
   }
   const auto opened = connect(*context_, source_);

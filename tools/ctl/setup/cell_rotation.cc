@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/cli/servers.h"
+#include "tools/ctl/reports/servers.h"
 #include "tools/ctl/setup/revocations.h"
 
 namespace topod::ctl {

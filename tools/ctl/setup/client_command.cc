@@ -516,7 +516,8 @@ Command client_command() {
       "topoctl client alice --admin --ensure\n"
       "topoctl client vtctld --revoke --cells\n"
       "topoctl client",
-      with_options(declare_client, run_client)};
+      with_options(declare_client, run_client),
+      kWithoutCell};
 }
 
 }  // namespace topod::ctl

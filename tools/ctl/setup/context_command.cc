@@ -87,7 +87,8 @@ Command save_context_command() {
       "Checks that they work, and adds them to the file of --config or TOPOCTL_CONFIG, or else\n"
       "to ~/.config/topoctl/config. The first context becomes the default.",
       "topoctl --servers g1,g2,g3 --tls-ca ca.pem --tls-cert alice.pem save-context",
-      with_options(declare_save_context, run_save_context)};
+      with_options(declare_save_context, run_save_context),
+      kWithoutCell};
 }
 
 }  // namespace topod::ctl

@@ -4,9 +4,9 @@
 #include <fmt/ranges.h>
 
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/reports/servers.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
@@ -252,7 +252,8 @@ Command adopt_command() {
       "the CA's key, and so becomes the superuser of all its ensembles.",
       "topoctl cells adopt prod --as zone1\n"
       "topoctl cells adopt prod",
-      with_options(declare_adopt, run_adopt)};
+      with_options(declare_adopt, run_adopt),
+      kWithoutCell};
 }
 
 Command sync_command() {
@@ -266,7 +267,8 @@ Command sync_command() {
           "or an\n"
           "admin certificate. The exit code is 7 if an ensemble was missed.",
           "topoctl cells sync",
-          with_options(declare_nothing, run_sync)};
+          with_options(declare_nothing, run_sync),
+          {.takes_cell = false, .needs_superuser = true}};
 }
 
 }  // namespace topod::ctl

@@ -369,7 +369,8 @@ Command init_command() {
       "topoctl init --global g1:2888 TOKEN\n"
       "topoctl init --from-backup /backup/topo.topod --authority /backup/authority.pem\n"
       "topoctl init --instance global --client-port 2182 --peer-port 2889 --in-cell zone1",
-      with_options(declare_init, run_init)};
+      with_options(declare_init, run_init),
+      kWithoutCell};
 }
 
 }  // namespace topod::ctl

@@ -348,7 +348,8 @@ Command invite_command() {
       "topoctl invite --replace 1\n"
       "topoctl invite --new-cell zone1 --cell-servers a1:2181,a2:2181,a3:2181\n"
       "topoctl invite --for topo2 --ensure | ssh topo2 topoctl join topo1:2888 --ensure",
-      with_options(declare_invite, run_invite)};
+      with_options(declare_invite, run_invite),
+      kWithoutCell};
 }
 
 }  // namespace topod::ctl

@@ -12,7 +12,7 @@
 #include "tools/client/address.h"
 #include "tools/client/blocking_connection.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/password.h"
+#include "tools/ctl/data/password.h"
 
 namespace topod::ctl {
 

@@ -333,7 +333,8 @@ Command join_command() {
       "code 4.",
       "topoctl join topo1:2888 TOKEN\n"
       "topoctl join topo1:2888 TOKEN --dir /var/lib/topod --run",
-      with_options(declare_join, run_join)};
+      with_options(declare_join, run_join),
+      kWithoutCell};
 }
 
 }  // namespace topod::ctl

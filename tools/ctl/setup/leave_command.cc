@@ -119,7 +119,8 @@ Command leave_command() {
       "The data is kept, and the configuration is renamed to FILE.left. To remove a server whose\n"
       "machine is lost, run `topoctl member remove` on another member.",
       "topoctl leave --yes",
-      with_options(declare_leave, run_leave)};
+      with_options(declare_leave, run_leave),
+      kWithoutCell};
 }
 
 }  // namespace topod::ctl

@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "server/tls/authority.h"
-#include "tools/ctl/cli/no_session.h"
+#include "tools/ctl/reports/no_session.h"
 #include "tools/ctl/setup/join_client.h"
 #include "tools/ctl/setup/revocations.h"
 #include "tools/ctl/setup/running_server.h"

@@ -11,9 +11,9 @@
 
 #include "server/join/client_list.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/reports/member.h"
 #include "tools/ctl/setup/cell_rotation.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/join_client.h"
@@ -453,7 +453,8 @@ Command rekey_command() {
       "ssh g1 cat /etc/topod/authority.pem | topoctl rekey --authority -\n"
       "topoctl rekey --finish --dry-run\n"
       "topoctl rekey --finish",
-      with_options(declare_rekey, run_rekey)};
+      with_options(declare_rekey, run_rekey),
+      kWithoutCell};
 }
 
 }  // namespace topod::ctl

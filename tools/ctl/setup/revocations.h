@@ -9,7 +9,7 @@
 
 #include "server/join/client_list.h"
 #include "tools/ctl/cli/clusters.h"
-#include "tools/ctl/cli/member.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 

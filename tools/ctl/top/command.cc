@@ -9,9 +9,9 @@
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/sources.h"
+#include "tools/ctl/reports/servers.h"
 #include "tools/ctl/top/estimate.h"
 #include "tools/ctl/top/terminal.h"
 #include "tools/ctl/top/view.h"
@@ -295,7 +295,7 @@ Result<int> show_rounds(Context& context, Output& out, const TopOptions& options
 }
 
 Result<int> run_top(Context& context, const TopOptions& options) {
-  context.allow_read_only();
+  context.connections().allow_read_only();
   Output json(Format::kJson, false);
   Output& out = options.json ? json : context.out();
   const View view{.servers = {},
@@ -325,5 +325,6 @@ topod::ctl::Command topod::ctl::top_command() {
       "topoctl top --at 03:00 --sort watches\n"
       "topoctl top 10.0.3.7\n"
       "topoctl top -o json | jq -r '.clients[0].who'",
-      with_options(top::declare_top, top::run_top)};
+      with_options(top::declare_top, top::run_top),
+      kOnServers};
 }

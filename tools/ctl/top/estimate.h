@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/doctor/records.h"
 #include "tools/ctl/members/connections.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl::top {
 

@@ -5,9 +5,9 @@
 
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/connections.h"
+#include "tools/ctl/reports/servers.h"
 
 namespace topod::ctl {
 
@@ -184,7 +184,7 @@ std::vector<Command> listing_commands() {
        "topoctl sessions\n"
        "topoctl sessions 10.0.3.7 -o json\n"
        "topoctl find --session 0x100000a3f2b0001    # its ephemeral znodes",
-       reading(declare_sessions, run_sessions)},
+       reading(declare_sessions, run_sessions), kOnServers},
       {"watches", group::kServers, "list the watched paths of all members, with their sessions",
        "Requires wchc in 4lw.commands.whitelist. As in ZooKeeper, one-time watches on children "
        "are\n"
@@ -193,7 +193,7 @@ std::vector<Command> listing_commands() {
        "range of keys. `topoctl top --sort watches` shows the number of watches for each client.",
        "topoctl watches /vitess/zone1\n"
        "topoctl watches --session 0x100000a3f2b0001 -o json",
-       reading(declare_watches, run_watches)},
+       reading(declare_watches, run_watches), kOnOnePath},
   };
 }
 

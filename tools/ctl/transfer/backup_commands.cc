@@ -17,8 +17,8 @@
 #include "tools/ctl/archive/temporary_files.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/transfer/backup_download.h"
 #include "tools/ctl/transfer/from_zookeeper.h"
 #include "tools/ctl/transfer/restore.h"
@@ -353,7 +353,7 @@ std::vector<Command> backup_commands() {
        "topoctl restore --from-zookeeper /var/lib/zookeeper --data-dir /var/lib/topod\n"
        "topoctl import /backup/2026-11-23.topod / --dry-run\n"
        "topoctl diff file:/backup/2026-11-23.topod production:/",
-       with_options(declare_restore, run_restore)},
+       with_options(declare_restore, run_restore), kWithoutCell},
   };
 }
 

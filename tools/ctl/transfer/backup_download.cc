@@ -13,8 +13,8 @@
 
 #include "proto/base/codecs.h"
 #include "storage/atomic_file.h"
-#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/reports/gateway.h"
 
 namespace topod::ctl {
 

@@ -5,12 +5,12 @@
 
 #include "tools/ctl/archive/past.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
 #include "tools/ctl/nodes/inheritance.h"
 #include "tools/ctl/nodes/sequence.h"
 #include "tools/ctl/nodes/value.h"
+#include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/transfer/compare.h"
 #include "tools/ctl/transfer/importer.h"
 #include "tools/ctl/transfer/restore.h"

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "tools/ctl/archive/history_source.h"
-#include "tools/ctl/cli/gateway.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/history/recent_changes.h"
 #include "tools/ctl/history/undo.h"
+#include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/ui/questions.h"
 
 namespace topod::ctl::ui {

@@ -13,8 +13,8 @@
 #include <thread>
 #include <vector>
 
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/members/owners.h"
+#include "tools/ctl/reports/member.h"
 #include "tools/ctl/ui/stats.h"
 
 namespace topod::ctl::ui {

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/locks/queues.h"
+#include "tools/ctl/reports/member.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl::ui {

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/doctor/records.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl::ui {
 

@@ -171,7 +171,7 @@ std::vector<Command> ui_commands() {
        "PORT:127.0.0.1:PORT.",
        "topoctl ui --open\n"
        "topoctl --context production ui --port 8080",
-       reading(ui::declare_ui, ui::run_ui)},
+       reading(ui::declare_ui, ui::run_ui), kWithoutCell},
   };
 }
 

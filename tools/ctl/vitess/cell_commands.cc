@@ -7,9 +7,9 @@
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/servers.h"
 #include "tools/ctl/cli/super_znode.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/reports/servers.h"
 #include "tools/ctl/vitess/cell_members.h"
 #include "tools/ctl/vitess/topology.h"
 
@@ -423,14 +423,14 @@ std::vector<Command> cell_commands() {
       {"cells", group::kTopology, "list the cells with their servers and root paths", "",
        "topoctl cells\n"
        "topoctl cells --check && echo all cells answer",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_cells, run_cells))},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_cells, run_cells)), kWithoutCell},
       {"cell add", group::kTopology, "add a cell",
        "The cell's servers must respond, unless you give --force. With --proxy-port, Vitess "
        "reaches\n"
        "the cell through a proxy on its own machine, so the record never has to change. The cell\n"
        "must then be in the registry of the deployment, or --cell-servers must register it.",
        "topoctl cell add zone3 --cell-servers topo7:2181,topo8:2181 --cell-root /vitess/zone3",
-       with_options(declare_cell_add, run_cell_add)},
+       with_options(declare_cell_add, run_cell_add), kWithoutCell},
       {"cell update", group::kTopology, "change a cell's servers or root",
        "Restart all Vitess processes after the record has changed: a running vtgate stops "
        "watching\n"
@@ -440,11 +440,12 @@ std::vector<Command> cell_commands() {
        "`topoctl edit ROOT/cells/CELL/CellInfo`.",
        "topoctl cell update zone3 --proxy-port 2193\n"
        "topoctl cell update zone3 --cell-servers topo7:2181,topo9:2181",
-       with_options(declare_cell_update, run_cell_update)},
+       with_options(declare_cell_update, run_cell_update), kWithoutCell},
       {"cell delete", group::kTopology, "delete a cell",
        "Deletes the record in the global topology, and as an administrator also the entry in the\n"
        "registry of the deployment. The data on the cell's servers is kept.",
-       "topoctl cell delete zone3", with_options(declare_cell_delete, run_cell_delete)},
+       "topoctl cell delete zone3", with_options(declare_cell_delete, run_cell_delete),
+       kWithoutCell},
   };
 }
 

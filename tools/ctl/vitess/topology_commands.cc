@@ -387,13 +387,15 @@ std::vector<Command> topology_commands() {
       {"keyspaces", group::kTopology, "list the keyspaces", "",
        "topoctl keyspaces\n"
        "topoctl keyspaces -o json | jq '.[].shards'",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_keyspaces))},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_keyspaces)),
+       kWithoutCell},
       {"shards", group::kTopology, "list the shards and their primaries",
        "During a Reshard, SERVING names the tablet types whose queries go to a shard.\n"
        "With -o text, it only tells whether the shard takes writes.",
        "topoctl shards\n"
        "topoctl shards commerce -o text | cut -f2,4",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_keyspace, run_shards))},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_keyspace, run_shards)),
+       kWithoutCell},
       {"tablets", group::kTopology, "list the tablets of all cells, or of --cell",
        "If a cell cannot be read, the others are still shown and the exit code is 3.",
        "topoctl tablets\n"
@@ -403,14 +405,15 @@ std::vector<Command> topology_commands() {
       {"show", group::kTopology, "show the details of a keyspace or a shard", "",
        "topoctl show commerce\n"
        "topoctl show customer/-80 -o json",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_show, run_show))},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_show, run_show)), kWithoutCell},
       {"validate", group::kTopology, "check the Vitess records for consistency, and suggest fixes",
        "Checks shards and their primaries, tablets, VSchemas, routing rules, cells and missing\n"
        "records, and compares each cell's SrvKeyspace and SrvVSchema with their sources. The exit\n"
        "code is 7 if there is a problem or a warning.",
        "topoctl validate\n"
        "topoctl validate -o json | jq -r '.[] | select(.severity == \"problem\").what'",
-       at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_validate))},
+       at_any_time(Reads::kTopology, reading_with_gaps(declare_nothing, run_validate)),
+       kWithoutCell},
   };
 }
 

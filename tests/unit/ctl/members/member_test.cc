@@ -1,5 +1,5 @@
 // Members as others name them, and where they can be asked.
-#include "tools/ctl/cli/member.h"
+#include "tools/ctl/reports/member.h"
 
 #include <gtest/gtest.h>
 

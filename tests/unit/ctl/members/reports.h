@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/doctor/judgement.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 

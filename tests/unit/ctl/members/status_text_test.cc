@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "server/admin/text.h"
-#include "tools/ctl/cli/member.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/ctl/cli/operator_login.h"
+#include "tools/ctl/members/operator_login.h"
 
 #include <algorithm>
 #include <filesystem>

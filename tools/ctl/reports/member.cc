@@ -1,4 +1,4 @@
-#include "tools/ctl/cli/member.h"
+#include "tools/ctl/reports/member.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,4 +1,4 @@
-#include "tools/ctl/cli/password.h"
+#include "tools/ctl/data/password.h"
 
 #include <termios.h>
 #include <unistd.h>

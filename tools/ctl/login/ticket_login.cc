@@ -1,7 +1,7 @@
 #include <gssapi/gssapi_krb5.h>
 
 #include "server/sasl/gssapi.h"
-#include "tools/ctl/cli/logins.h"
+#include "tools/ctl/login/logins.h"
 
 namespace topod::ctl {
 

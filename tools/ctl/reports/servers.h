@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/member.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 

@@ -1,9 +1,9 @@
 #include <utility>
 
+#include "proto/base/codecs.h"
 #include "server/sasl/digest_fields.h"
 #include "tools/client/client.h"
-#include "tools/ctl/cli/logins.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/login/logins.h"
 
 namespace topod::ctl {
 

@@ -1,8 +1,8 @@
-#include "tools/ctl/cli/no_session.h"
+#include "tools/ctl/reports/no_session.h"
 
 #include <algorithm>
 
-#include "tools/ctl/cli/member.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/cli/gateway.h"
+#include "tools/ctl/reports/gateway.h"
 
 #include <fmt/format.h>
 
@@ -10,8 +10,8 @@
 #include "server/state/etcd/names.h"
 #include "tools/client/blocking_connection.h"
 #include "tools/client/four_letter.h"
-#include "tools/ctl/cli/member.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 

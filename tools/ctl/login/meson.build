@@ -1,0 +1,4 @@
+ctl_sources += files(
+  'password_login.cc',
+  'ticket_login.cc',
+)

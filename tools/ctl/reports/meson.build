@@ -1,0 +1,5 @@
+ctl_sources += files(
+  'gateway.cc',
+  'member.cc',
+  'no_session.cc',
+)
