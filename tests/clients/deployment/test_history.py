@@ -44,7 +44,7 @@ class FromAWorkstation(DeploymentCase):
 
         listed = self.as_admin(*in_cell, 'history', '-r', '/vitess', '--by', 'vtctld')
         self.assertEqual(len(re.findall('delete .* by x509:CN=vtctld', listed.out)), 2)
-        self.assertIn('no changes', self.as_admin('history', '-r', TABLET).err)
+        self.assertIn('no changes', self.as_admin('--cell', 'global', 'history', '-r', TABLET).err)
         self.assertEqual(self.as_admin('tablets', '--at', moment).out, tablets)
         created = self.as_admin(*in_cell, 'history', f'{TABLET}/Tablet', '-o', 'json').json[0]
         self.assertEqual(self.as_admin(*in_cell, 'tablets', '--at', created['zxid']).out, tablets)

@@ -61,13 +61,13 @@ class Answer:
         return json.loads(self.stdout)
 
 
-def run_tool(*arguments, env=None, stdin=b'', code=0, within=()):
+def run_tool(*arguments, env=None, stdin=b'', code=0, within=(), is_patient=True):
     """Runs it to its end and checks the exit code, unless `code` is None.
 
     It waits patiently for its servers, unless the arguments say how long. `within` is a command
     that runs it.
     """
-    if PATIENT[0] not in arguments:
+    if is_patient and PATIENT[0] not in arguments:
         arguments = (*PATIENT, *arguments)
     clean = {key: value for key, value in os.environ.items() if not key.startswith('TOPOCTL_')}
     clean |= {'HOME': '/nonexistent', 'NO_COLOR': ''} | (env or {})

@@ -18,7 +18,7 @@ from harness.awaiting import await_that
 from harness.server import REPOSITORY, topod_binary
 from local_cell import CellError
 from local_deployment import PLACEMENT, Deployment
-from local_processes import ProcessTable
+from local_processes import ProcessTable, start
 from local_vitess import Vitess, alias_of
 from monitoring.test_new_ensemble import OF_THE_MACHINE as ALERTS_OF_THE_MACHINE
 from monitoring.test_new_ensemble import PrometheusAsPrinted
@@ -94,14 +94,14 @@ class VitessCase(unittest.TestCase):
     def topoctl(self, *words, **named):
         return run_tool(*words, env=self.deployment.environment, **named)
 
-    def shell(self, command):
+    def shell(self, command, code=0):
         """Runs a printed command, and confirms the question that `undo` would ask."""
         log(f'$ {command[:200]}')
         done = subprocess.run(
             ['bash', '-c', re.sub(r'\bundo\b', 'undo --yes', command)], text=True, timeout=300,
             env=self.deployment.environment | {'PATH': f'{self.directory}/bin:/usr/bin:/bin'},
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
-        self.assertEqual(done.returncode, 0, f'{command}\n{done.stdout}')
+        self.assertEqual(done.returncode, code, f'{command}\n{done.stdout}')
         return done.stdout
 
     def await_equal(self, read, wanted):
@@ -184,6 +184,10 @@ class VitessCase(unittest.TestCase):
     def reparent(self, kind, uid):
         self.operate(f'{kind}ReparentShard', '--new-primary', alias_of(uid), 'shop/0')
         self.await_equal(lambda: self.vitess.primary('shop/0'), uid)
+
+    def restart_tablet(self, uid):
+        self.table[f'vttablet-{uid}'].end()
+        start(self.table[f'vttablet-{uid}'])
 
     def add_shards(self, keyspace, shards):
         """VTOrc elects their primaries."""

@@ -23,14 +23,11 @@ BREAK_INSERTS = ('routing_rules', 'keyspace_routing_rules')
 
 class Damage(VitessCase):
 
-    def at(self, verb, path, *more):
-        return self.topoctl(*(['--cell=zone1'] if path.startswith(CELL) else []), verb, path, *more)
-
     def read(self, path):
-        return self.at('get', path).json
+        return self.topoctl('get', path).json
 
     def edit(self, path, **fields):
-        self.at('put', path, '--json', json.dumps(self.read(path) | fields))
+        self.topoctl('put', path, '--json', json.dumps(self.read(path) | fields))
 
     def cure(self, path, cause, breaks_inserts=True):
         log(f'{path}: {cause}')
@@ -67,16 +64,16 @@ class Damage(VitessCase):
             self.cure(SRV_VSCHEMA, field, field in BREAK_INSERTS)
         self.edit(SRV_VSCHEMA, keyspaces={})
         self.cure(SRV_VSCHEMA, 'no VSchema')
-        self.at('rm', SRV_VSCHEMA)
+        self.topoctl('rm', SRV_VSCHEMA)
         self.cure('cell zone1', 'no SrvVSchema', False)
         path = f'{CELL}/keyspaces/shop/SrvKeyspace'
         self.edit(path, partitions=self.read(path)['partitions'][1:])
         self.cure(path, 'PRIMARY')
-        self.at('rm', path)
+        self.topoctl('rm', path)
         self.cure(f'{CELL}/keyspaces/shop', 'no SrvKeyspace')
         self.edit(path, throttler_config={})
         self.cure(path, 'throttler', False)
-        self.at('put', path, 'not a record')
+        self.topoctl('put', path, 'not a record')
         self.cure(path, 'not a valid SrvKeyspace', False)
 
     def damage_the_rules(self):
@@ -99,21 +96,23 @@ class Damage(VitessCase):
         self.cure(shard, 'source shard')
         self.edit(shard, is_primary_serving=False)
         self.cure(shard, 'not marked as serving', False)
-        self.at('rm', shard)
+        self.topoctl('rm', shard)
         self.cure(shard, 'does not exist', False)
-        self.at('rm', f'{GLOBAL}/keyspaces/shop/Keyspace')
+        self.topoctl('rm', f'{GLOBAL}/keyspaces/shop/Keyspace')
         self.cure(f'{GLOBAL}/keyspaces/shop', 'no Keyspace', False)
-        self.at('rm', f'{GLOBAL}/cells/zone1/CellInfo')
+        self.topoctl('rm', f'{GLOBAL}/cells/zone1/CellInfo')
         self.cure(shard, 'no CellInfo', False)
-        self.at('rm', f'{CELL}/keyspaces/shop/shards/0/ShardReplication')
+        self.topoctl('rm', f'{CELL}/keyspaces/shop/shards/0/ShardReplication')
         tablet = f'{CELL}/tablets/zone1-0000000100/Tablet'
         self.cure(tablet, 'does not list', False)
         self.edit(tablet, shard='1')
         self.cure(shard, 'belongs to shop/1', False)
         self.edit(tablet, port_map={})
         self.cure(tablet, 'no gRPC port')
-        self.at('rm', tablet)
-        self.cure(shard, 'no tablet record')
+        self.topoctl('rm', tablet)
+        self.assertIn('restart that vttablet', self.findings()[0]['advice'])
+        self.restart_tablet(100)
+        self.await_equal(self.findings, [])
         self.edit(tablet, type='REPLICA')
         self.cure(shard, 'reports its type as REPLICA', False)
 

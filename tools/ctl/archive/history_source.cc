@@ -1,5 +1,6 @@
 #include "tools/ctl/archive/history_source.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -190,7 +191,43 @@ Result<HistorySource> open_local_history(Context& context, std::string data_dir)
   return source;
 }
 
+// An attempt to get a session from such a server would only wait for the timeout.
+bool is_local_and_down(Context& context) {
+  const std::vector<client::Address> local = local_addresses(context);
+  if (local.size() != 1 || (!local.front().is_local() && context.tls().value_or(nullptr)))
+    return false;
+  const std::chrono::milliseconds timeout(context.timeout_ms());
+  const auto status = client::four_letter_word(local.front(), "srvr", timeout, nullptr);
+  return (!status || srvr_lacks_quorum(*status)) &&
+         split(context.addresses().value_or(""), ',').size() == 1;
+}
+
+// Returns the seconds since 1970 if this number is a recent time in a smaller unit, and is not near
+// the servers' own revision.
+std::optional<int64_t> seconds_in_timestamp(Context& context, int64_t number) {
+  constexpr int64_t kYearSeconds = 365 * kDayMs / 1'000;
+  for (const int64_t per_second : {1'000, 1'000'000, 1'000'000'000}) {
+    if (std::abs(number / per_second - wall_ms() / 1'000) > 5 * kYearSeconds) continue;
+    Context present = context.for_cell(context.options().cell, "");
+    const auto znodes = present.znodes();
+    const int64_t revision =
+        znodes && (*znodes)->exists("/") ? (*znodes)->client().last_zxid().value() : 0;
+    if (revision < number || revision / 2 > number) return number / per_second;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
+
+Result<bool> route_history(Context& context) {
+  if (context.options().cell.empty() && is_local_and_down(context)) {
+    context.route_by("");
+    return false;
+  }
+  const auto routed = context.route();
+  if (!routed && routed.error().code == ExitCode::kUsage) return tl::unexpected(routed.error());
+  return routed || context.global_failure();
+}
 
 Result<std::string> local_data_dir(Context& context) {
   return local_settings(context).map([](const config::Config& server) { return server.data_dir; });
@@ -216,12 +253,24 @@ std::optional<Zxid> parse_zxid(const std::string& text) {
   return zxid;
 }
 
-Result<HistoryPoint> point_of_option(const char* option, const std::string& text) {
+Result<HistoryPoint> point_of_option(Context& context, const char* option,
+                                     const std::string& text) {
   const auto refuse = [&](const std::string& why) {
     return failure(ExitCode::kUsage, option + (" " + why));
   };
   // A revision includes an epoch. A smaller number is more likely an age or a time without a unit.
   const auto zxid = parse_zxid(text);
+  const bool is_decimal = zxid && !text.starts_with("0x");
+  if (const auto seconds =
+          is_decimal ? seconds_in_timestamp(context, zxid->value()) : std::nullopt) {
+    return refuse(
+        fmt::format("{} looks like a time since 1970, and not like a revision: write @{} for {}, "
+                    "or {} for the zxid",
+                    text, *seconds, time_text(*seconds), hex_number(zxid->value())));
+  }
+  if (text.starts_with("0x") && text.find('@') != std::string::npos) {
+    return refuse(text + " names an ensemble: give the zxid alone, and the ensemble with --cell");
+  }
   if (zxid && (text.starts_with("0x") || epoch_of(*zxid) != Epoch())) return HistoryPoint{*zxid};
   if (text.starts_with("0x")) return refuse(text + " is not a zxid, such as 0x16a1163b42899");
   const int64_t now_ms = wall_ms();

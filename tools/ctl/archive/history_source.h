@@ -21,12 +21,17 @@ struct HistoryNeed {
 [[nodiscard]] Result<HistorySource> open_history(Context& context, std::string data_dir,
                                                  const HistoryNeed& need);
 
+// Lets the command's path select the ensemble whose history is read. Returns false if the
+// deployment is unknown. That is no error, because a member's history can be read without one.
+[[nodiscard]] Result<bool> route_history(Context& context);
+
 // The dataDir of the server that --topod-config names, or of the usual local server.
 [[nodiscard]] Result<std::string> local_data_dir(Context& context);
 
 // Parses "0x16a1163b42899", or the same number as etcd's decimal revision.
 [[nodiscard]] std::optional<Zxid> parse_zxid(const std::string& text);
 // Parses the value of an option such as --at.
-[[nodiscard]] Result<HistoryPoint> point_of_option(const char* option, const std::string& text);
+[[nodiscard]] Result<HistoryPoint> point_of_option(Context& context, const char* option,
+                                                   const std::string& text);
 
 }  // namespace topod::ctl

@@ -179,7 +179,7 @@ void CommandLine::add_global_options(CLI::App& app) {
                  "use this context (named deployment) from the configuration file")
       ->type_name("NAME");
   app.add_option("--cell", options_.cell,
-                 "connect to the servers of this cell instead of the global topology")
+                 "use the servers of this cell, or `global` (default: those of the path)")
       ->type_name("NAME");
   takes_paths(app.add_option("--root", options_.root,
                              "root path of the global topology (default: /vitess/global)"));
@@ -276,6 +276,8 @@ Result<int> CommandLine::run_parsed(const Bound& bound, ExplainFailure explain) 
   const ConnectString target = TRY(parse_connect_string(options_.servers));
   options_.servers = target.servers;
   options_.is_timeout_explicit = app_->count("--request-timeout") > 0;
+  options_.names_global = options_.cell == state::kGlobalName;
+  if (options_.names_global) options_.cell.clear();
   Context context(options_, Output(format_named(options_.output), wants_colour(options_.colour)),
                   Connections(explain));
   TRY(context.check_files());
@@ -290,6 +292,8 @@ Result<int> CommandLine::run_parsed(const Bound& bound, ExplainFailure explain) 
   }
   context.prefer_local_server(bound.traits.needs_superuser);
   TRY(apply_chroot(target.chroot, *bound.app, bound.name, bound.traits));
+  const CLI::Option* path = bound.app->get_option_no_throw("path");
+  if (path != nullptr && !path->empty()) context.route_by(without_slash(path->results().front()));
   if (target.needs_tls) {
     const auto tls = TRY(context.tls());
     if (!tls) return failure(ExitCode::kUsage, "https needs the servers' CA: give --tls-ca FILE");

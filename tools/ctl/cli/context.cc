@@ -1,5 +1,6 @@
 #include "tools/ctl/cli/context.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -7,6 +8,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "server/state/path.h"
 #include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
 
@@ -278,8 +280,27 @@ Result<const Deployment*> Context::deployment() {
   }
   if (read.error().code == ExitCode::kUnreachable) deployment_ = cached_deployment(servers);
   if (!deployment_) return tl::unexpected(read.error());
+  global_failure_ = read.error();
   warn("the global servers do not answer, so the cells are taken from the cached registry");
   return &*deployment_;
+}
+
+void Context::forget_deployment() {
+  deployment_.reset();
+  global_failure_.reset();
+  cell_roots_.reset();
+}
+
+Result<std::vector<CellRoot>> Context::cell_roots() {
+  if (cell_roots_) return *cell_roots_;
+  const Deployment& known = *TRY(deployment());
+  const std::string servers = TRY(global_addresses());
+  if (known.is_cached) return cell_roots_.emplace(cached_cell_roots(servers));
+  const std::string global_root = TRY(root());
+  Znodes& znodes = *TRY(global());
+  auto roots = TRY(read_cell_roots(znodes, global_root, known.cells));
+  if (known.identity.is_global()) cache_cell_roots(servers, roots);
+  return cell_roots_.emplace(std::move(roots));
 }
 
 ClusterIdentity Context::expected_identity() const {
@@ -298,6 +319,8 @@ Context Context::for_cell(const std::string& name, const std::string& servers) {
   copy.local_ = local_;
   copy.admin_tls_ = admin_tls_;
   copy.deployment_ = deployment_;
+  copy.global_failure_ = global_failure_;
+  copy.progress_ = progress_;
   return copy;
 }
 
@@ -322,7 +345,48 @@ Result<Znodes*> Context::cell(const std::string& name, const std::string& addres
                      ". If the cell has moved there, register it with topoctl cell update --force");
 }
 
-Result<Znodes*> Context::znodes() { return options_.cell.empty() ? global() : cell(options_.cell); }
+Result<std::string> Context::cell_of(const std::string& path) {
+  if (past_ || (!is_routed_ && (!options_.cell.empty() || options_.names_global)))
+    return options_.cell;
+  const std::string global_root = TRY(root());
+  if (path == "/" || is_within(path, state::kZookeeperPath) || is_within(path, global_root))
+    return "";
+  const Deployment& known = *TRY(deployment());
+  CellRoot found;
+  if (!known.cells.empty()) {
+    const auto roots = TRY(cell_roots());
+    found = TRY(root_above(roots, known.cells, path));
+  }
+  if (found.is_in_global && !std::exchange(has_warned_of_root_, true)) {
+    warn(
+        fmt::format("the global ensemble is used, because it has data below {0}, but cell {1} has "
+                    "the same root. Choose one with --cell {1} or --cell global",
+                    found.path, found.cell));
+  }
+  if (found.is_in_global) found.cell.clear();
+  if (found.cell.empty() && global_failure_) return tl::unexpected(*global_failure_);
+  return found.cell;
+}
+
+Result<void> Context::route() {
+  const std::string path = std::exchange(routing_path_, "");
+  if (path.empty() || !options_.cell.empty() || options_.names_global) return {};
+  options_.cell = TRY(cell_of(path));
+  // A printed command must still reach the global ensemble when its data there is gone.
+  options_.names_global = has_warned_of_root_ && options_.cell.empty();
+  is_routed_ = true;
+  return {};
+}
+
+Result<Znodes*> Context::znodes_at(const std::string& path) {
+  const std::string name = TRY(cell_of(path));
+  return name.empty() ? global() : cell(name);
+}
+
+Result<Znodes*> Context::znodes() {
+  TRY(route());
+  return options_.cell.empty() ? global() : cell(options_.cell);
+}
 
 Result<Znodes*> Context::servers(const std::string& addresses) {
   return connect(addresses, sphere());
@@ -371,10 +435,12 @@ int Context::code_with_left_out(int code) const {
 }
 
 std::string Context::command_prefix() const {
+  const std::string cell =
+      options_.cell.empty() && options_.names_global ? "global" : options_.cell;
   const std::pair<const char*, const std::string&> given[] = {
       {"--servers", options_.servers},
       {"--context", options_.sphere},
-      {"--cell", options_.cell},
+      {"--cell", cell},
       {"--root", options_.root},
       {"--config", options_.config_file},
       {"--topod-config", options_.topod_config},

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/cli/cell_roots.h"
 #include "tools/ctl/cli/config_file.h"
 #include "tools/ctl/cli/connections.h"
 #include "tools/ctl/cli/deployment.h"
@@ -27,6 +28,7 @@ struct GlobalOptions {
   std::string servers;
   std::string sphere;
   std::string cell;
+  bool names_global = false;  // --cell global was given, which leaves `cell` empty
   std::string root;
   std::string config_file;
   std::string topod_config;
@@ -59,7 +61,17 @@ class Context {
     return static_cast<int64_t>(options_.timeout_s * 1000);
   }
 
-  // The session with the selected ensemble, which is that of --cell or else the global one.
+  // Unless --cell is given, this path will select the ensemble. No server is asked before `route`.
+  void route_by(std::string path) { routing_path_ = std::move(path); }
+  // Selects the ensemble of that path, as --cell would. `znodes` calls this function itself.
+  [[nodiscard]] Result<void> route();
+  // The cell of --cell, or else the cell to which this path belongs. Empty means the global
+  // ensemble.
+  [[nodiscard]] Result<std::string> cell_of(const std::string& path);
+  // The session with the ensemble of `cell_of`, for commands that take several paths.
+  [[nodiscard]] Result<Znodes*> znodes_at(const std::string& path);
+
+  // The session with the selected ensemble: that of --cell or of the path, or else the global one.
   [[nodiscard]] Result<Znodes*> znodes();
   [[nodiscard]] Result<Znodes*> global();
   // The session with a cell's ensemble. Both overloads fail if the registry names another ensemble.
@@ -103,7 +115,11 @@ class Context {
 
   // The deployment is read once from the global servers, or from the cache if they are down.
   [[nodiscard]] Result<const Deployment*> deployment();
-  void forget_deployment() { deployment_.reset(); }
+  void forget_deployment();
+  // The reason why the deployment was taken from the cache, if it was.
+  [[nodiscard]] const std::optional<Failure>& global_failure() const { return global_failure_; }
+  // The roots are read once, from the same place as the deployment.
+  [[nodiscard]] Result<std::vector<CellRoot>> cell_roots();
   // The identity that the selected ensemble must have. It is empty unless --cell is registered.
   [[nodiscard]] ClusterIdentity expected_identity() const;
   // A context with the same options and connections of its own, as if --cell were given and named
@@ -174,6 +190,11 @@ class Context {
   std::shared_ptr<client::Tls> admin_tls_;  // signed by the CA of `local_`
   bool creates_config_ = false;
   std::optional<Deployment> deployment_;
+  std::optional<Failure> global_failure_;
+  std::optional<std::vector<CellRoot>> cell_roots_;
+  std::string routing_path_;
+  bool is_routed_ = false;  // the path has set `options_.cell`
+  bool has_warned_of_root_ = false;
   std::optional<std::string> cell_servers_;  // of --cell, if `for_cell` has named them
 };
 

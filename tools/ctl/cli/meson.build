@@ -1,4 +1,5 @@
 ctl_sources += files(
+  'cell_roots.cc',
   'child_process.cc',
   'clusters.cc',
   'config_file.cc',

@@ -163,12 +163,6 @@ Result<int64_t> resolve_time(std::string_view text, const TypedTime& typed, int6
                              text, offset_text(found.front()), offset_text(found.back())));
 }
 
-Result<int64_t> parse_end(std::string_view text, int64_t from_ms, int64_t now_ms) {
-  const auto typed = scan_time(text);
-  return typed ? resolve_time(text, *typed, from_ms, Occurrence::kNext)
-               : parse_moment(text, now_ms);
-}
-
 }  // namespace
 
 std::optional<TimePoint> parse_time(std::string_view text) {
@@ -207,6 +201,12 @@ Result<int64_t> parse_moment(std::string_view text, int64_t now_ms) {
   if (at_ms <= now_ms) return at_ms;
   return failure(ExitCode::kUsage, fmt::format("{} is in the future: the recorded data ends at {}",
                                                text, time_text_ms(now_ms)));
+}
+
+Result<int64_t> parse_end(std::string_view text, int64_t from_ms, int64_t now_ms) {
+  const auto typed = scan_time(text);
+  return typed ? resolve_time(text, *typed, from_ms, Occurrence::kNext)
+               : parse_moment(text, now_ms);
 }
 
 Result<Span> parse_span(const SpanOptions& options, int64_t now_ms) {

@@ -38,6 +38,10 @@ struct TimePoint {
 // the clocks has skipped or repeated.
 [[nodiscard]] Result<int64_t> parse_moment(std::string_view text, int64_t now_ms);
 
+// Parses the end of a range, which may be in the future. Without a date, the result is the first
+// such time after `from_ms`.
+[[nodiscard]] Result<int64_t> parse_end(std::string_view text, int64_t from_ms, int64_t now_ms);
+
 // As the command line has them; one at most is given.
 struct SpanOptions {
   std::string at;  // five minutes before and after

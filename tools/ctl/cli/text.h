@@ -32,6 +32,10 @@ namespace topod::ctl {
 [[nodiscard]] std::string age_text(int64_t milliseconds);
 // "512 B", "1.5 KiB", "3.2 MiB".
 [[nodiscard]] std::string size_text(uint64_t bytes);
+// "1 record", "41 records".
+[[nodiscard]] inline std::string count_text(size_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
 // "0x1f".
 [[nodiscard]] std::string hex_number(int64_t value);
 // "0x1f" or "31".
@@ -52,5 +56,8 @@ using client::parent_of;  // "/a/b" -> "/a", "/a" -> "/"
 // The path that a user means. Text that is no valid path is taken as an etcd key.
 [[nodiscard]] std::string path_of_operand(const std::string& text);
 [[nodiscard]] bool is_below(std::string_view path, std::string_view root);
+[[nodiscard]] inline bool is_within(std::string_view path, std::string_view root) {
+  return path == root || is_below(path, root);
+}
 
 }  // namespace topod::ctl

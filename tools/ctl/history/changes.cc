@@ -7,6 +7,7 @@
 #include "server/state/path.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/nodes/value.h"
+#include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/transfer/compare.h"
 
 namespace topod::ctl {
@@ -46,14 +47,90 @@ std::vector<std::string> identities_of(const entry::Entry& entry) {
   return identities;
 }
 
+// OpenSSL prints a subject as "CN = vtctld, O = shop".
+std::string compact_subject(std::string_view text) {
+  std::string compact;
+  for (const char letter : trimmed(text)) {
+    if (letter == ' ' && (compact.ends_with('=') || compact.ends_with(','))) continue;
+    while (letter == '=' && compact.ends_with(' ')) compact.pop_back();
+    compact += letter;
+  }
+  return compact;
+}
+
 // "x509:CN=vtctld" is also called "CN=vtctld" and "vtctld".
 bool is_called(std::string_view identity, std::string_view name) {
   const std::string_view id = identity.substr(identity.find(':') + 1);
-  const auto is_common_name = [&](const std::string& part) {
-    return part.starts_with("CN=") && part.substr(3) == name;
+  if (identity == name || id == name) return true;
+  if (!identity.starts_with("x509:")) return false;
+  const std::vector<std::string> parts = split(id, ',');
+  const auto has_part = [&](const std::string& part) {
+    return std::ranges::count(parts, part) > 0;
   };
-  return identity == name || id == name ||
-         (identity.starts_with("x509:") && std::ranges::any_of(split(id, ','), is_common_name));
+  const std::string subject = compact_subject(name.substr(name.starts_with("x509:") ? 5 : 0));
+  return has_part("CN=" + subject) || (subject.find("CN=") != std::string::npos &&
+                                       std::ranges::all_of(split(subject, ','), has_part));
+}
+
+// Returns the holder of the lock on this directory, which may be missing.
+std::optional<VitessLock> lock_holder(const state::Tree& tree, state::NodeSlot directory) {
+  const state::NodeSlot queue =
+      directory == state::kNoNode ? directory : tree.child(directory, "locks");
+  if (queue == state::kNoNode) return std::nullopt;
+  std::optional<VitessLock> holder;
+  for (auto slot = tree.first_child(queue); slot != state::kNoNode;
+       slot = tree.next_sibling(slot)) {
+    const Stat stat = tree.stat(slot);
+    if (holder && holder->token < stat.czxid) continue;
+    const Json contents = Json::parse(tree.data(slot).value_or(""), nullptr, false);
+    holder = {stat.czxid, stat.ctime_ms, text_at_pointer(contents, "/Action"),
+              std::string(tree.name(directory))};
+  }
+  return holder;
+}
+
+// A workflow takes the lock KEYSPACE/WORKFLOW, and then the locks of its keyspaces.
+void name_workflow(const state::Tree& tree, const std::string& root, VitessLock& lock) {
+  const state::NodeSlot top = tree.find(join_path(root, "internal/named_locks"));
+  if (top == state::kNoNode) return;
+  const int64_t inner_token = lock.token;
+  tree.for_each_in_subtree(top, [&](state::NodeSlot slot) {
+    const auto named = lock_holder(tree, slot);
+    if (named && named->action != "vdiff" && named->token < inner_token &&
+        (lock.workflow.empty() || named->token > lock.token)) {
+      lock.token = named->token;
+      lock.keyspace = tree.name(tree.parent(slot));
+      lock.workflow = tree.name(slot);
+    }
+    return true;
+  });
+}
+
+// Routing rules have no lock of their own, so a workflow's lock on any keyspace counts for them.
+std::shared_ptr<const VitessLock> lock_over(const state::Tree& tree, const std::string& path) {
+  const auto name = global_record_at(path);
+  const auto keyspaces = name ? tree.find(join_path(name->root, "keyspaces")) : state::kNoNode;
+  if (!name || keyspaces == state::kNoNode || name->type.starts_with("Cell")) return nullptr;
+  std::optional<VitessLock> lock;
+  if (name->is_rules()) {
+    for (auto slot = tree.first_child(keyspaces); slot != state::kNoNode;
+         slot = tree.next_sibling(slot)) {
+      if (const auto one = lock_holder(tree, slot); one && one->is_of_workflow()) lock = one;
+    }
+  } else {
+    lock = lock_holder(tree, tree.child(keyspaces, name->name));
+    if (!lock) lock = lock_holder(tree, tree.find(parent_of(path)));
+  }
+  if (!lock) return nullptr;
+  if (lock->is_of_workflow()) name_workflow(tree, name->root, *lock);
+  return std::make_shared<VitessLock>(std::move(*lock));
+}
+
+// The etcd2 plug-in creates and deletes these directories with each lock of a workflow.
+bool holds_named_locks(const state::Tree& tree, const ZnodeImage& znode) {
+  return znode.is_container && (znode.path.find("/internal/named_locks") != std::string::npos ||
+                                (name_in(znode.path) == "internal" &&
+                                 tree.find(znode.path + "/named_locks") != state::kNoNode));
 }
 
 bool changes_acl(const PastChange& change) {
@@ -97,6 +174,14 @@ std::vector<std::string> PastChange::lines() const {
   return lines;
 }
 
+size_t PastChange::bytes() const {
+  return sizeof(PastChange) + kImageBytes + static_cast<size_t>(znode().stat.data_length);
+}
+
+Json record_in(RecordType type, const ExportedNode* node) {
+  return node == nullptr ? Json() : record_or_null(type, node->data.value_or(""));
+}
+
 std::vector<std::string> diff_lines(const std::string& path, const ExportedNode* before,
                                     const ExportedNode* after, bool of_acls) {
   const auto text = [&](const ExportedNode* node) {
@@ -112,9 +197,10 @@ std::vector<std::string> diff_lines(const std::string& path, const ExportedNode*
 bool ChangeFilter::matches(const PastChange& change) const {
   const ZnodeImage& znode = change.znode();
   const auto is_author = [&](const std::string& name) {
-    return name == change.via || std::ranges::any_of(change.identities, [&](const auto& identity) {
-             return is_called(identity, name);
-           });
+    if (name == fmt::format("{} ({})", change.author(), change.via)) return true;
+    return name == change.via || (!name.empty() && trimmed(name) == change.author()) ||
+           std::ranges::any_of(change.identities,
+                               [&](const auto& identity) { return is_called(identity, name); });
   };
   return (znode.path == path ||
           (recursive && is_below(znode.path, path) && (all || !znode.is_churn))) &&
@@ -173,6 +259,7 @@ void ChangeTracker::evaluated(const state::State& state, const entry::Entry& ent
     PastChange change{entry.time_ms(), state.applied, {}, via_of(entry), before, after};
     if (!is_internal(change.znode().path)) {
       change.identities = identities_of(entry);
+      change.lock = lock_over(state.tree, change.znode().path);
       held_.push_back(std::move(change));
     }
     if (after) {
@@ -207,7 +294,8 @@ std::shared_ptr<ZnodeImage> ChangeTracker::image_of(const state::State& state, s
       std::make_shared<ZnodeImage>(ZnodeImage{exported_node(state, slot), std::move(path)});
   // A znode that gets a lease or loses its data stays in the list.
   image->is_churn = (before == nullptr || before->is_churn) &&
-                    (image->is_ephemeral || is_lock_directory(image->path, *image));
+                    (image->is_ephemeral || is_lock_directory(image->path, *image) ||
+                     holds_named_locks(state.tree, *image));
   return image;
 }
 

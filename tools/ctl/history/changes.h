@@ -13,6 +13,7 @@
 
 #include "tools/ctl/archive/replay.h"
 #include "tools/ctl/transfer/exported.h"
+#include "tools/ctl/vitess/record_kinds.h"
 
 namespace topod::ctl {
 
@@ -26,10 +27,11 @@ struct ZnodeImage : ExportedNode {
 struct PastChange {
   int64_t time_ms = 0;
   Zxid zxid;
-  std::vector<std::string> identities;       // without any hash of a password
-  const char* via = "";                      // the protocol, or why the server made the change
-  std::shared_ptr<const ZnodeImage> before;  // null for a create
-  std::shared_ptr<const ZnodeImage> after;   // null for a delete
+  std::vector<std::string> identities;          // without any hash of a password
+  const char* via = "";                         // the protocol, or why the server made the change
+  std::shared_ptr<const ZnodeImage> before;     // null for a create
+  std::shared_ptr<const ZnodeImage> after;      // null for a delete
+  std::shared_ptr<const VitessLock> lock = {};  // null unless Vitess held one over this record
 
   [[nodiscard]] const ZnodeImage& znode() const { return after ? *after : *before; }
   // create, set, set-acl or delete.
@@ -38,9 +40,14 @@ struct PastChange {
   [[nodiscard]] std::string author() const;
   // A diff of the decoded data, or of the ACL.
   [[nodiscard]] std::vector<std::string> lines() const;
+  // The memory that the change takes, roughly.
+  [[nodiscard]] size_t bytes() const;
 };
 
 [[nodiscard]] bool is_lock_directory(const std::string& path, const ExportedNode& node);
+
+// The decoded record, or null if the znode is null or corrupt.
+[[nodiscard]] Json record_in(RecordType type, const ExportedNode* node);
 
 // Either side may be null.
 [[nodiscard]] std::vector<std::string> diff_lines(const std::string& path,
@@ -52,7 +59,7 @@ struct ChangeFilter {
   std::string path;
   bool recursive = false;
   bool all = false;  // ephemerals and `locks` directories below the path too
-  // Each must be an identity of the author, with or without its scheme and "CN=", or the `via`.
+  // Each is the printed author, one identity with or without its scheme and "CN=", or the `via`.
   std::vector<std::string> by = {};
   std::optional<std::string> author = {};  // exactly, as PastChange::author gives it
 

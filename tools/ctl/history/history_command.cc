@@ -1,11 +1,15 @@
 // topoctl history: who changed a znode, when, and how.
 #include <fmt/format.h>
 
+#include <set>
+
 #include "server/state/path.h"
 #include "tools/ctl/archive/history_source.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/json_stream.h"
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/history/event_merger.h"
 #include "tools/ctl/history/filter_options.h"
 #include "tools/ctl/history/recent_changes.h"
 #include "tools/ctl/history/undo.h"
@@ -30,143 +34,307 @@ void declare_history(CLI::App& app, HistoryOptions& options) {
       ->type_name("WHEN");
 }
 
+struct HistoryRange {
+  HistoryPoint since{Zxid(-1)};
+  HistoryPoint until = {};
+};
+
+Result<HistoryRange> range_of(Context& context, const HistoryOptions& options) {
+  HistoryRange range;
+  auto& [since, until] = range;
+  if (!options.since.empty()) since = TRY(point_of_option(context, "--since", options.since));
+  if (options.until.empty()) return range;
+  const auto last = point_of_option(context, "--until", options.until);
+  // After an age, a time of day means its last occurrence, as long as that lies in the range.
+  const bool takes_next =
+      since.is_time() && !(since.now_ms && last && last->time_ms >= since.time_ms);
+  const auto next = parse_end(options.until, takes_next ? since.time_ms : 0, wall_ms());
+  until = takes_next && next ? HistoryPoint{.time_ms = *next} : TRY(last);
+  if (since.is_time() ? until.time_ms < since.time_ms : until.zxid < since.zxid) {
+    return failure(ExitCode::kUsage, "--until is earlier than --since: swap them");
+  }
+  return range;
+}
+
+std::string bound_text(HistoryPoint point) {
+  return point.is_time() ? time_text_ms(point.time_ms) : "zxid " + hex_number(point.zxid.value());
+}
+
+// Counts the changes that a single option has kept out of the list, to explain an empty answer.
+class Exclusions {
+ public:
+  void add(const ChangeFilter& filter, const PastChange& change, bool is_later) {
+    if (is_later) {
+      later_ += filter.matches(change) ? 1 : 0;
+    } else if (ChangeFilter{filter.path, filter.recursive, filter.all}.matches(change)) {
+      ++of_others_;
+      if (authors_.size() < kAuthorsMax)
+        authors_.insert(change.identities.empty() ? change.via : change.author());
+    } else if (is_below(change.znode().path, filter.path)) {
+      ++below_;
+    }
+  }
+
+  [[nodiscard]] std::string text(const ChangeFilter& filter) const {
+    std::string text;
+    if (of_others_ > 0) {
+      text += fmt::format("; --by excluded {}, such as those by {}",
+                          count_text(of_others_, "change"), fmt::join(authors_, " and by "));
+    }
+    if (later_ > 0) text += "; --until excluded " + count_text(later_, "later change");
+    if (below_ > 0 && filter.recursive) {
+      text += "; --all would add " + count_text(below_, "change") + " of ephemerals and locks";
+    }
+    if (!filter.recursive) text += "; -r would include its descendants";
+    if (is_below(filter.path, state::kZookeeperPath)) {
+      text += "; below /zookeeper, only members, cells and quotas are listed";
+    }
+    return text;
+  }
+
+ private:
+  static constexpr size_t kAuthorsMax = 3;
+  size_t later_ = 0;
+  size_t of_others_ = 0;
+  size_t below_ = 0;
+  std::set<std::string> authors_;
+};
+
+// Prints the changes of one ensemble as they are replayed, or those of several as events.
 class HistoryPrinter final : public ChangeSink {
  public:
-  HistoryPrinter(Context& context, const HistoryOptions& options, HistoryPoint until)
-      : context_(context), out_(context.out()), options_(options), until_(until) {}
+  HistoryPrinter(Context& context, const HistoryOptions& options)
+      : context_(context), out_(context.out()), options_(options) {}
+
+  // The name of the ensemble is empty if it is the only one.
+  Result<void> read(Context& context, const std::string& ensemble, HistoryRange range) {
+    ensemble_ = ensemble;
+    until_ = range.until;
+    is_past_until_ = is_after_gap_ = false;
+    TRY(read_changes(context, options_.data_dir, options_.filter, range.since, *this));
+    return {};
+  }
+
+  Result<void> read_merged(Ensembles& ensembles, HistoryRange range) {
+    EventMerger merger(ensembles.roots(), [this](const auto& changes, const auto& events) {
+      print_events(changes, events);
+    });
+    merger_ = &merger;
+    std::map<std::string, Failure> missing;
+    const auto since_ms = options_.since.empty() ? 0 : time_of(range.since);
+    const auto until_ms = time_of(range.until);
+    for (const std::string& name : ensembles_under(ensembles, options_.filter)) {
+      if (name == kGlobalEnsemble) continue;
+      const auto read_cell = [&]() -> Result<void> {
+        HistoryRange own{{.time_ms = TRY(since_ms)}, {.time_ms = TRY(until_ms)}};
+        const int64_t offset_ms = ensembles.clock_offset_ms(name);
+        if (!options_.since.empty()) own.since.time_ms += offset_ms;
+        if (!options_.until.empty()) own.until.time_ms += offset_ms;
+        merger.begin(name, offset_ms);
+        Context context = ensembles.context_of(name);
+        return read(context, name, own);
+      };
+      if (const auto done = read_cell(); !done) missing.emplace(name, done.error());
+    }
+    merger.begin(kGlobalEnsemble, 0);
+    auto done = read(context_, kGlobalEnsemble, range);
+    merger.finish();
+    merger_ = nullptr;
+    if (!done && undoable_ == 0) return done;
+    if (!done) code_ = missing.emplace(kGlobalEnsemble, done.error()).first->second.code;
+    for (const auto& [name, why] : missing)
+      report_gap("the changes of " + name + " are missing: " + why.what);
+    return {};
+  }
 
   void begins_late(int64_t time_ms, Zxid zxid) override {
-    context_.warn("the history begins at " + point_text(time_ms, zxid));
+    context_.warn(label() + "the history begins at " + point_text(time_ms, zxid));
   }
   void changed(const PastChange& change) override {
-    if (!options_.filter.matches(change)) return;
     // The listed changes must be all that match in their range, or its undo would take others
     // along.
     const bool is_later = until_.is_before(change.zxid, change.time_ms);
-    is_past_until_ = is_past_until_ || is_later;
-    if (is_past_until_ && !is_later && !std::exchange(has_warned_of_step_, true)) {
+    const bool matches = options_.filter.matches(change);
+    is_past_until_ = is_past_until_ || (is_later && matches);
+    if (matches && is_past_until_ && !is_later && !std::exchange(has_warned_of_step_, true)) {
       out_.flush();
       context_.warn("a server's clock was stepped, so later changes have earlier times, such as " +
                     point_text(change.time_ms, change.zxid) +
                     ". To list them, give --until a zxid");
     }
-    if (is_past_until_) return;
-    context_.show_progress("");
-    print(change);
+    if (is_past_until_ || !matches)
+      return excluded_.add(options_.filter, change, is_later || matches);
     // No undo can span a gap.
-    if (std::exchange(is_after_gap_, false) && undoable_ > 0) {
+    if (std::exchange(is_after_gap_, false) && all_.erase(ensemble_) > 0) {
       undoable_ = 0;
-      which_ = "the last";
+      is_whole_ = false;
     }
-    if (undoable_++ == 0) first_ = change.zxid;
-    last_ = change.zxid;
+    ++undoable_;
+    all_.try_emplace(ensemble_, 1, ZxidRange{change.zxid, {}}).first->second[0].last = change.zxid;
+    if (merger_ != nullptr) return merger_->add(change);
+    last_.selection[""] = {{change.zxid, change.zxid}};
+    print(change, "", nullptr);
   }
   void gap(const Error& why, Zxid /*after*/) override {
     is_after_gap_ = true;
-    is_damaged_ = is_damaged_ || why.kind != Error::kFailed || why.code != 0;
-    if (out_.is_json()) {
-      out_.print_json_text(array_.element({{"operation", "gap"}, {"reason", why.what}}));
-    }
-    out_.flush();
-    context_.warn(why.what);
+    if (why.kind != Error::kFailed || why.code != 0) code_ = ExitCode::kFailed;
+    if (merger_ != nullptr) merger_->interrupt();
+    report_gap(label() + why.what);
   }
 
-  int finish() {
+  int finish(HistoryRange range) {
     if (out_.is_json()) out_.print_json_text(array_.end() + "\n");
-    const auto command = [&](Zxid first) {
-      return undo_command_text(context_, {options_.filter, first, last_}, options_.data_dir);
-    };
     if (undoable_ == 0) {
-      const std::string& path = options_.filter.path;
-      out_.note("no changes were found for " + path +
-                (is_below(path, state::kZookeeperPath)
-                     ? "; below /zookeeper, only members, cells and quotas are listed"
-                     : ""));
-    } else if (first_ == last_) {
-      out_.note("to undo " + std::string(which_ == "all" ? "this" : "the last") + ": " +
-                command(first_));
+      out_.note(
+          fmt::format("no changes were found for {} between {} and {}{}", options_.filter.path,
+                      options_.since.empty() ? "the start of the history" : bound_text(range.since),
+                      options_.until.empty() ? "now" : bound_text(range.until),
+                      excluded_.text(options_.filter)));
+    } else if (selection_text(all_) == selection_text(last_.selection) ||
+               (!is_whole_ && !ensemble_.empty())) {
+      out_.note(fmt::format("to undo {}: {}", is_whole_ ? "this" : "the last", command_of(last_)));
     } else {
-      out_.note(fmt::format("to undo {} {} changes: {}", which_, undoable_, command(first_)));
-      out_.note("to undo only the last: " + command(last_));
+      out_.note(fmt::format("to undo {} {} changes: {}", is_whole_ ? "all" : "the last", undoable_,
+                            command_of({{}, "", all_, {}})));
+      out_.note("to undo only the last: " + command_of(last_));
     }
-    return is_damaged_ ? static_cast<int>(ExitCode::kFailed) : kDone;
+    return static_cast<int>(code_);
   }
 
  private:
-  void print(const PastChange& change) {
+  [[nodiscard]] std::string label() const { return ensemble_.empty() ? "" : ensemble_ + ": "; }
+
+  // A zxid belongs to the global ensemble, and the cells are read from the time of that write.
+  Result<int64_t> time_of(HistoryPoint point) {
+    if (point.is_time()) return point.time_ms;
+    const HistorySource source = TRY(open_history(context_, "", {point}));
+    const Past past = TRY(replay_to(source, point, {"/", 0}));
+    return past.time_ms;
+  }
+
+  void report_gap(const std::string& reason) {
+    if (out_.is_json()) {
+      out_.print_json_text(array_.element({{"operation", "gap"}, {"reason", reason}}));
+    }
+    out_.flush();
+    context_.warn(reason);
+  }
+
+  [[nodiscard]] std::string command_of(const HistoryEvent& event) const {
+    ChangeFilter filter = options_.filter;
+    filter.by.insert(filter.by.end(), event.by.begin(), event.by.end());
+    return undo_command_text(context_, event.selection, filter, options_.data_dir);
+  }
+
+  // A table keeps the changes of an event together. Scripts get all changes in the order of time.
+  void print_events(const std::vector<PlacedChange>& changes,
+                    const std::vector<HistoryEvent>& events) {
+    context_.show_progress("");
+    const bool is_table = out_.format() == Format::kTable;
+    std::vector<const HistoryEvent*> event_of(changes.size());
+    for (const HistoryEvent& event : events) {
+      for (const size_t i : event.changes) event_of[i] = &event;
+      if (!is_table) continue;
+      const std::string title = event.title.empty() ? count_text(event.changes.size(), "change") +
+                                                          " in " + event.selection.begin()->first
+                                                    : event.title;
+      out_.print_coloured_line({Cell("== " + title, Colour::kWarning)});
+      for (const size_t i : event.changes) print(changes[i], changes[i].ensemble, &event);
+      out_.print_coloured_line({Cell("== undo with " + command_of(event), Colour::kDim)});
+      out_.print_line("");
+    }
+    for (size_t i = 0; i < changes.size() && !is_table; ++i)
+      print(changes[i], changes[i].ensemble, event_of[i]);
+    if (!events.empty()) last_ = events.back();
+  }
+
+  void print(const PastChange& change, const std::string& ensemble, const HistoryEvent* event) {
+    context_.show_progress("");
     const std::string time = time_text_ms(change.time_ms);
-    const std::string zxid = hex_number(change.zxid.value());
+    std::string zxid = hex_number(change.zxid.value());
     const std::string author = change.author();
     const std::string& path = change.znode().path;
-    switch (out_.format()) {
-      case Format::kJson:
-        out_.print_json_text(array_.element({{"time", time},
-                                             {"zxid", zxid},
-                                             {"operation", change.operation()},
-                                             {"path", path},
-                                             {"identities", change.identities},
-                                             {"via", change.via},
-                                             {"lines", change.lines()}}));
-        break;
-      case Format::kText:
-        out_.print_data(fmt::format("{}\t{}\t{}\t{}\t{}\t{}\n", time, zxid, change.operation(),
-                                    escaped_field(path), escaped_field(author), change.via));
-        break;
-      case Format::kTable:
-        out_.print_coloured_line(
-            {time + " " + zxid + " ", Cell(change.operation() + (" " + path), Colour::kTitle),
-             (author.empty() ? "" : "  by " + author) + " (" + change.via + ")"});
-        for (const std::string& line : change.lines()) {
-          out_.print_coloured_line({"    ", Cell(line, colour_of_diff(line))});
-        }
-        break;
+    if (out_.is_json()) {
+      Json json = {{"time", time},
+                   {"zxid", zxid},
+                   {"operation", change.operation()},
+                   {"path", path},
+                   {"identities", change.identities},
+                   {"via", change.via},
+                   {"lines", change.lines()}};
+      if (event != nullptr) {
+        json.update(
+            {{"ensemble", ensemble}, {"event", event->title}, {"undo", command_of(*event)}});
+      }
+      return out_.print_json_text(array_.element(json));
+    }
+    if (!ensemble.empty() && ensemble != kGlobalEnsemble) zxid += "@" + ensemble;
+    if (out_.format() == Format::kText) {
+      return out_.print_data(fmt::format("{}\t{}\t{}\t{}\t{}\t{}\n", time, zxid, change.operation(),
+                                         escaped_field(path), escaped_field(author), change.via));
+    }
+    out_.print_coloured_line({time + " " + zxid + " ",
+                              Cell(change.operation() + (" " + path), Colour::kTitle),
+                              (author.empty() ? "" : "  by " + author) + " (" + change.via + ")"});
+    for (const std::string& line : change.lines()) {
+      out_.print_coloured_line({"    ", Cell(line, colour_of_diff(line))});
     }
   }
 
   Context& context_;
   Output& out_;
   const HistoryOptions& options_;
-  const HistoryPoint until_;
+  EventMerger* merger_ = nullptr;
   JsonArrayStream array_{0};
+  // The state of the ensemble that is being read.
+  std::string ensemble_;
+  HistoryPoint until_;
   bool is_past_until_ = false;
-  bool has_warned_of_step_ = false;
   bool is_after_gap_ = false;
-  size_t undoable_ = 0;  // the changes from `first_` to `last_`
-  std::string_view which_ = "all";
-  Zxid first_;
-  Zxid last_;
-  bool is_damaged_ = false;
+
+  bool has_warned_of_step_ = false;
+  ExitCode code_ = ExitCode::kOk;
+  Exclusions excluded_;
+  Selection all_;
+  size_t undoable_ = 0;   // the changes in `all_`
+  bool is_whole_ = true;  // no gap has cut `all_` short
+  HistoryEvent last_;
 };
 
 Result<int> run_history(Context& context, const HistoryOptions& options) {
-  HistoryPoint since{Zxid(-1)};
-  if (!options.since.empty()) since = TRY(point_of_option("--since", options.since));
-  HistoryPoint until;
-  if (!options.until.empty()) until = TRY(point_of_option("--until", options.until));
-  if (since.is_time() ? until.time_ms < since.time_ms : until.zxid < since.zxid) {
-    return failure(ExitCode::kUsage, "--until is earlier than --since: swap them");
+  const bool is_routed = options.data_dir.empty() && TRY(route_history(context));
+  const HistoryRange range = TRY(range_of(context, options));
+  HistoryPrinter printer(context, options);
+  const GlobalOptions& chosen = context.options();
+  if (is_routed && options.filter.recursive && chosen.cell.empty() && !chosen.names_global &&
+      !is_within(options.filter.path, context.root().value_or(kDefaultRoot))) {
+    Ensembles ensembles(context);
+    if (ensembles_under(ensembles, options.filter).size() > 1) {
+      TRY(printer.read_merged(ensembles, range));
+      return printer.finish(range);
+    }
   }
-  HistoryPrinter printer(context, options, until);
-  TRY(read_changes(context, options.data_dir, options.filter, since, printer));
-  return printer.finish();
+  TRY(printer.read(context, "", range));
+  return printer.finish(range);
 }
 
 }  // namespace
 
 Command history_command() {
-  return {"history",
-          group::kData,
-          "show who changed a znode, when, and how",
-          "Lists the writes of ZooKeeper and etcd clients, oldest first, for at least historyDays\n"
-          "(default: 3), and prints the command that undoes them. It needs an admin certificate,\n"
-          "or read access to a member's data directory. A gap in the history is reported on\n"
-          "standard error, and corruption also gives exit code 1.",
-          "topoctl history /vitess/global/keyspaces/commerce/shards/0/Shard\n"
-          "topoctl history -r --since 1h /vitess/global/keyspaces\n"
-          "topoctl --cell zone1 history -r --by vitess --since 2h --until 1h /vitess/zone1\n"
-          "topoctl history -r -o json /vitess | jq '.[] | select(.operation == \"delete\")'",
-          reading(declare_history, run_history),
-          kOnOnePath};
+  return {
+      "history",
+      group::kData,
+      "show who changed a znode, when, and how",
+      "Lists the writes of ZooKeeper and etcd clients, oldest first, and prints the command that\n"
+      "undoes them. In a deployment, -r /vitess merges all ensembles, and shows each Vitess\n"
+      "command as one event. It needs an admin certificate, or read access to a member's data\n"
+      "directory. A gap is reported on standard error, and corruption also gives exit code 1.",
+      "topoctl history /vitess/global/keyspaces/commerce/shards/0/Shard\n"
+      "topoctl history -r --since 1h /vitess\n"
+      "topoctl history -r --by vitess --since 2h --until 1h /vitess/zone1\n"
+      "topoctl history -r -o json /vitess | jq '.[] | select(.operation == \"delete\")'",
+      reading(declare_history, run_history),
+      kOnOnePath};
 }
 
 }  // namespace topod::ctl

@@ -1,8 +1,12 @@
 ctl_sources += files(
   'changes.cc',
+  'deployment_undo.cc',
+  'event_merger.cc',
+  'events.cc',
   'kinds.cc',
   'recent_changes.cc',
   'rollback.cc',
+  'selection.cc',
   'undo.cc',
 )
 command_sources += files(

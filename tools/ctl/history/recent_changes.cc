@@ -13,12 +13,6 @@ namespace {
 // A little more than an hour, so that a change which the page shows can still be undone from here.
 constexpr int64_t kKeptChangesMs = 75 * 60'000;
 constexpr size_t kKeptChangesBytesMax = size_t{256} * 1024 * 1024;
-// The memory of a change besides its data, roughly.
-constexpr size_t kChangeBytes = 500;
-
-size_t memory_of(const PastChange& change) {
-  return kChangeBytes + static_cast<size_t>(change.znode().stat.data_length);
-}
 
 }  // namespace
 
@@ -101,7 +95,7 @@ void RecentChanges::forget_oldest() {
   const PastChange& oldest = changes_.front();
   begin_ = {std::max(begin_.time_ms, oldest.time_ms), oldest.zxid};
   is_whole_history_ = false;
-  bytes_ -= memory_of(oldest);
+  bytes_ -= oldest.bytes();
   changes_.pop_front();
 }
 
@@ -111,7 +105,7 @@ void RecentChanges::begins_late(int64_t time_ms, Zxid zxid) {
 }
 
 void RecentChanges::changed(const PastChange& change) {
-  bytes_ += memory_of(changes_.emplace_back(change));
+  bytes_ += changes_.emplace_back(change).bytes();
   while (bytes_ > kKeptChangesBytesMax) forget_oldest();
 }
 

@@ -9,6 +9,7 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/history/recent_changes.h"
 #include "tools/ctl/history/rollback.h"
 #include "tools/ctl/history/undo.h"
 #include "tools/ctl/nodes/value.h"
@@ -34,7 +35,7 @@ void declare_revert(CLI::App& app, RevertOptions& options) {
   app.add_flag("-n,--dry-run", options.dry_run, "show the plan, and change nothing");
   app.add_flag("--delete", options.remove, "also remove the znodes that were created since");
   app.add_flag("-y,--yes", options.yes, "do not ask for confirmation");
-  app.add_flag("--force", options.force, "proceed even if a lock is held");
+  app.add_flag("--force", options.force, kForceHelp);
   app.add_flag("--other-ensemble", options.other_ensemble, kOtherEnsembleHelp);
 }
 
@@ -83,6 +84,34 @@ Result<Exported> past_subtree(const Past& past, const Exported& there,
 
 struct Revert : Rollback {
   size_t newer = 0;  // znodes that stay for lack of --delete
+  RestoreVerdict verdict;
+};
+
+// Finds out which of the reverted records a workflow or a reparent has written since.
+class EvidenceReader final : public ChangeSink {
+ public:
+  static RecordEvidence read(Ensembles& ensembles, const Revert& revert, Zxid since,
+                             const RevertOptions& options) {
+    const auto is_global_record = [&](const ImportStep& step) {
+      const auto name = ensembles.roots().record_at(ensembles.selected(), step.path);
+      return name && name->cell.empty();
+    };
+    if (std::ranges::none_of(revert.plan.steps, is_global_record)) return {};
+    EvidenceReader reader;
+    const auto last = read_changes(ensembles.context(), options.past.data_dir, {options.path, true},
+                                   {since}, reader);
+    reader.evidence_.has_history =
+        reader.is_complete_ && last && *last && since <= (*last)->tree.state.applied;
+    return reader.evidence_;
+  }
+
+  void begins_late(int64_t /*time_ms*/, Zxid /*zxid*/) override { is_complete_ = false; }
+  void gap(const Error& /*why*/, Zxid /*after*/) override { is_complete_ = false; }
+  void changed(const PastChange& change) override { add_evidence(evidence_, change); }
+
+ private:
+  RecordEvidence evidence_;
+  bool is_complete_ = true;
 };
 
 // Makes `wanted` agree with the parts of the present that must not be touched.
@@ -114,7 +143,7 @@ void spare_present(Revert& revert, bool remove) {
   }
 }
 
-Result<Revert> plan_revert(Context& context, Znodes& znodes, const Past& past,
+Result<Revert> plan_revert(Ensembles& ensembles, Znodes& znodes, const Past& past,
                            const RevertOptions& options) {
   TRY(znodes.sync());
   std::string top = options.path;
@@ -125,12 +154,19 @@ Result<Revert> plan_revert(Context& context, Znodes& znodes, const Past& past,
   revert.there = TRY(read_target(znodes, top));
   revert.wanted = TRY(past_subtree(past, revert.there, options));
   spare_present(revert, options.remove);
-  revert.kinds = find_changed_kinds(context, options.past.data_dir, revert.wanted, revert.there);
+  revert.kinds =
+      find_changed_kinds(ensembles.context(), options.past.data_dir, revert.wanted, revert.there);
   revert.plan_steps(znodes, options.remove);
+  const RecordEvidence evidence =
+      EvidenceReader::read(ensembles, revert, past.tree.state.applied, options);
+  const GuardedPlan guarded{ensembles.selected(), &revert.wanted, &revert.plan};
+  revert.verdict = TRY(guard_records(ensembles, {guarded}, evidence, options.force));
   return revert;
 }
 
-Result<void> refuse_locks_in(Znodes& znodes, const Exported& there) {
+Result<void> refuse_locks_in(Ensembles& ensembles, Znodes& znodes, const Revert& revert) {
+  TRY(refuse_lock(held_vitess_lock(ensembles, revert.verdict)));
+  const Exported& there = revert.there;
   std::vector<Znode> ephemerals;
   for (const auto& [relative, node] : there.nodes) {
     if (!node.is_ephemeral) continue;
@@ -139,6 +175,14 @@ Result<void> refuse_locks_in(Znodes& znodes, const Exported& there) {
   std::vector<std::string> above;
   if (there.root != "/") above.emplace_back(parent_of(there.root));
   return refuse_lock(held_lock(znodes, above, std::move(ephemerals)));
+}
+
+Table revert_table(const Revert& revert) {
+  Table table({"STEP", "PATH"});
+  for (const auto& [step, path] : revert.writes()) table.add({step, path});
+  for (const std::string& path : revert.plan.kept) table.add({"keep", path});
+  for (const LeftAlone& one : revert.verdict.skipped) table.add({"skip", one.path});
+  return table;
 }
 
 std::string revert_summary(const Revert& revert, const RevertOptions& options) {
@@ -160,6 +204,7 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
   if (options.path == state::kZookeeperPath || is_below(options.path, state::kZookeeperPath)) {
     return failure(ExitCode::kUsage, "/zookeeper belongs to the servers, and cannot be reverted");
   }
+  TRY(context.route());
   const Past past = TRY(load_past(context, options.past, {options.path}));
   Znodes& znodes = *TRY(context.znodes());
   const auto& backups = options.past.from;
@@ -170,39 +215,43 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
   // An age would name another point when the command is repeated.
   const std::string repeat =
       "Run the command again" + (options.past.at.empty() ? "" : " with `--at " + zxid + "`");
-  const Revert revert = TRY(plan_revert(context, znodes, past, options));
+  Ensembles ensembles(context);
+  const Revert revert = TRY(plan_revert(ensembles, znodes, past, options));
   const std::string summary = revert_summary(revert, options);
   Output& out = context.out();
   const auto report = [&](const std::string& outcome, bool is_done) {
-    Json json = plan_json(revert.plan, is_done);
+    Json json = revert.json(is_done);
     json["zxid"] = zxid;
-    json["madePersistent"] = revert.kinds.containers;
+    add_verdict(json, revert.verdict);
     out.print_done(options.path + " " + outcome + ": " + summary, json);
     return kDone;
   };
   if (revert.is_empty()) {
     if (parse_zxid(options.past.at)) {
       const Zxid at = past.tree.state.applied;
-      context.out().note(
-          "the tree at zxid " + zxid + " includes that change. To undo it: " +
-          undo_command_text(context, {{options.path, true}, at, at}, options.past.data_dir));
+      context.out().note("the tree at zxid " + zxid + " includes that change. To undo it: " +
+                         undo_command_text(context, {{"", {{at, at}}}}, {options.path, true},
+                                           options.past.data_dir));
     }
     return report("needs no change", !options.dry_run);
   }
-  if (!out.is_json()) out.print(revert.table(), {});
-  out.flush();
+  print_plan_table(context, revert_table(revert), !options.yes && !options.dry_run);
   if (!revert.warning.empty()) context.warn(revert.warning);
-  if (!options.force) TRY(refuse_locks_in(znodes, revert.there));
+  const auto allowed = announce(context, revert.verdict, options.force);
+  if (!allowed && out.is_json()) report("", false);
+  TRY(allowed);
+  if (!options.force) TRY(refuse_locks_in(ensembles, znodes, revert));
   if (options.dry_run) return report("would be reverted", false);
   if (!options.yes) {
     TRY(accept_cost("this reverts " + options.path + ": " + summary, false));
-    const Revert again = TRY(plan_revert(context, znodes, past, options));
-    if (again.fingerprint() != revert.fingerprint()) {
+    const Revert again = TRY(plan_revert(ensembles, znodes, past, options));
+    if (again.fingerprint() != revert.fingerprint() ||
+        again.verdict.refused.size() != revert.verdict.refused.size()) {
       return failure(ExitCode::kConflict, "nothing was changed: another client wrote to " +
                                               options.path + " after the plan was shown. " +
                                               repeat);
     }
-    if (!options.force) TRY(refuse_locks_in(znodes, again.there));
+    if (!options.force) TRY(refuse_locks_in(ensembles, znodes, again));
   }
   TRY(execute_rollback(context, znodes, revert, repeat));
   return report("was reverted", true);
@@ -211,19 +260,21 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
 }  // namespace
 
 Command revert_command() {
-  return {"revert",
-          group::kData,
-          "put a subtree back as it was at an earlier time, or in a backup",
-          "Shows its plan and asks for confirmation. Data and ACLs are written as new versions,\n"
-          "which watchers see. Ephemerals and locks are never touched. The exit code is 6 if a\n"
-          "lock is held, or if another client writes one of the znodes meanwhile. A small plan\n"
-          "that sets no ACL is one transaction. Any other plan prints how to continue it.\n"
-          "To take back single changes and leave the rest of the subtree alone, use `undo`.",
-          "topoctl revert /vitess/global/keyspaces/customer --at 5m\n"
-          "topoctl revert /vitess/zone1 --at 2026-12-29T10:03:00Z --delete --dry-run\n"
-          "topoctl revert /vitess/global --from /backup/2026-12-20.topod --yes",
-          with_options(declare_revert, run_revert),
-          kOnOnePath};
+  return {
+      "revert",
+      group::kData,
+      "put a subtree back as it was at an earlier time, or in a backup",
+      "Shows its plan and asks for confirmation. Data and ACLs are written as new versions,\n"
+      "which watchers see. Ephemerals and locks are never touched. The exit code is 6 if a\n"
+      "lock is held, if another client writes one of the znodes meanwhile, or if a record is a\n"
+      "fact about a running Vitess, such as a shard's primary. A small plan\n"
+      "that sets no ACL is one transaction. Any other plan prints how to continue it.\n"
+      "To take back single changes and leave the rest of the subtree alone, use `undo`.",
+      "topoctl revert /vitess/global/keyspaces/customer --at 5m\n"
+      "topoctl revert /vitess/zone1 --at 2026-12-29T10:03:00Z --delete --dry-run\n"
+      "topoctl revert /vitess/global --from /backup/2026-12-20.topod --yes",
+      with_options(declare_revert, run_revert),
+      kOnOnePath};
 }
 
 }  // namespace topod::ctl

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "server/state/path.h"
+#include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/reports/gateway.h"
@@ -61,10 +62,22 @@ bool Rollback::is_empty() const {
          kinds.ttl_nodes.empty();
 }
 
-Table Rollback::table() const {
-  Table table = plan_table(plan);
-  for (const std::string& path : kinds.containers) table.add({"persist", path});
-  return table;
+std::vector<Rollback::Write> Rollback::writes() const {
+  std::vector<Write> all;
+  all.reserve(plan.steps.size());
+  for (const ImportStep& step : plan.steps) all.push_back({name_of(step.kind), step.path});
+  for (const ImportCount& count : plan.counts) all.push_back({"count", count.path});
+  for (const auto* paths : {&kinds.containers, &kinds.possible_containers}) {
+    for (const std::string& path : *paths) all.push_back({"persist", path});
+  }
+  return all;
+}
+
+Json Rollback::json(bool is_done) const {
+  Json json = plan_json(plan, is_done);
+  json["madePersistent"] = kinds.containers;
+  for (const std::string& path : kinds.possible_containers) json["madePersistent"].push_back(path);
+  return json;
 }
 
 std::string Rollback::summary() const {
@@ -128,6 +141,30 @@ Result<std::string> held_lock(Znodes& znodes, const std::vector<std::string>& pa
            (holder.who.empty() ? "session " + hex_number(holder.session) : holder.who);
   }
   return "";
+}
+
+Result<std::string> held_vitess_lock(Ensembles& ensembles, const RestoreVerdict& verdict) {
+  if (verdict.lockable.empty()) return "";
+  Znodes& global = *TRY(ensembles.znodes(kGlobalEnsemble));
+  return held_lock(global, {verdict.lockable.begin(), verdict.lockable.end()}, {});
+}
+
+void add_evidence(RecordEvidence& evidence, const PastChange& change) {
+  const std::string& path = change.znode().path;
+  if (change.lock && change.lock->is_of_workflow()) evidence.workflows[path] = *change.lock;
+  if (name_in(path) != "Shard") return;
+  const Json before = record_in("Shard", change.before.get());
+  if (!before.is_null()) evidence.last_shards[path] = before;
+}
+
+void print_plan_table(Context& context, const Table& table, bool asks) {
+  if (table.empty()) return;
+  if (!context.out().is_json()) {
+    context.out().print(table, {});
+  } else if (asks && is_interactive()) {
+    Output(Format::kTable, false, stderr).print(table, {});
+  }
+  context.out().flush();
 }
 
 Result<void> refuse_lock(const Result<std::string>& held) {

@@ -5,8 +5,9 @@
 #include <vector>
 
 #include "tools/ctl/archive/replay.h"
+#include "tools/ctl/history/changes.h"
 #include "tools/ctl/history/kinds.h"
-#include "tools/ctl/transfer/importer.h"
+#include "tools/ctl/transfer/record_guard.h"
 
 namespace topod::ctl {
 
@@ -20,7 +21,13 @@ struct Rollback {
   // Fills `plan` and `warning`. With `remove`, it removes the znodes that only `there` has.
   void plan_steps(Znodes& znodes, bool remove);
   [[nodiscard]] bool is_empty() const;
-  [[nodiscard]] Table table() const;
+  struct Write {
+    const char* step;
+    std::string path;
+  };
+  // Every write of the plan: its steps, followed by those of sequence counters and containers.
+  [[nodiscard]] std::vector<Write> writes() const;
+  [[nodiscard]] Json json(bool is_done) const;
   // "create 8, update 0, set-acl 0, remove 0".
   [[nodiscard]] std::string summary() const;
   // Differs between two plans if another client has written one of their znodes in between.
@@ -35,8 +42,17 @@ struct Rollback {
 // shards.
 [[nodiscard]] Result<std::string> held_lock(Znodes& znodes, const std::vector<std::string>& paths,
                                             std::vector<Znode> ephemerals);
+// The same for the locks that guard the Vitess records of a verdict.
+[[nodiscard]] Result<std::string> held_vitess_lock(Ensembles& ensembles,
+                                                   const RestoreVerdict& verdict);
 // Fails if there is such a lock.
 [[nodiscard]] Result<void> refuse_lock(const Result<std::string>& held);
+
+// Notes what a change of the global ensemble means for the older values of its record.
+void add_evidence(RecordEvidence& evidence, const PastChange& change);
+
+// With -o json, a plan that is about to be confirmed goes to standard error.
+void print_plan_table(Context& context, const Table& table, bool asks);
 
 // `source` names the backup or the data directory from which `past` came.
 [[nodiscard]] Result<void> check_cluster(Context& context, Znodes& znodes, const Past& past,

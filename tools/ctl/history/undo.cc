@@ -45,36 +45,26 @@ std::string relative_of(const std::string& path) { return relative_to_root("/", 
 
 }  // namespace
 
-std::string undo_command_text(const Context& context, const UndoRequest& request,
-                              const std::string& data_dir) {
-  std::string text = context.command_prefix() + " undo " + hex_number(request.first.value());
-  if (request.last != request.first) text += ".." + hex_number(request.last.value());
-  if (request.filter.recursive) text += " -r";
-  text += " " + shell_word(request.filter.path);
-  if (request.filter.all) text += " --all";
-  for (const std::string& name : request.filter.by) text += " --by=" + shell_word(name);
+bool UndoRequest::selects(const PastChange& change) const {
+  const auto range = std::ranges::lower_bound(ranges, change.zxid, {}, &ZxidRange::last);
+  return range != ranges.end() && range->first <= change.zxid && filter.matches(change);
+}
+
+std::string undo_command_text(const Context& context, const Selection& selection,
+                              const ChangeFilter& filter, const std::string& data_dir) {
+  std::string text = context.command_prefix() + " undo " + selection_text(selection);
+  if (filter.recursive) text += " -r";
+  text += " " + shell_word(filter.path);
+  if (filter.all) text += " --all";
+  for (const std::string& name : filter.by) text += " --by=" + shell_word(name);
   if (!data_dir.empty()) text += " --data-dir=" + shell_word(data_dir);
   return text;
-}
-
-void UndoPlan::add_left_alone(Json& json) const {
-  for (const auto& [key, list] : {std::pair("conflicts", &conflicts), {"skipped", &skipped}}) {
-    json[key] = Json::array();
-    for (const LeftAlone& one : *list) json[key].push_back({{"path", one.path}, {"why", one.why}});
-  }
-}
-
-std::string UndoPlan::conflict_text() const {
-  if (conflicts.empty()) return {};
-  const std::string others =
-      conflicts.size() > 1 ? fmt::format(" ({} znodes have a conflict)", conflicts.size()) : "";
-  return conflicts.front().path + " " + conflicts.front().why + others;
 }
 
 void UndoTargets::changed(const PastChange& change) {
   const std::string& path = change.znode().path;
   const auto known = targets_.find(path);
-  if (change.zxid <= request_.last && change.znode().is_churn && !has_churn_) {
+  if (change.zxid <= request_.last() && change.znode().is_churn && !has_churn_) {
     ChangeFilter wider = request_.filter;
     wider.all = true;
     has_churn_ = wider.matches(change);
@@ -82,7 +72,7 @@ void UndoTargets::changed(const PastChange& change) {
   if (change.after && change.after->is_ephemeral && has_target_below(path)) {
     ephemeral_parents_[path] = change;
   }
-  if (change.zxid <= request_.last && request_.filter.matches(change)) {
+  if (request_.selects(change)) {
     Target& target = targets_.try_emplace(path, Target{change.zxid, {}, {}, {}}).first->second;
     // One transaction may delete a znode and create it again, which are two changes.
     if (change.zxid == target.first && change.before) target.before = change.before;
@@ -93,6 +83,7 @@ void UndoTargets::changed(const PastChange& change) {
     Target& target = known->second;
     const bool is_replaced = target.later && target.later->zxid == change.zxid && !change.after;
     if (!target.is_interleaved && !is_replaced) target.later = change;
+    if (has_same_content(change.after.get(), target.before.get())) target.was_undone = true;
   } else if (!change.after) {
     neighbours_.erase(path);
     if (is_below(request_.filter.path, path) || has_target_below(path)) neighbours_[path] = change;
@@ -103,12 +94,12 @@ void UndoTargets::changed(const PastChange& change) {
 }
 
 void UndoTargets::gap(const Error& why, Zxid after) {
-  if (after < request_.last) missing_ = why.what;
+  if (after < request_.last()) missing_ = why.what;
   has_gap_ = true;
 }
 
 void UndoTargets::resumed(int64_t time_ms, Zxid zxid) {
-  if (zxid < request_.first) {
+  if (zxid < request_.first()) {
     missing_.clear();
   } else if (missing_.empty() && !has_begun_) {
     missing_ = "the history begins at " + point_text(time_ms, zxid);
@@ -119,6 +110,15 @@ void UndoTargets::resumed(int64_t time_ms, Zxid zxid) {
 bool UndoTargets::has_target_below(const std::string& path) const {
   const auto next = targets_.upper_bound(path + "/");
   return next != targets_.end() && is_below(next->first, path);
+}
+
+bool UndoTargets::has_deleted(const std::string& path) const {
+  const auto found = targets_.find(path);
+  return found != targets_.end() && !found->second.after && !found->second.is_interleaved;
+}
+
+bool UndoTargets::was_restored(const std::string& path) const {
+  return has_deleted(path) && targets_.at(path).was_undone;
 }
 
 // Decides about each target, and then about the parents and children that those decisions affect.
@@ -140,10 +140,7 @@ class UndoTargets::Planner {
     TRY(check_removals());
     raise_counters();
     plan_.plan_steps(znodes_, /*remove=*/true);
-    for (const ImportStep& step : plan_.plan.steps) {
-      TRY(refuse_exposure(step));
-      plan_.changed_paths.push_back(step.path);
-    }
+    for (const ImportStep& step : plan_.plan.steps) TRY(refuse_exposure(step));
     return std::move(plan_);
   }
 
@@ -359,11 +356,11 @@ Result<UndoPlan> UndoTargets::plan(Znodes& znodes, Zxid end) const {
   if (!missing_.empty()) {
     return failure(ExitCode::kFailed, "nothing was changed: " + missing_ + ". Try another member");
   }
-  if (end != Zxid() && end < request_.last) {
+  if (end != Zxid() && end < request_.last()) {
     return failure(ExitCode::kNotFound,
                    fmt::format("zxid {} does not exist: the history ends at zxid {}. Check that "
                                "these are the servers whose history you have read",
-                               hex_number(request_.last.value()), hex_number(end.value())));
+                               hex_number(request_.last().value()), hex_number(end.value())));
   }
   if (targets_.empty() && has_churn_) {
     return failure(

@@ -10,40 +10,36 @@
 
 #include "tools/ctl/history/changes.h"
 #include "tools/ctl/history/rollback.h"
+#include "tools/ctl/history/selection.h"
+#include "tools/ctl/vitess/restore_check.h"
 
 namespace topod::ctl {
 
+// The changes of one ensemble that are to be undone.
 struct UndoRequest {
   ChangeFilter filter;
-  Zxid first;
-  Zxid last;  // included
+  std::vector<ZxidRange> ranges;  // not empty
   bool skips_changed = false;
 
+  [[nodiscard]] Zxid first() const { return ranges.front().first; }
+  [[nodiscard]] Zxid last() const { return ranges.back().last; }
   // The changes after this point must be read.
-  [[nodiscard]] HistoryPoint since() const { return {Zxid(first.value() - 1)}; }
+  [[nodiscard]] HistoryPoint since() const { return {Zxid(first().value() - 1)}; }
+  [[nodiscard]] bool selects(const PastChange& change) const;
 };
 
-// The command line for this request, to be pasted into a shell.
-[[nodiscard]] std::string undo_command_text(const Context& context, const UndoRequest& request,
+// The command line that undoes these changes, to be pasted into a shell.
+[[nodiscard]] std::string undo_command_text(const Context& context, const Selection& selection,
+                                            const ChangeFilter& filter,
                                             const std::string& data_dir);
 
 struct UndoPlan : Rollback {
-  struct LeftAlone {
-    std::string path;
-    std::string why;
-  };
   std::vector<LeftAlone> conflicts;  // the plan must not be run
   std::vector<LeftAlone> skipped;
-  std::vector<std::string> changed_paths;  // of the steps
-
-  // Adds "conflicts" and "skipped", as arrays of objects with "path" and "why".
-  void add_left_alone(Json& json) const;
-  // Describes the first conflict; empty if there is none.
-  [[nodiscard]] std::string conflict_text() const;
 };
 
 // Collects what the history says about the znodes of a request, in memory proportional to them.
-class UndoTargets final : public ChangeSink {
+class UndoTargets : public ChangeSink {
  public:
   explicit UndoTargets(UndoRequest request) : request_(std::move(request)) {}
 
@@ -55,6 +51,13 @@ class UndoTargets final : public ChangeSink {
   // that ends with a gap. Fails if the history lacks a part of the range, or no change matches.
   [[nodiscard]] Result<UndoPlan> plan(Znodes& znodes, Zxid end) const;
 
+  [[nodiscard]] const UndoRequest& request() const { return request_; }
+  [[nodiscard]] bool has_target_below(const std::string& path) const;
+  // Whether the selected changes have deleted this znode.
+  [[nodiscard]] bool has_deleted(const std::string& path) const;
+  // Whether a later change has brought the old value of this deleted znode back.
+  [[nodiscard]] bool was_restored(const std::string& path) const;
+
  private:
   struct Target {
     Zxid first;
@@ -63,10 +66,9 @@ class UndoTargets final : public ChangeSink {
     std::shared_ptr<const ZnodeImage> after;   // the last of them
     std::optional<PastChange> later = {};      // the last change that is not to be undone
     bool is_interleaved = false;               // such a change lies between `first` and `last`
+    bool was_undone = false;                   // such a change has written the value of `before`
   };
   class Planner;
-
-  [[nodiscard]] bool has_target_below(const std::string& path) const;
 
   const UndoRequest request_;
   std::map<std::string, Target> targets_;

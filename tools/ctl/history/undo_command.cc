@@ -1,11 +1,10 @@
 // topoctl undo: takes back the changes that `history` has listed.
-#include "tools/ctl/archive/history_source.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/history/deployment_undo.h"
 #include "tools/ctl/history/filter_options.h"
 #include "tools/ctl/history/recent_changes.h"
-#include "tools/ctl/history/undo.h"
 
 namespace topod::ctl {
 
@@ -13,15 +12,16 @@ namespace {
 
 struct UndoOptions {
   std::string range;
-  UndoRequest request;
+  DeploymentUndo::Options request;
   std::string data_dir;
   bool dry_run = false;
   bool yes = false;
-  bool force = false;
 };
 
 void declare_undo(CLI::App& app, UndoOptions& options) {
-  app.add_option("zxids", options.range, "a zxid or revision, or FIRST..LAST with both included")
+  app.add_option(
+         "zxids", options.range,
+         "a zxid or revision, or FIRST..LAST with both included; or a list of those with @ENSEMBLE")
       ->type_name("ZXID[..ZXID]")
       ->required();
   ChangeFilter& filter = options.request.filter;
@@ -36,93 +36,110 @@ void declare_undo(CLI::App& app, UndoOptions& options) {
   app.add_flag("--skip-changed", options.request.skips_changed,
                "leave the znodes alone that have changed since, and undo the others");
   app.add_flag("-y,--yes", options.yes, "do not ask for confirmation");
-  app.add_flag("--force", options.force, "proceed even if a lock is held");
+  app.add_flag("--force", options.request.force, kForceHelp);
 }
 
-Result<UndoRequest> request_of(const UndoOptions& options) {
-  const size_t dots = options.range.find("..");
-  const auto first = parse_zxid(options.range.substr(0, dots));
-  const auto last = dots == std::string::npos ? first : parse_zxid(options.range.substr(dots + 2));
-  if (!first || !last || *last < *first) {
-    return failure(
-        ExitCode::kUsage,
-        options.range +
-            " is neither a zxid nor a rising range, such as "
-            "0x16a1163b428a1..0x16a1163b428a8. `topoctl history PATH` prints the command");
+Table undo_table(const DeploymentPlan& plan) {
+  const bool spans = plan.parts.size() + plan.unfinished.size() > 1;
+  Table table = spans ? Table({"STEP", "PATH", "ENSEMBLE"}) : Table({"STEP", "PATH"});
+  const auto add = [&](const Cell& step, const std::string& path, const std::string& ensemble) {
+    spans ? table.add({step, path, ensemble}) : table.add({step, path});
+  };
+  for (const DeploymentPlan::Part& part : plan.parts) {
+    for (const Rollback::Write& write : part.writes()) add(write.step, write.path, part.ensemble);
+    for (const std::string& path : part.plan.kept) add("keep", path, part.ensemble);
   }
-  UndoRequest request = options.request;
-  request.first = *first;
-  request.last = *last;
-  return request;
+  for (const LeftAlone& one : plan.conflicts)
+    add({"conflict", Colour::kBad}, one.path, one.ensemble);
+  for (const LeftAlone& one : plan.verdict.skipped) add("skip", one.path, one.ensemble);
+  return table;
 }
 
-void print_plan(Context& context, const UndoPlan& plan) {
-  Output& out = context.out();
-  if (!plan.warning.empty()) context.warn(plan.warning);
-  if (out.is_json()) return;
-  Table table = plan.table();
-  for (const auto& one : plan.conflicts) table.add({Cell("conflict", Colour::kBad), one.path});
-  for (const auto& one : plan.skipped) table.add({"skip", one.path});
-  if (!table.empty()) out.print(table, {});
-  out.flush();
-  for (const auto& one : plan.skipped) context.warn("skipped: " + one.path + " " + one.why);
-  // The refusal itself names the first conflict.
-  for (size_t i = 1; i < plan.conflicts.size(); ++i) {
+Json undo_json(const DeploymentPlan& plan, bool is_done) {
+  Json json = plan.total().json(is_done);
+  json["conflicts"] = left_alone_json(plan.conflicts);
+  add_verdict(json, plan.verdict);
+  json["writes"] = Json::array();
+  for (const DeploymentPlan::Part& part : plan.parts) {
+    for (const auto& [step, path] : part.writes()) {
+      json["writes"].push_back(
+          {{"ensemble", part.ensemble}, {"step", step}, {"path", path}, {"done", part.is_done}});
+    }
+  }
+  json["unfinished"] = Json::array();
+  for (const auto& [ensemble, why] : plan.unfinished) {
+    json["unfinished"].push_back({{"ensemble", ensemble}, {"why", why.what}});
+  }
+  json["warnings"] = plan.warnings();
+  return json;
+}
+
+Result<void> check_plan(Context& context, const DeploymentPlan& plan, bool force) {
+  for (const std::string& warning : plan.warnings()) context.warn(warning);
+  // The failure itself names the first conflict, unless it names a refusal.
+  for (size_t i = force || plan.verdict.refused.empty() ? 1 : 0; i < plan.conflicts.size(); ++i) {
     context.warn(plan.conflicts[i].path + " " + plan.conflicts[i].why);
   }
+  TRY(announce(context, plan.verdict, force));
+  if (plan.conflicts.empty()) return refuse_lock(plan.lock);
+  return failure(
+      ExitCode::kConflict,
+      "nothing was changed: " + plan.conflict_text() +
+          ". Undo the later change first, or include it in the range, or add --skip-changed");
 }
 
-Result<void> check_plan(Znodes& znodes, const UndoPlan& plan, const UndoOptions& options) {
-  if (!plan.conflicts.empty()) {
-    return failure(
-        ExitCode::kConflict,
-        "nothing was changed: " + plan.conflict_text() +
-            ". Undo the later change first, or include it in the range, or add --skip-changed");
+// Returns the sentence that reports the outcome.
+Result<std::string> carry_out(Context& context, DeploymentUndo& undo, DeploymentPlan& plan,
+                              const UndoOptions& options) {
+  TRY(check_plan(context, plan, options.request.force));
+  const std::string summary = plan.total().summary();
+  if (plan.is_empty() && plan.unfinished.empty()) {
+    return plan.verdict.skipped.empty()
+               ? "nothing to undo: the znodes are as they were before"
+               : "nothing was changed, because the remaining znodes are skipped";
   }
-  return options.force ? Result<void>() : refuse_lock(held_lock(znodes, plan.changed_paths, {}));
-}
-
-Result<int> run_undo(Context& context, const UndoOptions& options) {
-  const UndoRequest request = TRY(request_of(options));
-  UndoTargets targets(request);
-  auto last =
-      TRY(read_changes(context, options.data_dir, request.filter, request.since(), targets));
-  Znodes& znodes = *TRY(context.znodes());
-  if (last) TRY(check_cluster(context, znodes, *last, options.data_dir, false));
-  const Zxid end = last ? last->tree.state.applied : Zxid();
-  last.reset();
-  const UndoPlan plan = TRY(targets.plan(znodes, end));
-  const auto report = [&](const std::string& outcome, bool is_done) {
-    Json json = plan_json(plan.plan, is_done);
-    json["madePersistent"] = plan.kinds.containers;
-    plan.add_left_alone(json);
-    context.out().print_done(outcome, json);
-    return kDone;
-  };
-  print_plan(context, plan);
-  if (!plan.conflicts.empty() && context.out().is_json()) report("", false);
-  TRY(check_plan(znodes, plan, options));
-  if (plan.is_empty()) {
-    return report(plan.skipped.empty()
-                      ? "nothing to undo: the znodes are as they were before"
-                      : "nothing was changed, because the remaining znodes are skipped",
-                  !options.dry_run);
-  }
-  if (options.dry_run) return report(options.range + " would be undone: " + plan.summary(), false);
+  if (options.dry_run) return options.range + " would be undone: " + summary;
   const std::string repeat = "Run the same command again";
-  if (!options.yes) {
-    TRY(accept_cost("this undoes " + options.range + ": " + plan.summary(), false));
-    const UndoPlan again = TRY(targets.plan(znodes, end));
-    if (again.fingerprint() != plan.fingerprint() || !again.conflicts.empty()) {
+  if (!options.yes && !plan.is_empty()) {
+    TRY(accept_cost("this undoes " + options.range + ": " + summary, false));
+    const DeploymentPlan again = TRY(undo.plan());
+    if (again.fingerprint() != plan.fingerprint() || !again.conflicts.empty() ||
+        again.verdict.refused.size() != plan.verdict.refused.size()) {
       return failure(ExitCode::kConflict,
                      "nothing was changed: another client wrote one of the znodes after the plan "
                      "was shown. " +
                          repeat);
     }
-    TRY(check_plan(znodes, again, options));
+    TRY(refuse_lock(again.lock));
   }
-  TRY(execute_rollback(context, znodes, plan, repeat));
-  return report(options.range + " was undone: " + plan.summary(), true);
+  TRY(undo.execute(plan, repeat));
+  return options.range + " was undone: " + summary;
+}
+
+Result<int> run_undo(Context& context, const UndoOptions& options) {
+  const Selection selection = TRY(parse_selection(options.range));
+  if (selection.contains("")) TRY(context.route());
+  Ensembles ensembles(context);
+  const auto read = [&](const std::string& name, const ChangeFilter& filter, HistoryPoint since,
+                        ChangeSink& sink) -> Result<Zxid> {
+    Context own = ensembles.context_of(name);
+    const std::string data_dir = name == ensembles.selected() ? options.data_dir : "";
+    const auto last = TRY(read_changes(own, data_dir, filter, since, sink));
+    if (!last) return Zxid();
+    Znodes& znodes = *TRY(ensembles.znodes(name));
+    TRY(check_cluster(context, znodes, *last, data_dir, false));
+    return last->tree.state.applied;
+  };
+  DeploymentUndo undo(ensembles, read, options.request);
+  TRY(undo.read(selection));
+  DeploymentPlan plan = TRY(undo.plan());
+  print_plan_table(context, undo_table(plan), !options.yes && !options.dry_run);
+  const auto outcome = carry_out(context, undo, plan, options);
+  if (outcome || context.out().is_json()) {
+    context.out().print_done(outcome.value_or(""), undo_json(plan, outcome && !options.dry_run));
+  }
+  TRY(outcome);
+  return kDone;
 }
 
 }  // namespace
@@ -133,9 +150,10 @@ Command undo_command() {
       group::kData,
       "take back the changes that history has listed",
       "`history` prints this command for the changes that it lists. Each of their znodes gets\n"
-      "the data and ACL that it had before, or is removed if it was created. No other znode is\n"
-      "touched, except for missing ancestors. Shows its plan and asks for confirmation. The\n"
-      "exit code is 6 if one of the znodes has changed since, or if a lock is held above it.",
+      "the data and ACL that it had before, or is removed if it was created. A Vitess record\n"
+      "comes back with what the same Vitess command changed in the cells. Shows its plan and asks\n"
+      "for confirmation. The exit code is 6 if a znode has changed since, if a lock is held, or\n"
+      "if a record is a fact about a running Vitess, such as a shard's primary.",
       "topoctl undo 0x16a1163b428a8\n"
       "topoctl undo 0x16a1163b428a1..0x16a1163b428a8 -r /vitess/global/keyspaces/customer\n"
       "topoctl undo 0x16a1163b42000..0x16a1163b43fff --by vitess --dry-run",

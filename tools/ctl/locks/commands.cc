@@ -92,12 +92,13 @@ Result<int> run_locks(Context& context, const LocksOptions& options) {
   if (!was_chosen) {
     code = TRY(list_everywhere(context, found));
   } else {
-    const auto znodes = TRY(context.znodes());
     for (const std::string& path :
          options.paths.empty() ? std::vector<std::string>{"/"} : options.paths) {
+      const std::string cell = TRY(context.cell_of(path));
+      const auto znodes = TRY(context.znodes_at(path));
       const auto there = TRY(znodes->exists(path));
       if (!there) return failure(ExitCode::kNotFound, path + ": there is no such znode");
-      TRY(look_below(context, *znodes, context.options().cell, path, found));
+      TRY(look_below(context, *znodes, cell, path, found));
       found.where += (found.where.empty() ? "" : ", ") + path;
     }
   }

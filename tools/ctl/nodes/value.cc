@@ -7,6 +7,7 @@
 #include "proto/base/subjects.h"
 #include "server/state/acl.h"
 #include "tools/ctl/cli/message.h"
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
@@ -268,6 +269,14 @@ Stat stat_in(const Json& object) {
   };
   Stat stat;
   if (!object.is_object()) return stat;
+  const auto text = [&](const char* field) {
+    return object.contains(field) && object[field].is_string() ? object[field].get<std::string>()
+                                                               : "";
+  };
+  stat.czxid = parse_number(text("czxid")).value_or(0);
+  stat.mzxid = parse_number(text("mzxid")).value_or(0);
+  const TimePoint created = parse_time(text("ctime")).value_or(TimePoint());
+  stat.ctime_ms = created.seconds * 1'000 + created.nanoseconds / 1'000'000;
   stat.cversion = number("cversion");
   stat.num_children = number("numChildren");
   return stat;

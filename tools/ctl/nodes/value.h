@@ -53,7 +53,7 @@ void add_value(Json& object, std::string_view path, const client::Data& data, bo
 [[nodiscard]] std::string mask_text(const client::Acls& acls);
 
 [[nodiscard]] Json stat_json(const Stat& stat);
-// What it tells of children; nothing that is missing or no number is an error.
+// Reads the counts of children, and the fields that identify a version. An invalid field is 0.
 [[nodiscard]] Stat stat_in(const Json& object);
 
 }  // namespace topod::ctl

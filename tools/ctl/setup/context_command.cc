@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "storage/file.h"
+#include "tools/ctl/cli/written_text.h"
 #include "tools/ctl/setup/commands.h"
 
 namespace topod::ctl {
@@ -67,7 +68,7 @@ Result<bool> save_context(const std::string& path, Sphere sphere) {
     return failure(ExitCode::kUsage, "the context cannot be saved, because " + path +
                                          " is not a regular file: name one with --config");
   }
-  std::string text = read_file(path).value_or("");
+  std::string text = TRY(written_text(read_file(path).value_or(""), path));
   const auto known = TRY(parse_config_file(text, path));
   if (const auto same = known.spheres.find(sphere.name); same != known.spheres.end()) {
     if (section_text(same->second) == section_text(sphere)) return false;

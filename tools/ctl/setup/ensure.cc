@@ -65,8 +65,10 @@ Result<std::optional<ServerId>> member_at(const RunningServer& server, const std
   const auto ensemble = TRY(read_members(server.znodes()));
   for (const state::ConfiguredMember& member : ensemble.members) {
     const state::PeerAddress& peer = member.addresses.front();
-    const bool has_other_port =
-        address.ends_with(":" + port) && port != std::to_string(peer.quorum_port);
+    bool has_other_port = address.ends_with(":" + port) && port != std::to_string(peer.quorum_port);
+    for (const std::optional<HostPort>& client : {member.client, member.secure_client}) {
+      if (client && port == std::to_string(client->port)) has_other_port = false;
+    }
     if (!has_other_port && is_same_host(host, peer.host)) return member.id;
   }
   return std::nullopt;

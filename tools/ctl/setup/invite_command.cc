@@ -17,6 +17,7 @@
 #include "storage/data_dir.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/consent.h"
+#include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/standby.h"
@@ -203,9 +204,19 @@ Result<int> list_invitations(Context& context, const RunningServer& server) {
 }
 
 // Empty if the machine is no member.
-Result<std::string> why_not_invite(const RunningServer& server, const std::string& machine) {
+Result<std::string> why_not_invite(Context& context, const RunningServer& server,
+                                   const std::string& typed) {
+  if (parse_age_ms(typed) || parse_number(typed)) {
+    return failure(ExitCode::kUsage,
+                   "--for takes a host, and " + typed +
+                       " is none. For the lifetime of the invitation, use --minutes");
+  }
+  const std::string machine = typed.substr(typed.rfind('@') + 1);  // as ssh takes it
   const auto id = TRY(member_at(server, machine));
-  if (!id) return "";
+  if (!id) {
+    context.out().note(machine + " is not a member yet");
+    return "";
+  }
   return fmt::format(
       "{0} is already a member, as server {1}. If it was reinstalled: topoctl invite --replace {1}",
       machine, id->value());
@@ -266,7 +277,7 @@ Result<int> invite_if_needed(Context& context, const RunningServer& server,
                              const InviteOptions& options) {
   Invited who = options.who;
   std::string exists;
-  if (!options.machine.empty()) exists = TRY(why_not_invite(server, options.machine));
+  if (!options.machine.empty()) exists = TRY(why_not_invite(context, server, options.machine));
   if (!options.cell.name.empty())
     exists = TRY(plan_cell(context, server, who.new_cell.emplace(options.cell)));
   if (!exists.empty() && !options.ensures) return failure(ExitCode::kConflict, exists);

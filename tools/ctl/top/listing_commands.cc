@@ -132,6 +132,7 @@ void for_each_watch(const std::string& listing, const std::string& subtree, Visi
 }
 
 Result<int> run_watches(Context& context, const WatchesOptions& options) {
+  TRY(context.route());
   std::vector<ListedWatch> watches;
   const auto add = [&](const MemberReport& member, const Asking& asking) -> Result<void> {
     const std::string wchc = TRY(listing_of(member, "wchc", asking));

@@ -13,6 +13,7 @@
 #include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/transfer/compare.h"
 #include "tools/ctl/transfer/importer.h"
+#include "tools/ctl/transfer/record_guard.h"
 #include "tools/ctl/transfer/restore.h"
 #include "tools/ctl/transfer/source.h"
 
@@ -104,6 +105,7 @@ struct ImportCommandOptions {
   bool dry_run = false;
   bool fuzzy = false;
   bool other_ensemble = false;
+  bool force = false;
   ImportOptions import;
 };
 
@@ -112,6 +114,7 @@ void declare_import_flags(CLI::App& app, ImportCommandOptions& options) {
   app.add_flag("--overwrite", options.import.overwrite, "replace data and ACLs that differ");
   app.add_flag("--delete", options.import.remove, "remove znodes that the source does not have");
   app.add_flag("--other-ensemble", options.other_ensemble, kOtherEnsembleHelp);
+  app.add_flag("--force", options.force, "also write old values over facts about a running Vitess");
 }
 
 void declare_import(CLI::App& app, ImportCommandOptions& options) {
@@ -160,16 +163,49 @@ Result<Acls> place_acls(Context& context, const Exported& wanted, Znodes& znodes
   return has_parent && all_have_some ? znodes.own_acls() : inherited_acls(context, znodes, target);
 }
 
-Result<int> bring(Context& context, Exported wanted, Znodes& znodes, const std::string& target,
+// An export that shares a znode with its target holds that tree's old values. The values of another
+// ensemble are current, as in a migration.
+bool is_own_past(const Exported& wanted, const Exported& there) {
+  return std::ranges::any_of(wanted.nodes, [&](const auto& one) {
+    const auto now = there.nodes.find(one.first);
+    const Stat& then = one.second.stat;
+    return now != there.nodes.end() && then.czxid != 0 && then.czxid == now->second.stat.czxid &&
+           then.ctime_ms == now->second.stat.ctime_ms;
+  });
+}
+
+Result<RestoreVerdict> guard_import(Context& context, const Source& target, const Exported& wanted,
+                                    ImportPlan& plan, bool force) {
+  Context own = TRY(context_of(context, target));
+  Ensembles ensembles(own);
+  return guard_records(ensembles, {{ensembles.selected(), &wanted, &plan}}, {}, force);
+}
+
+// `source` is null for a file.
+Result<int> bring(Context& context, Exported wanted, const Znodes* source, const Source& place,
                   const ImportCommandOptions& options) {
+  const std::string& target = place.path;
+  Znodes& znodes = *TRY(connect(context, place));
   TRY(must_be_same_cluster(context, options.from, wanted.cluster, znodes, options.other_ensemble));
   const auto there = TRY(read_target(znodes, target));
   make_leased_parents_directories(wanted, there, options.import.remove);
   const auto above = TRY(place_acls(context, wanted, znodes, target));
   take_acls_of_place(wanted, there, above);
-  const ImportPlan plan = plan_import(wanted, there, target, options.import);
+  ImportPlan plan = plan_import(wanted, there, target, options.import);
+  RestoreVerdict verdict;
+  const auto is_record = [](const ImportStep& step) {
+    return record_type_of(step.path).has_value();
+  };
+  if (plan.conflicts.empty() && std::ranges::any_of(plan.steps, is_record) &&
+      ((source == &znodes && !there.nodes.empty()) || is_own_past(wanted, there))) {
+    verdict = TRY(guard_import(context, place, wanted, plan, options.force));
+  }
+  Json json = plan_json(plan, !options.dry_run);
+  add_verdict(json, verdict);
+  if (options.dry_run) context.out().print(plan_table(plan), json);
+  context.out().flush();
+  TRY(announce(context, verdict, options.force));
   if (options.dry_run) {
-    context.out().print(plan_table(plan), plan_json(plan, false));
     for (const ImportCount& count : plan.counts) {
       if (count.next - count.before <= kCountedUpMax) continue;
       context.warn(low_count_text(count, kTooFarToCount));
@@ -196,7 +232,6 @@ Result<int> bring(Context& context, Exported wanted, Znodes& znodes, const std::
     const auto made = make_persistent(znodes, step.path, context.timeout_ms());
     if (!made) context.warn(possible_container_text(step.path, made.error().what));
   }
-  Json json = plan_json(plan, true);
   json["lowCounts"] = Json::array();
   for (const ImportLeft& one : left) {
     json["lowCounts"].push_back({{"path", one.count.path}, {"next", one.count.before}});
@@ -222,8 +257,7 @@ Result<int> run_import(Context& context, const ImportCommandOptions& options) {
     context.warn(path_below(target, relative) + ": " + trouble);
     break;  // one such entry stands in many lists
   }
-  const auto znodes = TRY(context.znodes());
-  return bring(context, std::move(wanted), *znodes, target, options);
+  return bring(context, std::move(wanted), nullptr, {Source::Kind::kHere, "", target}, options);
 }
 
 Result<int> run_copy(Context& context, const ImportCommandOptions& options) {
@@ -244,8 +278,8 @@ Result<int> run_copy(Context& context, const ImportCommandOptions& options) {
   if (const std::string trouble = acl_trouble(wanted); !trouble.empty()) {
     return failure(ExitCode::kForbidden, trouble + "; nothing was done");
   }
-  const auto znodes = TRY(connect(context, target));
-  return bring(context, std::move(wanted), *znodes, target.path, options);
+  const Znodes* source = from.kind == Source::Kind::kFile ? nullptr : TRY(connect(context, from));
+  return bring(context, std::move(wanted), source, target, options);
 }
 
 // ---- diff --------------------------------------------------------------------------------------
@@ -331,6 +365,7 @@ Result<std::pair<Exported, Exported>> read_sides(Context& context, const DiffOpt
     Exported right = TRY(read_side(context, options.right));
     return std::pair(std::move(left), std::move(right));
   }
+  context.route_by(source.path);
   const Past past = TRY(load_past(context, options.past, {source.path}));
   Exported left = exported(past.tree.state, source.path);
   const auto read_present = [&](Znodes* znodes) { return read_target(*znodes, source.path); };

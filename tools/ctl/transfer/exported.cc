@@ -97,7 +97,8 @@ Result<ExportedNode> node_in(const Json& json, const std::string& directory,
   }
   node.has_acls = json.contains("acl");
   node.acls = TRY(acls_in(node.has_acls ? json["acl"] : Json::array({"world:anyone:cdrwa"})));
-  if (json.contains("stat")) node.children_created = children_created(stat_in(json["stat"]));
+  if (json.contains("stat")) node.stat = stat_in(json["stat"]);
+  node.children_created = children_created(node.stat);
   node.is_ephemeral = json.contains("ephemeral") && json["ephemeral"] == true;
   return node;
 }

@@ -60,7 +60,7 @@ Result<void> check_cell(const Context& context, const Source& one, const Source&
 
 Result<Znodes*> connect(Context& context, const Source& source) {
   if (source.kind == Source::Kind::kNamed) return TRY(context.named(source.servers)).znodes;
-  if (source.kind != Source::Kind::kServers) return context.znodes();
+  if (source.kind != Source::Kind::kServers) return context.znodes_at(source.path);
   if (names_a_server(source.path)) {
     return failure(
         ExitCode::kUsage,
@@ -68,6 +68,21 @@ Result<Znodes*> connect(Context& context, const Source& source) {
             " has a server after the path: list all servers first, as in a:2181,b:2181/path");
   }
   return context.servers(source.servers);
+}
+
+Result<Context> context_of(Context& context, const Source& source) {
+  if (source.kind == Source::Kind::kHere) {
+    const std::string cell = TRY(context.cell_of(source.path));
+    return context.for_cell(cell, "");
+  }
+  GlobalOptions options = context.options();
+  options.cell.clear();
+  const bool is_named = source.kind == Source::Kind::kNamed;
+  options.sphere = is_named ? source.servers : TRY(context.sphere_name());
+  options.servers = is_named ? "" : source.servers;
+  Context other(options, context.out(), context.connections().without_sessions());
+  if (other.sphere_name()) return other;
+  return context.for_cell(source.servers, "");
 }
 
 Result<Exported> read_source(Context& context, const Source& source, bool fuzzy) {

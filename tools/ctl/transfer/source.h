@@ -35,6 +35,8 @@ struct Source {
 
 // The connection to it; not for kFile.
 [[nodiscard]] Result<Znodes*> connect(Context& context, const Source& source);
+// A context that selects the servers of a source, which must not be a file.
+[[nodiscard]] Result<Context> context_of(Context& context, const Source& source);
 [[nodiscard]] Result<Exported> read_source(Context& context, const Source& source, bool fuzzy);
 
 }  // namespace topod::ctl

@@ -31,6 +31,8 @@ std::string told(const Fact& now) {
       return now.value.empty() ? "has no primary" : "has the primary " + now.value;
     case Kind::kTablet: return "was added as " + now.value;
     case Kind::kVschema: return "has VSchema version " + now.value;
+    case Kind::kKeyspace: return now.value == "0" ? "was created" : "was changed";
+    case Kind::kRules: return "were changed";
     case Kind::kLock: return "was locked " + now.value;
     case Kind::kServer: return now.value == "serves" ? "is available" : "became unavailable";
     case Kind::kLeader: return "elected " + now.value + " as leader";
@@ -52,7 +54,9 @@ std::string told_after(const Fact& before, const Fact& now) {
 std::string told_gone(const Fact& fact) {
   switch (fact.kind) {
     case Kind::kPrimary:
+    case Kind::kKeyspace:
     case Kind::kTablet: return "was deleted";
+    case Kind::kRules: return "were deleted";
     case Kind::kVschema: return "no longer has a VSchema";
     case Kind::kLock: return "is no longer locked " + fact.value;
     default: return "";
@@ -65,7 +69,16 @@ std::string told_gone(const Fact& fact) {
 
 Facts facts_of(const Topology& global) {
   Facts facts;
+  for (const auto& [field, record] : global.rules) {
+    std::string name = field;
+    std::ranges::replace(name, '_', ' ');
+    facts[field] = {Kind::kRules, name, std::to_string(record.stat.mzxid), record.stat.mtime_ms};
+  }
   for (const auto& [name, keyspace] : global.keyspaces) {
+    if (keyspace.keyspace) {
+      facts["keyspace " + name] = {Kind::kKeyspace, "keyspace " + name,
+                                   std::to_string(keyspace.keyspace->stat.version), 0};
+    }
     if (keyspace.vschema) {
       const Stat& stat = keyspace.vschema->stat;
       facts["vschema " + name] = {Kind::kVschema, name, std::to_string(stat.version),

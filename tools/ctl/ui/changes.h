@@ -15,7 +15,16 @@ namespace topod::ctl::ui {
 
 // Something that is so, and may be otherwise a moment later.
 struct Fact {
-  enum class Kind : uint8_t { kPrimary, kTablet, kVschema, kLock, kServer, kLeader };
+  enum class Kind : uint8_t {
+    kPrimary,
+    kTablet,
+    kVschema,
+    kKeyspace,
+    kRules,
+    kLock,
+    kServer,
+    kLeader
+  };
   Kind kind = Kind::kPrimary;
   std::string where;
   std::string value;

@@ -11,7 +11,8 @@
 
 #include "server/http/answer.h"
 #include "server/http/request.h"
-#include "tools/ctl/history/changes.h"
+#include "tools/ctl/history/deployment_undo.h"
+#include "tools/ctl/history/recent_changes.h"
 #include "tools/ctl/ui/toposphere_monitor.h"
 
 namespace topod::ctl::ui {
@@ -20,9 +21,6 @@ class HistoryQuestions {
  public:
   // `context` selects the global servers, and must not be the monitor's.
   HistoryQuestions(Context context, const ToposphereMonitor& monitor, bool can_write);
-  ~HistoryQuestions();
-  HistoryQuestions(const HistoryQuestions&) = delete;
-  HistoryQuestions& operator=(const HistoryQuestions&) = delete;
 
   // Returns nothing for another route.
   [[nodiscard]] std::optional<http::Answer> answer(const http::Request& request);
@@ -32,21 +30,28 @@ class HistoryQuestions {
   [[nodiscard]] bool stop();
 
  private:
-  struct Ensemble;
-
-  [[nodiscard]] Result<Zxid> read(Ensemble& one, const ChangeFilter& filter, HistoryPoint since,
-                                  ChangeSink& sink);
-  [[nodiscard]] Result<std::shared_ptr<Ensemble>> ensemble(const std::string& name);
+  // Questions wait for each other. The page's other requests need threads too, so few may wait.
+  [[nodiscard]] Result<std::unique_lock<std::mutex>> await_turn();
+  // The page names an ensemble by its cell.
+  [[nodiscard]] Result<Context> context_of(const std::string& cell);
+  [[nodiscard]] ReadChanges reader(Ensembles& ensembles);
   [[nodiscard]] Result<Json> timeline(const std::string& query);
   [[nodiscard]] Result<Json> undo(const std::string& body);
 
   const ToposphereMonitor& monitor_;
   const bool can_write_;
   std::atomic<int> readers_ = 0;
+  std::atomic<int> waiting_ = 0;
   std::atomic<bool> is_stopped_ = false;
   std::mutex mutex_;  // of the two below
   Context context_;
-  std::map<std::string, std::shared_ptr<Ensemble>> ensembles_;
+  struct KeptChanges {
+    std::string addresses;
+    std::unique_ptr<RecentChanges> changes;
+  };
+  std::map<std::string, KeptChanges> kept_;  // by ensemble
+  std::mutex progress_mutex_;
+  std::string progress_;
 };
 
 }  // namespace topod::ctl::ui

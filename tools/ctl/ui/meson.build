@@ -11,6 +11,7 @@ ctl_sources += custom_target(
     'page/overview.js',
     'page/parts.js',
     'page/past.js',
+    'page/recent.js',
     'page/servers.js',
     'page/shards.js',
     'page/state.js',

@@ -1,5 +1,8 @@
 ctl_sources += files(
   'cell_members.cc',
+  'ensembles.cc',
+  'record_kinds.cc',
+  'restore_check.cc',
   'routing_check.cc',
   'serving_check.cc',
   'topology.cc',

@@ -27,13 +27,6 @@ TableName table_name_of(std::string text) {
   return {text.substr(0, dot), text.substr(dot + 1)};
 }
 
-// Vitess writes rules in no fixed order.
-std::multiset<std::string> unordered_rules(const Json& record) {
-  std::multiset<std::string> rules;
-  for (const Json& rule : field_of(record, "rules")) rules.insert(json_word(rule));
-  return rules;
-}
-
 // MoveTables denies writes to its tables in the keyspace that does not have their traffic.
 std::set<std::string> denied_tables(const Record& shard, const std::string& type) {
   std::set<std::string> tables;
@@ -83,6 +76,13 @@ class RoutingCheck {
         report_missing(name, cell);
       }
     }
+  }
+
+  [[nodiscard]] bool gets_queries(const std::string& keyspace, const std::string& shard,
+                                  const std::string& table, const std::string& type) const {
+    return (routed_keyspace(keyspace + "." + table, type, keyspace) == keyspace ||
+            routed_keyspace(table, type, "") == keyspace) &&
+           !is_routed_whole(keyspace, shard);
   }
 
  private:
@@ -218,9 +218,7 @@ class RoutingCheck {
                            const std::string& type) {
     for (const auto& [shard, record] : keyspace.shards) {
       for (const std::string& table : denied_tables(record, type)) {
-        const bool gets_queries = routed_keyspace(name + "." + table, type, name) == name ||
-                                  routed_keyspace(table, type, "") == name;
-        if (!gets_queries || is_routed_whole(name, shard)) continue;
+        if (!gets_queries(name, shard, table, type)) continue;
         std::string advice = type == "primary" ? how_to_reroute(name, table) : "";
         if (advice.empty()) {
           advice = fmt::format(
@@ -334,6 +332,26 @@ class RoutingCheck {
 };
 
 }  // namespace
+
+std::multiset<std::string> unordered_rules(const Json& record) {
+  std::multiset<std::string> rules;
+  for (const Json& rule : field_of(record, "rules")) rules.insert(json_word(rule));
+  return rules;
+}
+
+std::set<std::string> tables_routed_to_denial(const Topology& topology) {
+  std::vector<Finding> unused;
+  const RoutingCheck check(topology, unused);
+  std::set<std::string> tables;
+  for (const auto& [name, keyspace] : topology.keyspaces) {
+    for (const auto& [shard, record] : keyspace.shards) {
+      for (const std::string& table : denied_tables(record, "primary")) {
+        if (check.gets_queries(name, shard, table, "primary")) tables.insert(name + "." + table);
+      }
+    }
+  }
+  return tables;
+}
 
 void check_routing(const Topology& topology, std::vector<Finding>& findings) {
   RoutingCheck(topology, findings).run();

@@ -156,8 +156,11 @@ std::string how_to_break_lock(const std::string& cell, const std::string& path, 
 }
 
 std::string how_to_undo(const std::string& cell, const Record& record) {
-  return "take back the record's last change: " + command_in(cell, "undo") + " " +
-         hex_number(record.stat.mzxid) + " " + shell_operand(record.path);
+  const bool is_fact = name_in(record.path) == "Tablet";
+  return (is_fact ? "take back the record's last change, provided that Vitess did not make it: "
+                  : "take back the record's last change: ") +
+         command_in(cell, is_fact ? "undo --force" : "undo") + " " + hex_number(record.stat.mzxid) +
+         " " + shell_operand(record.path);
 }
 
 std::string how_to_undelete(const std::string& cell, const std::string& path) {
@@ -283,6 +286,17 @@ const Json& field_of(const Json& record, std::string_view field) {
   static const Json kMissing = Json::object();
   const auto found = record.find(field);
   return found == record.end() ? kMissing : *found;
+}
+
+std::string place_of(const Json& tablet) {
+  return string_of(tablet, "keyspace") + "/" + string_of(tablet, "shard");
+}
+
+std::set<std::string> listed_tablets(const Json& replication) {
+  std::set<std::string> aliases;
+  for (const Json& node : field_of(replication, "nodes"))
+    aliases.insert(alias_of(node, "tablet_alias"));
+  return aliases;
 }
 
 Traffic traffic_of(const CellView& cell) {

@@ -58,11 +58,13 @@ struct KeyspaceView {
 struct RuleKind {
   const char* path;   // below the global root
   const char* field;  // of SrvVSchema
+  RecordType type;
 };
 inline constexpr std::array kRuleKinds = {
-    RuleKind{"RoutingRules", "routing_rules"}, RuleKind{"ShardRoutingRules", "shard_routing_rules"},
-    RuleKind{"routing_rules/keyspace/Rules", "keyspace_routing_rules"},
-    RuleKind{"MirrorRules", "mirror_rules"}};
+    RuleKind{"RoutingRules", "routing_rules", "RoutingRules"},
+    RuleKind{"ShardRoutingRules", "shard_routing_rules", "ShardRoutingRules"},
+    RuleKind{"routing_rules/keyspace/Rules", "keyspace_routing_rules", "KeyspaceRoutingRules"},
+    RuleKind{"MirrorRules", "mirror_rules", "MirrorRules"}};
 
 struct Topology {
   std::string root;
@@ -134,6 +136,10 @@ struct TopologyParts {
 [[nodiscard]] std::string range_text(const Json& record);
 // A repeated field, a map or a message of a record. A missing field is an empty object.
 [[nodiscard]] const Json& field_of(const Json& record, std::string_view field);
+// The "keyspace/shard" of a Tablet.
+[[nodiscard]] std::string place_of(const Json& tablet);
+// The aliases in a ShardReplication.
+[[nodiscard]] std::set<std::string> listed_tablets(const Json& replication);
 // The tablet types, in lower case, that the vtgates of a cell route to each "keyspace/shard".
 using Traffic = std::map<std::string, std::set<std::string>>;
 [[nodiscard]] Traffic traffic_of(const CellView& cell);

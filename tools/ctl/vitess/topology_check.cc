@@ -26,10 +26,6 @@ const Record* find_shard(const Topology& topology, const std::string& keyspace,
   return one == found->second.shards.end() ? nullptr : &one->second;
 }
 
-std::string place_of(const Json& tablet) {
-  return string_of(tablet, "keyspace") + "/" + string_of(tablet, "shard");
-}
-
 std::string how_to_reach(const Registry& registry, const std::string& name, const CellView& cell) {
   if (cell.info.path.empty()) return "write a valid CellInfo record for it";
   const bool has_root = cell.root.starts_with('/');
@@ -172,8 +168,7 @@ class Check {
       const std::string path = join_path(found->second.root, "tablets/" + primary + "/Tablet");
       if (is_corrupt(topology_, path)) return;
       problem(record.path, "its primary " + primary + " has no tablet record",
-              "restart that vttablet, or reparent " + shell_word(here) + " if it is gone; " +
-                  how_to_undelete(cell, path));
+              "restart that vttablet, or reparent " + shell_word(here) + " if it is gone");
     } else if (place_of(tablet->value) != here) {
       problem(record.path, "its primary " + primary + " belongs to " + place_of(tablet->value),
               "reparent " + shell_word(here) + "; if the Tablet record is wrong, " +
@@ -225,12 +220,8 @@ class Check {
       return;
     }
     const auto replication = cell.replications.find(place);
-    bool listed = false;
-    if (replication != cell.replications.end() && replication->second.value.contains("nodes")) {
-      for (const Json& node : replication->second.value["nodes"]) {
-        listed = listed || alias_of(node, "tablet_alias") == alias;
-      }
-    }
+    const bool listed = replication != cell.replications.end() &&
+                        listed_tablets(replication->second.value).contains(alias);
     if (!listed && own == alias) {
       warning(tablet.path,
               "the ShardReplication of " + place + " in " + name + " does not list this tablet",

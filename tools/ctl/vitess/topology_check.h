@@ -16,6 +16,11 @@ namespace topod::ctl {
 void check_routing(const Topology& topology, std::vector<Finding>& findings);
 void check_serving(const Topology& topology, std::vector<Finding>& findings);
 
+// The tables, as "keyspace.table", whose writes are routed to a shard that denies them.
+[[nodiscard]] std::set<std::string> tables_routed_to_denial(const Topology& topology);
+// Vitess writes rules in no fixed order, so two records are compared in this form.
+[[nodiscard]] std::multiset<std::string> unordered_rules(const Json& record);
+
 // Whether the record at this path exists, but could not be decoded.
 [[nodiscard]] bool is_corrupt(const Topology& topology, const std::string& path);
 // Vitess changes a source and its copies one after another, under a lock. While this directory

@@ -5,11 +5,14 @@ import {h} from './dom.js';
 const CHART_W = 300;
 const CHART_H = 100;
 const LABEL_DISTANCE = 0.6; // of the chart width
+// The labelled positions on the two axes, as fractions.
+const LEVELS = [0, 0.5, 1];
+const TICKS = [0, 0.25, 0.5, 0.75, 1];
 
 function nice_top(value) {
   if (!(value > 0)) return 1;
   const power = 10 ** Math.floor(Math.log10(value));
-  return [1, 1.5, 2, 3, 4, 5, 6, 8, 10].find((step) => step * power >= value) * power;
+  return [1, 2, 4, 6, 8, 10].find((step) => step * power >= value) * power;
 }
 
 // Means of neighbours, so many that a line has no more points than pixels.
@@ -70,7 +73,7 @@ function labelled(marks) {
 }
 
 // series: [{name, values, strong, serves}], all over the same times. marks: [{at: 0..1, text}].
-export function line_chart({title, note, unit, series: whole_series, marks, at, span_text, onmove, onleave, onclick}) {
+export function line_chart({title, note, unit, series: whole_series, marks, at, time_at, onmove, onleave, onclick}) {
   const series = whole_series.map((one) => ({...one, values: thinned(one.values, 180)}));
   const top = nice_top(Math.max(...series.flatMap((one) => one.values.map((v) => v || 0))));
   const is_empty = series.every((one) => last_of(one.values) === null);
@@ -89,7 +92,7 @@ export function line_chart({title, note, unit, series: whole_series, marks, at, 
     h(
       'div',
       {class: 'plot', onpointermove: onmove, onpointerleave: onleave, onclick},
-      is_empty ? h('span', {class: 'nothing'}, 'no samples') : h('span', {class: 'most'}, unit(top)),
+      is_empty ? h('span', {class: 'nothing'}, 'no samples') : LEVELS.map((level) => h('span', {class: 'level', style: {bottom: `${level * 100}%`}}, unit(top * level))),
       h(
         'svg',
         {
@@ -100,6 +103,7 @@ export function line_chart({title, note, unit, series: whole_series, marks, at, 
         },
         h('line', {class: 'grid', x1: 0, x2: CHART_W, y1: CHART_H / 2, y2: CHART_H / 2}),
         h('line', {class: 'grid', x1: 0, x2: CHART_W, y1: 0.5, y2: 0.5}),
+        TICKS.map((tick) => h('line', {class: 'grid', x1: tick * CHART_W, x2: tick * CHART_W, y1: 0, y2: CHART_H})),
         h('line', {class: 'base', x1: 0, x2: CHART_W, y1: CHART_H, y2: CHART_H}),
         marks.map((mark) =>
           h('line', {class: 'mark', x1: mark.at * CHART_W, x2: mark.at * CHART_W, y1: 0, y2: CHART_H}),
@@ -119,7 +123,7 @@ export function line_chart({title, note, unit, series: whole_series, marks, at, 
         ),
       ),
     ),
-    h('div', {class: 'span dim'}, h('span', {}, span_text[0]), h('span', {}, span_text[1])),
+    h('div', {class: 'span dim'}, TICKS.map((tick) => h('span', {}, time_at(tick)))),
     h(
       'ul',
       {class: 'legend'},

@@ -7,7 +7,6 @@ import {
   bytes,
   clock,
   copyable,
-  day_and_clock,
   empty,
   host_of,
   icon,
@@ -24,21 +23,19 @@ import {
   topoctl,
   whole,
   with_code,
+  with_command,
 } from './parts.js';
+import {recent_changes} from './recent.js';
 import {distinct_ensembles, ensemble_of, findings_on, lock_of, lock_on_shard, lost_since, state} from './state.js';
 import {ui} from './ui.js';
 
 // ---- what is wrong -------------------------------------------------------------------------------
 
-// A Vitess command or a whole record at the end of the advice goes into the box for copying.
-function remedy({advice, command}) {
-  const [, text, cure] = /^(.*?(?::|run)) ((?:vtctldclient|topoctl put) .*)$/s.exec(advice) || [];
-  if (cure) return [h('p', {class: 'advice'}, linked(sentence(text.replace(/:$/, '')).replace(/\.?$/, ':'))), copyable(cure)];
-  return [
+const remedy = ({advice, command}) =>
+  with_command(advice) || [
     advice ? h('p', {class: 'advice'}, linked(sentence(advice))) : null,
     command.length ? copyable(topoctl(...command)) : null,
   ];
-}
 
 const incident = (one, i) =>
   h(
@@ -119,25 +116,6 @@ function verdict() {
   );
 }
 
-const happened = () =>
-  h(
-    'section',
-    {class: 'events'},
-    h('h2', {class: 'heading'}, 'Recent changes', h('a', {class: 'goto', href: '#/history'}, 'Full history')),
-    h(
-      'ol',
-      {},
-      state.events.map((one) =>
-        h(
-          'li',
-          {class: one.kind, key: `${one.at} ${one.where} ${one.what}`},
-          h('time', {title: `${day_and_clock(one.at)} UTC`}, clock(one.at)),
-          h('span', {}, h('b', {}, linked(one.where)), ' ', linked(one.what)),
-        ),
-      ),
-    ),
-  );
-
 const held_now = () => {
   const locks = state.queues.filter((one) => one.kind === 'lock');
   return h(
@@ -195,15 +173,17 @@ const tablet_mark = (tablet) =>
       title: `${tablet.alias}, ${tablet.type}, ${tablet.host}`,
       'aria-label': `${tablet.alias} ${tablet.type}`,
     },
-    String(tablet.uid),
+    // The Kubernetes operator's ids have ten digits. The tooltip and the shard's panel show them all.
+    String(tablet.uid).replace(/^\d{3,}(?=\d{3}$)/, '…'),
   );
 
 export function columns() {
   return {'--cells': String(Math.max(state.cells.length, 1))};
 }
 
-export function picture_head() {
-  const head = (name, title) => {
+// Above a list of shards, the global topology's column has each shard's primary and its age.
+export function picture_head(is_of_shards) {
+  const head = (name, title, more = null) => {
     const lost = lost_since(name);
     return h(
       'div',
@@ -221,13 +201,14 @@ export function picture_head() {
             ),
           )
         : null,
+      more,
     );
   };
   return h(
     'div',
     {role: 'row', class: 'row head'},
-    h('div', {role: 'columnheader', class: 'label'}, ''),
-    head('global', 'global'),
+    h('div', {role: 'columnheader', class: 'label'}, is_of_shards ? 'Shard' : ''),
+    is_of_shards ? head('global', 'Primary', h('span', {class: 'age'}, 'Since')) : head('global', 'global'),
     state.cells.map((cell) => head(cell, cell)),
   );
 }
@@ -545,5 +526,5 @@ export const overview = () =>
     'main',
     {class: 'overview', id: 'main'},
     verdict(),
-    h('div', {class: 'picture'}, picture(), h('div', {class: 'below'}, happened(), held_now())),
+    h('div', {class: 'picture'}, picture(), h('div', {class: 'below'}, recent_changes(), held_now())),
   );

@@ -168,6 +168,14 @@ export function copyable(text) {
   );
 }
 
+// A Vitess command or a whole record at the end of the advice goes into a box for copying. The
+// result is null if the advice ends otherwise.
+export function with_command(advice) {
+  const [, text, cure] = /^(.*?(?::|run)) ((?:vtctldclient|topoctl put) .*)$/s.exec(advice) || [];
+  if (!cure) return null;
+  return [h('p', {class: 'advice'}, linked(sentence(text.replace(/:$/, '')).replace(/\.?$/, ':'))), copyable(cure)];
+}
+
 function show_row(id, row, height) {
   const box = document.getElementById(id);
   if (!box) return;

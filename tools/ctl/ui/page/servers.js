@@ -158,7 +158,7 @@ function figures_of(chosen, live, ensembles) {
           onleave,
           onclick,
           at: ui.at,
-          span_text: [clock(from).slice(0, 5), clock(until).slice(0, 5)],
+          time_at: (fraction) => clock(from + fraction * (until - from)).slice(0, until - from < 3e6 ? 8 : 5),
           series: figures.series[key].map((values, i) => {
             const id = figures.members[i];
             const member = chosen.members.find((one) => one.id === id) || {};

@@ -302,7 +302,7 @@ export function shards_view(rest) {
       h(
         'div',
         {role: 'table', class: 'map', style: columns()},
-        picture_head(),
+        picture_head(true),
         shards.length
           ? windowed(
               'shards',

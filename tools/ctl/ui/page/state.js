@@ -130,6 +130,15 @@ export const now = () => ui.cut || Date.now() + ahead;
 const UNKNOWN = {members: [], lost: null, heard: null, root: ''};
 export const ensemble_of = (name) => state.ensembles.get(name) || UNKNOWN;
 export const all_ensembles = () => ['global', ...state.cells].filter((name) => state.ensembles.has(name));
+// The deepest path that is, or contains, each of these paths.
+export function common_path(paths) {
+  const [first, ...others] = paths.map((path) => path.split('/'));
+  const end = first.findIndex((name, i) => others.some((other) => other[i] !== name));
+  return (end < 0 ? first : first.slice(0, end)).join('/') || '/';
+}
+// The history of this path has the changes of the global topology and of all cells.
+export const common_root = () =>
+  common_path([state.hello.root, ...state.cells.map((cell) => ensemble_of(cell).root).filter(Boolean)]);
 export const distinct_ensembles = () => all_ensembles().filter((name) => !state.same_as.has(name));
 // "global, zone1" for servers that hold both topologies.
 export const names_of = (name) => [name, ...state.cells.filter((cell) => state.same_as.get(cell) === name)].join(', ');

@@ -14,9 +14,9 @@ import {
   whole,
   with_code,
 } from './parts.js';
-import {state} from './state.js';
+import {common_path, state} from './state.js';
 import {changed, ui} from './ui.js';
-import {ask_to_undo} from './undo.js';
+import {undo_button} from './undo.js';
 
 const PROGRESS_MS = 300;
 // The title, and the age in seconds. 0 selects the whole history.
@@ -63,16 +63,13 @@ async function load({ensemble, path, recursive, since}) {
 export const open_timeline = (ensemble, path, recursive) =>
   load({ensemble, path, recursive, since: WINDOWS[0][1]});
 
-function undo_button(shown, group, title, first, last) {
-  const {ensemble, path, recursive} = shown;
-  const request = {ensemble, path, recursive, first, last, author: group.author};
-  const reload = () => ui.timeline === shown && load(shown);
-  return h('button', {type: 'button', class: 'undo', onclick: () => ask_to_undo(request, reload)}, title);
-}
+const reloader = (shown) => () => ui.timeline === shown && load(shown);
 
 function change_item(shown, group, change) {
   // The deletes of a recursive delete make sense only together.
-  const can_undo = state.hello.write && group.first !== group.last && group.operation === 'set';
+  const can_undo = state.hello.write && group.first !== group.last && group.operation === 'set' && !group.title;
+  const alone = {zxids: `${change.zxid}@${change.ensemble}`};
+  const ensemble = state.cells.includes(change.ensemble) ? change.ensemble : shown.ensemble;
   return h(
     'li',
     {},
@@ -80,23 +77,16 @@ function change_item(shown, group, change) {
       'p',
       {class: 'change'},
       h('span', {}, change.operation),
-      h('a', {class: 'mono', href: to_history(shown.ensemble, change.path)}, change.path),
+      h('a', {class: 'mono', href: to_history(ensemble, change.path)}, change.path),
       h('span', {class: 'dim mono', title: `${day_and_clock(change.at)} UTC`}, change.zxid),
-      can_undo ? undo_button(shown, group, 'Undo this change', change.zxid, change.zxid) : null,
+      can_undo ? undo_button('Undo this change', shown, alone, reloader(shown)) : null,
     ),
     diff_view(change.lines, change.linesLeftOut),
   );
 }
 
-// The deepest path that is, or contains, each of the listed znodes.
-function common_path(changes) {
-  const [first, ...others] = changes.map((one) => one.path.split('/'));
-  const end = first.findIndex((name, i) => others.some((other) => other[i] !== name));
-  return (end < 0 ? first : first.slice(0, end)).join('/') || '/';
-}
-
 function group_item(shown, group, index) {
-  const key = `${group.first} ${group.last} ${group.operation} ${group.author}`;
+  const key = group.zxids;
   const is_small = group.count <= EXPANDED_CHANGES_MAX && index < EXPANDED_GROUPS_MAX;
   const is_expanded = shown.expanded.has(key) ? shown.expanded.get(key) : is_small;
   const toggle = () => {
@@ -106,17 +96,17 @@ function group_item(shown, group, index) {
   // A transaction may mix operations.
   const operations = [...new Set(group.changes.map((change) => change.operation))];
   const unlisted = group.count - group.changes.length;
-  const path = unlisted ? shown.path : common_path(group.changes);
+  const path = unlisted ? shown.path : common_path(group.changes.map((change) => change.path));
   return h(
     'li',
     {class: 'group', key},
     h(
       'div',
       {class: 'what'},
-      h('b', {class: `operation ${group.operation}`}, operations.join(', ')),
+      h('b', {class: `operation ${group.operation}`}, group.title || operations.join(', ')),
       group.changes.some((change) => change.path === path) ? null : h('span', {class: 'dim'}, 'in'),
       h('span', {class: 'mono path'}, path),
-      state.hello.write ? undo_button(shown, group, 'Undo', group.first, group.last) : null,
+      state.hello.write ? undo_button('Undo', shown, group, reloader(shown)) : null,
     ),
     h(
       'p',

@@ -1,7 +1,7 @@
 // The dialog that shows the plan of an undo, and executes it after a confirmation.
 import {change} from './api.js';
 import {h} from './dom.js';
-import {diff_view, icon, plural, sentence, with_code} from './parts.js';
+import {diff_view, icon, plural, sentence, with_code, with_command} from './parts.js';
 import {ask, changed, close_dialog, say, ui} from './ui.js';
 
 // An error of `execute` stays visible beside the new plan.
@@ -22,7 +22,9 @@ async function execute(undo) {
   changed();
   try {
     const done = await change('undo', {...undo.request, token: undo.plan.token});
-    if (ui.dialog && ui.dialog.undo === undo) close_dialog();
+    // The dialog stays open while it lists steps for the operator.
+    Object.assign(undo, {is_done: true, is_busy: false});
+    if (ui.dialog && ui.dialog.undo === undo && !undo.plan.nextSteps.length) close_dialog();
     say(`The changes were undone: ${done.summary}.`);
     undo.on_done();
   } catch (error) {
@@ -57,8 +59,30 @@ function step_list({steps, count, summary, conflicts}) {
     'section',
     {class: 'steps'},
     h('h3', {class: 'heading'}, plural(count, 'step'), h('span', {class: 'dim'}, ` (${summary})`)),
-    h('ol', {}, steps.map(step_item)),
-    count > steps.length ? h('p', {class: 'dim'}, `The list omits ${plural(count - steps.length, 'more step')}.`) : null,
+    [...new Set(steps.map((step) => step.ensemble))].map((ensemble) => [
+      h('h4', {}, `Ensemble ${ensemble}`),
+      h('ol', {}, steps.filter((step) => step.ensemble === ensemble).map(step_item)),
+    ]),
+  );
+}
+
+function next_steps({nextSteps}) {
+  if (!nextSteps.length) return null;
+  return h(
+    'section',
+    {class: 'next', key: 'next'},
+    h('h3', {class: 'heading'}, 'Afterwards'),
+    h('ol', {}, nextSteps.map((step) => h('li', {}, with_command(step) || sentence(step)))),
+  );
+}
+
+function refusal_view({refused, refusal}) {
+  if (!refused.length) return null;
+  return h(
+    'section',
+    {class: 'refused', key: 'refused'},
+    problem('this undo is refused, because it can harm a running Vitess'),
+    with_command(refusal) || h('p', {}, with_code(sentence(refusal))),
   );
 }
 
@@ -78,17 +102,21 @@ function skip_choice(undo) {
 
 function content(undo) {
   const {plan} = undo;
+  const close = h('button', {type: 'button', onclick: close_dialog}, 'Close');
+  if (undo.is_done) return [h('h2', {}, 'The changes were undone'), next_steps(plan), h('p', {class: 'buttons'}, close)];
   // The error of an execution usually repeats the refusal of the new plan.
-  const refusal = plan && plan.refusal && !undo.why.endsWith(plan.refusal) ? plan.refusal : '';
+  const refusal = plan && plan.refusal && !plan.refused.length && !undo.why.endsWith(plan.refusal) ? plan.refusal : '';
   const problems = [undo.why, refusal, plan && plan.warning].filter(Boolean);
   const can_run = plan && plan.count > 0 && !plan.refusal && !undo.is_busy;
   return [
     h('h2', {}, 'Undo these changes?'),
     problems.map(problem),
+    plan ? [refusal_view(plan), next_steps(plan)] : null,
     plan
       ? h(
           'div',
           {class: 'plan', key: 'plan', tabindex: 0},
+          znode_list('conflicts', 'Other refused records', plan.refused.slice(1)),
           znode_list('conflicts', 'Conflicts', plan.conflicts),
           znode_list('skipped', 'Skipped znodes', plan.skipped),
           step_list(plan),
@@ -99,15 +127,21 @@ function content(undo) {
       'p',
       {class: 'buttons', key: 'buttons'},
       h('button', {type: 'button', class: 'danger main', disabled: !can_run, onclick: () => execute(undo)}, 'Apply the plan'),
-      h('button', {type: 'button', onclick: close_dialog}, 'Close'),
+      close,
       undo.is_busy ? h('span', {class: 'dim', role: 'status'}, 'Waiting for topoctl…') : null,
     ),
   ];
 }
 
 // `request` selects the changes, as POST /api/undo expects it.
-export function ask_to_undo(request, on_done) {
+function ask_to_undo(request, on_done) {
   const undo = {request: {...request, skipChanged: false}, on_done, plan: null, why: ''};
   ask({title: 'Undo', undo, content: () => content(undo)});
   load_plan(undo);
+}
+
+// `scope` is the timeline in which `group` was listed. A group with a title may have several authors.
+export function undo_button(label, {ensemble, path, recursive}, {title, zxids, first, last, author}, on_done) {
+  const request = {ensemble, path, recursive, zxids, ...(title ? {} : {first, last, author})};
+  return h('button', {type: 'button', class: 'undo', onclick: () => ask_to_undo(request, on_done)}, label);
 }

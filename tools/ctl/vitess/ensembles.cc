@@ -1,0 +1,85 @@
+#include "tools/ctl/vitess/ensembles.h"
+
+#include <cmath>
+
+#include "tools/ctl/cli/text.h"
+#include "tools/ctl/reports/servers.h"
+
+namespace topod::ctl {
+
+namespace {
+
+// A smaller difference between two clocks is within the error of its measurement.
+constexpr double kClockErrorMs = 500;
+
+std::optional<double> leader_clock_ahead_ms(Context context) {
+  context.shorten_timeout();
+  const auto servers = find_servers(context);
+  if (!servers) return std::nullopt;
+  for (const MemberReport& report : ask_members(servers->addresses, servers->asking)) {
+    if (report.mode != "leader" && report.mode != "standalone") continue;
+    const bool is_measurable = std::abs(report.clock_ahead_ms.value_or(0)) > report.clock_error_ms;
+    return is_measurable ? report.clock_ahead_ms : 0;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Ensembles::Ensembles(Context& context) : context_(context) {
+  cells_[kGlobalEnsemble] = "";
+  const auto read = context.deployment();
+  const Deployment deployment = read ? **read : Deployment();
+  if (const auto why = read ? context.global_failure() : read.error()) {
+    sessions_.emplace(kGlobalEnsemble, tl::unexpected(*why));
+  }
+  const std::string& chosen = context.options().cell;
+  const auto ensemble_of_cell = [&](const std::string& cell) -> std::string {
+    if (deployment.cells.contains(cell)) return deployment.cells.at(cell).cluster;
+    const bool has_own_servers =
+        cell == chosen && !share_server(read ? context.addresses().value_or("") : "",
+                                        context.global_addresses().value_or(""));
+    return has_own_servers ? cell : kGlobalEnsemble;
+  };
+  if (!chosen.empty()) selected_ = ensemble_of_cell(chosen);
+  cells_.emplace(selected_, chosen);
+  for (const auto& [cell, entry] : deployment.cells) cells_.emplace(entry.cluster, cell);
+  if (!deployment.identity.is_cell()) {
+    roots_.all.push_back(
+        {"", without_slash(context.root().value_or(kDefaultRoot)), kGlobalEnsemble});
+  }
+  const std::vector<CellRoot> none;
+  for (const CellRoot& root : read ? context.cell_roots().value_or(none) : none) {
+    roots_.all.push_back({root.cell, root.path, ensemble_of_cell(root.cell)});
+  }
+  if (roots_.all.size() <= 1) roots_.guessed_cells = roots_.all.empty() ? "**" : "/vitess/*";
+}
+
+Result<Znodes*> Ensembles::znodes(const std::string& name) {
+  if (!sessions_.contains(name)) {
+    const std::string& cell = cells_.at(name);
+    sessions_.emplace(name, cell.empty() ? context_.global() : context_.cell(cell));
+  }
+  return sessions_.at(name);
+}
+
+Context Ensembles::context_of(const std::string& name) {
+  const std::string& cell = cells_.at(name);
+  if (cell.empty()) return context_.for_cell("", "");
+  const auto address = context_.cell_address(cell);
+  return context_.for_cell(cell, address ? address->servers : "");
+}
+
+int64_t Ensembles::clock_offset_ms(const std::string& name) {
+  if (name == kGlobalEnsemble) return 0;
+  for (const std::string& one : {name, std::string(kGlobalEnsemble)}) {
+    if (!clocks_ahead_ms_.contains(one))
+      clocks_ahead_ms_[one] = leader_clock_ahead_ms(context_of(one));
+  }
+  const std::optional<double> own = clocks_ahead_ms_[name];
+  const std::optional<double> global = clocks_ahead_ms_[kGlobalEnsemble];
+  return own && global && std::abs(*own - *global) > kClockErrorMs ? std::llround(*own - *global)
+                                                                   : 0;
+}
+
+}  // namespace topod::ctl
