@@ -62,7 +62,9 @@ features = {
     'topoctl.test_history.Reading.test_writes_of_both_protocols_are_listed_with_their_diffs'],
   'undo in a browser' : [
     'ui.test_history.Undo.test_a_deleted_keyspace_is_attributed_and_comes_back_while_others_write'],
-  'undo across a deployment' : ['deployment.test_vitess_undo', 'deployment.test_paths'],
+  'undo across a deployment' : ['deployment.test_vitess_undo.Deletions',
+    'deployment.test_vitess_undo.Facts.test_no_command_restores_a_former_primary_without_force',
+    'deployment.test_paths.Paths.test_every_data_command_reaches_the_cell'],
   'revert' : [
     'topoctl.test_history.Reverting.test_data_acls_and_kinds_return_and_newer_znodes_stay_without_delete'],
   'backup and restore' : [
@@ -136,7 +138,9 @@ client_suites = {
   'vitess_life_cycle' : {'suites' : ['vitess_life_cycle', 'extended'], 'shards' : 2,
                          'timeout' : 1200,
                          'run' : ['vitess.test_life_cycle', 'vitess.test_damage',
-                                  'vitess.test_migration', 'vitess.test_undo']},
+                                  'vitess.test_migration']},
+  'vitess_undo' : {'suites' : ['vitess_life_cycle', 'extended'], 'is_alone' : true,
+                   'timeout' : 1200, 'run' : 'vitess.test_undo'},
   'upgrade' : {'suites' : ['upgrade', 'full'], 'timeout' : 3600},
 }
 foreach feature, tests : features

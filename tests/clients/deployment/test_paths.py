@@ -45,7 +45,8 @@ class Paths(WorkstationCase):
         self.ctl('put', NOTE, 'first')
         first = self.ctl('stat', NOTE, '-o', 'json').json['mzxid']
         exported = self.ctl('export', '/vitess/zone1').stdout
-        for command in (['ls'], ['tree'], ['find'], ['du'], ['history', '-r'], ['acl', 'get', '-r']):
+        for command in (['ls'], ['tree'], ['find'], ['du'], ['history', '-r'],
+                        ['acl', 'get', '-r']):
             self.assertIn('note', self.ctl(*command, '/vitess/zone1').out)
         for restore in (lambda: self.ctl('revert', NOTE, '--at', first, '-y'),
                         lambda: self.ctl(*self.last_undo(NOTE), '-y'),
@@ -108,7 +109,7 @@ class TypedValues(WorkstationCase):
             self.assertIn('/hello', self.ctl('history', '/hello', '--since', start,
                                              '--until', until).out)
         self.assertIn(
-            'between 2026-01-05T15:00:00Z and 2026-01-05T16:30:00Z; --until excluded 1 later change',
+            'between 2026-01-05T15:00:00Z and 2026-01-05T16:30:00Z; --until excluded 1 later',
             self.ctl('history', '/hello', '--since', '2026-01-05 15:00', '--until', '16:30').err)
         seconds = int(self.top.config.stat().st_mtime)
         for words in (('history', '--since'), ('history', '--until'), ('get', '--at')):

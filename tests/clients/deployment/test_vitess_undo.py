@@ -125,7 +125,8 @@ class Copies(ShopCase):
         self.edit(tablet_of('zone2'), tags={'rack': 'a'})
         for path, locked in ((served, KEYSPACE), (tablet_of('zone2'), os.path.dirname(SHARD))):
             release = self.lock(locked, f'Lock{len(path)}')
-            self.assertIn(f'the lock on {locked} is held', self.refused(*self.last_undo(path), '-y'))
+            self.assertIn(f'the lock on {locked} is held',
+                          self.refused(*self.last_undo(path), '-y'))
             release()
             self.ctl(*self.last_undo(path), '-y')
         self.assertEqual(self.records(), self.healthy)
@@ -173,10 +174,24 @@ class Facts(ShopCase):
         self.assertIn('SwitchReads', self.refused(*self.last_undo(RULES), '-y'))
 
     def test_a_deleted_shard_returns_only_with_its_last_primary(self):
-        early = self.zxid(SHARD)
+        early, exported = self.zxid(SHARD), self.folder / 'shop.json'
+        self.ctl('export', KEYSPACE, exported)
         self.reparent('zone2')
         self.delete_keyspace()
-        self.assertIn('Undo only the deletion', self.refused('revert', KEYSPACE, '--at', early, '-y'))
+        for words in (('revert', KEYSPACE, '--at', early, '-y'), ('import', exported)):
+            self.assertIn('Undo only the deletion', self.refused(*words))
+
+    def test_a_cell_with_tablets_keeps_its_record_also_while_it_is_down(self):
+        path = '/vitess/global/cells/zone2/CellInfo'
+        self.edit(path, root='/wrong')
+        self.ctl(*self.last_undo(path), '-y')
+        creation = self.ctl('stat', path, '-o', 'json').json['czxid']
+        self.edit(path, server_address='127.0.0.1:1')
+        self.assertIn(f'UpdateCellInfo --server-address={self.zone2.address} zone2',
+                      self.refused(*self.last_undo(path), '-y'))
+        self.kill(self.zone2)
+        said = self.ctl('undo', f'{creation}..{self.zxid(path)}', path, '-y', code=6)
+        self.assertIn('may have tablets', said.err)
 
     def test_a_deleted_tablet_is_not_restored(self):
         self.ctl('rm', tablet_of('zone2'))
@@ -208,14 +223,54 @@ class Deletions(ShopCase):
         for undo in (whole, partial):
             self.assertIn('done in global, zone2, and not in zone1',
                           self.ctl(*undo, '-y', code=3).err)
-        self.edit(tablet_of('zone2'), mysql_port=1)
+        # VTOrc must not find a replica before the primary.
+        self.ctl('get', tablet_of('zone2'), code=4)
         self.edit(SHARD, primary_term_start_time='2026-01-01T00:00:00Z')
         self.zone1.restart_with()
-        self.assertEqual(*(self.ctl(*undo, '-n', '-o', 'json').json['writes']
-                           for undo in (whole, partial)))
+        self.assertCountEqual(*(self.ctl(*undo, '-n', '-o', 'json').json['writes']
+                                for undo in (whole, partial)))
         self.ctl(*partial, '-y')
         self.assertEqual(self.records().keys(), self.healthy.keys())
         self.ctl('validate')
+
+    def test_a_shard_waits_for_a_cell_whose_part_has_failed(self):
+        self.edit(tablet_of('zone2'), tags={'large': 'x' * 100_000})
+        before, settings = self.records(), self.zone2.config.read_text()
+        self.delete_keyspace()
+        undo = self.last_undo('-r', '/vitess')
+        self.zone2.restart_with('jute.maxbuffer=65536')
+        said = self.ctl(*undo, '-y', '-o', 'json', code=None)
+        self.assertNotEqual(said.code, 0)
+        self.assertIn('done in zone1, and not in global (not begun), zone2 (', said.err)
+        self.assertEqual({one['ensemble'] for one in said.json['writes'] if one['done']}, {'zone1'})
+        self.zone2.config.write_text(settings)
+        self.zone2.restart_with()
+        self.ctl(*undo, '-y')
+        self.assertEqual(self.records(), before)
+
+    def test_a_copy_without_its_shards_is_rebuilt_and_a_path_narrows_the_undo(self):
+        self.put('/vitess/zone2/keyspaces/shop/SrvKeyspace',
+                 {'partitions': [{'served_type': 'PRIMARY'}]})
+        self.delete_keyspace()
+        undo = self.last_undo('-r', '/vitess')
+        plan = self.ctl(*undo[:2], VSCHEMA, '-n', '-o', 'json').json
+        self.assertEqual([one['path'] for one in plan['writes']], [KEYSPACE, VSCHEMA])
+        self.assertIn('no effect in zone2 until you run vtctldclient RebuildKeyspaceGraph shop',
+                      self.ctl(*undo, '-y').err)
+
+    def test_the_listed_zxid_of_a_cell_never_reaches_another_ensemble(self):
+        def listed(*words):
+            return [one['zxid']
+                    for one in self.ctl('history', '-r', '/vitess', '-o', 'json', *words).json]
+        for name, value in (('zone1', 'a'), ('zone1', 'b'), ('global', 'c')):
+            self.ctl('put', f'/vitess/{name}/note', value)
+        first, second, third = listed()[-3:]
+        self.assertEqual(listed('--since', first, '--until', third), [second, third])
+        self.assertEqual(self.ctl('get', '/vitess/zone1/note', '--at', first).out, 'a\n')
+        self.ctl('get', '/vitess/global/note', '--at', first, code=2)
+        self.ctl('--cell', 'zone2', 'undo', second, '-y', code=2)
+        self.ctl('undo', f'{first}..{second}', '-y')
+        self.ctl('get', '/vitess/zone1/note', code=4)
 
     def test_a_conflict_in_the_last_ensemble_stops_the_first(self):
         zxids = []

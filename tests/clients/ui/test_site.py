@@ -345,3 +345,24 @@ class WithoutVitess(PageCase, ToolCase):
             page.await_text('The Tree view shows the 3 znodes of this ensemble')
             self.go(page, 'locks')
             page.await_text('worker-7')
+
+
+class Layout(PageCase, ToolCase):
+
+    def test_long_tablet_ids_stay_legible_and_columns_and_axes_have_labels(self):
+        self.environment = {'TOPOCTL_SERVERS': self.server.address}
+        write_topology(self.server)
+        for uid in range(2469782763, 2469782766):
+            self.tool('put', '--json', f'/vitess/zone1/tablets/zone1-{uid}/Tablet', json.dumps({
+                'alias': {'cell': 'zone1', 'uid': uid}, 'keyspace': 'customer', 'shard': '-80',
+                'type': 'REPLICA'}))
+        page = self.page(self.site(), 'shards/customer/-80', width=1440)
+        page.await_text('…765')
+        self.assertTrue(page.ask('[...document.querySelectorAll("a.tablet")]'
+                                 '.every(one => one.scrollWidth <= one.clientWidth)'))
+        self.assertEqual(page.ask('document.querySelector(".head").innerText').split()[:3],
+                         ['Shard', 'Primary', 'Since'])
+        self.go(page, 'servers')
+        page.await_that('!!document.querySelector(".plot .level")')
+        self.assertEqual(page.ask('document.querySelector(".chart:has(.level)")'
+                                  '.querySelectorAll(".level, .span span").length'), 8)

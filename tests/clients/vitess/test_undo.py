@@ -9,6 +9,7 @@ from ui.site import PageCase
 
 from .case import CREATE, MOVE, SHARDED, SPLIT, VitessCase, command_in, log
 
+SERVED = '/vitess/zone1/keyspaces/shop/SrvKeyspace'
 NOWHERE = {'rules': [{'from_table': name, 'to_tables': ['shop.no_such_table']}
                      for name in ('orders', 'shop.orders')]}
 
@@ -40,7 +41,9 @@ class UndoCase(VitessCase):
 
     def undo(self, command):
         self.await_failing()
-        said = self.shell(command)
+        return self.follow(self.shell(command))
+
+    def follow(self, said):
         log(said)
         for rebuild in re.findall('afterwards: .* run (vtctldclient .*)', said):
             self.shell(rebuild)
@@ -49,6 +52,8 @@ class UndoCase(VitessCase):
         return said
 
     def start_tablets(self, said):
+        for uid in re.findall(r'-0*(\d+)', ''.join(re.findall('register again: (.*)', said))):
+            self.restart_tablet(uid)
         for aliases in re.findall('unless they still run: (.*)', said):
             for uid in re.findall(r'-0*(\d+)', aliases):
                 if not self.table[f'vttablet-{uid}'].pids():
@@ -83,6 +88,25 @@ class Mistakes(UndoCase, PageCase):
         self.delete_the_keyspace_and_undo_in_the_browser()
         self.delete_tablets()
         self.assert_healthy()
+
+    def test_a_keyspace_returns_after_a_vttablet_has_created_an_empty_one(self):
+        def intent():
+            return [self.vitess.vtctl(command, 'shop') for command in ('GetKeyspace', 'GetVSchema')]
+        before = list(map(json.loads, intent()))
+        self.writer.await_inserts()
+        command = self.mistake('keyspace shop deleted', 'DeleteKeyspace', '--recursive', 'shop')
+        self.await_failing()
+        self.restart_tablet(101)
+        self.await_equal(lambda: self.topoctl('get', SERVED, code=None).code, 0)
+        self.await_equal(self.locks, [])
+        self.follow(self.shell(command))
+        self.assertEqual(list(map(json.loads, intent())), before)
+        self.assert_healthy()
+        self.assertEqual(self.vitess.primary('shop/0'), 100)
+        self.table['mysql-100'].end()
+        self.table['vttablet-100'].end()
+        self.await_equal(lambda: self.vitess.primary('shop/0') in (101, 200), True)
+        self.assert_serving()
 
     def reparent_and_go_back(self):
         command = self.mistake('shard shop/0 reparented to zone2-0000000200: 3 ensembles',
@@ -145,7 +169,7 @@ class Workflows(UndoCase):
 
     def test_switched_traffic_is_not_undone(self):
         self.add_sales({110: '0'})
-        self.vitess.vtctl(*CREATE[MOVE])
+        listing = self.mistake('VSchema of sales changed', *CREATE[MOVE])
         rules = '/vitess/global/RoutingRules'
         unswitched = self.topoctl('stat', rules, '-o', 'json').json['mzxid']
         self.topoctl('export', '/vitess/global', self.directory / 'global.json')
@@ -154,9 +178,11 @@ class Workflows(UndoCase):
                                'ApplyRoutingRules', '--rules', json.dumps(NOWHERE)))
         self.refused(self.mistake('workflow sales.move ran DropSources',
                                   *MOVE, 'complete'))
-        self.assertIn('workflow', self.topoctl('revert', rules, '--at', unswitched, '-y', code=6).err)
-        self.assertIn(f'{rules} would send queries to shop.orders', self.topoctl(
+        self.assertIn('workflow has ended',
+                      self.topoctl('revert', rules, '--at', unswitched, '-y', code=6).err)
+        self.assertIn(f'{rules} belongs to a workflow', self.topoctl(
             'import', '--overwrite', self.directory / 'global.json', code=6).err)
+        self.refused(listing)
 
         sharding = self.mistake('VSchema of sales changed',
                                 'ApplyVSchema', '--vschema', json.dumps(SHARDED), 'sales')
@@ -164,4 +190,6 @@ class Workflows(UndoCase):
         self.vitess.vtctl(*CREATE[SPLIT])
         self.switch_and_go_back(SPLIT, 'sales.split')
         self.assertIn('no longer be sharded', self.refused(sharding))
+        self.undo(self.mistake('keyspace sales deleted: 3 ensembles',
+                               'DeleteKeyspace', '--recursive', 'sales'))
         self.assert_healthy()

@@ -12,6 +12,7 @@ ctl_tests = files(
   'doctor/diagnosis_test.cc',
   'doctor/records_test.cc',
   'doctor/samples_test.cc',
+  'history/events_test.cc',
   'locks/queues_test.cc',
   'members/change_test.cc',
   'members/maintenance_test.cc',

@@ -21,7 +21,7 @@
 #include "tools/ctl/cli/moments.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/reports/gateway.h"
-#include "tools/ctl/reports/member.h"
+#include "tools/ctl/reports/servers.h"
 
 namespace topod::ctl {
 
@@ -191,15 +191,25 @@ Result<HistorySource> open_local_history(Context& context, std::string data_dir)
   return source;
 }
 
-// An attempt to get a session from such a server would only wait for the timeout.
-bool is_local_and_down(Context& context) {
-  const std::vector<client::Address> local = local_addresses(context);
-  if (local.size() != 1 || (!local.front().is_local() && context.tls().value_or(nullptr)))
-    return false;
-  const std::chrono::milliseconds timeout(context.timeout_ms());
-  const auto status = client::four_letter_word(local.front(), "srvr", timeout, nullptr);
-  return (!status || srvr_lacks_quorum(*status)) &&
-         split(context.addresses().value_or(""), ',').size() == 1;
+// The history needs no session, so servers that have no cells, or are down, are not asked for one.
+bool may_have_cells(Context& context) {
+  const auto servers = find_servers(context);
+  if (!servers) return false;
+  const std::chrono::milliseconds timeout(context.short_timeout_ms());
+  bool is_unknown = false;
+  for (const client::Address& address : servers->addresses) {
+    const auto mntr = client::four_letter_command(address, "mntr", timeout, servers->tls.get());
+    MemberReport report;
+    if (mntr && read_mntr(*mntr, report)) {
+      const ClusterIdentity identity = report.cluster();
+      if (identity.is_cell())
+        context.out().note("only the history of " + identity.full_name() + " is read");
+      return identity.is_global();
+    }
+    is_unknown = is_unknown || (mntr ? !is_not_serving(*mntr)
+                                     : mntr.error().kind != client::ConnectionError::kConnect);
+  }
+  return is_unknown || cached_deployment(context.addresses().value_or(""));
 }
 
 // Returns the seconds since 1970 if this number is a recent time in a smaller unit, and is not near
@@ -220,7 +230,7 @@ std::optional<int64_t> seconds_in_timestamp(Context& context, int64_t number) {
 }  // namespace
 
 Result<bool> route_history(Context& context) {
-  if (context.options().cell.empty() && is_local_and_down(context)) {
+  if (context.options().cell.empty() && !may_have_cells(context)) {
     context.route_by("");
     return false;
   }
@@ -268,8 +278,11 @@ Result<HistoryPoint> point_of_option(Context& context, const char* option,
                     "or {} for the zxid",
                     text, *seconds, time_text(*seconds), hex_number(zxid->value())));
   }
-  if (text.starts_with("0x") && text.find('@') != std::string::npos) {
-    return refuse(text + " names an ensemble: give the zxid alone, and the ensemble with --cell");
+  if (const size_t at = text.find('@'); text.starts_with("0x") && at != std::string::npos) {
+    const std::string& cell = context.options().cell;
+    if (text.substr(at + 1) == (cell.empty() ? "global" : cell))
+      return point_of_option(context, option, text.substr(0, at));
+    return refuse(text + " is a zxid of another ensemble: select that with --cell, or give a time");
   }
   if (zxid && (text.starts_with("0x") || epoch_of(*zxid) != Epoch())) return HistoryPoint{*zxid};
   if (text.starts_with("0x")) return refuse(text + " is not a zxid, such as 0x16a1163b42899");

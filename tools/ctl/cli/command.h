@@ -123,6 +123,7 @@ CLI::Option* add_path_or_key(CLI::App& app, std::string& path);
 [[nodiscard]] std::vector<Command> search_commands();
 [[nodiscard]] std::vector<Command> watch_commands();
 [[nodiscard]] std::vector<Command> transfer_commands();
+[[nodiscard]] std::vector<Command> import_commands();
 [[nodiscard]] Command history_command();
 [[nodiscard]] Command undo_command();
 [[nodiscard]] Command revert_command();

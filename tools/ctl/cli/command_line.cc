@@ -138,6 +138,7 @@ std::vector<Command> all_commands() {
   add_group(all, search_commands());
   add_group(all, watch_commands());
   add_group(all, transfer_commands());
+  add_group(all, import_commands());
   all.push_back(history_command());
   all.push_back(undo_command());
   all.push_back(revert_command());

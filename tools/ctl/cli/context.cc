@@ -364,7 +364,10 @@ Result<std::string> Context::cell_of(const std::string& path) {
                     found.path, found.cell));
   }
   if (found.is_in_global) found.cell.clear();
-  if (found.cell.empty() && global_failure_) return tl::unexpected(*global_failure_);
+  if (found.cell.empty() && global_failure_) {
+    return failure(global_failure_->code,
+                   global_failure_->what + ". For a path of a cell, add --cell");
+  }
   return found.cell;
 }
 

@@ -7,6 +7,7 @@ ctl_sources += files(
 command_sources += files(
   'acl_commands.cc',
   'commands.cc',
+  'import_commands.cc',
   'put_command.cc',
   'search_commands.cc',
   'watch_command.cc',

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "tools/ctl/archive/past.h"
+#include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/json_stream.h"
 #include "tools/ctl/cli/message.h"
@@ -120,7 +121,11 @@ Result<int> run_find(Context& context, const FindOptions& options) {
   };
   TRY(walk_subtree(*znodes, options.path, {.with_data = filter.needs_data()}, {.enter = print}));
   if (out.is_json()) out.print_json_text(json.end() + "\n");
-  if (!is_found) out.note("nothing in " + options.path + " matches");
+  if (is_found) return kDone;
+  const bool is_above_roots = is_below(kDefaultRoot, options.path) && !context.reads_past();
+  const std::string cells = is_above_roots ? other_cells(context) : "";
+  out.note("nothing in " + options.path + " matches" +
+           (cells.empty() ? "" : "; these cells were not searched: " + cells));
   return kDone;
 }
 

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "tools/ctl/cli/text.h"
+#include "tools/ctl/history/evidence.h"
 
 namespace topod::ctl {
 
@@ -41,6 +42,18 @@ class CellChanges final : public ChangeSink {
 Failure in_ensemble(const std::string& ensemble, Failure why) {
   if (ensemble != kGlobalEnsemble) why.what = ensemble + ": " + why.what;
   return why;
+}
+
+// VTOrc elects a primary among the tablets that it finds, so the cells of the primaries are written
+// first, and the global records last.
+int turn_in_restoring_shards(const DeploymentPlan::Part& part) {
+  const auto is_primary = [](const auto& one) {
+    return name_in(one.first) == "Tablet" &&
+           string_of(record_in("Tablet", &one.second), "type") == "PRIMARY";
+  };
+  const auto is_global = [](const auto& one) { return global_record_at(one.first).has_value(); };
+  if (std::ranges::any_of(part.wanted.nodes, is_global)) return 2;
+  return std::ranges::any_of(part.wanted.nodes, is_primary) ? 0 : 1;
 }
 
 }  // namespace
@@ -85,6 +98,16 @@ std::vector<std::string> DeploymentPlan::warnings() const {
   return texts;
 }
 
+UndoRequest DeploymentUndo::request_in(const std::string& ensemble, ChangeFilter filter,
+                                       std::vector<ZxidRange> ranges) const {
+  const auto may_replace = [this, ensemble](const ExportedNode& now, const ZnodeImage& deleted) {
+    const auto name = ensembles_.roots().record_at(ensemble, deleted.path);
+    return name &&
+           is_placeholder(name->type, record_in(name->type, &now), record_in(name->type, &deleted));
+  };
+  return {std::move(filter), std::move(ranges), options_.skips_changed, may_replace};
+}
+
 void DeploymentUndo::Targets::changed(const PastChange& change) {
   UndoTargets::changed(change);
   const auto name = undo.ensembles_.roots().record_at(ensemble, change.znode().path);
@@ -98,6 +121,7 @@ void DeploymentUndo::Targets::changed(const PastChange& change) {
                                     record_in(name->type, change.after.get()));
   if (parts.empty() && (name->type != "Shard" || change.after)) return;
   undo.evidence_.undone_parts.merge(parts);
+  if (name->type == "Shard") undo.evidence_.deleted_shards.insert(name->shard_id());
   undo.sources_.push_back({change, ensemble, change.time_ms});
   // On a shared ensemble, the author's other changes must not continue the run of this one.
   undo.sources_.back().via = "";
@@ -111,10 +135,10 @@ Result<void> DeploymentUndo::read(const Selection& selection) {
       TRY(ensembles_.znodes(kGlobalEnsemble));
       return failure(
           ExitCode::kNotFound,
-          "there is no ensemble " + name +
+          "these servers know no ensemble " + name +
               ". Connect to the global ensemble, where `topoctl status --cells` lists them");
     }
-    const auto done = read_part(ensemble, {options_.filter, ranges, options_.skips_changed});
+    const auto done = read_part(ensemble, request_in(ensemble, options_.filter, ranges));
     if (done) continue;
     unreached_.emplace(ensemble, done.error());
     if (done.error().code != ExitCode::kUnreachable || ensemble == kGlobalEnsemble ||
@@ -122,6 +146,9 @@ Result<void> DeploymentUndo::read(const Selection& selection) {
       return tl::unexpected(in_ensemble(ensemble, done.error()));
     }
   }
+  // A path or an author may leave nothing of some ensembles.
+  const auto is_excluded = [](const Targets& part) { return part.matches_nothing(part.end); };
+  if (!std::ranges::all_of(parts_, is_excluded)) parts_.remove_if(is_excluded);
   for (const VitessRoots::Root& root : ensembles_.roots().all) {
     const auto covers_root = [&](const Targets& part) {
       return part.ensemble == root.ensemble && part.has_target_below(root.path);
@@ -140,8 +167,12 @@ Result<void> DeploymentUndo::read(const Selection& selection) {
 
 Result<void> DeploymentUndo::read_part(const std::string& ensemble, UndoRequest request) {
   TRY(ensembles_.znodes(ensemble));
+  // The evidence about one global record can be in the others.
+  const std::string root = TRY(ensembles_.context().root());
+  const ChangeFilter scope =
+      is_below(request.filter.path, root) ? ChangeFilter{root, true} : request.filter;
   Targets targets(*this, ensemble, std::move(request));
-  targets.end = TRY(read_(ensemble, targets.request().filter, targets.request().since(), targets));
+  targets.end = TRY(read_(ensemble, scope, targets.request().since(), targets));
   parts_.insert(ensemble == kGlobalEnsemble ? parts_.begin() : parts_.end(), std::move(targets));
   return {};
 }
@@ -153,7 +184,7 @@ Result<void> DeploymentUndo::read_companions(const VitessRoots::Root& root) {
   const int64_t offset_ms = ensembles_.clock_offset_ms(root.ensemble);
   std::vector<PlacedChange> changes = sources_;
   CellChanges sink(root, offset_ms, changes);
-  UndoRequest request{{root.path, true}, {}, options_.skips_changed};
+  UndoRequest request = request_in(root.ensemble, {root.path, true}, {});
   const int64_t since_ms = command_start_ms(sources_.front()) + offset_ms - kClockSkewMaxMs;
   TRY(read_(root.ensemble, request.filter, {.time_ms = since_ms}, sink));
   std::set<Zxid> zxids;
@@ -172,12 +203,12 @@ Result<void> DeploymentUndo::read_companions(const VitessRoots::Root& root) {
   return {};
 }
 
-// Vitess rebuilds a copy from its source, and a vttablet registers itself again. A record that an
-// earlier run has restored may have changed before the last cell is reached.
+// Vitess rebuilds a copy from its source, and a vttablet registers itself and its shard again. A
+// record that an earlier run has restored may have changed before the last cell is reached.
 bool DeploymentUndo::is_harmless_conflict(const Targets& targets, const std::string& path) const {
   const auto name = ensembles_.roots().record_at(targets.ensemble, path);
   if (!name || sources_.empty()) return false;
-  if (name->cell.empty()) return targets.was_restored(path);
+  if (name->cell.empty() && name->type != "Shard") return targets.was_restored(path);
   return kind_of(name->type).kind == RecordKind::kDerived || targets.has_deleted(path);
 }
 
@@ -214,9 +245,11 @@ Result<DeploymentPlan> DeploymentUndo::plan() {
   return plan;
 }
 
-// The cells' records depend on the global ones, but not on each other.
+// A source is written before its copies, unless the plan restores shards.
 Result<void> DeploymentUndo::execute(DeploymentPlan& plan, const std::string& again) {
   const bool has_one_part = plan.parts.size() + plan.unfinished.size() == 1;
+  const bool restores_shards = !evidence_.deleted_shards.empty();
+  if (restores_shards) std::ranges::stable_sort(plan.parts, {}, turn_in_restoring_shards);
   std::set<std::string> finished;
   for (DeploymentPlan::Part& part : plan.parts) {
     Znodes& znodes = *TRY(ensembles_.znodes(part.ensemble));
@@ -230,12 +263,13 @@ Result<void> DeploymentUndo::execute(DeploymentPlan& plan, const std::string& ag
     std::string& what = done.error().what;
     what.erase(std::min(what.rfind(". " + again), what.size()));
     plan.unfinished.emplace(part.ensemble, done.error());
-    if (part.ensemble == kGlobalEnsemble) break;
+    if (restores_shards || part.ensemble == kGlobalEnsemble) break;
   }
   if (plan.unfinished.empty()) return {};
   const ExitCode code = plan.unfinished.begin()->second.code;
   for (const DeploymentPlan::Part& part : plan.parts) {
-    if (!part.is_done) plan.unfinished.emplace(part.ensemble, Failure(code, "not begun"));
+    if (!part.is_done && !part.is_empty())
+      plan.unfinished.emplace(part.ensemble, Failure(code, "not begun"));
   }
   std::vector<std::string> reasons;
   for (const auto& [ensemble, why] : plan.unfinished) {

@@ -22,7 +22,7 @@ struct DeploymentPlan {
     std::string ensemble;
     bool is_done = false;
   };
-  std::vector<Part> parts;  // the global ensemble comes first
+  std::vector<Part> parts;
   std::vector<LeftAlone> conflicts;
   RestoreVerdict verdict;                     // includes all skipped znodes
   std::string lock;                           // describes a lock that is in the way
@@ -67,6 +67,8 @@ class DeploymentUndo {
     Zxid end;
   };
 
+  [[nodiscard]] UndoRequest request_in(const std::string& ensemble, ChangeFilter filter,
+                                       std::vector<ZxidRange> ranges) const;
   [[nodiscard]] Result<void> read_part(const std::string& ensemble, UndoRequest request);
   [[nodiscard]] Result<void> read_companions(const VitessRoots::Root& root);
   [[nodiscard]] bool is_harmless_conflict(const Targets& targets, const std::string& path) const;

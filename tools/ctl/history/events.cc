@@ -106,6 +106,8 @@ class RecordKeys {
     } else if (is_update_ && is_shard) {
       keys_.offered.push_back("serve " + name_.name);
     }
+    if (name_.type == "VSchema" || name_.is_rules())
+      keys_.offered.push_back("rebuild " + change_.author());
     if (change_.lock) add_lock_keys(*change_.lock);
   }
 
@@ -157,6 +159,8 @@ class RecordKeys {
     if (is_update_ && changed_fact(name_.type, before_, after_) != nullptr) {
       keys_.sought.push_back({"serve " + name_.name, EventKey::kRepeated});
     }
+    if (name_.type == "SrvVSchema" && before_ == after_)
+      keys_.sought.push_back({"rebuild " + change_.author()});
     // A rebuild writes the same value into every cell.
     keys_.share(fmt::format("same {} {} {}", name_.noun, change_.author(),
                             std::hash<std::string>()(json_text(after_))),

@@ -39,7 +39,46 @@ struct HistoryRange {
   HistoryPoint until = {};
 };
 
-Result<HistoryRange> range_of(Context& context, const HistoryOptions& options) {
+// Removes the ensemble from a bound such as 0x16d000000005b@zone1, and returns it.
+std::string take_ensemble(const Ensembles& ensembles, std::string& bound) {
+  const size_t at = bound.starts_with("0x") ? bound.find('@') : std::string::npos;
+  if (at == std::string::npos || !ensembles.contains(bound.substr(at + 1))) return kGlobalEnsemble;
+  std::string name = bound.substr(at + 1);
+  bound.erase(at);
+  return name;
+}
+
+// A bound of the merged history. In the other ensembles, a zxid stands for the time of its write.
+class MergedBound {
+ public:
+  MergedBound(Ensembles& ensembles, std::string home, HistoryPoint point)
+      : ensembles_(ensembles), home_(std::move(home)), point_(point) {}
+
+  Result<HistoryPoint> in(const std::string& ensemble) {
+    if (ensemble == home_) return point_;
+    if (point_.time_ms == HistoryPoint().time_ms && (point_.is_time() || point_.zxid < Zxid()))
+      return point_;
+    if (time_ms_ == 0) time_ms_ = point_.is_time() ? point_.time_ms : TRY(time_of_write());
+    return HistoryPoint{.time_ms = time_ms_ - ensembles_.clock_offset_ms(home_) +
+                                   ensembles_.clock_offset_ms(ensemble)};
+  }
+
+ private:
+  Result<int64_t> time_of_write() {
+    Context context = ensembles_.context_of(home_);
+    const HistorySource source = TRY(open_history(context, "", {point_}));
+    const Past past = TRY(replay_to(source, point_, {"/", 0}));
+    return past.time_ms;
+  }
+
+  Ensembles& ensembles_;
+  const std::string home_;
+  const HistoryPoint point_;
+  int64_t time_ms_ = 0;
+};
+
+Result<HistoryRange> range_of(Context& context, const HistoryOptions& options,
+                              bool are_zxids_comparable) {
   HistoryRange range;
   auto& [since, until] = range;
   if (!options.since.empty()) since = TRY(point_of_option(context, "--since", options.since));
@@ -50,7 +89,8 @@ Result<HistoryRange> range_of(Context& context, const HistoryOptions& options) {
       since.is_time() && !(since.now_ms && last && last->time_ms >= since.time_ms);
   const auto next = parse_end(options.until, takes_next ? since.time_ms : 0, wall_ms());
   until = takes_next && next ? HistoryPoint{.time_ms = *next} : TRY(last);
-  if (since.is_time() ? until.time_ms < since.time_ms : until.zxid < since.zxid) {
+  if (since.is_time() ? until.time_ms < since.time_ms
+                      : are_zxids_comparable && until.zxid < since.zxid) {
     return failure(ExitCode::kUsage, "--until is earlier than --since: swap them");
   }
   return range;
@@ -115,33 +155,27 @@ class HistoryPrinter final : public ChangeSink {
     return {};
   }
 
-  Result<void> read_merged(Ensembles& ensembles, HistoryRange range) {
+  Result<void> read_merged(Ensembles& ensembles, MergedBound since, MergedBound until) {
     EventMerger merger(ensembles.roots(), [this](const auto& changes, const auto& events) {
       print_events(changes, events);
     });
     merger_ = &merger;
     std::map<std::string, Failure> missing;
-    const auto since_ms = options_.since.empty() ? 0 : time_of(range.since);
-    const auto until_ms = time_of(range.until);
     for (const std::string& name : ensembles_under(ensembles, options_.filter)) {
-      if (name == kGlobalEnsemble) continue;
-      const auto read_cell = [&]() -> Result<void> {
-        HistoryRange own{{.time_ms = TRY(since_ms)}, {.time_ms = TRY(until_ms)}};
-        const int64_t offset_ms = ensembles.clock_offset_ms(name);
-        if (!options_.since.empty()) own.since.time_ms += offset_ms;
-        if (!options_.until.empty()) own.until.time_ms += offset_ms;
-        merger.begin(name, offset_ms);
+      const auto read_one = [&]() -> Result<void> {
+        const HistoryRange own{TRY(since.in(name)), TRY(until.in(name))};
+        merger.begin(name, ensembles.clock_offset_ms(name));
         Context context = ensembles.context_of(name);
         return read(context, name, own);
       };
-      if (const auto done = read_cell(); !done) missing.emplace(name, done.error());
+      if (const auto done = read_one(); !done) missing.emplace(name, done.error());
     }
-    merger.begin(kGlobalEnsemble, 0);
-    auto done = read(context_, kGlobalEnsemble, range);
     merger.finish();
     merger_ = nullptr;
-    if (!done && undoable_ == 0) return done;
-    if (!done) code_ = missing.emplace(kGlobalEnsemble, done.error()).first->second.code;
+    if (const auto global = missing.find(kGlobalEnsemble); global != missing.end()) {
+      if (undoable_ == 0) return tl::unexpected(global->second);
+      code_ = global->second.code;
+    }
     for (const auto& [name, why] : missing)
       report_gap("the changes of " + name + " are missing: " + why.what);
     return {};
@@ -204,14 +238,6 @@ class HistoryPrinter final : public ChangeSink {
  private:
   [[nodiscard]] std::string label() const { return ensemble_.empty() ? "" : ensemble_ + ": "; }
 
-  // A zxid belongs to the global ensemble, and the cells are read from the time of that write.
-  Result<int64_t> time_of(HistoryPoint point) {
-    if (point.is_time()) return point.time_ms;
-    const HistorySource source = TRY(open_history(context_, "", {point}));
-    const Past past = TRY(replay_to(source, point, {"/", 0}));
-    return past.time_ms;
-  }
-
   void report_gap(const std::string& reason) {
     if (out_.is_json()) {
       out_.print_json_text(array_.element({{"operation", "gap"}, {"reason", reason}}));
@@ -252,6 +278,8 @@ class HistoryPrinter final : public ChangeSink {
     context_.show_progress("");
     const std::string time = time_text_ms(change.time_ms);
     std::string zxid = hex_number(change.zxid.value());
+    // Without its ensemble, a script would pass a cell's zxid to the global ensemble.
+    if (!ensemble.empty() && ensemble != kGlobalEnsemble) zxid += "@" + ensemble;
     const std::string author = change.author();
     const std::string& path = change.znode().path;
     if (out_.is_json()) {
@@ -268,7 +296,6 @@ class HistoryPrinter final : public ChangeSink {
       }
       return out_.print_json_text(array_.element(json));
     }
-    if (!ensemble.empty() && ensemble != kGlobalEnsemble) zxid += "@" + ensemble;
     if (out_.format() == Format::kText) {
       return out_.print_data(fmt::format("{}\t{}\t{}\t{}\t{}\t{}\n", time, zxid, change.operation(),
                                          escaped_field(path), escaped_field(author), change.via));
@@ -303,17 +330,22 @@ class HistoryPrinter final : public ChangeSink {
 
 Result<int> run_history(Context& context, const HistoryOptions& options) {
   const bool is_routed = options.data_dir.empty() && TRY(route_history(context));
-  const HistoryRange range = TRY(range_of(context, options));
   HistoryPrinter printer(context, options);
   const GlobalOptions& chosen = context.options();
   if (is_routed && options.filter.recursive && chosen.cell.empty() && !chosen.names_global &&
       !is_within(options.filter.path, context.root().value_or(kDefaultRoot))) {
     Ensembles ensembles(context);
     if (ensembles_under(ensembles, options.filter).size() > 1) {
-      TRY(printer.read_merged(ensembles, range));
+      HistoryOptions bare = options;
+      const std::string of_since = take_ensemble(ensembles, bare.since);
+      const std::string of_until = take_ensemble(ensembles, bare.until);
+      const HistoryRange range = TRY(range_of(context, bare, of_since == of_until));
+      TRY(printer.read_merged(ensembles, {ensembles, of_since, range.since},
+                              {ensembles, of_until, range.until}));
       return printer.finish(range);
     }
   }
+  const HistoryRange range = TRY(range_of(context, options, true));
   TRY(printer.read(context, "", range));
   return printer.finish(range);
 }

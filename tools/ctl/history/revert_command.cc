@@ -9,7 +9,7 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/history/recent_changes.h"
+#include "tools/ctl/history/evidence.h"
 #include "tools/ctl/history/rollback.h"
 #include "tools/ctl/history/undo.h"
 #include "tools/ctl/nodes/value.h"
@@ -87,33 +87,6 @@ struct Revert : Rollback {
   RestoreVerdict verdict;
 };
 
-// Finds out which of the reverted records a workflow or a reparent has written since.
-class EvidenceReader final : public ChangeSink {
- public:
-  static RecordEvidence read(Ensembles& ensembles, const Revert& revert, Zxid since,
-                             const RevertOptions& options) {
-    const auto is_global_record = [&](const ImportStep& step) {
-      const auto name = ensembles.roots().record_at(ensembles.selected(), step.path);
-      return name && name->cell.empty();
-    };
-    if (std::ranges::none_of(revert.plan.steps, is_global_record)) return {};
-    EvidenceReader reader;
-    const auto last = read_changes(ensembles.context(), options.past.data_dir, {options.path, true},
-                                   {since}, reader);
-    reader.evidence_.has_history =
-        reader.is_complete_ && last && *last && since <= (*last)->tree.state.applied;
-    return reader.evidence_;
-  }
-
-  void begins_late(int64_t /*time_ms*/, Zxid /*zxid*/) override { is_complete_ = false; }
-  void gap(const Error& /*why*/, Zxid /*after*/) override { is_complete_ = false; }
-  void changed(const PastChange& change) override { add_evidence(evidence_, change); }
-
- private:
-  RecordEvidence evidence_;
-  bool is_complete_ = true;
-};
-
 // Makes `wanted` agree with the parts of the present that must not be touched.
 void spare_present(Revert& revert, bool remove) {
   auto& wanted = revert.wanted.nodes;
@@ -157,9 +130,9 @@ Result<Revert> plan_revert(Ensembles& ensembles, Znodes& znodes, const Past& pas
   revert.kinds =
       find_changed_kinds(ensembles.context(), options.past.data_dir, revert.wanted, revert.there);
   revert.plan_steps(znodes, options.remove);
-  const RecordEvidence evidence =
-      EvidenceReader::read(ensembles, revert, past.tree.state.applied, options);
   const GuardedPlan guarded{ensembles.selected(), &revert.wanted, &revert.plan};
+  const RecordEvidence evidence =
+      read_evidence(ensembles, guarded, past.tree.state.applied, options.past.data_dir);
   revert.verdict = TRY(guard_records(ensembles, {guarded}, evidence, options.force));
   return revert;
 }
@@ -239,6 +212,9 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
   if (!revert.warning.empty()) context.warn(revert.warning);
   const auto allowed = announce(context, revert.verdict, options.force);
   if (!allowed && out.is_json()) report("", false);
+  if (!allowed && revert.verdict.refused.size() < revert.plan.steps.size()) {
+    out.note("the other records can be reverted by their own paths");
+  }
   TRY(allowed);
   if (!options.force) TRY(refuse_locks_in(ensembles, znodes, revert));
   if (options.dry_run) return report("would be reverted", false);

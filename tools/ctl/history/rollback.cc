@@ -52,8 +52,8 @@ void Rollback::plan_steps(Znodes& znodes, bool remove) {
     return;
   warning = fmt::format(
       "the plan changes the record of cell {}, but not the deployment's registry. Afterwards, "
-      "correct that with `topoctl cell update` or `topoctl cells adopt`, and run `topoctl doctor "
-      "--cells`",
+      "run `topoctl doctor --cells`, and correct a difference with `topoctl cell update` or "
+      "`topoctl cells adopt`",
       name_in(parent_of(cell->path)));
 }
 
@@ -147,14 +147,6 @@ Result<std::string> held_vitess_lock(Ensembles& ensembles, const RestoreVerdict&
   if (verdict.lockable.empty()) return "";
   Znodes& global = *TRY(ensembles.znodes(kGlobalEnsemble));
   return held_lock(global, {verdict.lockable.begin(), verdict.lockable.end()}, {});
-}
-
-void add_evidence(RecordEvidence& evidence, const PastChange& change) {
-  const std::string& path = change.znode().path;
-  if (change.lock && change.lock->is_of_workflow()) evidence.workflows[path] = *change.lock;
-  if (name_in(path) != "Shard") return;
-  const Json before = record_in("Shard", change.before.get());
-  if (!before.is_null()) evidence.last_shards[path] = before;
 }
 
 void print_plan_table(Context& context, const Table& table, bool asks) {

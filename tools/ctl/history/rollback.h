@@ -5,9 +5,8 @@
 #include <vector>
 
 #include "tools/ctl/archive/replay.h"
-#include "tools/ctl/history/changes.h"
 #include "tools/ctl/history/kinds.h"
-#include "tools/ctl/transfer/record_guard.h"
+#include "tools/ctl/history/record_guard.h"
 
 namespace topod::ctl {
 
@@ -47,9 +46,6 @@ struct Rollback {
                                                    const RestoreVerdict& verdict);
 // Fails if there is such a lock.
 [[nodiscard]] Result<void> refuse_lock(const Result<std::string>& held);
-
-// Notes what a change of the global ensemble means for the older values of its record.
-void add_evidence(RecordEvidence& evidence, const PastChange& change);
 
 // With -o json, a plan that is about to be confirmed goes to standard error.
 void print_plan_table(Context& context, const Table& table, bool asks);

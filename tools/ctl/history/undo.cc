@@ -235,7 +235,12 @@ class UndoTargets::Planner {
     // An undo writes the ACLs last, so an interruption can leave old data with the newer ACL.
     const bool is_half_undone = now != nullptr && before != nullptr && after != nullptr &&
                                 now->data == before->data && has_same_acl(*now, *after);
-    if (target.is_interleaved || !(is_half_undone || has_same_content(now, after)) ||
+    const auto& is_placeholder = undo_.request_.is_placeholder;
+    const bool replaces_placeholder = now != nullptr && before != nullptr && after == nullptr &&
+                                      !needs_same_znode && !target.was_undone && is_placeholder &&
+                                      is_placeholder(*now, *before);
+    if (target.is_interleaved ||
+        !(is_half_undone || replaces_placeholder || has_same_content(now, after)) ||
         (needs_same_znode && (now->stat.czxid != after->stat.czxid ||
                               now->stat.ephemeral_owner != after->stat.ephemeral_owner))) {
       if (target.later) return conflict(path, "has changed since: " + change_text(*target.later));

@@ -2,6 +2,7 @@
 // before the first of them, provided that nobody else has changed it since.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -20,6 +21,8 @@ struct UndoRequest {
   ChangeFilter filter;
   std::vector<ZxidRange> ranges;  // not empty
   bool skips_changed = false;
+  // Says whether the znode that has replaced a deleted one may be overwritten without a conflict.
+  std::function<bool(const ExportedNode& now, const ZnodeImage& deleted)> is_placeholder = {};
 
   [[nodiscard]] Zxid first() const { return ranges.front().first; }
   [[nodiscard]] Zxid last() const { return ranges.back().last; }
@@ -53,6 +56,10 @@ class UndoTargets : public ChangeSink {
 
   [[nodiscard]] const UndoRequest& request() const { return request_; }
   [[nodiscard]] bool has_target_below(const std::string& path) const;
+  // Whether the history has all ranges, and the filter excludes all their changes.
+  [[nodiscard]] bool matches_nothing(Zxid end) const {
+    return targets_.empty() && missing_.empty() && request_.last() <= end;
+  }
   // Whether the selected changes have deleted this znode.
   [[nodiscard]] bool has_deleted(const std::string& path) const;
   // Whether a later change has brought the old value of this deleted znode back.

@@ -120,6 +120,10 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
   const Selection selection = TRY(parse_selection(options.range));
   if (selection.contains("")) TRY(context.route());
   Ensembles ensembles(context);
+  const bool has_cell = !context.options().cell.empty() || context.options().names_global;
+  if (has_cell && selection.size() > selection.count("") + selection.count(ensembles.selected())) {
+    return failure(ExitCode::kUsage, "the zxids name another ensemble than --cell: remove --cell");
+  }
   const auto read = [&](const std::string& name, const ChangeFilter& filter, HistoryPoint since,
                         ChangeSink& sink) -> Result<Zxid> {
     Context own = ensembles.context_of(name);

@@ -1,4 +1,4 @@
-// Commands that take subtrees from one place to another: export, import, copy, diff.
+// Commands that read whole subtrees: export and diff.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -7,14 +7,9 @@
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
-#include "tools/ctl/nodes/inheritance.h"
-#include "tools/ctl/nodes/sequence.h"
 #include "tools/ctl/nodes/value.h"
-#include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/transfer/compare.h"
 #include "tools/ctl/transfer/importer.h"
-#include "tools/ctl/transfer/record_guard.h"
-#include "tools/ctl/transfer/restore.h"
 #include "tools/ctl/transfer/source.h"
 
 namespace topod::ctl {
@@ -95,191 +90,6 @@ Result<int> run_export(Context& context, const ExportOptions& options) {
                               {"atOneZxid", result.at_one_zxid}});
   }
   return kDone;
-}
-
-// ---- import and copy ---------------------------------------------------------------------------
-
-struct ImportCommandOptions {
-  std::string from;
-  std::string to;
-  bool dry_run = false;
-  bool fuzzy = false;
-  bool other_ensemble = false;
-  bool force = false;
-  ImportOptions import;
-};
-
-void declare_import_flags(CLI::App& app, ImportCommandOptions& options) {
-  app.add_flag("-n,--dry-run", options.dry_run, "show what would be done, and change nothing");
-  app.add_flag("--overwrite", options.import.overwrite, "replace data and ACLs that differ");
-  app.add_flag("--delete", options.import.remove, "remove znodes that the source does not have");
-  app.add_flag("--other-ensemble", options.other_ensemble, kOtherEnsembleHelp);
-  app.add_flag("--force", options.force, "also write old values over facts about a running Vitess");
-}
-
-void declare_import(CLI::App& app, ImportCommandOptions& options) {
-  app.add_option("file", options.from, "output of export or etcdctl: a file, a directory, or -")
-      ->type_name(kFileType)
-      ->required();
-  takes_paths(app.add_option("path", options.to, "destination path (default: the exported path)"));
-  declare_import_flags(app, options);
-}
-
-void declare_copy(CLI::App& app, ImportCommandOptions& options) {
-  app.add_option("from", options.from, "/path, SERVERS/path, CONTEXT:/path or CELL:/path")
-      ->type_name("SOURCE")
-      ->required();
-  app.add_option("to", options.to, "destination, in the same forms as the source")
-      ->type_name("TARGET")
-      ->required();
-  declare_import_flags(app, options);
-  app.add_flag("--fuzzy", options.fuzzy, "continue even if the source keeps changing");
-}
-
-std::string plan_summary(const ImportPlan& plan, size_t counted_up) {
-  size_t counts[4] = {};
-  for (const ImportStep& step : plan.steps) ++counts[static_cast<size_t>(step.kind)];
-  std::string counted;
-  if (counted_up > 0) {
-    counted = ", sequence counters advanced: " + std::to_string(counted_up);
-  }
-  std::string kept;
-  if (!plan.kept.empty()) {
-    kept = ", " + std::to_string(plan.kept.size()) +
-           " kept: ephemerals and their ancestors, such as " + plan.kept.front();
-  }
-  return std::to_string(counts[0]) + " created, " + std::to_string(counts[1]) + " updated, " +
-         std::to_string(counts[2]) + " ACLs set, " + std::to_string(counts[3]) + " removed, " +
-         std::to_string(plan.unchanged) + " unchanged, " + std::to_string(plan.ephemerals) +
-         " ephemerals skipped" + counted + kept;
-}
-
-// What protects whatever does not bring its own access control list along.
-Result<Acls> place_acls(Context& context, const Exported& wanted, Znodes& znodes,
-                        const std::string& target) {
-  const bool has_parent = TRY(znodes.is_there(std::string(parent_of(target))));
-  const bool all_have_some = std::all_of(wanted.nodes.begin(), wanted.nodes.end(),
-                                         [](const auto& one) { return one.second.has_acls; });
-  return has_parent && all_have_some ? znodes.own_acls() : inherited_acls(context, znodes, target);
-}
-
-// An export that shares a znode with its target holds that tree's old values. The values of another
-// ensemble are current, as in a migration.
-bool is_own_past(const Exported& wanted, const Exported& there) {
-  return std::ranges::any_of(wanted.nodes, [&](const auto& one) {
-    const auto now = there.nodes.find(one.first);
-    const Stat& then = one.second.stat;
-    return now != there.nodes.end() && then.czxid != 0 && then.czxid == now->second.stat.czxid &&
-           then.ctime_ms == now->second.stat.ctime_ms;
-  });
-}
-
-Result<RestoreVerdict> guard_import(Context& context, const Source& target, const Exported& wanted,
-                                    ImportPlan& plan, bool force) {
-  Context own = TRY(context_of(context, target));
-  Ensembles ensembles(own);
-  return guard_records(ensembles, {{ensembles.selected(), &wanted, &plan}}, {}, force);
-}
-
-// `source` is null for a file.
-Result<int> bring(Context& context, Exported wanted, const Znodes* source, const Source& place,
-                  const ImportCommandOptions& options) {
-  const std::string& target = place.path;
-  Znodes& znodes = *TRY(connect(context, place));
-  TRY(must_be_same_cluster(context, options.from, wanted.cluster, znodes, options.other_ensemble));
-  const auto there = TRY(read_target(znodes, target));
-  make_leased_parents_directories(wanted, there, options.import.remove);
-  const auto above = TRY(place_acls(context, wanted, znodes, target));
-  take_acls_of_place(wanted, there, above);
-  ImportPlan plan = plan_import(wanted, there, target, options.import);
-  RestoreVerdict verdict;
-  const auto is_record = [](const ImportStep& step) {
-    return record_type_of(step.path).has_value();
-  };
-  if (plan.conflicts.empty() && std::ranges::any_of(plan.steps, is_record) &&
-      ((source == &znodes && !there.nodes.empty()) || is_own_past(wanted, there))) {
-    verdict = TRY(guard_import(context, place, wanted, plan, options.force));
-  }
-  Json json = plan_json(plan, !options.dry_run);
-  add_verdict(json, verdict);
-  if (options.dry_run) context.out().print(plan_table(plan), json);
-  context.out().flush();
-  TRY(announce(context, verdict, options.force));
-  if (options.dry_run) {
-    for (const ImportCount& count : plan.counts) {
-      if (count.next - count.before <= kCountedUpMax) continue;
-      context.warn(low_count_text(count, kTooFarToCount));
-    }
-    return plan.conflicts.empty() ? kDone : static_cast<int>(ExitCode::kConflict);
-  }
-  if (!plan.conflicts.empty()) {
-    return failure(ExitCode::kConflict,
-                   std::to_string(plan.conflicts.size()) +
-                       " znodes already exist with different content, starting with " +
-                       plan.conflicts.front() +
-                       "; nothing was done. See --dry-run and --overwrite");
-  }
-  const auto left = TRY(execute(znodes, plan, wanted, above,
-                                "Run the same command again to continue (import and copy need "
-                                "--overwrite if they were setting ACLs)"));
-  for (const ImportStep& step : plan.steps) {
-    // Only a backup tells that the znode was persistent.
-    if (!wanted.is_backup || step.kind != ImportStep::Kind::kUpdate) continue;
-    if (step.path == "/" ||
-        !may_update_container(wanted.nodes.at(step.relative), there.nodes.at(step.relative))) {
-      continue;
-    }
-    const auto made = make_persistent(znodes, step.path, context.timeout_ms());
-    if (!made) context.warn(possible_container_text(step.path, made.error().what));
-  }
-  json["lowCounts"] = Json::array();
-  for (const ImportLeft& one : left) {
-    json["lowCounts"].push_back({{"path", one.count.path}, {"next", one.count.before}});
-  }
-  const size_t counted_up = plan.counts.size() - left.size();
-  context.out().print_done(target + ": " + plan_summary(plan, counted_up), json);
-  for (const ImportLeft& one : left) context.warn(low_count_text(one.count, one.why));
-  return kDone;
-}
-
-Result<int> run_import(Context& context, const ImportCommandOptions& options) {
-  auto wanted = TRY(read_export(options.from));
-  if (const std::string trouble = acl_trouble(wanted); !trouble.empty()) {
-    return failure(ExitCode::kUsage, options.from + ": " + trouble + "; nothing was done");
-  }
-  const std::string target = options.to.empty() ? wanted.root : options.to;
-  if (const std::string trouble = path_trouble(target); !trouble.empty()) {
-    return failure(ExitCode::kUsage, trouble);
-  }
-  for (const auto& [relative, node] : wanted.nodes) {
-    const std::string trouble = node.is_ephemeral ? "" : hash_trouble(node.acls);
-    if (trouble.empty()) continue;
-    context.warn(path_below(target, relative) + ": " + trouble);
-    break;  // one such entry stands in many lists
-  }
-  return bring(context, std::move(wanted), nullptr, {Source::Kind::kHere, "", target}, options);
-}
-
-Result<int> run_copy(Context& context, const ImportCommandOptions& options) {
-  const auto target = TRY(find_source(context, options.to));
-  if (target.kind == Source::Kind::kFile) {
-    return failure(ExitCode::kUsage,
-                   options.to + " is not a path on a server; to write a file, use export");
-  }
-  if (const std::string trouble = path_trouble(target.path); !trouble.empty()) {
-    return failure(ExitCode::kUsage, trouble);
-  }
-  const auto from = TRY(find_source(context, options.from));
-  TRY(check_cell(context, from, target));
-  if (options.fuzzy && from.kind == Source::Kind::kFile) {
-    return failure(ExitCode::kUsage, options.from + " is a file and cannot change: remove --fuzzy");
-  }
-  auto wanted = TRY(read_source(context, from, options.fuzzy));
-  if (const std::string trouble = acl_trouble(wanted); !trouble.empty()) {
-    return failure(ExitCode::kForbidden, trouble + "; nothing was done");
-  }
-  const Znodes* source = from.kind == Source::Kind::kFile ? nullptr : TRY(connect(context, from));
-  return bring(context, std::move(wanted), source, target, options);
 }
 
 // ---- diff --------------------------------------------------------------------------------------
@@ -425,34 +235,6 @@ std::vector<Command> transfer_commands() {
        "topoctl export --decode /vitess/global | jq '.znodes[] | select(.type == \"Shard\")'\n"
        "topoctl export --dir /vitess ./vitess && git -C ./vitess init",
        reading(declare_export, run_export)},
-      {"import", group::kCopies, "load the output of export or etcdctl into a server",
-       "Nothing is done if a znode exists with different content, unless you give --overwrite.\n"
-       "Znodes get new versions and timestamps, because clients cannot set them; `topoctl "
-       "restore`\n"
-       "preserves them. Ephemeral znodes are skipped, and --delete keeps them and their "
-       "ancestors.\n"
-       "Containers and TTL nodes keep their type if they come from a backup, and become "
-       "persistent\n"
-       "if they come from export. Sequence counters are carried over; if a counter is more than a\n"
-       "million ahead, a warning gives the number that is used instead.\n\n"
-       "From etcd, import reads the output of `etcdctl get --prefix PATH -w json` and skips keys\n"
-       "with a lease. The exported path is the deepest one that all keys share.",
-       "topoctl import --dry-run vitess.json\n"
-       "topoctl import vitess.json /vitess-copy\n"
-       "etcdctl get --prefix /vitess -w json | topoctl import -\n"
-       "topoctl import --overwrite --delete ./vitess",
-       with_options(declare_import, run_import)},
-      {"copy", group::kCopies, "copy a subtree within a server or to another one",
-       "Works like export followed by import: ephemeral znodes are skipped, and containers and "
-       "TTL\n"
-       "nodes become persistent unless they come from a backup. Requires credentials that can "
-       "read\n"
-       "the ACLs unmasked.",
-       "topoctl copy /vitess/global /vitess/global-before\n"
-       "topoctl copy old1:2181,old2:2181/vitess production:/vitess --dry-run\n"
-       "topoctl copy old1:2181/vitess production:/vitess --overwrite && \\\n"
-       "    topoctl diff old1:2181/vitess production:/vitess",
-       with_options(declare_copy, run_copy)},
       {"diff", group::kCopies, "compare two subtrees; the exit code is 7 if they differ",
        "Compares data and ACLs, but not versions or timestamps. Sequence counters are compared\n"
        "only with --counts. masked-acl means that the ACLs may or may not be equal: their hashes\n"

@@ -6,7 +6,6 @@ ctl_sources += files(
   'from_zookeeper.cc',
   'importer.cc',
   'new_data_dir.cc',
-  'record_guard.cc',
   'restore.cc',
   'source.cc',
   'spool.cc',

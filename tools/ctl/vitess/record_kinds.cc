@@ -40,10 +40,15 @@ constexpr const char* kRestartAdvice =
     "Restart the vttablet {tablet}, which writes its own records";
 constexpr const char* kServingAdvice =
     "Use Reshard reversetraffic, or else SetShardIsPrimaryServing and RebuildKeyspaceGraph. To "
-    "find the workflow, run vtctldclient GetWorkflows {keyspace}";
+    "find the workflow, run vtctldclient GetWorkflows {name}";
 
 // The first matching row counts. Routing rules and VSchemas are facts if a workflow wrote them.
 constexpr FieldKind kFieldKinds[] = {
+    {"CellInfo", "server_address", RecordKind::kFact, "where Vitess's processes reach the cell",
+     "If they can connect to the old address, run vtctldclient UpdateCellInfo "
+     "--server-address={value} {name}"},
+    {"CellInfo", "root", RecordKind::kFact, "where the cell's tablets have registered",
+     "To change it, run vtctldclient UpdateCellInfo --root={value} {name}"},
     {"Keyspace", "sidecar_db_name", RecordKind::kFact, "where the tablets keep Vitess's own tables",
      "Vitess cannot change that in an existing keyspace"},
     {"Shard", "primary_alias", RecordKind::kFact, "which tablet is the primary", kReparentAdvice},
@@ -57,7 +62,7 @@ constexpr FieldKind kFieldKinds[] = {
     {"Shard", "vtorc_state", RecordKind::kIntent},
     {"Shard", "", RecordKind::kFact, "the term of the primary", kReparentAdvice},
     {"Tablet", "type", RecordKind::kFact, "the role that the tablet's MySQL has",
-     "To change it, run vtctldclient ChangeTabletType {tablet} {type}"},
+     "To change it, run vtctldclient ChangeTabletType {tablet} {value}"},
     {"Tablet", "tags", RecordKind::kIntent},
     {"Tablet", "", RecordKind::kFact, "where a vttablet is running", kRestartAdvice},
     {"ShardReplication", "", RecordKind::kFact, "which tablets the shard has",
@@ -67,7 +72,7 @@ constexpr FieldKind kFieldKinds[] = {
     {"SrvVSchema", "", RecordKind::kDerived},
     {kLockRecord, "", RecordKind::kFact, "that a process holds a lock",
      "Repeat the Vitess command, which takes its own lock"},
-    // Keyspace, VSchema, the four kinds of rules, CellInfo and CellsAlias.
+    // Keyspace, VSchema, the four kinds of rules, and CellsAlias.
     {"", "", RecordKind::kIntent}};
 
 // The result has the root that precedes the record's pattern. Its cell is the root's last
@@ -137,6 +142,18 @@ const FieldKind* changed_fact(RecordType type, const Json& one, const Json& othe
 
 Json record_or_null(RecordType type, std::string_view data) {
   return decode_record(type, data).value_or(Json());
+}
+
+bool is_placeholder(RecordType type, const Json& now, const Json& deleted) {
+  if (now.is_null()) return false;
+  if (type == "ShardReplication")
+    return std::ranges::includes(listed_tablets(deleted), listed_tablets(now));
+  Json news = now;
+  news.erase("is_primary_serving");  // a new shard serves unless it overlaps another
+  for (const auto& [field, value] : deleted.items()) {
+    if (field_of(now, field) == value) news.erase(field);
+  }
+  return news.empty() && (type == "Keyspace" || type == "VSchema" || type == "Shard");
 }
 
 CopiedParts copied_parts(RecordType type, const std::string& keyspace, const Json& record) {

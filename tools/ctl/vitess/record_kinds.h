@@ -58,7 +58,7 @@ struct FieldKind {
   std::string_view field;  // empty for all fields that no earlier row names
   RecordKind kind;
   const char* meaning = "";
-  // How Vitess changes a fact. The arguments {keyspace}, {shard}, {tablet} and {type} are
+  // How Vitess changes a fact. The arguments {name}, {shard}, {tablet} and {value} are
   // available.
   const char* advice = "";
 };
@@ -69,6 +69,10 @@ struct FieldKind {
 
 // The decoded record, or null if the data is corrupt.
 [[nodiscard]] Json record_or_null(RecordType type, std::string_view data);
+
+// A starting vttablet creates the records that it misses. Returns whether `now` is such a record,
+// and says nothing that the deleted one does not.
+[[nodiscard]] bool is_placeholder(RecordType type, const Json& now, const Json& deleted);
 
 // The values that Vitess copies into the cells. A source and its copy give the same keys and texts:
 // "keyspace NAME", "vschema NAME", "throttler NAME" and "rules TYPE". Empty values are left out.

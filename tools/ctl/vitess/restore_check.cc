@@ -90,8 +90,8 @@ std::string rebuild_command(const std::string& part) {
 }
 
 std::string workflow_refusal(const VitessLock& lock, const char* kind) {
-  const std::string why = "was written by " + lock.action +
-                          " of a workflow, and the old value would not move the rows back. ";
+  const std::string why = "belongs to a workflow that has run " + lock.action +
+                          ", and the old value would not move the rows back. ";
   const bool is_switch = lock.action.starts_with("Switch");
   if (!is_switch && lock.action != "MoveTablesCreate") {
     return why + "That workflow has ended, so create a new one with vtctldclient " + kind;
@@ -126,8 +126,12 @@ class RestoreCheck {
       }
     }
     if (verdict_.skipped.size() == writes.size() && evidence_.undone_parts.empty() &&
-        evidence_.restored_shards.empty()) {
+        evidence_.deleted_shards.empty()) {
       verdict_.refused.swap(verdict_.skipped);
+    }
+    if (verdict_.refused.empty() && !unregistered_.empty()) {
+      verdict_.next_steps = {fmt::format("restart these vttablets, so that they register again: {}",
+                                         fmt::join(unregistered_, ", "))};
     }
     return std::move(verdict_);
   }
@@ -162,11 +166,14 @@ class RestoreCheck {
     if (type == "Shard") return why_not_shard(write);
     if (type == "ShardReplication") return why_not_tablet_list(write);
     if (type == "SrvKeyspace") {
-      return keeps_serving(write) ? "" : fact_text(kind_of(type, "partitions"), write);
+      return write.now.is_null() || keeps_serving(write)
+                 ? ""
+                 : fact_text(kind_of(type, "partitions"), write);
     }
     if (type == "VSchema" || type == "SrvVSchema" || write.name.is_rules()) {
       return why_not_routing(write);
     }
+    if (type == "CellInfo" && !may_have_tablets(write.name.name)) return "";
     if (write.wanted.is_null()) return why_not_removal(write);
     const FieldKind* fact = changed_fact(type, write.now, write.wanted);
     return fact == nullptr || write.now.is_null() ? "" : fact_text(*fact, write);
@@ -180,11 +187,16 @@ class RestoreCheck {
                               fact.field == "tablet_controls" ? "MoveTables" : "Reshard");
     }
     return fmt::format("records {}, and an old value would not make that true. ", fact.meaning) +
-           fmt::format(fmt::runtime(fact.advice),
-                       fmt::arg("keyspace", shell_operand(write.name.name)),
+           fmt::format(fmt::runtime(fact.advice), fmt::arg("name", shell_operand(write.name.name)),
                        fmt::arg("shard", shell_operand(shard_id_of(write))),
                        fmt::arg("tablet", tablet.empty() ? "ALIAS" : shell_word(tablet)),
-                       fmt::arg("type", shell_word(string_of(write.wanted, "type"))));
+                       fmt::arg("value", shell_word(string_of(write.wanted,
+                                                              std::string(fact.field).c_str()))));
+  }
+
+  [[nodiscard]] bool may_have_tablets(const std::string& cell) const {
+    const CellView& view = entry_of(after_.cells, cell);
+    return !view.tablets.empty() || (!view.unreadable.empty() && !after_.keyspaces.empty());
   }
 
   [[nodiscard]] std::string why_not_removal(const RecordWrite& write) const {
@@ -192,8 +204,8 @@ class RestoreCheck {
     if (name.type == "Keyspace" && !entry_of(after_.keyspaces, name.name).shards.empty()) {
       return "is needed by the keyspace's shards. Use vtctldclient DeleteKeyspace";
     }
-    if (name.type == "CellInfo" && !entry_of(after_.cells, name.name).tablets.empty()) {
-      return "is needed by the cell's tablets. Use vtctldclient DeleteTablets first";
+    if (name.type == "CellInfo") {
+      return "is needed while the cell may have tablets. Use vtctldclient DeleteCellInfo";
     }
     return "";
   }
@@ -214,16 +226,30 @@ class RestoreCheck {
     // A tablet without a shard takes part in no failover.
     if (shard.path.empty() && !now_.root.empty()) return "";
     if (write.wanted.is_null()) return fact_text(kind_of("ShardReplication"), write, alias);
-    if (!returns_with_shard(write, id)) return fact_text(kind_of("Tablet"), write, alias);
+    const bool returns = returns_with_shard(write, id);
+    if (!returns && !evidence_.deleted_shards.contains(id))
+      return fact_text(kind_of("Tablet"), write, alias);
     const Record& list = entry_of(entry_of(after_.cells, write.name.cell).replications, id);
     const bool is_former_primary =
         is_primary && !shard.path.empty() && alias_of(shard.value, "primary_alias") != alias;
-    if (is_former_primary || (!list.path.empty() && !listed_tablets(list.value).contains(alias))) {
+    if (!returns || is_former_primary ||
+        (!list.path.empty() && !listed_tablets(list.value).contains(alias))) {
       verdict_.skipped.push_back(
-          {write.path, "no longer fits its shard. If the tablet is needed, restart its vttablet",
+          {write.path, "no longer fits its shard, which has changed since", write.ensemble});
+      unregistered_.insert(alias);
+    } else if (lacks_primary(id)) {
+      verdict_.skipped.push_back(
+          {write.path,
+           "waits for the record of its primary, or VTOrc could promote a tablet that lacks rows. "
+           "Repeat the command once that record is back",
            write.ensemble});
     }
     return "";
+  }
+
+  [[nodiscard]] bool lacks_primary(const std::string& id) const {
+    const std::string primary = alias_of(shard_by_id(after_, id).value, "primary_alias");
+    return !primary.empty() && !entry_of(tablets_, id).contains(primary);
   }
 
   [[nodiscard]] std::string primary_after(const std::string& id) const {
@@ -233,11 +259,19 @@ class RestoreCheck {
     return "";
   }
 
+  [[nodiscard]] bool replaces_placeholder(const std::string& id) const {
+    const Record& now = shard_by_id(now_, id);
+    const Json& deleted = entry_of(evidence_.last_shards, now.path);
+    return shard_by_id(after_, id).value == deleted && evidence_.deleted_shards.contains(id) &&
+           is_placeholder("Shard", now.value, deleted);
+  }
+
   // DeleteTablets leaves the cell's tablet list, and DeleteShards does not. A Shard that is
   // unchanged since its creation has been restored, or has never had a primary.
   [[nodiscard]] bool returns_with_shard(const RecordWrite& tablet, const std::string& id) const {
     const Record& shard = shard_by_id(now_, id);
-    if (evidence_.restored_shards.contains(id) || (shard.path.empty() && !now_.root.empty())) {
+    if (evidence_.restored_shards.contains(id) || replaces_placeholder(id) ||
+        (shard.path.empty() && !now_.root.empty())) {
       return true;
     }
     return shard.stat.mzxid == shard.stat.czxid &&
@@ -262,6 +296,11 @@ class RestoreCheck {
       return "is needed by the shard's tablets. Use vtctldclient DeleteShards";
     }
     const std::string primary = alias_of(write.wanted, "primary_alias");
+    if (replaces_placeholder(write.name.shard_id())) {
+      if (!lacks_primary(write.name.shard_id())) return "";
+      return "would let VTOrc elect a primary without " + primary +
+             ", whose record cannot be restored now. Repeat the command when its cell is back";
+    }
     if (!write.now.is_null()) {
       const FieldKind* fact = changed_fact("Shard", write.now, write.wanted);
       return fact == nullptr ? "" : fact_text(*fact, write, primary);
@@ -292,7 +331,7 @@ class RestoreCheck {
   // switched.
   [[nodiscard]] bool keeps_serving(const RecordWrite& write) const {
     if (changed_fact("SrvKeyspace", write.now, write.wanted) == nullptr) return true;
-    if (now_.root.empty()) return write.now.is_null();
+    if (now_.root.empty()) return false;
     const auto& shards = entry_of(after_.keyspaces, write.name.name).shards;
     const Names serving = serving_shards(after_, write.name.name);
     if (shards.empty()) return true;
@@ -320,6 +359,14 @@ class RestoreCheck {
     if (evidence_.workflows.contains(write.path)) {
       return workflow_refusal(evidence_.workflows.at(write.path), "MoveTables");
     }
+    // MoveTables adds its tables to the target's VSchema before it takes its locks.
+    for (const auto& [path, lock] : evidence_.workflows) {
+      const bool has_moved_tables =
+          name_in(path).ends_with("Rules") && lock.action != "DropTargets";
+      if (has_moved_tables && lock.keyspace == write.name.name && drops_table(write)) {
+        return workflow_refusal(lock, "MoveTables");
+      }
+    }
     if (write.now.contains("sharded") && !write.wanted.contains("sharded") &&
         serving_shards(after_, write.name.name).size() > 1) {
       return "would no longer be sharded, although the rows are in several shards. Use "
@@ -329,6 +376,13 @@ class RestoreCheck {
     if (table.empty()) return "";
     return "would send queries to " + table +
            ", from which a workflow has moved them. Use vtctldclient MoveTables reversetraffic";
+  }
+
+  static bool drops_table(const RecordWrite& write) {
+    Json tables = field_of(write.now, "tables");
+    for (const auto& [table, definition] : field_of(write.wanted, "tables").items())
+      tables.erase(table);
+    return !tables.empty();
   }
 
   static bool changes_rules(const RecordWrite& write) {
@@ -371,6 +425,13 @@ class RestoreCheck {
 
   void skip_stale_copy(const RecordWrite& write) {
     if (write.name.type == "SrvKeyspace" && !after_.keyspaces.contains(write.name.name)) return;
+    if (write.name.type == "SrvKeyspace" && !keeps_serving(write)) {
+      return verdict_.skipped.push_back(
+          {write.path,
+           "would not name the shards that serve. To create it, run " +
+               rebuild_command("throttler " + write.name.name),
+           write.ensemble});
+    }
     for (const auto& [part, text] : changed_parts(write.name, write.now, write.wanted)) {
       if (text == entry_of(sources_, part)) continue;
       return verdict_.skipped.push_back(
@@ -387,6 +448,7 @@ class RestoreCheck {
   const RecordEvidence& evidence_;
   const CopiedParts sources_;     // of `after_`
   const TabletsByShard tablets_;  // of `after_`
+  Names unregistered_;            // the skipped tablets that must write their own records
   RestoreVerdict verdict_;
 };
 
@@ -448,6 +510,13 @@ std::vector<std::string> steps_after_restore(const Topology& after,
     if (name.cell.empty()) changed.merge(changed_parts(name, write.now, write.wanted));
     if (write.now.is_null() && name.type == "Shard") shards.insert(name.shard_id());
     if (write.now.is_null() && name.type == "Tablet") shards.insert(place_of(write.wanted));
+    if (write.now.is_null() && write.wanted.contains("primary_alias") &&
+        !evidence.last_shards.contains(write.path)) {
+      steps.push_back(
+          fmt::format("first make sure that {} has the newest rows of {}: the history cannot "
+                      "confirm that it was the last primary",
+                      alias_of(write.wanted, "primary_alias"), name.shard_id()));
+    }
     if (changes_primary_vindex(write) && serving_shards(after, name.name).size() > 1) {
       steps.push_back("look for the rows that were inserted into " + name.name +
                       " under its other primary vindex: they stay on the shards that it chose");

@@ -20,14 +20,16 @@ struct RecordWrite {
   Json wanted;  // null if the plan removes or corrupts the record
 };
 
-// What the global ensemble's history says about the time since the old values were current.
+// What the history says about the time since the old values were current.
 struct RecordEvidence {
   bool has_history = false;
+  bool knows_old_values = false;  // one of the old values belongs to a znode of this history
   std::map<std::string, VitessLock> workflows;  // the last workflow that wrote each path
-  std::map<std::string, Json> last_shards;      // each Shard before its last change, by path
+  std::map<std::string, Json> last_shards;      // each deleted or corrupted Shard, by path
   // An earlier run of the same undo may have written the global part of these two already.
   CopiedParts undone_parts;
   std::set<std::string> restored_shards;
+  std::set<std::string> deleted_shards;  // by the undone changes
 };
 
 struct LeftAlone {

@@ -143,12 +143,11 @@ class RoutingCheck {
       }
     }
     if (first_fault.empty()) return;
-    findings_.push_back(
-        {Severity::kProblem, topology_.rules.at(field).path, first_fault,
-         fmt::format(
-             "correct the rules, or drop the faulty ones ({} of {}): vtctldclient {} --rules {}",
-             rules(field).size() - kept.size(), rules(field).size(), command,
-             json_word({{"rules", kept}}))});
+    findings_.push_back({Severity::kProblem, topology_.rules.at(field).path, first_fault,
+                         fmt::format("undo a mistaken deletion, correct the rules, or drop the "
+                                     "faulty ones ({} of {}): vtctldclient {} --rules {}",
+                                     rules(field).size() - kept.size(), rules(field).size(),
+                                     command, json_word({{"rules", kept}}))});
   }
 
   [[nodiscard]] std::string fault_of_table(const Json& vschema, const Json& table) const {

@@ -18,9 +18,9 @@ async function reload_if_changed() {
   const scope = {ensemble: 'global', path: common_root(), recursive: true};
   const cause = JSON.stringify([scope.path, state.events.find((one) => one.kind === 'write')]);
   if (recent.is_loading || cause === recent.cause || !state.findings || !state.cells.length) return;
-  Object.assign(recent, {cause, is_loading: true});
+  Object.assign(recent, {cause, is_loading: true, is_waiting: !recent.scope});
   const answer = await get('recent', {...scope, recursive: 1, since: PERIOD_S}).catch(() => ({}));
-  Object.assign(recent, {scope, groups: answer.groups ? answer.groups.filter((group) => group.title) : null});
+  Object.assign(recent, {scope, is_waiting: false, groups: answer.groups ? answer.groups.filter((group) => group.title) : null});
   changed();
   setTimeout(() => {
     recent.is_loading = false;
@@ -55,6 +55,7 @@ export function recent_changes() {
     'section',
     {class: 'events'},
     h('h2', {class: 'heading'}, 'Recent changes', h('a', {class: 'goto', href: '#/history'}, 'Full history')),
-    h('ol', {}, entries.sort((a, b) => b.at - a.at).slice(0, ENTRIES_MAX).map((one) => one.item)),
+    recent.is_waiting ? h('p', {class: 'dim', role: 'status', key: 'status'}, 'Loading the history…') : null,
+    h('ol', {key: 'list'}, entries.sort((a, b) => b.at - a.at).slice(0, ENTRIES_MAX).map((one) => one.item)),
   );
 }

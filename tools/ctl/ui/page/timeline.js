@@ -116,6 +116,7 @@ function group_item(shown, group, index) {
       ' ago) by ',
       h('b', {class: 'author'}, group.author || 'the server'),
       SOURCES[group.via] ? ` (${SOURCES[group.via]})` : '',
+      group.title ? '' : ` in ${group.changes[0].ensemble}`,
     ),
     h(
       'button',

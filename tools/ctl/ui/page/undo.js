@@ -110,6 +110,7 @@ function content(undo) {
   const can_run = plan && plan.count > 0 && !plan.refusal && !undo.is_busy;
   return [
     h('h2', {}, 'Undo these changes?'),
+    undo.title ? h('p', {}, sentence(undo.title)) : null,
     problems.map(problem),
     plan ? [refusal_view(plan), next_steps(plan)] : null,
     plan
@@ -134,8 +135,8 @@ function content(undo) {
 }
 
 // `request` selects the changes, as POST /api/undo expects it.
-function ask_to_undo(request, on_done) {
-  const undo = {request: {...request, skipChanged: false}, on_done, plan: null, why: ''};
+function ask_to_undo(title, request, on_done) {
+  const undo = {title, request: {...request, skipChanged: false}, on_done, plan: null, why: ''};
   ask({title: 'Undo', undo, content: () => content(undo)});
   load_plan(undo);
 }
@@ -143,5 +144,5 @@ function ask_to_undo(request, on_done) {
 // `scope` is the timeline in which `group` was listed. A group with a title may have several authors.
 export function undo_button(label, {ensemble, path, recursive}, {title, zxids, first, last, author}, on_done) {
   const request = {ensemble, path, recursive, zxids, ...(title ? {} : {first, last, author})};
-  return h('button', {type: 'button', class: 'undo', onclick: () => ask_to_undo(request, on_done)}, label);
+  return h('button', {type: 'button', class: 'undo', onclick: () => ask_to_undo(title, request, on_done)}, label);
 }

@@ -1,4 +1,4 @@
-#include "tools/ctl/transfer/record_guard.h"
+#include "tools/ctl/history/record_guard.h"
 
 #include <fmt/format.h>
 
@@ -15,6 +15,7 @@ constexpr size_t kPrintedRefusalsMax = 10;
 struct RootContent {
   VitessRoots::Root root;
   std::map<std::string, Znode> znodes = {};  // empty if the root is missing or unreadable
+  bool is_known = false;                     // `znodes` is all that the root has
 };
 // The key is the cell, which is empty for the global topology.
 using RootContents = std::map<std::string, RootContent>;
@@ -44,10 +45,15 @@ RecordSteps record_steps(const VitessRoots& roots, const std::vector<GuardedPlan
 Result<void> read_root(Ensembles& ensembles, RootContent& content) {
   Znodes& znodes = *TRY(ensembles.znodes(content.root.ensemble));
   TRY(znodes.sync());
-  if (!TRY(znodes.is_there(content.root.path))) return {};
+  if (!TRY(znodes.is_there(content.root.path))) {
+    // An unregistered cell may have servers of its own.
+    content.is_known = content.root.ensemble != kGlobalEnsemble;
+    return {};
+  }
   for (const Znode& znode : TRY(znodes.walk(content.root.path, {.with_data = true}))) {
     content.znodes[znode.path] = znode;
   }
+  content.is_known = true;
   return {};
 }
 
@@ -83,7 +89,7 @@ Topology topology_with(RootContents contents, const RecordSteps& steps) {
     for (auto& [path, znode] : content.znodes) znodes.push_back(std::move(znode));
     if (!cell.empty()) {
       topology.cells[cell].root = content.root.path;
-      if (znodes.empty()) topology.cells[cell].unreadable = "its root was not found";
+      if (!content.is_known && znodes.empty()) topology.cells[cell].unreadable = "it was not read";
       add_cell(topology, cell, znodes);
     } else if (!znodes.empty()) {
       add_global(topology, content.root.path, znodes);
@@ -136,17 +142,17 @@ Result<RestoreVerdict> guard_records(Ensembles& ensembles, const std::vector<Gua
   if (force) {
     verdict.refused.insert(verdict.refused.end(), verdict.skipped.begin(), verdict.skipped.end());
     verdict.skipped.clear();
-  } else if (!verdict.refused.empty()) {
-    return verdict;
   }
   for (const LeftAlone& one : verdict.skipped) {
     for (const GuardedPlan& part : plans) {
       if (part.ensemble == one.ensemble) drop_steps_of(one.path, *part.plan);
     }
   }
+  if (!force && !verdict.refused.empty()) return verdict;
   steps = record_steps(ensembles.roots(), plans);
   const Topology after = topology_with(*contents, steps);
-  verdict.next_steps = steps_after_restore(after, writes_of(*contents, steps), evidence);
+  const auto first_steps = steps_after_restore(after, writes_of(*contents, steps), evidence);
+  verdict.next_steps.insert(verdict.next_steps.begin(), first_steps.begin(), first_steps.end());
   if (!contents->contains("")) {
     verdict.next_steps.emplace_back(
         "run `topoctl validate` on the global ensemble, whose records and locks were not checked");

@@ -1,0 +1,24 @@
+// Finds out from the history what Vitess has done since some old values were current.
+#pragma once
+
+#include <string>
+
+#include "tools/ctl/history/changes.h"
+#include "tools/ctl/history/record_guard.h"
+
+namespace topod::ctl {
+
+// The czxid alone is not enough, because two ensembles can have the same zxids.
+[[nodiscard]] inline bool is_same_znode(const Stat& one, const Stat& other) {
+  return one.czxid != 0 && one.czxid == other.czxid && one.ctime_ms == other.ctime_ms;
+}
+
+// Notes what one change of a record means for its older values.
+void add_evidence(RecordEvidence& evidence, const PastChange& change);
+
+// Reads the changes after `since`, if the plan writes Vitess records. A history that cannot be read
+// gives empty evidence.
+[[nodiscard]] RecordEvidence read_evidence(Ensembles& ensembles, const GuardedPlan& plan,
+                                           Zxid since, const std::string& data_dir);
+
+}  // namespace topod::ctl
