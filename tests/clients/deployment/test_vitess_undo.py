@@ -167,6 +167,15 @@ class Facts(ShopCase):
         self.ctl(*self.last_undo(path), '-y')
         self.assertEqual(self.ctl('get', path).json, {'type': 'PRIMARY'})
 
+    def test_an_edited_export_and_another_ensembles_values_are_imported(self):
+        path = tablet_of('zone2')
+        exported = self.ctl('export', '--decode', path).stdout
+        self.ctl('import', '--overwrite', '-', stdin=exported.replace(b'REPLICA', b'RDONLY'))
+        self.assertEqual(self.ctl('get', path).json['type'], 'RDONLY')
+        self.ctl('import', '-', '/old/Tablet', stdin=exported)
+        self.ctl('copy', '--overwrite', '/old/Tablet', path)
+        self.assertEqual(self.records(), self.healthy)
+
     def test_rules_that_a_workflow_wrote_are_facts(self):
         release = self.lock(KEYSPACE, 'SwitchReads')
         self.put(RULES, {'rules': [{'from_table': 'orders@replica', 'to_tables': ['shop.orders']}]})

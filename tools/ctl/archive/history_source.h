@@ -21,8 +21,8 @@ struct HistoryNeed {
 [[nodiscard]] Result<HistorySource> open_history(Context& context, std::string data_dir,
                                                  const HistoryNeed& need);
 
-// Lets the command's path select the ensemble whose history is read. Returns false if no
-// cells are known. That is no error, because a member's history can be read without one.
+// Lets the command's path select the ensemble whose history is read. Returns false if no cells are
+// known. Servers that give no session are no error, because the history can be read without one.
 [[nodiscard]] Result<bool> route_history(Context& context);
 
 // The dataDir of the server that --topod-config names, or of the usual local server.

@@ -282,7 +282,7 @@ Result<int> CommandLine::run_parsed(const Bound& bound, ExplainFailure explain) 
   Context context(options_, Output(format_named(options_.output), wants_colour(options_.colour)),
                   Connections(explain));
   TRY(context.check_files());
-  if (!options_.cell.empty() && !bound.traits.takes_cell) {
+  if ((!options_.cell.empty() || options_.names_global) && !bound.traits.takes_cell) {
     return failure(ExitCode::kUsage,
                    "`" + bound.name + "` does not connect to a cell: remove --cell");
   }

@@ -8,11 +8,6 @@
 
 namespace topod::ctl {
 
-// The czxid alone is not enough, because two ensembles can have the same zxids.
-[[nodiscard]] inline bool is_same_znode(const Stat& one, const Stat& other) {
-  return one.czxid != 0 && one.czxid == other.czxid && one.ctime_ms == other.ctime_ms;
-}
-
 // Notes what one change of a record means for its older values.
 void add_evidence(RecordEvidence& evidence, const PastChange& change);
 

@@ -108,8 +108,11 @@ std::vector<RecordWrite> writes_of(const RootContents& contents, const RecordSte
     RecordWrite write{step.name, step.ensemble, path, {}, {}};
     if (now != znodes.end()) write.now = record_or_null(type, now->second.data.value_or(""));
     if (step.wanted != nullptr) {
-      // An export of the present version that was edited by hand holds no old value.
-      if (now != znodes.end() && now->second.stat.mzxid == step.wanted->stat.mzxid) continue;
+      // An edited export of the present version is no old value, and neither is a later version.
+      const Stat& then = step.wanted->stat;
+      if (now != znodes.end() && is_same_znode(then, now->second.stat) &&
+          then.mzxid >= now->second.stat.mzxid)
+        continue;
       write.wanted = record_or_null(type, step.wanted->data.value_or(""));
     }
     if (write.now != write.wanted || (type == kLockRecord && step.wanted != nullptr)) {

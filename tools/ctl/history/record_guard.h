@@ -11,7 +11,12 @@
 namespace topod::ctl {
 
 inline constexpr const char* kForceHelp =
-    "proceed even if a lock is held, or the plan overwrites facts about a running Vitess";
+    "override held locks, and overwrite facts about a running Vitess";
+
+// The czxid alone is not enough, because two ensembles can have the same zxids.
+[[nodiscard]] inline bool is_same_znode(const Stat& one, const Stat& other) {
+  return one.czxid != 0 && one.czxid == other.czxid && one.ctime_ms == other.ctime_ms;
+}
 
 struct GuardedPlan {
   std::string ensemble;

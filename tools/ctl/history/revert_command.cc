@@ -243,8 +243,8 @@ Command revert_command() {
       "Shows its plan and asks for confirmation. Data and ACLs are written as new versions,\n"
       "which watchers see. Ephemerals and locks are never touched. The exit code is 6 if a\n"
       "lock is held, if another client writes one of the znodes meanwhile, or if a record is a\n"
-      "fact about a running Vitess, such as a shard's primary. A small plan\n"
-      "that sets no ACL is one transaction. Any other plan prints how to continue it.\n"
+      "fact about a running Vitess, such as a shard's primary. A small plan that sets no ACL\n"
+      "is one transaction. Any other plan prints how to continue it.\n"
       "To take back single changes and leave the rest of the subtree alone, use `undo`.",
       "topoctl revert /vitess/global/keyspaces/customer --at 5m\n"
       "topoctl revert /vitess/zone1 --at 2026-12-29T10:03:00Z --delete --dry-run\n"

@@ -19,9 +19,8 @@ struct UndoOptions {
 };
 
 void declare_undo(CLI::App& app, UndoOptions& options) {
-  app.add_option(
-         "zxids", options.range,
-         "a zxid or revision, or FIRST..LAST with both included; or a list of those with @ENSEMBLE")
+  app.add_option("zxids", options.range,
+                 "a zxid or revision, an inclusive FIRST..LAST, or a list with @ENSEMBLE")
       ->type_name("ZXID[..ZXID]")
       ->required();
   ChangeFilter& filter = options.request.filter;

@@ -13,7 +13,8 @@ export function history_view(rest) {
   const slash = rest.indexOf('/');
   const ensemble = (slash < 0 ? rest : rest.slice(0, slash)) || 'global';
   const path = slash >= 0 ? rest.slice(slash) : rest ? root_of(ensemble) : common_root();
-  const is_all = state.cells.length > 0 && ensemble === 'global' && path === common_root();
+  const can_merge = state.cells.length > 0 && ensemble_of('global').deployment;
+  const is_all = can_merge && ensemble === 'global' && path === common_root();
   // Just after its start, topoctl has neither a session nor the root of a cell.
   const is_ready = state.findings || (state.trees.has(ensemble) && state.ensembles.has(ensemble));
   if ((!ui.timeline || ui.timeline.path !== path) && is_ready) open_timeline(ensemble, path, true);
@@ -33,7 +34,7 @@ export function history_view(rest) {
     h(
       'form',
       {class: 'tools', onsubmit},
-      h('div', {class: 'choice', role: 'group', 'aria-label': 'Ensemble'}, state.cells.length ? all_link : null, all_ensembles().map(ensemble_link)),
+      h('div', {class: 'choice', role: 'group', 'aria-label': 'Ensemble'}, can_merge ? all_link : null, all_ensembles().map(ensemble_link)),
       h('input', {name: 'path', key: ensemble + path, class: 'mono', 'aria-label': 'Path or etcd key', value: path, spellcheck: 'false'}),
       h('button', {key: 'show'}, 'Show'),
       h('span', {class: 'dim', key: 'hint'}, 'Enter a path or an etcd key, which may have been deleted.'),
