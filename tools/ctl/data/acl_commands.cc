@@ -234,7 +234,7 @@ struct AclCopyOptions {
 
 void declare_acl_copy(CLI::App& app, AclCopyOptions& options) {
   app.add_option("from", options.from,
-                 "/path, SERVERS/path, CONTEXT:/path, CELL:/path, or file:NAME of an export or "
+                 "/path, SERVERS/path, CONTEXT:/path, CELL:/path or file:NAME of an export or "
                  "backup")
       ->type_name("SOURCE")
       ->required();
