@@ -127,6 +127,12 @@ void DeploymentUndo::Targets::changed(const PastChange& change) {
   undo.sources_.back().via = "";
 }
 
+// A workflow may have run during a gap in the global ensemble's history.
+void DeploymentUndo::Targets::gap(const Error& why, Zxid after) {
+  UndoTargets::gap(why, after);
+  if (ensemble == kGlobalEnsemble && after >= request().last()) undo.evidence_.has_history = false;
+}
+
 Result<void> DeploymentUndo::read(const Selection& selection) {
   evidence_.has_history = true;
   for (const auto& [name, ranges] : selection) {
@@ -146,7 +152,7 @@ Result<void> DeploymentUndo::read(const Selection& selection) {
       return tl::unexpected(in_ensemble(ensemble, done.error()));
     }
   }
-  // A path or an author may leave nothing of some ensembles.
+  // The path or --by may exclude all changes of some ensembles.
   const auto is_excluded = [](const Targets& part) { return part.matches_nothing(part.end); };
   if (!std::ranges::all_of(parts_, is_excluded)) parts_.remove_if(is_excluded);
   for (const VitessRoots::Root& root : ensembles_.roots().all) {
@@ -167,7 +173,7 @@ Result<void> DeploymentUndo::read(const Selection& selection) {
 
 Result<void> DeploymentUndo::read_part(const std::string& ensemble, UndoRequest request) {
   TRY(ensembles_.znodes(ensemble));
-  // The evidence about one global record can be in the others.
+  // The whole global topology is read, because a workflow may have written only other records.
   const std::string root = TRY(ensembles_.context().root());
   const ChangeFilter scope =
       is_below(request.filter.path, root) ? ChangeFilter{root, true} : request.filter;

@@ -61,6 +61,7 @@ class DeploymentUndo {
     Targets(DeploymentUndo& owner, std::string name, UndoRequest request)
         : UndoTargets(std::move(request)), undo(owner), ensemble(std::move(name)) {}
     void changed(const PastChange& change) override;
+    void gap(const Error& why, Zxid after) override;
 
     DeploymentUndo& undo;
     const std::string ensemble;

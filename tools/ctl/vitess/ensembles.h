@@ -24,7 +24,6 @@ class Ensembles {
   // The name of the ensemble that the context selects.
   [[nodiscard]] const std::string& selected() const { return selected_; }
   [[nodiscard]] bool contains(const std::string& name) const { return cells_.contains(name); }
-  [[nodiscard]] size_t size() const { return cells_.size(); }
 
   // A failure is remembered, so an ensemble that is down costs one timeout.
   [[nodiscard]] Result<Znodes*> znodes(const std::string& name);

@@ -84,9 +84,13 @@ CopiedParts source_parts(const Topology& topology) {
 
 std::string subject_of(const std::string& part) { return part.substr(part.find(' ') + 1); }
 
+std::string rebuild_keyspace_command(const std::string& keyspace) {
+  return "vtctldclient RebuildKeyspaceGraph " + shell_operand(keyspace);
+}
+
 std::string rebuild_command(const std::string& part) {
   if (!part.starts_with("throttler ")) return "vtctldclient RebuildVSchemaGraph";
-  return "vtctldclient RebuildKeyspaceGraph " + shell_operand(subject_of(part));
+  return rebuild_keyspace_command(subject_of(part));
 }
 
 std::string workflow_refusal(const VitessLock& lock, const char* kind) {
@@ -125,6 +129,7 @@ class RestoreCheck {
         skip_stale_copy(write);
       }
     }
+    // A plan that consists only of stale copies is refused, so that it does not report success.
     if (verdict_.skipped.size() == writes.size() && evidence_.undone_parts.empty() &&
         evidence_.deleted_shards.empty()) {
       verdict_.refused.swap(verdict_.skipped);
@@ -429,7 +434,7 @@ class RestoreCheck {
       return verdict_.skipped.push_back(
           {write.path,
            "would not name the shards that serve. To create it, run " +
-               rebuild_command("throttler " + write.name.name),
+               rebuild_keyspace_command(write.name.name),
            write.ensemble});
     }
     for (const auto& [part, text] : changed_parts(write.name, write.now, write.wanted)) {
@@ -469,7 +474,7 @@ std::map<std::string, Names> needed_rebuilds(const Topology& after, const Copied
       }
       if (part.starts_with("keyspace ") && !cell.srv_keyspaces.contains(keyspace) &&
           !serving_shards(after, keyspace).empty()) {
-        rebuilds[rebuild_command("throttler " + keyspace)].insert(name);
+        rebuilds[rebuild_keyspace_command(keyspace)].insert(name);
       }
     }
   }
