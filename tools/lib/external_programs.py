@@ -1,4 +1,4 @@
-"""Installs the programs that Debian lacks: Vitess, MySQL and a current etcd. `tools/setup` runs it.
+"""Installs the programs that Debian lacks, or has only in old versions. `tools/setup` runs it.
 
 Each installation is a directory in a cache outside the clone. The name of the directory depends on
 the pinned versions, so that clones with different versions can share the cache.
@@ -17,6 +17,7 @@ from collections.abc import Callable, Iterator
 
 MODULES = pathlib.Path(__file__).resolve().parents[2] / 'tests/modules'
 MYSQL_VERSION = '8.4.2'
+COPY_JARS = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies'
 # Omitting debug information shortens the build.
 GO_FLAGS = ('-mod=readonly', '-buildvcs=false', '-gcflags=all=-dwarf=false', '-ldflags=-s -w')
 
@@ -35,12 +36,16 @@ def cache() -> pathlib.Path:
                         'topod-tools')
 
 
-def module_home(module: str) -> pathlib.Path:
-    digest = hashlib.sha256((MODULES / module / 'go.mod').read_bytes()).hexdigest()
+def module_home(module: str, manifest: str = 'go.mod') -> pathlib.Path:
+    digest = hashlib.sha256((MODULES / module / manifest).read_bytes()).hexdigest()
     return cache() / f'{module}-{digest[:12]}'
 
 
 VITESS, ETCD, MYSQL = module_home('vitess'), module_home('etcd'), cache() / f'mysql-{MYSQL_VERSION}'
+# The jars or Python packages of each of these are in its directory `lib`.
+ZOOKEEPER, FLINK, KAFKA, PULSAR = (module_home(module, 'pom.xml')
+                                   for module in ('zookeeper', 'flink', 'kafka', 'pulsar'))
+KAZOO = module_home('kazoo', 'requirements.txt')
 
 
 @contextlib.contextmanager
@@ -137,14 +142,41 @@ def build_tools(name: str, module: str) -> None:
     install_once(home, install)
 
 
+def fetch_jars(name: str, module: str) -> None:
+    """Copies the dependencies in the module's pom.xml, and theirs."""
+    def install() -> None:
+        with step(f'Fetching {name} with Maven into {home}'):
+            run(['mvn', '--batch-mode', '--quiet', '--strict-checksums', COPY_JARS,
+                 f'--file={MODULES / module}/pom.xml', f'-DoutputDirectory={home}/lib'], cache())
+    home = module_home(module, 'pom.xml')
+    install_once(home, install)
+
+
+def fetch_python_packages(name: str, module: str) -> None:
+    def install() -> None:
+        with step(f'Fetching {name} with pip into {home}'):
+            run([sys.executable, '-m', 'pip', 'install', '--require-hashes', f'--target={home}/lib',
+                 f'--requirement={MODULES / module}/requirements.txt'], cache())
+    home = module_home(module, 'requirements.txt')
+    install_once(home, install)
+
+
 def main() -> int:
     os.umask(0o022)
+    sets = set(sys.argv[1:])
     try:
-        if 'vitess' in sys.argv:
+        if 'vitess' in sets:
             install_from_conda(f'MySQL {MYSQL_VERSION}', MYSQL, f'mysql-server={MYSQL_VERSION}',
                                f'mysql-client={MYSQL_VERSION}')
             build_tools('Vitess', 'vitess')
-        if 'etcd' in sys.argv:
+        if sets & {'clients', 'programs'}:
+            fetch_jars('ZooKeeper and Curator', 'zookeeper')
+            fetch_python_packages('kazoo', 'kazoo')
+        if 'programs' in sets:
+            fetch_jars('Flink', 'flink')
+            fetch_jars('Kafka', 'kafka')
+            fetch_jars("Pulsar's metadata store", 'pulsar')
+        if sets & {'etcd', 'clients', 'programs'}:
             build_tools('etcd', 'etcd')
     except (SetupError, OSError) as error:
         print(f'tools/setup: {error}', file=sys.stderr)

@@ -1,0 +1,20 @@
+<!-- Pulsar's metadata store, for `tools/setup programs`. -->
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>topod</groupId>
+  <artifactId>pulsar</artifactId>
+  <version>1</version>
+  <packaging>pom</packaging>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.pulsar</groupId>
+      <artifactId>pulsar-metadata</artifactId>
+      <version>4.0.7</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-simple</artifactId>
+      <version>2.0.13</version>
+    </dependency>
+  </dependencies>
+</project>
