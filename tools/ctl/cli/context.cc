@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "server/config/config.h"
 #include "server/state/path.h"
 #include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/text.h"
