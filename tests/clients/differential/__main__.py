@@ -9,10 +9,11 @@ import sys
 import time
 
 from harness.ensemble import EnsembleAsServer, chosen_way
-from harness.server import Apache
+from harness.server import Apache, CurrentApache
 from harness.tls_server import chosen_topod
 
 from .driver import CONFIG, Difference, Run
+from .initialized import Initialized, InitializedBehindProxy
 
 
 def make_topod(config):
@@ -20,7 +21,9 @@ def make_topod(config):
     return EnsembleAsServer(way, config) if way else chosen_topod(config=config)
 
 
-KINDS = {'apache': lambda config: Apache(config=config), 'topod': make_topod}
+KINDS = {'apache': lambda config: Apache(config=config), 'topod': make_topod,
+         'current': lambda config: CurrentApache(config=config),
+         'initialized': Initialized, 'proxy': InitializedBehindProxy}
 
 
 def parse_seeds(text):

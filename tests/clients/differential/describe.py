@@ -96,5 +96,6 @@ def show_reply(reply):
 
 def show_frames(events, reply):
     """Everything that came in answer to a request, one frame a line."""
-    lines = [f'    event {name_of(EventType, kind)} {path!r}' for _, kind, path, _ in events]
+    lines = [f'    event {name_of(EventType, kind)} {path!r} {" ".join(zxid)}'.rstrip()
+             for _, kind, path, _, *zxid in events]
     return '\n'.join([*lines, f'    reply {show_reply(reply)}'])

@@ -11,11 +11,13 @@ import itertools
 from harness import records
 from harness.codes import Err, Xid
 from harness.records import OPEN_ACL
+from harness.server import CurrentApache
 from harness.wire import DEADLINE, Closed, Reply, WireClient
 
 from . import intended
 from .describe import describe, show_frames, show_reply
 from .generator import SLOTS, SUPER_CREDENTIALS, Generator
+from .initialized import Initialized
 from .steps import (CloseSession, CompareTrees, Exchange, Reattach, Restart, WrongPassword,
                     resolve)
 from .view import CLOSED, Inconsistent, View
@@ -24,6 +26,7 @@ SESSION_TIMEOUT_MS = 40000
 # For a connection to end that the reference may have forgotten.
 REFERENCE_PATIENCE_S = 15
 SYSTEM_NODES = {'/', '/zookeeper', '/zookeeper/config', '/zookeeper/quota'}
+NODES_OF_INIT = {'/zookeeper/clients', '/zookeeper/invitations', '/zookeeper/standby'}
 # After these the server closes the connection, both servers or none.
 CLOSING_ERRORS = (Err.UNIMPLEMENTED, Err.AUTH_FAILED, Err.AUTH_REQUIRED)
 CONFIG = {
@@ -44,9 +47,9 @@ class Difference(Exception):
 class Side:
     """One server, its connections and its names."""
 
-    def __init__(self, server):
+    def __init__(self, server, is_current):
         self.server = server
-        self.view = View()
+        self.view = View(with_event_zxids=is_current)
         self.clients = [None] * SLOTS
         self._sessions_made = itertools.count()
 
@@ -90,17 +93,15 @@ class Side:
     def receive(self, slot, request, label):
         """The frames up to the next reply, as comparable items: the events, and the reply."""
         events = []
-        while True:
-            try:
-                frame = self.clients[slot].receive()
-            except Closed:
-                return events, CLOSED
-            except TimeoutError:
-                return events, ('no answer',)
+        try:
+            while not isinstance(frame := self.clients[slot].receive(), Reply):
+                events.append(frame)
             item = self.view.item(request, frame, label)
-            if isinstance(frame, Reply):
-                return events, item
-            events.append(item)
+        except Closed:
+            item = CLOSED
+        except TimeoutError:
+            item = ('no answer',)
+        return [self.view.event(event) for event in events], item
 
     def close(self):
         for client in self.clients:
@@ -114,9 +115,12 @@ class Run:
     def __init__(self, seed, reference, subject, used=None):
         self.seed = seed
         self.used = collections.Counter() if used is None else used
-        self.sides = [Side(reference), Side(subject)]
-        self._generator = Generator(seed)
-        self._context = intended.Context(self._generator.locked, self._generator.watched)
+        is_current = isinstance(reference, CurrentApache)
+        self._is_initialized = isinstance(subject, Initialized)
+        self.sides = [Side(server, is_current) for server in (reference, subject)]
+        self._generator = Generator(seed, is_current, self._is_initialized)
+        self._context = intended.Context(self._generator.locked, self._generator.watched,
+                                         is_current)
         self._step_number = 0
         self._step = None
         self._history = collections.deque(maxlen=12)
@@ -176,7 +180,8 @@ class Run:
         (their_events, theirs), (our_events, ours) = answers
         self._history.append((self._step_number, slot, request, theirs))
         reconciled = intended.reconcile(slot, request, theirs, ours, self._context, self.used)
-        if their_events != our_events or reconciled[0] != reconciled[1]:
+        due = intended.reconcile_events(request, their_events, our_events, self._context, self.used)
+        if due != our_events or reconciled[0] != reconciled[1]:
             raise Difference(self._report(
                 f'{describe(request)}\nreference:\n{show_frames(their_events, theirs)}\n'
                 f'subject:\n{show_frames(our_events, ours)}'))
@@ -255,6 +260,8 @@ class Run:
             client.close_session()
             client.close()
         theirs, ours = trees
+        if self._is_initialized:
+            del theirs['/zookeeper'], ours['/zookeeper']  # Its ACL and its children differ.
         for path in sorted(theirs.keys() | ours.keys()):
             if theirs.get(path) != ours.get(path):
                 raise Difference(self._report(
@@ -285,6 +292,8 @@ class Run:
 
 def walk(client, path='/'):
     """The paths of all nodes, parents first."""
+    if path in NODES_OF_INIT:
+        return
     yield path
     for name in sorted(client.get_children(path)):
         yield from walk(client, f'{path.rstrip("/")}/{name}')

@@ -63,11 +63,15 @@ class Generator:
     """An endless source of steps.
 
     `locked` holds the paths that may have become unreadable, `watched` for each slot the paths
-    that its connection may watch, with the mode.
+    that its connection may watch, with the mode. With `is_current`, it also asks what only
+    ZooKeeper 3.8 answers otherwise. With `is_initialized`, it leaves out what depends on the
+    certificate and on the znodes that `topoctl init` makes below /zookeeper.
     """
 
-    def __init__(self, seed):
+    def __init__(self, seed, is_current=False, is_initialized=False):
         self.random = random.Random(seed)
+        self._is_current = is_current
+        self._is_initialized = is_initialized
         self.locked = set()
         self._count = 0
         # Half of the seeds restart the servers, the others use quotas (see intended.AVOIDED).
@@ -82,7 +86,8 @@ class Generator:
             (4, self._set_acl), (4, self._get_acl), (2, self._sync), (1, self._ping),
             (12, self._multi), (4, self._multi_read), (5, self._set_watches), (4, self._add_watch),
             (5, self._examine_watches), (2, self._get_ephemerals), (2, self._count_children),
-            (1, self._who_am_i), (0 if self._restarts else 4, self._quota),
+            (0 if is_initialized else 1, self._who_am_i),
+            (0 if self._restarts else 4, self._quota),
             (2, self._truncated), (1, self._extended),
             (1, self._reconfig)]
 
@@ -133,7 +138,8 @@ class Generator:
     # Ingredients.
 
     def _path(self, bad_share=0.05):
-        pools = [BAD_PATHS, GOOD_ODD_PATHS, SYSTEM_PATHS, SEQUENTIAL_NODES, TOP, SECOND, PATHS]
+        system_paths = ['/'] if self._is_initialized else SYSTEM_PATHS
+        pools = [BAD_PATHS, GOOD_ODD_PATHS, system_paths, SEQUENTIAL_NODES, TOP, SECOND, PATHS]
         weights = [bad_share, 0.02, 0.05, 0.05, 0.3, 0.3, 0.2]
         return self.random.choice(self.random.choices(pools, weights)[0])
 
@@ -159,13 +165,14 @@ class Generator:
         if dice < 0.92:
             return self.random.choice(INVALID_ACLS)
         self.locked.add(path)
-        return self.random.choice(LOCKING_ACLS)
+        return self.random.choice([acl for acl in LOCKING_ACLS
+                                   if not (self._is_initialized and acl[0].scheme == 'auth')])
 
     def _may_watch(self, slot, path, mode):
         """Whether a watch of this mode keeps this connection's path to one mode."""
         if path == '' or isinstance(path, bytes):
             return False
-        return self.watched[slot].setdefault(path, mode) == mode
+        return self.watched[slot].setdefault(path, mode) == mode or self._is_current
 
     def _watch_flag(self, slot, path):
         return self.random.random() < 0.4 and self._may_watch(slot, path, 'one-shot')
@@ -212,7 +219,7 @@ class Generator:
         if self.random.random() < 0.02:
             return records.exists(NUL_PATH)
         path = self._path()
-        watch = self._watch_flag(slot, path) and path not in self.locked
+        watch = self._watch_flag(slot, path) and (self._is_current or path not in self.locked)
         return records.exists(path, watch)
 
     def _get_data(self, slot):
@@ -241,7 +248,9 @@ class Generator:
         return records.get_ephemerals(self.random.choice([None, '', '/', '/a', '/a/', '/b/x', 'x']))
 
     def _count_children(self, slot):
-        return records.get_all_children_number(self._path() or '/')
+        path = self._path() or '/'
+        is_avoided = self._is_initialized and path == '/'
+        return records.get_all_children_number('/a' if is_avoided else path)
 
     def _who_am_i(self, slot):
         return records.who_am_i()
@@ -305,12 +314,14 @@ class Generator:
         maker = self.random.choice([records.check_watches, records.remove_watches])
         known = [path for path in self.watched[slot] if path.startswith('/')] or PATHS
         path = self.random.choice(known)
+        if self._is_current:
+            return maker(path, self.random.randrange(7))
         one_shot = self.watched[slot].get(path) == 'one-shot'
         return maker(path, self.random.choice([1, 2, 3, 0, 6] if one_shot else [3, 0, 6]))
 
     def _set_watches(self, slot):
         one_shot = [path for path in PATHS + ['/']
-                    if self.watched[slot].get(path, 'one-shot') == 'one-shot']
+                    if self._is_current or self.watched[slot].get(path, 'one-shot') == 'one-shot']
         most = min(2, len(one_shot))
         lists = {name: self.random.sample(one_shot, self.random.randint(0, most))
                  for name in ('data', 'exist', 'child')}

@@ -3,12 +3,13 @@
 AVOIDED: what the generator does not ask, because the servers would go different ways afterwards.
 TOLERATED: where one answer differs and nothing follows from it. Each is a rule that rewrites the
 reference's and the subject's answer to a common form, and it is counted when it was needed.
-A difference that is in neither list is a failure.
+A difference that is in neither list is a failure. What concerns only 3.8 is in lists of its own,
+which do not apply to 3.9.
 """
 
 from typing import Callable, NamedTuple
 
-from harness.codes import Err, Flags, Op
+from harness.codes import Err, EventType, Flags, Op
 from harness.jute import Reader
 from harness.records import MultiResult, Stat
 
@@ -25,12 +26,7 @@ AVOIDED = [
      '3.8 believes the flags; ours wants flags and operation to agree'),
     ('create with the container flag outside a multi', '3.8 makes a plain node of it'),
     ('super writing to /zookeeper/config', '3.8 lets it overwrite the text; ours refuses'),
-    ('watches of several modes of one connection on one path', '3.8 keeps one mode per path'),
-    ('watch kinds 1 and 2 on persistent watches, kinds 4 and 5',
-     '3.8 has three kinds that match every mode; five kinds are told apart since 3.9'),
     ('watches on the empty path', 'it reads as the root, but 3.8 never fires such a watch'),
-    ('exists with a watch on a node that may not be read',
-     'before 3.8.4 it needed no right, so only there the watch would be left'),
     ('setACL within a pipeline', 'on 3.8 writes behind it are judged by the old list'),
     ('checkWatches of a path without a slash', '3.8 fails when there are recursive watches'),
     ('auth and sasl within a pipeline', '3.8 answers them ahead of earlier requests'),
@@ -46,6 +42,13 @@ AVOIDED = [
     ('restarts in a run with quotas', '3.8 counts some usage twice when it replays its log'),
     ('removal of containers and expired TTL nodes', 'its moment is not part of the protocol'),
 ]
+AVOIDED_WITH_3_8 = [
+    ('watches of several modes of one connection on one path', '3.8 keeps one mode per path'),
+    ('watch kinds 1 and 2 on persistent watches, kinds 4 and 5',
+     '3.8 has three kinds that match every mode; five kinds are told apart since 3.9'),
+    ('exists with a watch on a node that may not be read',
+     'before 3.8.4 it needed no right, so only there the watch would be left'),
+]
 
 
 class Tolerance(NamedTuple):
@@ -58,6 +61,7 @@ class Context(NamedTuple):
     """What a rule may want to know besides the answers."""
     locked: set    # paths that may have been unreadable at some time
     watched: list  # for each slot: paths that its connection may watch, with the mode
+    is_current: bool  # whether the reference is ZooKeeper 3.9
 
 
 def _with_error(item, err):
@@ -168,23 +172,43 @@ TOLERATED = [
               _text_of_configuration),
     Tolerance('version of /zookeeper/config', 'it is -1 everywhere but on a standalone 3.8',
               _version_of_configuration),
-    Tolerance('watch of another connection', '3.8 takes it for one of the connection that asks',
-              _watch_of_another_connection),
-    Tolerance('create2 in a multi', '3.8 answers it with the type and body of create; its own type '
-              'carries the Stat', _create2_in_multi),
     Tolerance('unknown flags or a null list in a multi', '3.9 takes the whole for malformed; 3.8 '
               'and ours name the operation that fails', _bad_creation_in_multi),
     Tolerance('write in a multiRead', '3.8 adds an empty result behind the error -5; an error '
               'reply has no body', _write_in_multi_read),
+]
+TOLERATED_WITH_3_8 = [
+    Tolerance('watch of another connection', '3.8 takes it for one of the connection that asks',
+              _watch_of_another_connection),
+    Tolerance('create2 in a multi', '3.8 answers it with the type and body of create; its own type '
+              'carries the Stat', _create2_in_multi),
     Tolerance('exists on an unreadable node', 'since 3.8.4 exists needs READ (CVE-2024-23944)',
               _exists_on_unreadable_node),
     Tolerance('NUL in the path of exists', 'later versions refuse it with -8', _nul_in_exists),
 ]
 
 
+def reconcile_events(request, reference, subject, context, used):
+    """The reference's events, without those that only 3.8 sends.
+
+    In answer to setWatches, it reports changes of znodes that the client may not read.
+    """
+    if context.is_current or request.op not in (Op.SET_WATCHES, Op.SET_WATCHES2):
+        return reference
+    kept = []
+    for event in reference:
+        _, kind, path, _ = event
+        is_withheld = event not in subject[len(kept):len(kept) + 1]
+        if is_withheld and kind != EventType.DELETED and path in context.locked:
+            used['setWatches on an unreadable node'] += 1
+        else:
+            kept.append(event)
+    return kept
+
+
 def reconcile(slot, request, reference, subject, context, used):
     """The two answers after every rule that applies; counts in `used` what was needed."""
-    for tolerance in TOLERATED:
+    for tolerance in TOLERATED + ([] if context.is_current else TOLERATED_WITH_3_8):
         if reference == subject:
             break
         after = tolerance.rewrite(slot, request, reference, subject, context)

@@ -8,16 +8,22 @@ from harness.cases import TESTS_APACHE
 from .__main__ import parse_seeds, run_seeds
 
 
+def compare(case, kinds, default_seeds):
+    """Each seed that differs is a failed subtest. Returns the tolerances that were used."""
+    seeds = [seed + int(os.environ.get('SEED_OFFSET', '0'))
+             for seed in parse_seeds(os.environ.get('SEEDS', default_seeds))]
+    print(f'seeds {seeds[0]}..{seeds[-1]}')
+    differences, used = run_seeds(seeds, int(os.environ.get('OPS', '500')), kinds,
+                                  say=lambda text: None)
+    for seed, text in differences.items():
+        with case.subTest(seed=seed):
+            case.fail(text)
+    return used
+
+
 class Differential(unittest.TestCase):
 
     def test_no_unintended_difference(self):
-        kinds = ('apache', 'apache' if TESTS_APACHE else 'topod')
-        seeds = [seed + int(os.environ.get('SEED_OFFSET', '0'))
-                 for seed in parse_seeds(os.environ.get('SEEDS', '1..40'))]
-        differences, used = run_seeds(seeds, int(os.environ.get('OPS', '500')), kinds,
-                                      say=lambda text: None)
+        used = compare(self, ('apache', 'apache' if TESTS_APACHE else 'topod'), '1..40')
         if TESTS_APACHE:
             self.assertEqual(used, {}, 'a server needs no tolerance against itself')
-        for seed, text in differences.items():
-            with self.subTest(seed=seed):
-                self.fail(text)

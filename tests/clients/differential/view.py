@@ -11,7 +11,7 @@ from harness import records
 from harness.codes import Op
 from harness.jute import Malformed
 from harness.records import MultiResult, Stat
-from harness.wire import Event, Reply
+from harness.wire import Reply
 
 WRITES = {Op.CREATE, Op.CREATE2, Op.CREATE_CONTAINER, Op.CREATE_TTL, Op.DELETE, Op.SET_DATA,
           Op.SET_ACL, Op.MULTI, Op.CLOSE_SESSION}
@@ -25,9 +25,10 @@ class Inconsistent(Exception):
 
 
 class View:
-    """The names that belong to one server."""
+    """The names that belong to one server. Events have a zxid only since ZooKeeper 3.9."""
 
-    def __init__(self):
+    def __init__(self, with_event_zxids=False):
+        self._with_event_zxids = with_event_zxids
         self._zxids = [0]
         self._labels = [START]
         self._sessions = {0: None}
@@ -94,10 +95,15 @@ class View:
             return (*value[:-1], self.stat(value[-1]))
         return value
 
+    def event(self, frame):
+        """Call this after `item`, because an event can come before the reply to its write."""
+        item = ('event', frame.type, frame.path, frame.state)
+        if not self._with_event_zxids:
+            return item
+        return (*item, self._exact(frame.zxid) if frame.zxid >= 0 else str(frame.zxid))
+
     def item(self, request, frame, label):
-        """One frame received: an event, or the reply to `request`, which may become `label`."""
-        if isinstance(frame, Event):
-            return ('event', frame.type, frame.path, frame.state)
+        """The reply to `request`, which may become `label`."""
         if not isinstance(frame, Reply):
             return frame
         if frame.err:

@@ -26,6 +26,7 @@ import weakref
 REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(REPOSITORY / 'tools/lib'))
 
+from external_programs import ZOOKEEPER  # noqa: E402
 from local_ports import LOOPBACK, free_ports  # noqa: E402 (the path must be set first)
 
 START_DEADLINE = float(os.environ.get('START_DEADLINE', '120'))
@@ -256,6 +257,7 @@ class Apache(Server):
 
     name = 'apache'
     is_apache = True
+    class_path = ':'.join(str(JAVA_FOLDER / f'{jar}.jar') for jar in APACHE_JARS)
 
     def _prepare(self):
         # Ended just as it began a new log, it would not start from the empty file.
@@ -273,12 +275,18 @@ class Apache(Server):
                    '-Dzookeeper.jmx.log4j.disable=true', '-Dzookeeper.forceSync=no',
                    '-Dzookeeper.preAllocSize=1024',
                    *(f'-D{key}={value}' for key, value in unprefixed.items()),
-                   '-cp', ':'.join(str(JAVA_FOLDER / f'{jar}.jar') for jar in APACHE_JARS),
+                   '-cp', self.class_path,
                    'org.apache.zookeeper.server.quorum.QuorumPeerMain', str(path)]
         return command, {**os.environ, 'JMXDISABLE': 'true'}
 
     def _serves(self):
         return serves_clients(self.port)
+
+
+class CurrentApache(Apache):
+    """The current release of Apache ZooKeeper, which `tools/setup clients` installs."""
+
+    class_path = f'{ZOOKEEPER}/lib/*'
 
 
 def running_servers():

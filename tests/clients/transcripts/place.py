@@ -1,13 +1,13 @@
 """Where cases are played: servers of one kind, one for each configuration that cases ask for."""
 
-from harness.cases import make_server
+from harness.cases import BASE_CONFIG, make_server
 from harness.ensemble import EnsembleAsServer
 
 from .player import Player
 
 
 class Place:
-    """`kind` is one of SERVER in the environment."""
+    """`kind` is one of SERVER in the environment, or a class of servers."""
 
     def __init__(self, kind):
         self._kind = kind
@@ -27,8 +27,10 @@ class Place:
         """(step, answer) of all that are answered otherwise than the case says."""
         key = str(case.config)
         if key not in self._servers:
-            self._servers[key] = make_server(case.config, self._kind)
-            self._servers[key].start()
+            new = (self._kind(config=BASE_CONFIG | case.config) if callable(self._kind)
+                   else make_server(case.config, self._kind))
+            new.start()
+            self._servers[key] = new
         server = self._servers[key]
         if isinstance(server, EnsembleAsServer):
             server.choose_next()

@@ -29,6 +29,10 @@ class Played(unittest.TestCase):
         cls.addClassCleanup(cls.place.close)
 
 
+def name_of(case):
+    return f'test {case.place.partition(".")[0]}: {case.title}'
+
+
 def test_of(case, place):
     def test(self):
         if place in case.reasons:
@@ -46,6 +50,4 @@ def test_of(case, place):
 
 
 for name in PLACES:
-    globals()[name] = type(name, (Played,), {
-        f'test {case.place.partition(".")[0]}: {case.title}': test_of(case, name)
-        for case in CASES})
+    globals()[name] = type(name, (Played,), {name_of(case): test_of(case, name) for case in CASES})
