@@ -183,7 +183,7 @@ void encode(const NodeRow& row, std::string& out) {
   fields.number(row.version).number(row.aversion).id(row.acl);
   fields.number(static_cast<uint32_t>(row.name.size()));
   fields.number(static_cast<uint32_t>(row.data.size()));
-  fields.number(static_cast<uint8_t>(row.kind)).number(flags).number(uint16_t{0});
+  fields.number(static_cast<uint8_t>(row.kind)).number(flags).number(row.key_base_version);
   CHECK(fields.is_complete());
   out.append(row.name).append(row.data);
 }
@@ -226,17 +226,16 @@ Result<NodeHeader> decode_node_header(std::string_view key, std::string_view val
   row.id = NodeId(key_number<uint64_t>(key, 0));
   uint8_t kind = 0;
   uint8_t flags = 0;
-  uint16_t zero = 0;
   FieldReader fields(value.substr(kHashBytes));
   fields.id(row.parent).id(row.czxid).id(row.mzxid).id(row.pzxid);
   fields.number(row.ctime_ms).number(row.mtime_ms);
   fields.number(row.children_created).number(row.owner_or_ttl_ms);
   fields.number(row.version).number(row.aversion).id(row.acl);
   fields.number(header.name_bytes).number(header.data_bytes);
-  fields.number(kind).number(flags).number(zero);
+  fields.number(kind).number(flags).number(row.key_base_version);
   if (row.parent >= row.id) return damaged("a node is not younger than its parent");
   if (kind > static_cast<uint8_t>(StoredKind::kTtl)) return damaged("unknown kind of node");
-  if ((flags & ~(kFlagDataIsNull | kFlagInDataTable)) != 0 || zero != 0) {
+  if ((flags & ~(kFlagDataIsNull | kFlagInDataTable)) != 0) {
     return damaged("unknown flags of a node");
   }
   row.kind = static_cast<StoredKind>(kind);

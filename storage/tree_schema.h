@@ -12,7 +12,8 @@
 //    16 czxid i64             56 children created i64      84 name bytes u32
 //    24 mzxid i64             64 owner or ttl i64          88 data bytes u32
 //    32 pzxid i64             72 version i32               92 kind u8
-//    93 flags u8: 1 data is null, 2 name and data lie in `data`    94 zero u16
+//    93 flags u8: 1 data is null, 2 name and data lie in `data`
+//    94 key base version u16, which is 0 below feature level 6
 //    96 name, then data (unless flag 2)
 // data      key: node id u64, chunk u32 (from 0)
 //     0 hash u64               8 up to kDataChunkBytes of name and data; only the last is shorter
@@ -67,6 +68,7 @@ struct NodeRow {
   int64_t owner_or_ttl_ms = 0;  // session of an ephemeral, time to live of a TTL node
   int32_t version = 0;
   int32_t aversion = 0;
+  uint16_t key_base_version = 0;
   AclId acl;
   StoredKind kind = StoredKind::kPersistent;
   bool data_is_null = false;

@@ -18,6 +18,7 @@ storage::NodeRow row_of(const state::Tree& tree, state::NodeSlot slot) {
   row.owner_or_ttl_ms = fields.owner_or_ttl_ms;
   row.version = fields.version;
   row.aversion = fields.aversion;
+  row.key_base_version = fields.key_base_version;
   row.acl = fields.acl;
   row.kind = static_cast<storage::StoredKind>(fields.kind);
   row.data_is_null = !data.has_value();
@@ -52,6 +53,7 @@ bool load_row(state::State& state, const storage::NodeRow& row, std::string& why
   fields.mtime_ms = row.mtime_ms;
   fields.version = row.version;
   fields.aversion = row.aversion;
+  fields.key_base_version = row.key_base_version;
   fields.children_created = row.children_created;
   fields.owner_or_ttl_ms = row.owner_or_ttl_ms;
   fields.acl = row.acl;

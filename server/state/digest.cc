@@ -81,7 +81,8 @@ Digest digest_of_fields(const Tree& tree, NodeSlot slot) {
   record.put(fields.children_created);
   record.put(fields.owner_or_ttl_ms);
   record.put(fields.acl.value());
-  record.put(fields.kind);
+  // The two share a number, so that the digests of lower feature levels stay the same.
+  record.put(static_cast<uint64_t>(fields.kind) | uint64_t{fields.key_base_version} << 8);
   return record.digest(kFieldsSeed);
 }
 

@@ -1,6 +1,7 @@
 // delete, setData, setACL and the check of a multi.
 #include <limits>
 
+#include <utility>
 #include "proto/base/mutants.h"
 #include "server/state/etcd/keys.h"
 #include "server/state/evaluation.h"
@@ -153,6 +154,10 @@ ErrorCode Evaluation::change_data(NodeSlot slot, std::string_view path, Nullable
 void Evaluation::store_data(NodeSlot slot, std::string_view path, NullableBytes data) {
   NodeFields fields = state_.tree.fields(slot);
   fields.version = next_version(fields.version);
+  if (data && !state_.tree.data(slot) && state_.feature_level >= kKeyVersionLevel) {
+    fields.key_base_version =
+        std::in_range<uint16_t>(fields.version) ? static_cast<uint16_t>(fields.version) : 0;
+  }
   fields.mzxid = zxid_;
   fields.mtime_ms = time_ms_;
   const size_t offset = effects_.event_paths.size();

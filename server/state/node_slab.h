@@ -50,6 +50,7 @@ struct Annex {
   int32_t aversion = 0;
   NodeKind kind = NodeKind::kPersistent;
   bool is_indexed = false;
+  uint16_t key_base_version = 0;
 };
 static_assert(sizeof(Annex) == 56);
 

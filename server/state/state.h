@@ -20,7 +20,7 @@ namespace topod::state {
 
 // The newest feature level that this binary knows. A new ensemble starts at it, and an upgraded one
 // rises to it with featureLevelMax. A state with a higher one is refused.
-inline constexpr uint32_t kFeatureLevel = 5;
+inline constexpr uint32_t kFeatureLevel = 6;
 // What every ensemble begins with, for ever: old and new binaries may found one together. It rises
 // by an entry, once all members understand more.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -29,6 +29,8 @@ inline constexpr uint32_t kFirstFeatureLevel = 1;
 inline constexpr uint32_t kConfigurationLevel = 2;
 // From this level on, subjects of certificates in access control lists may be written in any way.
 inline constexpr uint32_t kSubjectsLevel = 4;
+// From this level on, a znode that gets data in place of null is an etcd key at version 1.
+inline constexpr uint32_t kKeyVersionLevel = 6;
 
 // What has changed since the last `clear`: keys only, the after-images are read from the state
 // at the end of the turn, so that a znode touched a hundred times in a turn is written once.

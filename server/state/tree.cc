@@ -26,7 +26,7 @@ uint32_t hash_of_name(NodeSlot parent, std::string_view name) {
 
 bool needs_annex(const NodeFields& fields) {
   return fields.pzxid != fields.czxid || fields.children_created != 0 ||
-         fields.owner_or_ttl_ms != 0 || fields.aversion != 0 ||
+         fields.owner_or_ttl_ms != 0 || fields.aversion != 0 || fields.key_base_version != 0 ||
          fields.kind != NodeKind::kPersistent;
 }
 
@@ -229,7 +229,8 @@ NodeFields Tree::fields(NodeSlot slot) const {
           .children_created = annex.children_created,
           .owner_or_ttl_ms = annex.owner_or_ttl_ms,
           .acl = node.acl,
-          .kind = annex.kind};
+          .kind = annex.kind,
+          .key_base_version = annex.key_base_version};
 }
 
 NodeId Tree::id(NodeSlot slot) const { return impl_->slab[slot].id; }
@@ -440,6 +441,7 @@ void Tree::set_fields(NodeSlot slot, const NodeFields& fields) {
   annex.owner_or_ttl_ms = fields.owner_or_ttl_ms;
   annex.aversion = fields.aversion;
   annex.kind = fields.kind;
+  annex.key_base_version = fields.key_base_version;
 }
 
 void Tree::set_index_options(const IndexOptions& options) {

@@ -43,6 +43,8 @@ struct NodeFields {
   int64_t owner_or_ttl_ms = 0;  // session of an ephemeral, time to live of a TTL node, else 0
   AclId acl;
   NodeKind kind = NodeKind::kPersistent;
+  // The znode's `version` when it last became an etcd key. etcd clients count from there.
+  uint16_t key_base_version = 0;
 };
 
 // No result depends on these. Tests lower them, so that small trees have indices with many blocks.

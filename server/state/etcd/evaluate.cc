@@ -164,8 +164,7 @@ EtcdResult<void> EtcdEvaluation::may_move(NodeSlot slot, SessionId lease) {
 
 // Of a key, or of a directory that becomes one.
 EtcdResult<void> EtcdEvaluation::change(NodeSlot slot, std::string_view value, SessionId lease) {
-  // Clients tell by the revision of its creation that a key is new. The version goes on: a client
-  // of ZooKeeper may hold the old one.
+  // Clients tell by its version and by the revision of its creation that a key is new.
   const bool is_new = is_whole() && !tree_.data(slot) && !is_renamed(state_, slot);
   const ErrorCode error = change_data(slot, tree_.path(slot), value, kAnyVersion);
   if (error != ErrorCode::kOk) return tl::unexpected(refusal_of(error));
@@ -179,6 +178,9 @@ EtcdResult<void> EtcdEvaluation::change(NodeSlot slot, std::string_view value, S
     return {};
   }
   if (is_new) fields.czxid = zxid_;
+  // The znode's version continues, because a ZooKeeper client may hold an old one. Only a version
+  // that is too high for `key_base_version` starts again, as that of a recreated znode does.
+  if (is_new && state_.feature_level >= kKeyVersionLevel) fields.version = fields.key_base_version;
   writer_.set_fields(slot, fields);
   return {};
 }

@@ -51,7 +51,7 @@ using TxnPath = std::vector<bool>;
                                             const Recall& recall = {});
 
 [[nodiscard]] inline int64_t version_of(const NodeFields& fields) {
-  return int64_t{static_cast<uint32_t>(fields.version)} + 1;
+  return int64_t{static_cast<uint32_t>(fields.version) - fields.key_base_version} + 1;
 }
 [[nodiscard]] inline int64_t lease_of(const NodeFields& fields) {
   return fields.kind == NodeKind::kEphemeral ? fields.owner_or_ttl_ms : 0;

@@ -102,6 +102,7 @@ def write_as_etcd(server, root):
     def run(*words):
         return etcdctl(server.address, *words, check=True).stdout
     run('put', f'{root}/etcd/key', 'by a client of etcd')
+    run('put', f'{root}/etcd', 'a key that was a directory')
     lease = run('lease', 'grant', str(SESSION_TIMEOUT_MS // 1000)).split()[1]
     for key in ('leased', f'locks/{int(lease, 16)}', f'recipe/locks/{int(lease, 16):x}'):
         run('put', f'--lease={lease}', f'{root}/etcd/{key}', lease)

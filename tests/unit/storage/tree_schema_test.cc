@@ -137,7 +137,6 @@ TEST(TreeSchema, RowsThatMakeNoSenseAreRefused) {
   EXPECT_TRUE(refused(93, 1)) << "null data of some length";
   EXPECT_TRUE(refused(93, 2)) << "said to lie elsewhere, but short";
   EXPECT_TRUE(refused(93, 4)) << "an unknown flag";
-  EXPECT_TRUE(refused(94, 1)) << "bytes that are to be zero";
   for (size_t bytes = 0; bytes < good.size(); ++bytes) {
     EXPECT_FALSE(decode_node_header(key.view(), std::string_view(good).substr(0, bytes)));
   }

@@ -201,6 +201,41 @@ TEST_F(Etcd, APutMakesParentsThatAreNoKeys) {
   EXPECT_EQ(driver_.range(range_of("/a/b/c")).kvs(0).version(), 2);
 }
 
+TEST_F(Etcd, ANewKeyHasVersion1WhateverLiesBelowIt) {
+  const auto version = [&] { return driver_.range(range_of("/a")).kvs(0).version(); };
+  const auto znode = [&] { return driver_.state.tree.fields(driver_.state.tree.find("/a")); };
+  driver_.put("/a/b", "below");
+  for (int life = 0; life < 2; ++life) {
+    const int32_t before = znode().version;
+    driver_.put("/a", "1");
+    EXPECT_EQ(version(), 1);
+    EXPECT_EQ(znode().version, before + 1) << "a ZooKeeper client may hold the old version";
+    etcd::TxnRequest swap = create_of("/a", "2");
+    swap.mutable_compare(0)->set_version(1);
+    EXPECT_TRUE(driver_.txn(swap).succeeded());
+    EXPECT_EQ(version(), 2);
+    EXPECT_EQ(driver_.remove_range("/a"), 1);
+  }
+  driver_.write(set_data("/a", "by ZooKeeper"));
+  EXPECT_EQ(version(), 1);
+  EXPECT_EQ(driver_.state.digest, recompute_digest(driver_.state));
+}
+
+TEST_F(Etcd, ANewKeyHasVersion1AfterMoreChangesThanItsBaseCanCount) {
+  driver_.put("/a/b", "below");
+  for (int i = 0; i <= UINT16_MAX; ++i) driver_.put("/a", "old");
+  driver_.remove_range("/a");
+  driver_.put("/a", "new");
+  EXPECT_EQ(driver_.range(range_of("/a")).kvs(0).version(), 1);
+}
+
+TEST_F(Etcd, BelowItsFeatureLevelANewKeyContinuesTheVersionOfItsDirectory) {
+  driver_.state.feature_level = kKeyVersionLevel - 1;
+  driver_.put("/a/b", "below");
+  driver_.put("/a", "1");
+  EXPECT_EQ(driver_.range(range_of("/a")).kvs(0).version(), 2);
+}
+
 TEST_F(Etcd, ADirectoryThatBecomesAKeyDoesNotGoWithTheLastKeyBelowIt) {
   driver_.put("/a/b", "1");
   EXPECT_EQ(driver_.fields("/a").kind, NodeKind::kContainer);
