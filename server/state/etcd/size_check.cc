@@ -14,6 +14,10 @@ constexpr uint64_t kDeletedZnodeBytes = 500;
 // The checkpoint copies each page of the stored tree that it changes into memory.
 constexpr uint64_t kStoredPageBytes = 4'096;
 
+// An ordinary key takes at most so many znodes with it, and is at most so long.
+constexpr uint64_t kOrdinaryKeyZnodes = 4;
+constexpr uint64_t kOrdinaryKeyBytes = 256;
+
 // How much of `free_bytes` a deletion takes. Each key and each returned value is copied, into a
 // buffer that may be twice as large. At worst each znode lies in a page of its own, but the stored
 // tree is about as large as the one in memory: if half of the free memory holds all of its pages,
@@ -92,18 +96,26 @@ EtcdResult<bool> EtcdSizeCheck::step(size_t work_bytes) {
       }
       if (++counted_ > limits_.txn) return tl::unexpected(kTooManyTxnKeys);
       if (!range.is_deletion) continue;
-      // The directories that this key does not share with the one before may be deleted, too.
-      const std::string& key = walk_->key();
-      const auto own = std::ranges::mismatch(key, last_key_).in1;
-      const auto znodes = static_cast<uint64_t>(1 + std::count(own, key.end(), '/'));
-      const uint64_t value = range.returns_values ? state_->tree.data_length(walk_->slot()) : 0;
-      memory_bytes_ +=
-          deletion_bytes(state_->tree, limits_.memory_bytes, znodes, key.size() + value);
-      last_key_ = key;
+      charge_deletion(range);
       if (memory_bytes_ > limits_.memory_bytes) return tl::unexpected(kDeletionTooLarge);
     }
   }
   return true;
+}
+
+void EtcdSizeCheck::charge_deletion(const Range& range) {
+  // The directories that this key does not share with the one before may be deleted, too.
+  const std::string& key = walk_->key();
+  const auto own = std::ranges::mismatch(key, last_key_).in1;
+  auto znodes = static_cast<uint64_t>(1 + std::count(own, key.end(), '/'));
+  uint64_t copied = key.size();
+  if (++deleted_ <= limits_.always_deleted) {
+    znodes -= std::min(znodes, kOrdinaryKeyZnodes);
+    copied -= std::min(copied, kOrdinaryKeyBytes);
+  }
+  if (range.returns_values) copied += state_->tree.data_length(walk_->slot());
+  memory_bytes_ += deletion_bytes(state_->tree, limits_.memory_bytes, znodes, copied);
+  last_key_ = key;
 }
 
 void EtcdSizeCheck::finish_range() {

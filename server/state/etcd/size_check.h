@@ -23,6 +23,10 @@ inline constexpr uint64_t kEtcdDeletedKeysMax = 500'000;
 // branches. Every member reads them in one turn.
 inline constexpr uint64_t kEtcdTxnKeysMax = 1'000'000;
 
+// One request may always delete so many ordinary keys, because that is how an operator recovers
+// from the memory limit. The part of the memory cap that is set aside for the program covers them.
+inline constexpr uint64_t kEtcdAlwaysDeletedKeys = 5'000;
+
 inline constexpr etcd::Refusal kTooManyTxnKeys{
     etcd::kInvalidArgument,
     "the ranges and comparisons of a txn cannot cover more than 1000000 keys together: use "
@@ -30,13 +34,14 @@ inline constexpr etcd::Refusal kTooManyTxnKeys{
 
 inline constexpr etcd::Refusal kDeletionTooLarge{
     etcd::kResourceExhausted,
-    "the server has too little free memory to delete so many keys at once: delete them in parts, "
-    "or with `topoctl rm -r`"};
+    "the server has too little free memory to delete so many keys at once: delete at most 5000 "
+    "at a time and without prev_kv, or use `topoctl rm -r`"};
 
 struct EtcdKeyLimits {
   uint64_t deleted = kEtcdDeletedKeysMax;
   uint64_t txn = kEtcdTxnKeysMax;
   uint64_t memory_bytes = UINT64_MAX;  // for all deletions together
+  uint64_t always_deleted = kEtcdAlwaysDeletedKeys;
 };
 
 class EtcdSizeCheck {
@@ -63,6 +68,7 @@ class EtcdSizeCheck {
   void add(std::string_view key, std::string_view range_end, bool is_deletion,
            bool returns_values = false);
   void add(const etcd::TxnRequest& request);
+  void charge_deletion(const Range& range);
   void finish_range();
 
   const State* state_;
@@ -72,6 +78,7 @@ class EtcdSizeCheck {
   uint64_t znodes_ = 0;          // of `ranges_`
   uint64_t counted_ = 0;         // keys, in all ranges
   uint64_t memory_bytes_ = 0;    // for the deletions that were checked so far
+  uint64_t deleted_ = 0;         // keys that were counted for these deletions
   std::string last_key_;         // of these
 };
 

@@ -217,6 +217,26 @@ class OneServer(MemoryCase):
         self.await_writes(self.server)
         self.assertNotIn('NOSPACE', run('endpoint', 'status') + run('alarm', 'list'))
 
+    def test_5000_keys_in_all_pages_can_be_deleted_under_a_small_cap(self):
+        self.start(cap_mib=64)
+        etcd = self.connect_etcd()
+        ask(etcd, '/kv/range', key=coded('/k'))
+        client = self.connect()
+        for prefix in range(3):
+            client.create(f'/{prefix}')
+        numbers = itertools.count()
+        creates = (records.create(f'/{i % 3}/{i:05}', b'v' * 1_300) for i in numbers)
+        while flood(client, creates, 30, 100_000)[0]:
+            await_that(lambda: metric(self.server, 'memory_used_bytes_buffers') < len(LARGE),
+                       'a checkpoint')
+        self.assertEqual(ask(etcd, '/kv/put', key=coded('/k')).get('error'), NO_SPACE)
+        names = sorted(client.get_children('/1'))
+        answer = ask(etcd, '/kv/deleterange', key=coded('/1/'),
+                     range_end=coded(f'/1/{names[5_000]}'))
+        self.assertEqual(answer.get('deleted'), '5000', answer)
+        self.await_writes(self.server)
+        self.assertEqual(self.server.stop(), 0)
+
     def test_updates_of_a_znode_with_a_long_acl(self):
         self.start(cap_mib=128)
         ask(self.connect_etcd(), '/kv/range', key=coded('/k'))
