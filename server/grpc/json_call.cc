@@ -61,11 +61,11 @@ int http_status_of(int32_t code) {
   switch (code) {
     case 0: return 200;
     case etcd::kInvalidArgument:
+    case etcd::kFailedPrecondition:
     case etcd::kOutOfRange: return 400;
     case etcd::kNotFound: return 404;
-    case etcd::kPermissionDenied:
-    case etcd::kResourceExhausted: return 403;
-    case etcd::kFailedPrecondition: return 412;
+    case etcd::kPermissionDenied: return 403;
+    case etcd::kResourceExhausted: return 429;
     case etcd::kUnknown: return 500;
     case etcd::kUnimplemented: return 501;
     default: return 503;
@@ -236,7 +236,8 @@ HttpPart JsonCall::end(EtcdStatus status) {
   HttpPart part = std::exchange(response_, {});
   if (status.code != 0 && has_streamed_) {
     part.body += json_of({{"error",
-                           {{"grpc_code", status.code},
+                           {{"code", status.code},
+                            {"grpc_code", status.code},
                             {"http_code", http_status_of(status.code)},
                             {"message", status.text},
                             {"http_status", status.text}}}}) +

@@ -24,14 +24,14 @@ class CatchUp {
     if (slot == kNoNode) return tell(EventType::kNodeDeleted, path);
     const Zxid changed = context_.state.tree.fields(slot).mzxid;
     if (changed.value() > seen_ && !MUTANT(WatchesNotCaughtUp)) {
-      return tell(EventType::kNodeDataChanged, path);
+      return tell_if_readable(EventType::kNodeDataChanged, path, slot);
     }
     leave_or_tell(Watches::kData, EventType::kNodeDataChanged, path);
   }
 
   void exist(std::string_view path) {
     const NodeSlot slot = context_.state.tree.find(path);
-    if (slot != kNoNode) return tell(EventType::kNodeCreated, path);
+    if (slot != kNoNode) return tell_if_readable(EventType::kNodeCreated, path, slot);
     leave_or_tell(Watches::kData, EventType::kNodeCreated, path);
   }
 
@@ -39,7 +39,9 @@ class CatchUp {
     const NodeSlot slot = context_.state.tree.find(path);
     if (slot == kNoNode) return tell(EventType::kNodeDeleted, path);
     const Zxid changed = context_.state.tree.fields(slot).pzxid;
-    if (changed.value() > seen_) return tell(EventType::kNodeChildrenChanged, path);
+    if (changed.value() > seen_) {
+      return tell_if_readable(EventType::kNodeChildrenChanged, path, slot);
+    }
     leave_or_tell(Watches::kChild, EventType::kNodeChildrenChanged, path);
   }
 
@@ -51,6 +53,10 @@ class CatchUp {
  private:
   void leave_or_tell(Watches::Kind kind, EventType type, std::string_view path) {
     if (!leave(kind, path)) tell(type, path);
+  }
+  // As with a live event, the watch is used up even if its client may not see the change.
+  void tell_if_readable(EventType type, std::string_view path, NodeSlot slot) {
+    if (check_readable(context_, slot) == ErrorCode::kOk) tell(type, path);
   }
   void tell(EventType type, std::string_view path) {
     append_notification(events_, kNoTransaction, type, path);

@@ -146,9 +146,9 @@ class LeaderMove(MaintenanceCase):
             client.set_acl(CONFIG_PATH, [records.Acl(Perms.ALL, 'ip', '127.0.0.1')])
         with WireClient(follower) as client:
             client.sync()
-        self.assertEqual(post(follower, successor.number), (412, 'etcdserver: not leader'))
+        self.assertEqual(post(follower, successor.number), (400, 'etcdserver: not leader'))
         for target in observer.number, 9, (1 << 32) + successor.number:
-            self.assertEqual(post(leader, target), (412, 'etcdserver: bad leader transferee'))
+            self.assertEqual(post(leader, target), (400, 'etcdserver: bad leader transferee'))
         self.assertEqual(post(leader, leader.number), (200, None))
         moved = etcdctl(self.ensemble.hosts, 'move-leader', f'{successor.number:x}')
         self.assertEqual(moved.returncode, 0, moved.stderr)

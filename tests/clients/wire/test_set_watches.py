@@ -141,7 +141,11 @@ class SetWatches(ServerCase):
         self.writer.set_acl(self.root, (records.Acl(30, 'world', 'anyone'),))
         zxid = self.now()
         self.set_watches(zxid, [], data=[self.root], child=[self.root])
-        self.set_watches(0, [(DATA_CHANGED, self.root)], data=[self.root])
+
+    @differs_from_apache('3.8 does not check the ACL here, but 3.9.6 does')
+    def test_missed_changes_of_unreadable_nodes_are_not_shown(self):
+        self.writer.set_acl(self.root, (records.Acl(30, 'world', 'anyone'),))
+        self.set_watches(0, [], data=[self.root], exist=[self.root], child=[self.root])
 
     def test_reconnection_as_a_client_does_it(self):
         self.client.get_data(self.root, watch=True)

@@ -201,7 +201,7 @@ TEST_F(JsonCalls, AWatchWhoseEventsAreTooLongEndsWithItsConnection) {
   etcd::WatchResponse response;
   response.set_cancel_reason(std::string(size_t{9} * 1024 * 1024, 'x'));
   answer(response, std::nullopt);
-  EXPECT_THAT(read(), StartsWith("HTTP/1.1 403 "));
+  EXPECT_THAT(read(), StartsWith("HTTP/1.1 429 "));
   EXPECT_TRUE(session_.is_over());
 }
 
@@ -264,7 +264,7 @@ TEST_F(JsonCalls, ARequestThatIsTooLargeNamesTheSettingAndKeepsTheConnection) {
 
 TEST_F(JsonCalls, RoutesThatAreNotServedAnswerAsTheirGrpcCalls) {
   post("/v3/auth/authenticate", R"({"name":"root","password":"x"})");
-  EXPECT_THAT(read(), AllOf(StartsWith("HTTP/1.1 412 "),
+  EXPECT_THAT(read(), AllOf(StartsWith("HTTP/1.1 400 "),
                             HasSubstr(R"("error":"etcdserver: authentication is not enabled")")));
   post("/v3/cluster/member/add", "{}");
   EXPECT_THAT(read(), AllOf(StartsWith("HTTP/1.1 501 "), HasSubstr("topoctl member")));

@@ -184,7 +184,7 @@ Reply Answer::watch_request(OpCode op) {
 void Answer::catch_up(const std::string& path, bool has_changed, EventType change,
                       Watches::Kind kind, std::string& events) {
   if (has_changed) {
-    append_notification(events, Zxid(-1), change, path);
+    if (readable(path) != ErrorCode::kNoAuth) append_notification(events, Zxid(-1), change, path);
   } else {
     watches_.add(reader_.connection, path, kind);
   }
