@@ -41,8 +41,21 @@ std::string not_serving_text(Word word, const Stats& stats) {
   return text + "Zxid: " + hex(stats.newest.value()) + "\n" + status_text(stats);
 }
 
+std::string identity_text(const Stats& stats) {
+  std::string text;
+  if (stats.ensemble != EnsembleId()) text += "ensembleId=" + ensemble_id_of(stats) + "\n";
+  if (!stats.cluster.empty()) {
+    text += "clusterName=" + stats.cluster.full_name() + "\nclusterId=" + stats.cluster.id + "\n";
+  }
+  for (const CertificateStats& one : stats.certificates) {
+    if (one.rotation) text += "tlsCa=" + one.rotation->ca + "\n";
+  }
+  return text;
+}
+
 // Of a listing this returns the first piece, and sets `rest`.
-std::string text_of(Word word, const Stats& stats, const AdminSource& source, MoreText& rest) {
+std::string text_of(Word word, const Stats& stats, const AdminSource& source, bool is_operator,
+                    MoreText& rest) {
   const std::string_view version = config::protocol_version();
   const auto start = [&rest](LongText listing) {
     std::string text;
@@ -50,7 +63,8 @@ std::string text_of(Word word, const Stats& stats, const AdminSource& source, Mo
     return text;
   };
   switch (word) {
-    case Word::kConf: return conf_text(source.settings(), source.directory_sizes());
+    case Word::kConf:
+      return conf_text(source.settings(), source.directory_sizes(), identity_text(stats));
     case Word::kCons: return start(cons_text(source));
     case Word::kCrst: return "Connection stats reset.\n";
     case Word::kDirs: return dirs_text(source.directory_sizes());
@@ -61,7 +75,8 @@ std::string text_of(Word word, const Stats& stats, const AdminSource& source, Mo
     case Word::kIsro: return isro_text(stats);
     case Word::kLcks: return start(source.etcd_locks());
     case Word::kMntr:
-      return mntr_text(mntr_stats(version, stats, source.machine_stats(), source.quotas()));
+      return mntr_text(lines_for_reader(
+          mntr_stats(version, stats, source.machine_stats(), source.quotas()), stats, is_operator));
     case Word::kRuok: return "imok";
     case Word::kSrst: return "Server stats reset.\n";
     case Word::kSrvr: return srvr_text(version, stats) + status_text(stats);
@@ -124,7 +139,7 @@ void Whitelist::set(std::span<const std::string> names) {
 }
 
 Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
-              const AdminSource& source) {
+              const AdminSource& source, bool is_operator) {
   if (!whitelist.allows(word)) {
     return {std::string(name_of(word)) + " is not executed because it is not in the whitelist.\n"};
   }
@@ -133,7 +148,7 @@ Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
   const Stats stats = source.stats();
   if (needs_serving(word) && !serves_clients(stats)) return {not_serving_text(word, stats)};
   Answer result{{}, request_of(word)};
-  result.text = text_of(word, stats, source, result.rest);
+  result.text = text_of(word, stats, source, is_operator, result.rest);
   return result;
 }
 

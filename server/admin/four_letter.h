@@ -88,7 +88,8 @@ struct Answer {
 
 // `argument` is what has come with the word: at least argument_bytes(word) bytes, or the answer is
 // empty. That of `past` is the rest of its line, and is not waited for: many send a word alone.
+// `is_operator` selects the lines of mntr: see `lines_for_reader`.
 [[nodiscard]] Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
-                            const AdminSource& source);
+                            const AdminSource& source, bool is_operator = false);
 
 }  // namespace topod::admin

@@ -334,6 +334,22 @@ std::vector<Summary> summaries_of(const Stats& stats) {
        .lasts = true}};
 }
 
+std::vector<MntrMetric> lines_for_reader(std::vector<MntrMetric> list, const Stats& stats,
+                                         bool is_operator) {
+  std::erase_if(list, [&](const MntrMetric& line) {
+    if (is_operator) return false;
+    // topoctl 0.2.0 would take a server with an ensemble id but no cluster id for a foreign one.
+    if (line.name == "ensemble_id") return !stats.cluster.empty();
+    return line.name == "cluster_name" || line.name == "cluster_id" || line.name == "tls_ca";
+  });
+  // topoctl 0.2.0 compares the members' ids as text, and an older member's is hexadecimal.
+  const auto id = std::ranges::find(list, "ensemble_id", &MntrMetric::name);
+  if (id != list.end() && !stats.has_older_member) {
+    id->value = static_cast<int64_t>(stats.ensemble.value());
+  }
+  return list;
+}
+
 std::string mntr_text(const std::vector<MntrMetric>& list) {
   std::string text;
   for (const MntrMetric& metric : list) {

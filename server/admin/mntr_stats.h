@@ -30,6 +30,12 @@ struct MntrMetric {
                                                  const MachineStats& machine,
                                                  const std::vector<NamespaceQuota>& quotas);
 
+// Monitoring agents expect a number in every line of mntr that ZooKeeper has no text in, but
+// topoctl 0.2.0 reads the ensemble's identity there. Only an operator therefore gets the lines with
+// text.
+[[nodiscard]] std::vector<MntrMetric> lines_for_reader(std::vector<MntrMetric> list,
+                                                       const Stats& stats, bool is_operator);
+
 struct QuotaMetric {
   const char* name;  // without the namespace
   const char* help;

@@ -91,6 +91,17 @@ void append_configured(std::string& text, const config::Config& config) {
   text += "membership: \n" + config::config_node_text(config);
 }
 
+void append_client_addresses(std::string& text,
+                             const std::vector<state::ConfiguredMember>& members) {
+  for (const state::ConfiguredMember& member : members) {
+    const auto append = [&](std::string_view key, const std::optional<HostPort>& address) {
+      if (address) text += fmt::format("{}.{}={}\n", key, member.id.value(), to_string(*address));
+    };
+    append("clientAddress", member.client);
+    append("secureClientAddress", member.secure_client);
+  }
+}
+
 void append_shared_settings(std::string& text, const config::Config& config) {
   for (const auto& [name, value] : config::shared_settings(config)) {
     text += "setting." + name + "=" + escaped(value) + "\n";
@@ -261,7 +272,8 @@ LongText cons_text(const AdminSource& source) {
   co_yield "\n";
 }
 
-std::string conf_text(const Settings& settings, const DirectorySizes& sizes) {
+std::string conf_text(const Settings& settings, const DirectorySizes& sizes,
+                      std::string_view identity) {
   const config::Config& config = settings.config;
   std::string text = fmt::format(
       "clientPort={}\n"
@@ -294,6 +306,8 @@ std::string conf_text(const Settings& settings, const DirectorySizes& sizes) {
   if (!sizes.backups.empty()) text += "backups=" + sizes.backups + "\n";
   if (!settings.restart_error.empty()) text += "restartError=" + settings.restart_error + "\n";
   if (!config.begins_empty) text += "beginsEmpty=false\n";
+  text += identity;
+  append_client_addresses(text, settings.published);
   if (has_others) append_shared_settings(text, config);
   if (!settings.agreed.members.empty()) {
     append_agreed(text, settings);

@@ -19,7 +19,8 @@ namespace topod::admin {
 // How a member stands with the others, one line for each fact; nothing without an ensemble. Follows
 // srvr's and stat's text.
 [[nodiscard]] std::string status_text(const Stats& stats);
-[[nodiscard]] std::string conf_text(const Settings& settings, const DirectorySizes& sizes);
+[[nodiscard]] std::string conf_text(const Settings& settings, const DirectorySizes& sizes,
+                                    std::string_view identity = {});
 [[nodiscard]] std::string dirs_text(const DirectorySizes& sizes);
 [[nodiscard]] std::string envi_text(std::string_view version, const Environment& environment);
 

@@ -88,6 +88,9 @@ struct Settings {
   std::set<ServerId> voters_in_data = {};
   std::string restart_error = {};  // why a restart would fail; empty: it would not
 
+  // The members and guests with their real client addresses.
+  std::vector<state::ConfiguredMember> published = {};
+
   // Those that count.
   [[nodiscard]] const std::vector<state::ConfiguredMember>& members() const {
     return agreed.members.empty() ? config.members : agreed.members;

@@ -13,6 +13,7 @@
 #include "server/join/token.h"
 #include "server/state/configuration.h"
 #include "server/state/path.h"
+#include "server/state/published_members.h"
 #include "server/system/logging.h"
 #include "server/tls/key_files.h"
 
@@ -120,7 +121,9 @@ JoinResponse JoinService::use_invitation(const join::JoinRequest& request,
                                          const std::string& address) const {
   LoopbackSession session(config_.data_dir + "/" + kOperatorSocketName);
   const auto use = [&]() -> LoopbackSession::Answer<JoinResponse> {
-    const auto listed = TRY(session.get(state::kConfigPath));
+    // A new cell only connects to the members, but a new member copies their lines.
+    const auto listed =
+        TRY(session.get(request.creates_cell ? state::kClientAddressesPath : state::kConfigPath));
     const auto members = state::parse_configuration(listed.data).value_or(state::Configuration{});
     std::vector<uint32_t> numbers;
     for (const auto& member : members.members) numbers.push_back(member.id.value());

@@ -14,6 +14,7 @@
 #include "server/app/check_files.h"
 #include "server/app/options.h"
 #include "server/config/changes.h"
+#include "server/config/config_node.h"
 #include "server/config/last_members.h"
 #include "server/config/memory_cap.h"
 #include "server/config/operator_key.h"
@@ -123,11 +124,12 @@ Result<> Server::listen() {
 
 Result<> Server::load(recovery::OpenedData& data) {
   replica::ReplicaConfig replica = recovery::replica_config(config_, data.identity);
-  // As bound: the kernel may have picked it.
-  replica.client_port_is_secure = listener_->port() == 0;
+  const config::OwnAddresses own =
+      config::own_addresses(config_, listener_->port(), listener_->secure_port());
+  if (own.plain) replica.own_addresses.set_plain(to_string(*own.plain));
+  if (own.secure) replica.own_addresses.set_secure(to_string(*own.secure));
+  replica.own_addresses.set_overrides_line(own.overrides_line);
   replica.peer_port_is_secure = config_.dials_peers_by_tls;
-  replica.client_port =
-      replica.client_port_is_secure ? listener_->secure_port() : listener_->port();
   replica.first_zxid = recovery::founding_zxid(clock_.now().wall_ms);
   if (config::members_may_change(config_)) {
     replica.newly_listed = TRY(recovery::newly_listed(config_, data));
@@ -438,10 +440,11 @@ void Server::note_quorum(bool has_quorum) {
 }
 
 void Server::note_members() {
-  const Zxid version = replica_->zab().membership().version();
-  if (std::exchange(noted_members_, version) == version) return;
-  housekeeper_->post([dir = config_.data_dir,
-                      lines = state::lines_of(state::configuration_of(replica_->state()).members)] {
+  // A server without a leader may not have heard the client addresses of the others yet.
+  if (!replica_->serving() || replica_->zab().membership().version() == Zxid()) return;
+  if (noted_members_ == replica_->published().lines) return;
+  noted_members_ = replica_->published().lines;
+  housekeeper_->post([dir = config_.data_dir, lines = noted_members_] {
     if (config::read_small_file(dir + "/" + config::kLastMembersName) == lines) return;
     const auto written = storage::replace_small_file(storage::posix_file_system(), dir,
                                                      config::kLastMembersName, lines);
@@ -531,6 +534,8 @@ void Server::begin_stop(int signal) {
   stopping_ = true;
   administration_->set_stopping();
   service_manager_.tell("STOPPING=1");
+  replica_->etcd(clock_.now()).prepare_stop();
+  loop_->end_turn();  // what is unsent when a stream ends is dropped
   listener_->stop_reading();
   // Hands leadership over first, and follows until its clients are answered.
   if (!is_alone()) replica_->hand_over(clock_.now());

@@ -129,7 +129,7 @@ class Server {
   bool more_to_do_ = false;  // without waiting for anything
   admin::StartStats loaded_;
   bool awaits_listed_ = false;  // servers of the edited file have not joined yet
-  Zxid noted_members_;
+  std::string noted_members_;
   std::optional<bool> noted_quorum_;
   monitor::QuotaWarning quota_warning_;
   loop::HeapTrimmer heap_trimmer_;

@@ -1,8 +1,8 @@
 #include "server/config/config_node.h"
 
-#include <map>
 #include <optional>
 #include <vector>
+#include "server/state/configuration.h"
 
 namespace topod::config {
 namespace {
@@ -35,28 +35,16 @@ std::optional<HostPort> client_address(const Config& config,
   return HostPort{host, listed->port};
 }
 
-std::map<ServerId, HostPort> client_addresses(const Config& config) {
-  std::map<ServerId, HostPort> addresses;
-  if (config.hides_client_addresses) return addresses;
-  for (const state::ConfiguredMember& member : config.members) {
-    const std::optional<HostPort> address = client_address(config, member);
-    if (!address) return {};
-    addresses.emplace(member.id, *address);
-  }
-  return addresses;
-}
-
 }  // namespace
 
 std::vector<state::ConfiguredMember> published_members(const Config& config) {
-  const std::map<ServerId, HostPort> addresses = client_addresses(config);
   std::vector<state::ConfiguredMember> members = config.members;
   for (state::ConfiguredMember& member : members) {
+    const std::optional<HostPort> address =
+        config.hides_client_addresses ? std::nullopt : client_address(config, member);
     member.client.reset();
     member.secure_client.reset();
-    if (const auto address = addresses.find(member.id); address != addresses.end()) {
-      (has_only_tls(config) ? member.secure_client : member.client) = address->second;
-    }
+    (has_only_tls(config) ? member.secure_client : member.client) = address;
   }
   return members;
 }
@@ -64,6 +52,7 @@ std::vector<state::ConfiguredMember> published_members(const Config& config) {
 std::string config_node_text(const Config& config) {
   if (config.members.size() < 2) return {};
   std::vector<state::ConfiguredMember> members = published_members(config);
+  state::show_all_or_none(members);
   for (state::ConfiguredMember& member : members) {
     // What ZooKeeper would not write.
     member.cell.clear();
@@ -71,6 +60,34 @@ std::string config_node_text(const Config& config) {
   }
   // The version of a set of servers that is never changed while they run.
   return state::lines_of(members) + "version=0";
+}
+
+// An advertised port is that of the plain port, or of the TLS port if there is no other.
+OwnAddresses own_addresses(const Config& config, uint16_t port, uint16_t secure_port) {
+  const auto address = [&](const std::string& bound_host, uint16_t bound_port, bool is_main) {
+    if (bound_port == 0) return std::optional<HostPort>();
+    HostPort own{bound_host.empty() ? "0.0.0.0" : bound_host, bound_port};
+    if (config.advertised_client) {
+      own.host = config.advertised_client->host;
+      if (is_main && config.advertised_client->port != 0) own.port = config.advertised_client->port;
+    }
+    return std::optional(own);
+  };
+  OwnAddresses own{address(config.client_address, port, true),
+                   address(config.secure_client_address, secure_port, port == 0)};
+  if (!own.secure && config.client_port_takes_tls) own.secure = own.plain;
+  const auto has_host = [](const std::optional<HostPort>& listed) {
+    return listed && !is_any_address(listed->host);
+  };
+  const state::ConfiguredMember* const self = find_self(config);
+  own.overrides_line = config.advertised_client || self == nullptr ||
+                       !(has_host(self->client) || has_host(self->secure_client));
+  return own;
+}
+
+bool has_direct_tls_clients(const Config& config) {
+  return config.advertised_client ||
+         (config.client_tls.keys.path.empty() && !config.values.contains("certificateNames"));
 }
 
 }  // namespace topod::config

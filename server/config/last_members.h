@@ -1,6 +1,6 @@
 // A member copies the committed membership into this file of its data directory, as server.N and
-// cell.N lines. topoctl finds the other members by it while the server is down or has no quorum.
-// The server never reads it, and it may be missing or outdated.
+// cell.N lines with the real client addresses. topoctl finds the other members by it while the
+// server is down or has no quorum. The server never reads it, and it may be missing or outdated.
 #pragma once
 
 namespace topod::config {

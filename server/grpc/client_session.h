@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "proto/base/address.h"
 #include "proto/etcd_status.h"
 #include "proto/limits.h"
 #include "server/replica/etcd/calls.h"
@@ -49,6 +50,10 @@ class Service {
   virtual void ended(int32_t stream) = 0;
   // Nobody waits for this call's answer any more.
   virtual void cancelled(int32_t stream) = 0;
+  // All responses of a RangeStream call so far have been written, so the next one is due.
+  virtual void drained(int32_t /*stream*/) {}
+  // The connection comes from `topoctl proxy`, which its client has reached at this address.
+  virtual void proxied(const HostPort& /*proxy*/) {}
   // For stats: a call has got its status. No method: it is none that is served. The only one that
   // is also called from within `answer` and `go_away`.
   virtual void finished(std::optional<replica::EtcdMethod> /*method*/, int32_t /*code*/) {}

@@ -73,13 +73,12 @@ const std::vector<JsonRoute>& routes() {
 }
 
 // The start of a route, and a gRPC path that is refused in the same way.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kUnservedRoutes{{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 8> kUnservedRoutes{{
     {"/auth/", "/etcdserverpb.Auth/Authenticate"},
     {"/cluster/member/add", "/etcdserverpb.Cluster/MemberAdd"},
     {"/cluster/member/remove", "/etcdserverpb.Cluster/MemberRemove"},
     {"/cluster/member/update", "/etcdserverpb.Cluster/MemberUpdate"},
     {"/cluster/member/promote", "/etcdserverpb.Cluster/MemberPromote"},
-    {"/kv/rangestream", "/etcdserverpb.KV/RangeStream"},
     {"/maintenance/downgrade", "/etcdserverpb.Maintenance/Downgrade"},
     {"/maintenance/hashkv", "/etcdserverpb.Maintenance/HashKV"},
     {"/maintenance/hash", "/etcdserverpb.Maintenance/Hash"},

@@ -176,7 +176,7 @@ void JsonSession::forget_answers() {
 }
 
 size_t JsonSession::unsent_answers_bytes() const {
-  return is_answering_ && sends_events(call_->method()) ? 0 : out_.size();
+  return is_answering_ && may_stay_unread(call_->method()) ? 0 : out_.size();
 }
 
 }  // namespace topod::grpc

@@ -16,8 +16,9 @@ struct Served {
   std::string_view path;
   EtcdMethod method;
 };
-constexpr std::array<Served, 30> kServed{{
+constexpr std::array<Served, 31> kServed{{
     {"/etcdserverpb.KV/Range", EtcdMethod::kRange},
+    {"/etcdserverpb.KV/RangeStream", EtcdMethod::kRangeStream},
     {"/etcdserverpb.KV/Put", EtcdMethod::kPut},
     {"/etcdserverpb.KV/DeleteRange", EtcdMethod::kDeleteRange},
     {"/etcdserverpb.KV/Txn", EtcdMethod::kTxn},
@@ -57,8 +58,7 @@ struct Refused {
 constexpr std::string_view kMembers = "topoctl member changes the members of an ensemble";
 constexpr std::string_view kCompares =
     "the servers compare their states by themselves, and topoctl doctor tells of a difference";
-constexpr std::array<Refused, 8> kRefused{{
-    {"/etcdserverpb.KV/RangeStream", "Range answers however much there is"},
+constexpr std::array<Refused, 7> kRefused{{
     {"/etcdserverpb.Cluster/MemberAdd", kMembers},
     {"/etcdserverpb.Cluster/MemberRemove", kMembers},
     {"/etcdserverpb.Cluster/MemberUpdate", kMembers},

@@ -13,8 +13,10 @@
 
 #include "proto/base/check.h"
 #include "proto/etcd_status.h"
+#include "proto/proxy_frame.h"
 #include "server/grpc/methods.h"
 #include "server/grpc/percent.h"
+#include "server/state/server_lines.h"
 
 namespace topod::grpc {
 
@@ -132,6 +134,22 @@ const nghttp2_session_callbacks* Session::callbacks() {
                                                      {reinterpret_cast<const char*>(bytes), size});
           return 0;
         });
+    nghttp2_session_callbacks_set_on_extension_chunk_recv_callback(
+        callbacks,
+        [](nghttp2_session*, const nghttp2_frame_hd* header, const uint8_t* bytes, size_t size,
+           void* self) -> int {
+          if (header->length > kProxyFrameBytesMax) return NGHTTP2_ERR_CANCEL;
+          static_cast<Session*>(self)->proxy_frame_.append(reinterpret_cast<const char*>(bytes),
+                                                           size);
+          return 0;
+        });
+    nghttp2_session_callbacks_set_unpack_extension_callback(
+        callbacks, [](nghttp2_session*, void**, const nghttp2_frame_hd*, void* self) {
+          auto& session = *static_cast<Session*>(self);
+          const auto proxy = state::parse_client_part(std::exchange(session.proxy_frame_, {}));
+          if (proxy) session.service_.proxied(*proxy);
+          return 0;
+        });
     nghttp2_session_callbacks_set_send_data_callback(callbacks, send_answer);
     nghttp2_session_callbacks_set_on_frame_send_callback(
         callbacks, [](nghttp2_session*, const nghttp2_frame* frame, void* self) {
@@ -159,6 +177,7 @@ Session::Session(Service& service, const SessionLimits& limits)
   CHECK(nghttp2_option_new(&options) == 0);
   nghttp2_option_set_no_auto_window_update(options, 1);
   nghttp2_option_set_no_closed_streams(options, 1);
+  nghttp2_option_set_user_recv_extension_type(options, kProxyFrameType);
   nghttp2_option_set_stream_reset_rate_limit(options, kResetBurstMax, kResetsPerSecondMax);
   // What a request must have is looked at below. Older clients of etcd, and those whose endpoint is
   // http://host:port, name a host that HTTP/2 does not permit.
@@ -454,7 +473,8 @@ void Session::give_waiting() {
 
 bool Session::step() {
   if (!converting_.empty()) convert_piece();
-  bool has_told = !given_up_.empty();
+  bool has_told = !given_up_.empty() || !drained_.empty();
+  for (const int32_t stream : std::exchange(drained_, {})) service_.drained(stream);
   for (const int32_t stream : std::exchange(given_up_, {})) service_.cancelled(stream);
   if (!is_paused_ && (!waiting_.empty() || owed_bytes_ > 0)) {
     const size_t waited = waiting_.size();
@@ -550,13 +570,15 @@ ssize_t Session::read_answer(nghttp2_session* http, int32_t stream, uint8_t* /*r
   return static_cast<ssize_t>(size);
 }
 
-int Session::send_answer(nghttp2_session* /*http*/, nghttp2_frame* /*frame*/, const uint8_t* header,
+int Session::send_answer(nghttp2_session* /*http*/, nghttp2_frame* frame, const uint8_t* header,
                          size_t length, nghttp2_data_source* source, void* self) {
-  constexpr size_t kFrameHeaderBytes = 9;
   Session& session = *static_cast<Session*>(self);
-  session.out_->append(reinterpret_cast<const char*>(header), kFrameHeaderBytes);
+  session.out_->append(reinterpret_cast<const char*>(header), kHttp2FrameHeaderBytes);
   Call& call = *static_cast<Call*>(source->ptr);
   session.change_unsent(call, [&](MessageQueue& unsent) { unsent.take(length, *session.out_); });
+  if (call.method == replica::EtcdMethod::kRangeStream && call.unsent.empty() && !call.end) {
+    session.drained_.push_back(frame->hd.stream_id);
+  }
   return 0;
 }
 

@@ -106,7 +106,7 @@ class Session final : public ClientSession {
     own_unsent_bytes_ += call.unsent.own_size() + call.converting_bytes;
     const size_t more = call.unsent.size() + call.converting_bytes - before;  // modulo 2^64
     unsent_bytes_ += more;
-    if (!sends_events(call.method)) unsent_answers_bytes_ += more;
+    if (!may_stay_unread(call.method)) unsent_answers_bytes_ += more;
   }
   void forget_unsent(Call& call);
   void give(int32_t stream, Call& call, const std::optional<std::string_view>& message);
@@ -141,6 +141,7 @@ class Session final : public ClientSession {
   std::deque<Waiting> waiting_;
   std::set<int32_t> unadmitted_;    // streams whose large request waits for its window
   std::vector<int32_t> given_up_;   // of which the service does not know yet
+  std::vector<int32_t> drained_;    // likewise
   std::deque<int32_t> converting_;  // streams with a long answer for JSON
   size_t work_bytes_ = 0;
   std::string* out_ = nullptr;  // where `write` writes to, and until it is so long
@@ -154,7 +155,8 @@ class Session final : public ClientSession {
   size_t own_unsent_bytes_ = 0;
   size_t unsent_answers_bytes_ = 0;
   std::string error_;
-  bool is_paused_ = false;  // by the service
+  std::string proxy_frame_;  // its payload, while it is incomplete
+  bool is_paused_ = false;   // by the service
   bool is_crowded_ = false;
   bool is_greeted_ = false;
   bool has_gone_away_ = false;

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "proto/base/address.h"
 #include "proto/base/error.h"
 #include "proto/ids.h"
 #include "server/replica/etcd/calls.h"
@@ -48,6 +49,10 @@ class EtcdHandler {
   // Nobody waits for this call any more: its client has given it up, or it took too little of what
   // it was sent. It needs no end.
   virtual void etcd_cancelled(replica::EtcdStream stream) = 0;
+  // All responses of a RangeStream call so far have been written, so the next one is due.
+  virtual void etcd_drained(replica::EtcdStream /*stream*/) {}
+  // The connection comes from `topoctl proxy`, which its client has reached at this address.
+  virtual void etcd_proxied(ConnectionId /*id*/, const HostPort& /*proxy*/) {}
   // The client does not take its answers, or does so again. What it has asked to read waits
   // meanwhile, or a few calls could fill the memory. May be called from within `answer_etcd`.
   virtual void etcd_full(ConnectionId id, bool is_full) = 0;

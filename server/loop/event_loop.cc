@@ -150,8 +150,10 @@ void EventLoop::connection_rejected(std::string_view address, uint16_t port,
                   {{"limit", limit}, {"peer", peer_text(address, port)}});
 }
 
-WordAnswer EventLoop::four_letter_word(std::string_view word, std::string_view argument) {
-  return administrator_ == nullptr ? WordAnswer{} : administrator_->answer(word, argument);
+WordAnswer EventLoop::four_letter_word(std::string_view word, std::string_view argument,
+                                       bool is_operator) {
+  return administrator_ == nullptr ? WordAnswer{}
+                                   : administrator_->answer(word, argument, is_operator);
 }
 
 // ---- etcd's clients ----------------------------------------------------------------------------
@@ -213,6 +215,10 @@ void EventLoop::etcd_download_decided(replica::EtcdMethod method, std::vector<st
 void EventLoop::etcd_ended(replica::EtcdStream stream) { etcd().ended(stream); }
 
 void EventLoop::etcd_cancelled(replica::EtcdStream stream) { etcd().cancelled(stream); }
+
+void EventLoop::etcd_drained(replica::EtcdStream stream) { etcd().drained(stream); }
+
+void EventLoop::etcd_proxied(ConnectionId id, const HostPort& proxy) { etcd().proxied(id, proxy); }
 
 void EventLoop::etcd_full(ConnectionId id, bool is_full) { etcd().set_full(id, is_full); }
 

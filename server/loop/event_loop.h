@@ -38,7 +38,7 @@ struct LoopLimits {
 class Administrator {
  public:
   virtual ~Administrator() = default;
-  virtual WordAnswer answer(std::string_view word, std::string_view argument) = 0;
+  virtual WordAnswer answer(std::string_view word, std::string_view argument, bool is_operator) = 0;
 };
 
 class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHandler {
@@ -67,6 +67,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   // ---- inputs --------------------------------------------------------------------------------
   void client_opened(ConnectionId id, std::string_view address, uint16_t port) override;
   void client_proved(ConnectionId id, std::vector<state::AuthId> ids) override;
+  void client_secured(ConnectionId id) override { replica_.client_secured(id); }
   bool client_frame(ConnectionId id, std::string_view frame) override;
   void client_closed(ConnectionId id, std::string_view reason) override;
   void client_drained(ConnectionId id) override;
@@ -77,7 +78,8 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   void note_failure(const Failure& failure) override {
     if (observer_ != nullptr) observer_->note_failure(failure);
   }
-  WordAnswer four_letter_word(std::string_view word, std::string_view argument) override;
+  WordAnswer four_letter_word(std::string_view word, std::string_view argument,
+                              bool is_operator) override;
   void etcd_opened(ConnectionId id, std::string_view address, uint16_t port,
                    std::string url) override;
   void etcd_proved(ConnectionId id, std::vector<state::AuthId> ids) override;
@@ -89,6 +91,8 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
                              bool has_begun) override;
   void etcd_ended(replica::EtcdStream stream) override;
   void etcd_cancelled(replica::EtcdStream stream) override;
+  void etcd_drained(replica::EtcdStream stream) override;
+  void etcd_proxied(ConnectionId id, const HostPort& proxy) override;
   void etcd_full(ConnectionId id, bool is_full) override;
   [[nodiscard]] size_t etcd_shared_bytes() const override;
   void etcd_closed(ConnectionId id) override;

@@ -38,6 +38,8 @@ class ClientHandler {
   virtual void client_opened(ConnectionId id, std::string_view address, uint16_t port) = 0;
   // Called right after it, for a connection with a certificate: the identities that this proves.
   virtual void client_proved(ConnectionId id, std::vector<state::AuthId> ids) = 0;
+  // Called after both, for a connection with TLS.
+  virtual void client_secured(ConnectionId /*id*/) {}
   // A frame without its length; the bytes are gone after the call. False: nothing more is to be
   // read from this connection until `ClientNet::resume_reading`.
   virtual bool client_frame(ConnectionId id, std::string_view frame) = 0;
@@ -55,8 +57,10 @@ class ClientHandler {
                                    std::string_view limit) = 0;
   // For monitoring only. A connection that it names is still open.
   virtual void note_failure(const Failure&) {}
-  // `argument` is what has followed the word so far.
-  virtual WordAnswer four_letter_word(std::string_view word, std::string_view argument) = 0;
+  // `argument` is what has followed the word so far. `is_operator`: the client has credentials that
+  // are meant for topoctl, and not for an application or a monitoring agent.
+  virtual WordAnswer four_letter_word(std::string_view word, std::string_view argument,
+                                      bool is_operator) = 0;
 };
 
 // A socket of the client port, for the administrator's words.

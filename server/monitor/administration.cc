@@ -58,12 +58,13 @@ Administration::Administration(const config::Config& config, Facts facts, replic
       environment_(admin::read_environment()),
       trace_mask_(kTraceMaskDefault) {}
 
-loop::WordAnswer Administration::answer(std::string_view word, std::string_view argument) {
+loop::WordAnswer Administration::answer(std::string_view word, std::string_view argument,
+                                        bool is_operator) {
   const std::optional<admin::Word> known = admin::parse_word(word);
   if (!known) return {};
   const size_t needed = whitelist_.allows(*known) ? admin::argument_bytes(*known) : 0;
   if (argument.size() < needed) return {loop::WordAnswer::Kind::kNeedsArgument, {}};
-  admin::Answer answer = admin::answer(*known, argument, whitelist_, *this);
+  admin::Answer answer = admin::answer(*known, argument, whitelist_, *this, is_operator);
   switch (answer.request) {
     case admin::Request::kNothing: break;
     case admin::Request::kResetConnectionStats: reset_connection_stats(); break;
@@ -147,6 +148,11 @@ admin::Settings Administration::settings() const {
   if (membership.differs()) {
     for (const zab::Voter& voter : membership.voters()) voters_in_data.insert(voter.id);
   }
+  std::vector<state::ConfiguredMember> published = replica_.published().members;
+  for (const admin::Guest& guest : guests()) {
+    const auto line = state::parse_member(guest.id, guest.line);
+    if (line) published.push_back(replica_.member_addresses().resolve(*line));
+  }
   return {.config = config_,
           .client_port = facts_.client_port,
           .secure_client_port = facts_.secure_client_port,
@@ -157,7 +163,8 @@ admin::Settings Administration::settings() const {
           .agreed = state::configuration_of(replica_.state()),
           .guests = guests(),
           .voters_in_data = std::move(voters_in_data),
-          .restart_error = restart_error_};
+          .restart_error = restart_error_,
+          .published = std::move(published)};
 }
 
 admin::SessionTables Administration::session_tables() const {

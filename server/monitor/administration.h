@@ -63,7 +63,8 @@ class Administration final : public loop::Administrator, public admin::AdminSour
     certificates_ = &certificates;
   }
 
-  loop::WordAnswer answer(std::string_view word, std::string_view argument) override;
+  loop::WordAnswer answer(std::string_view word, std::string_view argument,
+                          bool is_operator) override;
 
   // The configuration has other ones.
   void words_changed() { whitelist_.set(config_.four_letter_words); }

@@ -47,6 +47,7 @@ std::string_view name_of_op(int64_t op) {
   if (op < replica::Usage::kEtcdOps) return name_of(static_cast<OpCode>(op));
   switch (static_cast<EtcdMethod>(op - replica::Usage::kEtcdOps)) {
     case EtcdMethod::kRange: return "Range";
+    case EtcdMethod::kRangeStream: return "RangeStream";
     case EtcdMethod::kPut: return "Put";
     case EtcdMethod::kDeleteRange: return "DeleteRange";
     case EtcdMethod::kTxn: return "Txn";

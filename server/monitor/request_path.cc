@@ -80,6 +80,7 @@ std::string_view etcd_txn_key(std::string_view txn) {
 std::string_view etcd_path(replica::EtcdMethod method, std::string_view body) {
   switch (method) {
     case replica::EtcdMethod::kRange:
+    case replica::EtcdMethod::kRangeStream:
     case replica::EtcdMethod::kPut:
     case replica::EtcdMethod::kDeleteRange: return etcd_key(body);
     case replica::EtcdMethod::kTxn: return etcd_txn_key(body);

@@ -125,6 +125,7 @@ admin::Stats Administration::stats() const {
       .server = config_.server_id,
       .ensemble = zab.membership().ensemble(),
       .cluster = state::ClusterIdentity::of(state),
+      .has_older_member = replica_.member_addresses().has_older_member(),
       .role = role_of(zab, config_.server_id),
       .observes = is_observer(zab, config_.server_id),
       .phase = phase_of(zab),

@@ -41,7 +41,8 @@ replica::ReplicaConfig replica_config(const config::Config& config,
   replica.feature_level = config::feature_level(config);
   replica.reconfig_enabled = config.reconfig_enabled;
   replica.read_only_enabled = config.read_only_enabled;
-  replica.client_port = static_cast<uint16_t>(std::max(config.client_port, 0));
+  replica.hides_client_addresses = config.hides_client_addresses;
+  replica.has_direct_tls_clients = config::has_direct_tls_clients(config);
   replica.config_node_data = config::config_node_text(config);
   replica.tick_ms = config.tick_time_ms;
   replica.min_session_timeout_ms = config.min_session_timeout_ms;

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "proto/limits.h"
+#include "proto/peer.pb.h"
 #include "server/state/acl.h"
+#include "server/state/server_lines.h"
 #include "server/state/state.h"
 #include "server/zab/config.h"
 #include "server/zab/memory_space.h"
@@ -34,6 +36,18 @@ struct MemoryAllowance {
   bool operator==(const MemoryAllowance&) const = default;
 };
 
+// The members as clients are shown them (member_addresses.h). All is empty for a single server.
+struct PublishedMembers {
+  std::vector<state::ConfiguredMember> members;  // with their real client addresses
+  std::string lines;                             // of `members`
+  std::string plain_text;                        // of /zookeeper/config, for clients without TLS
+  std::string secure_text;                       // the same for clients with TLS
+
+  [[nodiscard]] const std::string& text(bool is_secure) const {
+    return is_secure ? secure_text : plain_text;
+  }
+};
+
 struct ReplicaConfig : zab::Config {
   // Tests have older and newer servers.
   ReplicaConfig() { feature_level = state::kFeatureLevel; }
@@ -49,12 +63,14 @@ struct ReplicaConfig : zab::Config {
   int32_t min_session_timeout_ms = limits::kMinSessionTimeoutTicks * limits::kTickTimeMs;
   int32_t max_session_timeout_ms = limits::kMaxSessionTimeoutTicks * limits::kTickTimeMs;
 
-  // Of this server, and most likely of the others, for lists of members; 0: none is known.
-  uint16_t client_port = 0;
-  bool client_port_is_secure = false;  // there is one for TLS alone
+  peer::ClientAddresses own_addresses;
   bool peer_port_is_secure = false;
-  // What reads of /zookeeper/config return; empty: the state's value, which is empty too.
+  // The members of this server's file, for /zookeeper/config until the ensemble has agreed on some.
   std::string config_node_data;
+  bool hides_client_addresses = false;  // from ZooKeeper clients
+  // TLS clients reach this server by the address of its line, and not through a load balancer.
+  bool has_direct_tls_clients = false;
+  PublishedMembers published;  // changes while the server runs
   state::AuthenticationConfig authentication;
   bool skip_acl = false;
   bool enforce_quota = false;

@@ -105,6 +105,7 @@ struct Connection {
   std::string held_frame;  // in phase kHeld
   std::vector<state::AuthId> ids;
   bool is_super = false;
+  bool is_secure = false;  // the client itself speaks TLS
   // The client's certificate forbids every write, whatever other identities it has.
   bool is_restricted = false;
   bool is_authenticated_enough = true;  // as `required_schemes` asks

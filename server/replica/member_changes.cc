@@ -55,7 +55,9 @@ ErrorCode MemberChanges::configure(const entry::ClientWrite& write,
   if (request.version != kAnyVersion && request.version != present.version.value()) {
     return ErrorCode::kBadVersion;
   }
-  const auto wanted = state::changed(present, request);
+  const peer::ClientAddresses& own = config_.own_addresses;
+  const auto wanted =
+      state::changed(present, request, own.plain().empty() && !own.secure().empty());
   // Others could not find a server that nobody has named.
   if (present.members.empty() && !(wanted && names(*wanted, config_.self))) {
     return state::may_reconfigure(state_, write) ? ErrorCode::kUnimplemented : ErrorCode::kNoAuth;

@@ -65,6 +65,7 @@ void Replica::start(Moment now) {
 zab::AppliedMembership Replica::applied_membership() {
   const state::Configuration configuration = state::configuration_of(state_);
   member_changes_.agreed(configuration);
+  member_addresses_.publish();
   zab::AppliedMembership applied_membership{.zxid = state_.applied,
                                             .digest = state_.digest.low(),
                                             .feature_level = state_.feature_level,
@@ -87,6 +88,14 @@ void Replica::open_connection(ConnectionId id, std::string_view address, uint16_
 
 void Replica::client_proved(ConnectionId id, std::vector<state::AuthId> ids) {
   clients_.proved(id, std::move(ids));
+}
+
+// The client of a proxy speaks plain text, and must not be given the addresses of TLS ports.
+void Replica::client_secured(ConnectionId id) {
+  const Connection* const connection = clients_.find(id);
+  if (connection != nullptr && !etcd_.proxies().may_be_older_proxy(*connection)) {
+    clients_.secured(id);
+  }
 }
 
 void Replica::frame(ConnectionId id, std::string_view bytes, Moment now) {
@@ -161,6 +170,7 @@ bool Replica::peer_message(LinkId link, peer::Message& message, Moment now) {
     default: break;
   }
   if (!zab_.peer_message(*server, message, now)) return false;
+  if (message.has_founded()) hear_addresses(link, *server, message.founded());
   if (leads && message.has_heartbeat_reply()) {
     take_touches(message.heartbeat_reply());
     set_diverged(comparison_.judge_learners());
@@ -169,6 +179,13 @@ bool Replica::peer_message(LinkId link, peer::Message& message, Moment now) {
     }
   }
   return true;
+}
+
+// A server of another ensemble may have a member's id. Its link is being closed.
+void Replica::hear_addresses(LinkId link, ServerId server, const peer::Founded& status) {
+  const bool is_refused = zab_.peers().at(server).is_given_up ||
+                          std::ranges::count(output_.peers_closed, link, &zab::PeerClose::link) > 0;
+  if (!is_refused) member_addresses_.hear(server, status);
 }
 
 // Requests of a follower's clients. They are dropped while the follower is not up to date: it sends
@@ -352,6 +369,9 @@ Output& Replica::output() {
         },
         now_);
     comparison_.report_in(*reply);
+  }
+  for (zab::PeerSend& send : output_.peers) {
+    if (send.message.has_founded()) member_addresses_.tell(*send.message.mutable_founded());
   }
   clients_.collect(output_);
   etcd_.collect(output_.etcd);

@@ -25,6 +25,7 @@
 #include "server/replica/forwarding.h"
 #include "server/replica/heaviest_entry.h"
 #include "server/replica/leader_moves.h"
+#include "server/replica/member_addresses.h"
 #include "server/replica/member_changes.h"
 #include "server/replica/output.h"
 #include "server/replica/reaper.h"
@@ -75,6 +76,8 @@ class Replica {
                        const state::Secret& fresh_secret, Moment now);
   // Identities that the client has proved before its first frame.
   void client_proved(ConnectionId id, std::vector<state::AuthId> ids);
+  // The connection uses TLS. This follows `client_proved`.
+  void client_secured(ConnectionId id);
   void frame(ConnectionId id, std::string_view bytes, Moment now);
   // To a step of `Output::logins`. It may come after the connection has closed.
   void login_answered(LoginAnswer answer, Moment now);
@@ -159,6 +162,8 @@ class Replica {
   [[nodiscard]] Clients& clients() { return clients_; }
   [[nodiscard]] const EtcdClients& etcd() const { return etcd_; }
   [[nodiscard]] const MemberChanges& member_changes() const { return member_changes_; }
+  [[nodiscard]] const MemberAddresses& member_addresses() const { return member_addresses_; }
+  [[nodiscard]] const PublishedMembers& published() const { return config_.published; }
   [[nodiscard]] const SessionTracker& tracker() const { return tracker_; }
   [[nodiscard]] const StateComparison& comparison() const { return comparison_; }
   [[nodiscard]] const ApplyStats& stats() const { return stats_; }
@@ -179,6 +184,7 @@ class Replica {
   template <class Message>
   void take_touches(const Message& message);
   void note_activity(SessionId id);
+  void hear_addresses(LinkId link, ServerId server, const peer::Founded& status);
 
   void follow_leader();
   void become_ready_if_due();
@@ -201,6 +207,7 @@ class Replica {
   state::State state_;
   Output output_;
   zab::Zab zab_;
+  MemberAddresses member_addresses_{config_, state_};
   MemberChanges member_changes_;
   Forwarding forwarding_;
   Syncs syncs_;

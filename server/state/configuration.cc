@@ -9,6 +9,7 @@
 
 #include "proto/base/text.h"
 #include "server/state/path.h"
+#include "server/state/published_members.h"
 
 namespace topod::state {
 
@@ -102,17 +103,15 @@ std::optional<std::string> find_shared_address(const std::vector<ConfiguredMembe
   return std::nullopt;
 }
 
-// Clients take the list for complete: who is not in it would never be asked again.
-void show_all_or_none(std::vector<ConfiguredMember>& members) {
-  const auto lacks = [&](auto address) {
-    return std::any_of(members.begin(), members.end(),
-                       [&](const ConfiguredMember& member) { return !(member.*address); });
-  };
-  const bool hides_plain = lacks(&ConfiguredMember::client);
-  const bool hides_secure = lacks(&ConfiguredMember::secure_client);
-  for (ConfiguredMember& member : members) {
-    if (hides_plain) member.client.reset();
-    if (hides_secure) member.secure_client.reset();
+// A client that has edited the published text cannot have changed what that text does not show.
+void keep_unpublished(const Configuration& present, ConfiguredMember& member) {
+  const auto before = std::ranges::find(present.members, member.id, &ConfiguredMember::id);
+  if (before == present.members.end()) return;
+  if (member.cell.empty()) member.cell = before->cell;
+  if (!member.group && member.weight == 1) member.weight = before->weight;
+  if (!is_reachable(member) && member.addresses == before->addresses) {
+    member.client = before->client;
+    member.secure_client = before->secure_client;
   }
 }
 
@@ -150,6 +149,19 @@ std::optional<std::string> change_lines(const Configuration& present,
 
 }  // namespace
 
+void show_all_or_none(std::vector<ConfiguredMember>& members) {
+  const auto lacks = [&](auto address) {
+    return std::any_of(members.begin(), members.end(),
+                       [&](const ConfiguredMember& member) { return !(member.*address); });
+  };
+  const bool hides_plain = lacks(&ConfiguredMember::client);
+  const bool hides_secure = lacks(&ConfiguredMember::secure_client);
+  for (ConfiguredMember& member : members) {
+    if (hides_plain) member.client.reset();
+    if (hides_secure) member.secure_client.reset();
+  }
+}
+
 std::string version_line(Zxid version) {
   std::array<char, 2 * sizeof(int64_t)> digits{};
   const auto end =
@@ -177,15 +189,22 @@ Configuration configuration_of(const State& state) {
 }
 
 tl::expected<Configuration, std::string> changed(const Configuration& present,
-                                                 const ReconfigRequest& request) {
+                                                 const ReconfigRequest& request,
+                                                 bool has_only_tls) {
   Lines lines;
+  const std::string listed = without_stored_lines(request.members.value_or(""));
   auto expected =
-      request.members ? take_lines(*request.members, lines) : change_lines(present, request, lines);
+      request.members ? take_lines(listed, lines) : change_lines(present, request, lines);
   if (expected) return tl::unexpected(std::move(*expected));
   lines.erase(std::string(kVersionKey));
   auto wanted = read_lines(lines);
   if (!wanted) return wanted;
   if (wanted->members.empty()) return tl::unexpected(std::string("at least one server"));
+  const bool is_from_published = request.members && listed != *request.members;
+  for (ConfiguredMember& member : wanted->members) {
+    if (has_only_tls && !member.secure_client) member.secure_client.swap(member.client);
+    if (is_from_published) keep_unpublished(present, member);
+  }
   if (const auto address = find_shared_address(wanted->members)) {
     return tl::unexpected("each server to have addresses of its own: " + *address +
                           " is there twice");

@@ -27,6 +27,10 @@ struct Configuration {
   std::map<ServerId, InstanceId> directories;  // which vote; the text does not name them
 };
 
+// Removes each kind of client address unless all members have it. Clients take the list for
+// complete, and would never again ask a member that is missing.
+void show_all_or_none(std::vector<ConfiguredMember>& members);
+
 // The last line of the text, behind `lines_of` the members. It has no end.
 [[nodiscard]] std::string version_line(Zxid version);
 
@@ -37,9 +41,11 @@ struct Configuration {
 [[nodiscard]] Configuration configuration_of(const State& state);
 
 // The members after this request; `version` and `directories` stay. The error says what was
-// expected; clients are told BadArguments.
+// expected; clients are told BadArguments. With `has_only_tls`, a line's only client address is
+// that of the TLS port, as it is in the published text.
 [[nodiscard]] tl::expected<Configuration, std::string> changed(const Configuration& present,
-                                                               const ReconfigRequest& request);
+                                                               const ReconfigRequest& request,
+                                                               bool has_only_tls = false);
 
 // Whether the caller has the permission for a `reconfig`.
 [[nodiscard]] bool may_reconfigure(const State& state, const entry::ClientWrite& write);

@@ -17,6 +17,7 @@ state_sources = files(
   'long_read.cc',
   'multi_read.cc',
   'path.cc',
+  'published_members.cc',
   'quota.cc',
   'read.cc',
   'read_watches.cc',

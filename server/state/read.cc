@@ -4,6 +4,7 @@
 #include "proto/limits.h"
 #include "server/state/child_index.h"
 #include "server/state/path.h"
+#include "server/state/published_members.h"
 #include "server/state/read_operations.h"
 
 namespace topod::state {
@@ -22,22 +23,19 @@ bool leave_watch(const ReadContext& context, const PathWatchRequest& request, Wa
                                                context.reader.watch_limit);
 }
 
-// Whether the znode shows this server's configuration: as long as the ensemble has not agreed on
-// one.
-bool shows_configuration(const ReadContext& context, std::string_view path, NodeSlot slot) {
-  return !context.reader.config_node_data.empty() && path == kConfigPath &&
-         (context.state.feature_level < kConfigurationLevel ||
-          context.state.tree.data_length(slot) == 0);
+// Whether the reader gets the published members in place of the znode's data.
+bool shows_configuration(const ReadContext& context, std::string_view path) {
+  return !context.reader.config_node_data.empty() && path == kConfigPath;
 }
 
 NullableBytes data_of(const ReadContext& context, std::string_view path, NodeSlot slot) {
-  return shows_configuration(context, path, slot) ? context.reader.config_node_data
-                                                  : context.state.tree.data(slot);
+  return shows_configuration(context, path) ? context.reader.config_node_data
+                                            : context.state.tree.data(slot);
 }
 
 Stat stat_of(const ReadContext& context, std::string_view path, NodeSlot slot) {
   Stat stat = context.state.tree.stat(slot);
-  if (shows_configuration(context, path, slot)) {
+  if (shows_configuration(context, path)) {
     stat.data_length = static_cast<int32_t>(context.reader.config_node_data.size());
   }
   // Clients recognise their own znodes by this.
@@ -85,10 +83,26 @@ ErrorCode exists(const ReadContext& context, JuteReader& in, std::string& out) {
   return ErrorCode::kOk;
 }
 
+ErrorCode get_client_addresses(const ReadContext& context, std::string& out) {
+  const std::string_view lines = context.reader.client_addresses;
+  if (lines.empty()) return ErrorCode::kNoNode;
+  const ErrorCode error = check_readable(context, context.state.tree.find(kConfigPath));
+  if (error != ErrorCode::kOk) return error;
+  Stat stat;
+  stat.data_length = static_cast<int32_t>(lines.size());
+  JuteWriter writer(out);
+  writer.write_buffer(lines);
+  stat.write(writer);
+  return ErrorCode::kOk;
+}
+
 ErrorCode get_data(const ReadContext& context, JuteReader& in, std::string& out) {
   PathWatchRequest request;
   if (const ErrorCode error = read_request(in, request); error != ErrorCode::kOk) return error;
   const NodeSlot slot = context.state.tree.find(*request.path);
+  if (slot == kNoNode && *request.path == kClientAddressesPath) {
+    return get_client_addresses(context, out);
+  }
   if (const ErrorCode error = check_readable(context, slot); error != ErrorCode::kOk) return error;
   if (!leave_watch(context, request, Watches::kData)) return ErrorCode::kThrottledOp;
   const NullableBytes data = data_of(context, *request.path, slot);
@@ -97,7 +111,9 @@ ErrorCode get_data(const ReadContext& context, JuteReader& in, std::string& out)
     writer.write_buffer(data);
     stat_of(context, *request.path, slot).write(writer);
   };
-  if (data && data->size() >= kLongAnswerBytes && context.long_answer != nullptr) {
+  // Long answers are shared, but the published members depend on the connection.
+  if (data && data->size() >= kLongAnswerBytes && context.long_answer != nullptr &&
+      !shows_configuration(context, *request.path)) {
     answer_long(context, OpCode::kGetData, *request.path, slot, data->size() + kStatBytes,
                 [&](LongBody::Blocks& /*blocks*/, std::string& body) { encode(body); });
   } else {

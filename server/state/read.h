@@ -25,9 +25,10 @@ struct Reader {
   std::span<const AuthId> ids;
   bool skip_acl = false;     // skipACL=yes (a super identity is among the ids)
   uint32_t watch_limit = 0;  // 0: none
-  // What /zookeeper/config shows until the ensemble has agreed on its members: those that are
-  // configured at this server.
+  // What this connection reads in /zookeeper/config and in kClientAddressesPath; empty: the server
+  // is alone.
   std::string_view config_node_data = {};
+  std::string_view client_addresses = {};
 };
 
 // Where a long body goes.

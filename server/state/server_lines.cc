@@ -58,18 +58,6 @@ bool add_address(std::string_view text, ConfiguredMember& member) {
   return true;
 }
 
-// [host:]port
-std::optional<HostPort> parse_client_part(std::string_view text) {
-  if (const std::optional<uint16_t> port = parse_listening_port(text)) {
-    return HostPort{"0.0.0.0", *port};
-  }
-  const std::optional<std::string> host = take_host(text);
-  if (!host || !text.starts_with(':')) return std::nullopt;
-  const std::optional<uint16_t> port = parse_listening_port(text.substr(1));
-  if (!port) return std::nullopt;
-  return HostPort{*host, *port};
-}
-
 std::string text_of_id(ServerId id) { return std::to_string(id.value()); }
 
 std::string server_line(const ConfiguredMember& member) {
@@ -89,6 +77,27 @@ std::string server_line(const ConfiguredMember& member) {
 std::string named(uint32_t id) { return "server." + std::to_string(id); }
 
 }  // namespace
+
+std::optional<HostPort> parse_client_part(std::string_view text) {
+  if (const std::optional<uint16_t> port = parse_listening_port(text)) {
+    return HostPort{"0.0.0.0", *port};
+  }
+  const std::optional<std::string> host = take_host(text);
+  if (!host || !text.starts_with(':')) return std::nullopt;
+  const std::optional<uint16_t> port = parse_listening_port(text.substr(1));
+  if (!port) return std::nullopt;
+  return HostPort{*host, *port};
+}
+
+ConfiguredMember with_client_hosts(ConfiguredMember member) {
+  for (std::optional<HostPort>* address : {&member.client, &member.secure_client}) {
+    if (*address && is_any_address((*address)->host)) {
+      (*address)->host = member.addresses.front().host;
+      if (is_any_address((*address)->host)) address->reset();
+    }
+  }
+  return member;
+}
 
 tl::expected<ConfiguredMember, std::string> parse_member(ServerId id, std::string_view text) {
   const auto wrong = [] { return tl::unexpected(std::string(kMemberForm)); };

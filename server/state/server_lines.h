@@ -47,6 +47,13 @@ inline constexpr uint32_t kServerIdMax = std::numeric_limits<uint32_t>::max();
 [[nodiscard]] tl::expected<ConfiguredMember, std::string> parse_member(ServerId id,
                                                                        std::string_view text);
 
+// [host:]port. The host of a bare port is 0.0.0.0.
+[[nodiscard]] std::optional<HostPort> parse_client_part(std::string_view text);
+
+// Replaces a client host that stands for every interface by the member's peer host, as ZooKeeper's
+// clients do. An address is removed if the peer host is such a wildcard too.
+[[nodiscard]] ConfiguredMember with_client_hosts(ConfiguredMember member);
+
 // All lines of these members, each with its end; the servers are sorted by their ids as text, as
 // ZooKeeper does.
 [[nodiscard]] std::string lines_of(const std::vector<ConfiguredMember>& members);

@@ -17,6 +17,10 @@ enum class Access : uint8_t {
   kAdmin,      // the superuser in an ensemble of a deployment, and kReadWrite in any other
 };
 
+// The name in the certificate that topoctl signs for itself on a member's machine. No client of
+// `topoctl client` can have it.
+inline constexpr std::string_view kMemberToolName = "topoctl of a member";
+
 [[nodiscard]] constexpr bool is_restricted(Access access) {
   return access == Access::kReadOnly || access == Access::kBackup;
 }

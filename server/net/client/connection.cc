@@ -9,6 +9,7 @@
 
 #include "proto/jute.h"
 #include "server/grpc/client_session.h"
+#include "server/net/client/identities.h"
 #include "server/net/client/listener.h"
 #include "server/system/clock.h"
 #include "server/tls/access.h"
@@ -34,6 +35,14 @@ bool is_forbidden_word(std::string_view word, const ClientWire& wire) {
   if (word != "srst" && word != "crst" && word != "stmk") return false;
   const tls::CertificatePtr certificate = wire.certificate();
   return certificate != nullptr && tls::is_restricted(tls::access_of(*certificate));
+}
+
+bool is_operator(ClientWire& wire, const ClientTls& tls) {
+  const tls::CertificatePtr certificate = wire.certificate();
+  if (certificate == nullptr) return wire.is_local_socket();
+  const std::vector<state::AuthId> ids = identities_of(*certificate, tls);
+  return may_download(replica::EtcdMethod::kSnapshot, ids) ||
+         std::ranges::count(ids, "CN=" + std::string(tls::kMemberToolName), &state::AuthId::id) > 0;
 }
 }  // namespace
 
@@ -218,7 +227,8 @@ bool ClientConnection::process_word() {
   loop::WordAnswer answer{loop::WordAnswer::Kind::kAnswer,
                           "this command is not executed because the certificate is read-only.\n"};
   if (!is_forbidden_word(word, wire_)) {
-    answer = listener_.handler().four_letter_word(word, pending.substr(kWordBytes));
+    answer = listener_.handler().four_letter_word(word, pending.substr(kWordBytes),
+                                                  is_operator(wire_, listener_.options().tls));
   }
   four_letter_ = answer.kind != loop::WordAnswer::Kind::kNoWord;
   switch (answer.kind) {

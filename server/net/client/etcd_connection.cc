@@ -118,6 +118,7 @@ void EtcdConnection::introduce() {
   ++listener_.stats().etcd.connections;
   handler().etcd_opened(id_, address_, port_, std::move(url_));
   if (!ids_.empty()) handler().etcd_proved(id_, ids_);
+  if (proxy_) handler().etcd_proxied(id_, *proxy_);
 }
 
 bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::string_view message) {
@@ -150,6 +151,10 @@ void EtcdConnection::cancelled(int32_t stream) {
   if (syncing_downloads_.erase(stream) > 0 || is_introduced_)
     handler().etcd_cancelled({id_, stream});
 }
+
+void EtcdConnection::drained(int32_t stream) { handler().etcd_drained({id_, stream}); }
+
+void EtcdConnection::proxied(const HostPort& proxy) { proxy_ = proxy; }
 
 void EtcdConnection::finished(std::optional<replica::EtcdMethod> method, int32_t code) {
   const std::string_view name = method ? grpc::name_of(*method) : "refused";

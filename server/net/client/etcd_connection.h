@@ -54,6 +54,8 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   bool message(int32_t stream, replica::EtcdMethod method, std::string_view message) override;
   void ended(int32_t stream) override;
   void cancelled(int32_t stream) override;
+  void drained(int32_t stream) override;
+  void proxied(const HostPort& proxy) override;
   void finished(std::optional<replica::EtcdMethod> method, int32_t code) override;
   [[nodiscard]] bool lacks_leader_for(replica::EtcdMethod method) override;
   void calls_limit_reached() override;
@@ -86,6 +88,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   int64_t pinged_ms_ = -1;                        // since then
   int64_t busy_since_ms_ = 0;                     // with the requests that came at once
   std::string url_;
+  std::optional<HostPort> proxy_;  // where the client has reached `topoctl proxy`
   std::vector<state::AuthId> ids_;
   std::map<int32_t, DownloadRequest> syncing_downloads_;  // streams that wait for the leader
   int64_t answering_ms_ = 0;                              // when a call was last seen in progress

@@ -111,6 +111,7 @@ void ClientListener::open(ClientWire wire, const std::string& address, uint16_t 
   add(connection);
   handler_->client_opened(id, address, port);
   if (!ids.empty()) handler_->client_proved(id, std::move(ids));
+  if (connection->wire().is_secure()) handler_->client_secured(id);
   connection->start(plaintext);
 }
 

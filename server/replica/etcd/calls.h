@@ -41,7 +41,8 @@ enum class EtcdMethod : uint8_t {
   kResign,
   kLeader,
   kObserve,
-  kHistory,  // topod's own, and served like kSnapshot
+  kHistory,      // topod's own, and served like kSnapshot
+  kRangeStream,  // one request and many responses
 };
 
 // Clients enable features by this version, such as requests for the progress of watches.
@@ -55,8 +56,9 @@ inline constexpr std::string_view kEtcdVersion = "3.6.0";
 }
 
 // A client that does not read such a stream must not hold up its other calls.
-[[nodiscard]] constexpr bool sends_events(std::optional<EtcdMethod> method) {
-  return method == EtcdMethod::kWatch || method == EtcdMethod::kObserve;
+[[nodiscard]] constexpr bool may_stay_unread(std::optional<EtcdMethod> method) {
+  return method == EtcdMethod::kWatch || method == EtcdMethod::kObserve ||
+         method == EtcdMethod::kRangeStream;
 }
 
 // These put a key into a queue, and are answered when that key is the first.
@@ -70,7 +72,8 @@ inline constexpr std::string_view kEtcdVersion = "3.6.0";
 
 // These may go on for ever, so nobody waits for their end.
 [[nodiscard]] constexpr bool is_endless(EtcdMethod method) {
-  return is_streaming(method) || waits_in_queue(method) || is_download(method);
+  return is_streaming(method) || waits_in_queue(method) || is_download(method) ||
+         method == EtcdMethod::kRangeStream;
 }
 
 // One call. Streams are numbered within their connection, and no number is used twice.

@@ -65,7 +65,7 @@ void EtcdClients::opened(ConnectionId id, std::string_view address, uint16_t por
   Connection& connection = connections_.add(id);
   connection.address = address;
   connection.port = port;
-  urls_[id] = std::move(url);
+  endpoints_[id] = {std::move(url)};
   connection.is_authenticated_enough = parts_.config.required_schemes.empty();
   proved(id, {{std::string(state::kSchemeIp), connection.address}});
 }
@@ -89,6 +89,12 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
   Call& call = calls_[stream];
   call.method = method;
   ++call.unanswered;
+  if (method == EtcdMethod::kMemberList) {
+    etcd::MemberListRequest request;
+    if (request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+      proxies_.asked(*connection, request);
+    }
+  }
   if (!connection->is_authenticated_enough ||
       (connection->is_restricted && always_changes(method))) {
     const bool is_audited =
@@ -105,7 +111,8 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
     deletions_due_ms_ = now.monotonic_ms();
     ask_for_deletions();
   }
-  if (!is_probe && (!held_.empty() || must_hold())) {
+  if (!is_probe &&
+      (!held_.empty() || must_hold() || (method == EtcdMethod::kWatch && must_hold_watches()))) {
     held_.push_back({stream, method, std::string(bytes), {}, -1});
     return;
   }
@@ -130,9 +137,18 @@ bool EtcdClients::must_hold() const {
          (parts_.forwarding.awaits_founding() && !is_hopeless_);
 }
 
+// A client resumes a watch from the revision at which it was created. No member could show that
+// nothing was deleted at a revision before the list of deletions begins.
+bool EtcdClients::must_hold_watches() const {
+  return parts_.state.deletions == NodeId{} &&
+         parts_.state.feature_level >= state::kWholeEtcdLevel && !why_not_write(false);
+}
+
 void EtcdClients::release_held() {
   if (held_.empty() || must_hold()) return;
   ask_for_deletions();  // a new ensemble could not begin the list when these calls arrived
+  const auto is_watch = [](const Read& held) { return held.method == EtcdMethod::kWatch; };
+  if (must_hold_watches() && std::ranges::any_of(held_, is_watch)) return;
   for (const Read& held : std::exchange(held_, {})) {
     if (calls_.contains(held.stream)) take(held.stream, held.method, held.message);
   }
@@ -182,10 +198,16 @@ void EtcdClients::cancelled(const EtcdStream& stream) {
   if (call == calls_.end()) return;
   if (call->second.method == EtcdMethod::kWatch) watches_.remove(stream);
   if (call->second.method == EtcdMethod::kObserve) observers_.remove(stream);
+  if (call->second.method == EtcdMethod::kRangeStream) range_streams_.remove(stream);
   if (waits_in_queue(call->second.method)) locks_.give_up(stream, now_);
   if (call->second.method == EtcdMethod::kMoveLeader) moves_.erase(stream);
   if (call->second.write != 0) forget_write(call->second.write);
   calls_.erase(call);
+}
+
+void EtcdClients::drained(const EtcdStream& stream) {
+  auto request = range_streams_.take_next_request(stream);
+  if (request) confirmed_.push_back({stream, EtcdMethod::kRange, std::move(*request), {}, -1});
 }
 
 void EtcdClients::closed(ConnectionId id) {
@@ -194,8 +216,8 @@ void EtcdClients::closed(ConnectionId id) {
     cancelled((next++)->first);
   }
   full_.erase(id);
-  proxies_.erase(id);
-  urls_.erase(id);
+  proxies_.closed(id);
+  endpoints_.erase(id);
   reserve_.closed(id);
   connections_.remove(id);
 }
@@ -206,7 +228,8 @@ void EtcdClients::collect(std::vector<EtcdAnswer>& answers) {
     Connection* const connection = connections_.find(answer.stream.connection);
     if (connection == nullptr || !answer.message) continue;
     // Its call may be forgotten by now. What is long is a range, or events.
-    const EtcdMethod method = answer.end ? EtcdMethod::kRange : EtcdMethod::kWatch;
+    EtcdMethod method = answer.end ? EtcdMethod::kRange : EtcdMethod::kWatch;
+    if (range_streams_.contains(answer.stream)) method = EtcdMethod::kRangeStream;
     connection->usage.answered(op_of(method), 0, static_cast<int64_t>(answer.message->size()));
   }
 }

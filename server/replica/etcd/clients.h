@@ -27,9 +27,12 @@
 #include "server/replica/connection_table.h"
 #include "server/replica/etcd/answers.h"
 #include "server/replica/etcd/calls.h"
+#include "server/replica/etcd/cluster.h"
 #include "server/replica/etcd/elections.h"
 #include "server/replica/etcd/locks.h"
+#include "server/replica/etcd/proxies.h"
 #include "server/replica/etcd/range.h"
+#include "server/replica/etcd/range_streams.h"
 #include "server/replica/etcd/watches.h"
 #include "server/replica/forwarding.h"
 #include "server/replica/heaviest_entry.h"
@@ -64,6 +67,10 @@ class EtcdClients {
   void opened(ConnectionId id, std::string_view address, uint16_t port, std::string url);
   // Identities that the client has proved before its first call.
   void proved(ConnectionId id, std::vector<state::AuthId> ids);
+  // The connection comes from `topoctl proxy`, which its client has reached at this address.
+  void proxied(ConnectionId id, const HostPort& proxy) {
+    endpoints_[id] = {"http://" + to_string(proxy), true};
+  }
   // `bytes` need only live during the call.
   void message(const EtcdStream& stream, EtcdMethod method, std::string_view bytes, Moment now);
   // The call ends with success once every write that was acknowledged before it is applied here, or
@@ -73,6 +80,8 @@ class EtcdClients {
   void ended(const EtcdStream& stream);
   // Nobody waits for an answer any more.
   void cancelled(const EtcdStream& stream);
+  // All responses of a RangeStream call so far have been written, so the next one is due.
+  void drained(const EtcdStream& stream);
   void closed(ConnectionId id);
 
   // ---- what happens to the replica -----------------------------------------------------------
@@ -103,6 +112,8 @@ class EtcdClients {
   [[nodiscard]] bool waits_for(ConnectionId name) const;
   // Ends all calls. What they have asked to write may still happen.
   void end_all(const etcd::Refusal& why, bool with_watches = true);
+  // This server is about to stop, and its watchers will resume at another member.
+  void prepare_stop() { watches_.prepare_stop(); }
   // The state was replaced by a later one.
   void state_replaced() {
     if (keeps_history_) watches_.begin();
@@ -144,6 +155,7 @@ class EtcdClients {
     return has_more_reads_ || !unchecked_.empty() || watches_.are_behind();
   }
   [[nodiscard]] bool keeps_history() const { return keeps_history_; }
+  [[nodiscard]] const ProxyProbes& proxies() const { return proxies_; }
   [[nodiscard]] const EtcdWatches& watches() const { return watches_; }
   // The last grant or renewal of a lease by a client of this server.
   struct Renewal {
@@ -193,6 +205,7 @@ class EtcdClients {
   void write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
              bool makes_space, size_t deep_bytes = 0);
   [[nodiscard]] bool must_hold() const;
+  [[nodiscard]] bool must_hold_watches() const;
   [[nodiscard]] std::optional<etcd::Refusal> why_not_write(bool makes_space) const;
   [[nodiscard]] bool has_memory_for(const Connection& connection, state::EtcdWrite op,
                                     std::string_view bytes, size_t deep_bytes) const;
@@ -232,7 +245,7 @@ class EtcdClients {
   // True: the request is refused or on its way.
   [[nodiscard]] bool step_check(Unchecked& request, std::string_view bytes, size_t work_bytes);
   void resume_one_check();
-  void range(const EtcdStream& stream, std::string_view bytes);
+  void range(const EtcdStream& stream, EtcdMethod method, std::string_view bytes);
   void txn(const EtcdStream& stream, std::string_view bytes);
   void grant(const EtcdStream& stream, std::string_view bytes);
   void compact(const EtcdStream& stream, std::string_view bytes, bool is_confirmed);
@@ -269,6 +282,7 @@ class EtcdClients {
   EtcdAnswers answers_;
   EtcdWatches watches_;
   EtcdLocks locks_;
+  EtcdRangeStreams range_streams_{parts_.state, answers_};
   EtcdObservers observers_{watches_, answers_};
   MemoryReserve reserve_{parts_.config};
   std::map<EtcdStream, Call> calls_;
@@ -287,8 +301,8 @@ class EtcdClients {
   std::deque<Unchecked> unchecked_;
   size_t unchecked_bytes_ = 0;  // of their messages
   std::set<ConnectionId> full_;
-  std::set<ConnectionId> proxies_;            // the health checks of `topoctl proxy`
-  std::map<ConnectionId, std::string> urls_;  // where each of them has reached this server
+  ProxyProbes proxies_;
+  std::map<ConnectionId, ClientEndpoint> endpoints_;
   HeaviestEntry heaviest_txn_;
   bool has_more_reads_ = false;
   uint64_t last_number_;

@@ -8,60 +8,53 @@
 #include "proto/etcd_status.h"
 #include "server/replica/etcd/calls.h"
 #include "server/state/cluster_identity.h"
-#include "server/state/configuration.h"
 
 namespace topod::replica {
 
 namespace {
 
-std::vector<state::ConfiguredMember> configured_members(const ReplicaConfig& config) {
-  std::string lines;
-  for (const zab::PeerConfig& member : config.members) lines += member.lines;
-  const auto parsed = state::parse_configuration(lines);
-  return parsed ? parsed->members : std::vector<state::ConfiguredMember>{};
+std::string url_of(const HostPort& address, bool is_secure) {
+  return (is_secure ? "https://" : "http://") + to_string(address);
 }
 
-std::string url_of(const std::string& host, uint16_t port, bool is_secure) {
-  return (is_secure ? "https://" : "http://") + to_string(HostPort{host, port});
-}
-
-// An address without a host, or with that of every interface, is the member's own.
-std::string client_url(const state::ConfiguredMember& member, const HostPort& address,
-                       bool is_secure) {
-  const bool has_host = !address.host.empty() && !is_any_address(address.host);
-  return url_of(has_host ? address.host : member.addresses.front().host, address.port, is_secure);
+// Clients do not connect to learners, so an observer gives the proxy's URL to a voter.
+void list_proxy(const std::string& url, ServerId self, etcd::MemberListResponse& response) {
+  etcd::Member* chosen = nullptr;
+  for (etcd::Member& member : *response.mutable_members()) {
+    member.clear_client_urls();
+    if (!member.is_learner() && (chosen == nullptr || member.id() == self.value()))
+      chosen = &member;
+  }
+  if (chosen != nullptr) chosen->add_client_urls(url);
 }
 
 }  // namespace
 
-etcd::MemberListResponse members_of(const ReplicaConfig& config, const state::State& state,
-                                    const std::string& own_url) {
-  std::vector<state::ConfiguredMember> members = state::configuration_of(state).members;
-  if (members.empty()) members = configured_members(config);
+etcd::MemberListResponse members_of(const ReplicaConfig& config, const ClientEndpoint& endpoint) {
   etcd::MemberListResponse response;
-  for (const state::ConfiguredMember& member : members) {
+  const auto add = [&](ServerId id) -> etcd::Member& {
     etcd::Member& shown = *response.add_members();
-    shown.set_id(member.id.value());
-    shown.set_name("server." + std::to_string(member.id.value()));
+    shown.set_id(id.value());
+    shown.set_name("server." + std::to_string(id.value()));
+    return shown;
+  };
+  const bool prefers_tls = endpoint.url.starts_with("https:");
+  for (const state::ConfiguredMember& member : config.published.members) {
+    etcd::Member& shown = add(member.id);
     for (const state::PeerAddress& address : member.addresses) {
-      shown.add_peer_urls(url_of(address.host, address.quorum_port, config.peer_port_is_secure));
+      shown.add_peer_urls(url_of({address.host, address.quorum_port}, config.peer_port_is_secure));
     }
     shown.set_is_learner(member.role == state::MemberRole::kObserver);
-    if (member.client) {
-      shown.add_client_urls(client_url(member, *member.client, false));
-    } else if (member.secure_client) {
-      shown.add_client_urls(client_url(member, *member.secure_client, true));
-    } else if (config.client_port != 0) {
-      const HostPort same_port{"", config.client_port};
-      shown.add_client_urls(client_url(member, same_port, config.client_port_is_secure));
+    if (member.secure_client && (prefers_tls || !member.client)) {
+      shown.add_client_urls(url_of(*member.secure_client, true));
+    } else if (member.client) {
+      shown.add_client_urls(url_of(*member.client, false));
+    } else if (member.id == config.self) {
+      shown.add_client_urls(endpoint.url);
     }
   }
-  if (members.empty()) {
-    etcd::Member& alone = *response.add_members();
-    alone.set_id(config.self.value());
-    alone.set_name("server." + std::to_string(config.self.value()));
-    alone.add_client_urls(own_url);
-  }
+  if (config.published.members.empty()) add(config.self).add_client_urls(endpoint.url);
+  if (endpoint.is_proxy) list_proxy(endpoint.url, config.self, response);
   return response;
 }
 
@@ -72,6 +65,7 @@ void add_deployment(const state::State& state, etcd::MemberListResponse& respons
   };
   response.set_identity(data_of(state::kClusterPath));
   response.set_registry(data_of(state::kRegistryPath));
+  response.set_knows_proxy_frame(true);
 }
 
 etcd::StatusResponse status_of(const ReplicaConfig& config, const state::State& state,

@@ -1,6 +1,8 @@
 // The ensemble as etcd's clients see it: as a cluster of etcd's servers. Pure functions.
 #pragma once
 
+#include <string>
+
 #include "proto/etcd.pb.h"
 #include "server/replica/config.h"
 #include "server/state/state.h"
@@ -8,11 +10,16 @@
 
 namespace topod::replica {
 
-// Those that the ensemble has agreed on, or else those of this server's configuration. A server
-// that is alone has no address in either: it is where who asks has reached it, `own_url`.
+// The address at which a client has reached this server, or the proxy in front of it.
+struct ClientEndpoint {
+  std::string url;
+  bool is_proxy = false;
+};
+
+// Each member has the URL of the kind of port that the client uses, or else that of its other port.
+// A client of the proxy gets only the proxy's URL.
 [[nodiscard]] etcd::MemberListResponse members_of(const ReplicaConfig& config,
-                                                  const state::State& state,
-                                                  const std::string& own_url);
+                                                  const ClientEndpoint& endpoint);
 // Adds the ensemble's identity and the registry of its cells, which every client may read.
 void add_deployment(const state::State& state, etcd::MemberListResponse& response);
 [[nodiscard]] etcd::StatusResponse status_of(const ReplicaConfig& config, const state::State& state,

@@ -65,7 +65,8 @@ state::EtcdReader EtcdClients::reader_of(const EtcdStream& stream) const {
 
 void EtcdClients::take(const EtcdStream& stream, EtcdMethod method, std::string_view bytes) {
   switch (method) {
-    case EtcdMethod::kRange: range(stream, bytes); break;
+    case EtcdMethod::kRange:
+    case EtcdMethod::kRangeStream: range(stream, method, bytes); break;
     case EtcdMethod::kPut:
       if (const auto request = parse<etcd::PutRequest>(stream, bytes)) {
         put_if_sound(stream, state::EtcdWrite::kPut, *request, bytes);
@@ -218,7 +219,9 @@ void EtcdClients::execute(const Read& read) {
   switch (read.method) {
     case EtcdMethod::kRange:
       if (auto request = parse<etcd::RangeRequest>(read.stream, read.message)) {
-        step(EtcdRange(read.stream, parts_.state, std::move(*request)));
+        step(calls_.at(read.stream).method == EtcdMethod::kRangeStream
+                 ? range_streams_.begin_page(read.stream, std::move(*request))
+                 : EtcdRange(read.stream, parts_.state, std::move(*request)));
       }
       break;
     case EtcdMethod::kTxn:
@@ -254,8 +257,9 @@ void EtcdClients::step(EtcdRange range) {
   if (!answer) {
     answers_.count_work(limits::kTurnWorkBytes);
     const ReplicaConfig& config = parts_.config;
-    if (range.bytes() >
-        std::min(config.max_event_bytes, config.memory.scratch_bytes / kLongRangesMax)) {
+    if (!range_streams_.contains(stream) &&
+        range.bytes() >
+            std::min(config.max_event_bytes, config.memory.scratch_bytes / kLongRangesMax)) {
       refuse(stream, etcd::kAnswerTooLong);
     } else if (ranges_.size() < kLongRangesMax) {
       ranges_.push_back(std::move(range));
@@ -264,6 +268,8 @@ void EtcdClients::step(EtcdRange range) {
     }
   } else if (!*answer) {
     refuse(stream, answer->error());
+  } else if (range_streams_.contains(stream)) {
+    if (range_streams_.send_page(range, std::move(**answer))) answered(stream);
   } else if (calls_.at(stream).method != EtcdMethod::kRange) {
     // The answer is short, but all observers read all candidates when a leader's key is deleted.
     answers_.count_work((parts_.state.work.total() - units) * kUnitWorkBytes);
@@ -296,13 +302,17 @@ void EtcdClients::postpone(const EtcdRange& range) {
       {range.stream(), EtcdMethod::kRange, range.request().SerializeAsString(), {}, -1});
 }
 
-void EtcdClients::range(const EtcdStream& stream, std::string_view bytes) {
+void EtcdClients::range(const EtcdStream& stream, EtcdMethod method, std::string_view bytes) {
   const auto request = parse<etcd::RangeRequest>(stream, bytes);
   if (!request) return;
   // Its revision may be one that another member has told.
   const bool is_applied = Zxid(request->revision()) <= parts_.state.applied;
+  const auto unserved =
+      method == EtcdMethod::kRangeStream ? why_not_streamed(*request) : std::nullopt;
   if (const auto objection = state::objection_to(*request, parts_.state.feature_level)) {
     refuse(stream, *objection);
+  } else if (unserved) {
+    end(stream, *unserved);
   } else if ((request->serializable() && is_applied) || MUTANT(EtcdReadUnconfirmed)) {
     confirmed_.push_back({stream, EtcdMethod::kRange, std::string(bytes), {}, -1});
   } else {
@@ -350,13 +360,10 @@ void EtcdClients::compact(const EtcdStream& stream, std::string_view bytes, bool
 }
 
 void EtcdClients::list_members(const EtcdStream& stream, bool with_deployment) {
-  const auto url = urls_.find(stream.connection);
-  if (url == urls_.end()) return;  // the client has gone
-  etcd::MemberListResponse response = members_of(parts_.config, parts_.state, url->second);
-  if (with_deployment) {
-    add_deployment(parts_.state, response);
-    proxies_.insert(stream.connection);
-  }
+  const auto endpoint = endpoints_.find(stream.connection);
+  if (endpoint == endpoints_.end()) return;  // the client has gone
+  etcd::MemberListResponse response = members_of(parts_.config, endpoint->second);
+  if (with_deployment) add_deployment(parts_.state, response);
   answer<etcd::MemberListResponse>(stream, std::move(response));
 }
 

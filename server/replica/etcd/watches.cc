@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "proto/base/mutants.h"
+#include "server/state/etcd/deletions.h"
 #include "server/state/rewind_mark.h"
 
 namespace topod::replica {
@@ -98,17 +99,13 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
   const std::string_view key =
       request.key().empty() ? std::string_view("\0", 1) : std::string_view(request.key());
   Watch watch{.range = state::KeyRange(key, request.range_end()), .from = {}};
-  const WatchId id{stream, number_for(stream, request.watch_id())};
-  if (watch.range.is_empty()) {
-    refuse(stream, "etcdserver: the range of the watch is empty");
-    return;
-  }
-  if (id.number < 0) {
-    refuse(stream, "etcdserver: the id of the watch is taken");
-    return;
-  }
+  // The texts are etcd's, and a refused watch takes no id.
   if (request.start_revision() < 0) return refuse(stream, etcd::kCompacted.status().text);
+  if (watch.range.is_empty()) return refuse(stream, "mvcc: watcher range is empty");
+  if (request.watch_id() < 0) return refuse(stream, "etcdserver: a watch id cannot be negative");
   if (const auto why = why_too_many(stream.connection)) return refuse(stream, why->status().text);
+  const WatchId id{stream, number_for(stream, request.watch_id())};
+  if (id.number < 0) return refuse(stream, "mvcc: duplicate watch ID provided on the WatchStream");
   const int64_t revision = state::revision_of(state_).value();
   const Zxid asked(request.start_revision());
   watch.from = asked > Zxid(0) ? asked : Zxid(revision + 1);
@@ -116,6 +113,7 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
     if (filter == etcd::WatchCreateRequest::NOPUT) watch.wants_puts = false;
     if (filter == etcd::WatchCreateRequest::NODELETE) watch.wants_deletions = false;
   }
+  watch.has_start_revision = asked > Zxid(0);
   watch.wants_progress = request.progress_notify();
   watch.wants_past = request.prev_kv();
   watch.wants_fragments = request.fragment();
@@ -474,10 +472,33 @@ void EtcdWatches::tick(Moment now) {
   if (now.monotonic_ms() - progress_ms_ < limits::kEtcdProgressMs) return;
   progress_ms_ = now.monotonic_ms();
   for (const auto& [id, watch] : watches_) {
-    if (!watch.wants_progress || watch.is_behind || is_ahead(watch)) continue;
-    etcd::WatchResponse response;
-    response.set_watch_id(id.number);
-    answers_.tell(id.stream, std::move(response));
+    if (watch.wants_progress) notify_of_progress(id, watch);
+  }
+}
+
+void EtcdWatches::notify_of_progress(const WatchId& id, const Watch& watch) {
+  if (watch.is_behind || watch.is_observer || is_ahead(watch)) return;
+  etcd::WatchResponse response;
+  response.set_watch_id(id.number);
+  answers_.tell(id.stream, std::move(response));
+}
+
+bool EtcdWatches::may_have_changed_at(const state::KeyRange& range, Zxid revision) const {
+  return revision <= history_.after() ||
+         std::any_of(history_.first_after(Zxid(revision.value() - 1)),
+                     history_.first_after(revision),
+                     [&](const EtcdEvent& event) { return range.contains(event.key); });
+}
+
+// etcd's clients resume a watch that has had no event from the revision of its creation, and not
+// from the next one. A restarted member lacks the previous values of that revision.
+void EtcdWatches::prepare_stop() {
+  const Zxid listed_after = state::deletions_listed_after(state_);
+  for (const auto& [id, watch] : watches_) {
+    const Zxid created(watch.from.value() - 1);
+    const bool needs_past =
+        watch.wants_past && !watch.has_start_revision && may_have_changed_at(watch.range, created);
+    if (needs_past || created <= listed_after) notify_of_progress(id, watch);
   }
 }
 

@@ -10,6 +10,7 @@
 #include "server/replica/zk/long_requests.h"
 #include "server/state/etcd/changes.h"
 #include "server/state/path.h"
+#include "server/state/published_members.h"
 #include "server/state/read.h"
 
 namespace topod::replica {
@@ -183,7 +184,9 @@ void Clients::answer_write(const entry::Entry& entry, const state::Effects& effe
   }
   if (entry.has_configuration() && entry.configuration().error() == 0 &&
       !MUTANT(AnswerBeforeConfirm) && !MUTANT(NothingConfirmed)) {
-    unconfirmed_.push_back({state_.applied, connection->id, effects.error, effects.body});
+    const std::string& published = config_.published.text(connection->is_secure);
+    unconfirmed_.push_back({state_.applied, connection->id, effects.error,
+                            state::with_published_text(effects.body, published)});
     return;
   }
   handler_.reserve().charge(connection->id);

@@ -46,6 +46,7 @@ class Clients {
             const state::Secret& fresh_secret, Moment now);
   // Identities that the client has proved before its first frame.
   void proved(ConnectionId id, std::vector<state::AuthId> ids);
+  void secured(ConnectionId id) { connections_.find(id)->is_secure = true; }
   // A frame has arrived. `bytes` need only live during the call.
   void frame(ConnectionId id, std::string_view bytes, Moment now);
   // The socket is gone. The session lives on until it is closed, moved or expired.

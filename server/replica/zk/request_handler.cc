@@ -53,7 +53,8 @@ state::Reader RequestHandler::reader_of(const Connection& connection) const {
           .ids = connection.ids,
           .skip_acl = config_.skip_acl || connection.is_super,
           .watch_limit = watch_limit_of(connection),
-          .config_node_data = config_.config_node_data};
+          .config_node_data = config_.published.text(connection.is_secure),
+          .client_addresses = config_.published.lines};
 }
 
 void RequestHandler::execute(Connection& connection, const RequestHeader& header,

@@ -153,6 +153,11 @@ class DeletionsWriter {
 
 bool lists_deletions(const State& state) { return list_in(state) != kNoNode; }
 
+Zxid deletions_listed_after(const State& state) {
+  const NodeSlot list = list_in(state);
+  return list == kNoNode ? state.changed : state.tree.fields(list).mzxid;
+}
+
 void begin_listing_deletions(State& state, Zxid zxid, int64_t time_ms) {
   if (state.feature_level < kWholeEtcdLevel || lists_deletions(state)) return;
   Zxid known_after = state.changed;

@@ -30,6 +30,8 @@ namespace topod::state {
 inline constexpr size_t kDeletionsBytesMax = size_t{8} * 1024 * 1024;
 
 [[nodiscard]] bool lists_deletions(const State& state);
+// No deletion after this revision is missing from the list.
+[[nodiscard]] Zxid deletions_listed_after(const State& state);
 // Does nothing if the list exists, or below feature level 4. From kListRevisionLevel on, `zxid`
 // becomes the revision, so that a watch may start at the first revision that a client sees: the
 // entry before this one may have deleted keys that are not listed.

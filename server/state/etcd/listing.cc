@@ -77,7 +77,10 @@ EtcdResult<bool> EtcdListing::step(const EtcdReader& reader, size_t work_bytes) 
       continue;
     }
     switch (walk_.next()) {
-      case KeyWalk::Step::kKey: TRY(add_found(reader)); break;
+      case KeyWalk::Step::kKey:
+        TRY(add_found(reader));
+        TRY(end_page_if_full());
+        break;
       case KeyWalk::Step::kNone: break;
       case KeyWalk::Step::kEnd:
         TRY(finish());
@@ -183,16 +186,36 @@ void EtcdListing::write_first_row() {
   rows_.erase(rows_.begin());
 }
 
-// Before the history begins, no key of the range may have been deleted either.
 EtcdResult<void> EtcdListing::finish() {
   while (!earlier_.empty()) TRY(add_first_earlier());
+  const bool has_lost_no_key =
+      (walk_.range().is_single() && count_ == 1) || walk_.last_loss() <= Zxid(request_.revision());
+  return has_lost_no_key ? EtcdResult<void>() : check_listed_deletions();
+}
+
+// A page that has reached the limit is the last one, and goes on to count the remaining keys.
+EtcdResult<void> EtcdListing::end_page_if_full() {
+  if (bytes_ < page_bytes_ || matching_ >= limit_ || walk_.range().is_single()) return {};
+  has_all_keys_ = has_next_page_ = true;
+  return check_listed_deletions();
+}
+
+// No key of the range may have been deleted between its revision and the start of the history.
+EtcdResult<void> EtcdListing::check_listed_deletions() const {
   const Zxid revision(request_.revision());
   if (!is_of_the_past() || revision >= known_after_) return {};
-  if ((walk_.range().is_single() && count_ == 1) || walk_.last_loss() <= revision) return {};
   const Deletions listed =
       find_deletions(*state_, walk_.range(), Zxid(revision.value() + 1), known_after_);
   if (listed.known_after <= revision && listed.found.empty()) return {};
   return tl::unexpected(etcd::kCompacted);
+}
+
+std::optional<etcd::RangeRequest> EtcdListing::next_page() const {
+  if (!has_next_page_) return std::nullopt;
+  etcd::RangeRequest next = request_;
+  next.set_key(walk_.key() + '\0');
+  if (next.limit() > 0) next.set_limit(static_cast<int64_t>(limit_ - matching_));
+  return next;
 }
 
 bool EtcdListing::passes_filters(const ShownKey& key) const {
@@ -271,10 +294,11 @@ void EtcdListing::replace(NodeSlot slot, std::string_view key) {
 // ---- the end -----------------------------------------------------------------------------------
 
 EtcdBody EtcdListing::take() {
+  if (has_next_page_) return std::move(blocks_);
   if (blocks_.empty()) blocks_.emplace_back();
   std::string& last = blocks_.back();
   append_number(etcd::RangeResponse::kMoreFieldNumber, matching_ > limit_ ? 1 : 0, last);
-  append_number(etcd::RangeResponse::kCountFieldNumber, static_cast<int64_t>(count_), last);
+  append_number(etcd::RangeResponse::kCountFieldNumber, static_cast<int64_t>(count()), last);
   return std::move(blocks_);
 }
 

@@ -33,6 +33,17 @@ class EtcdListing {
   // `state` must outlive it.
   EtcdListing(const State& state, etcd::RangeRequest request, Use use = Use::kRead);
 
+  // Makes this a page of a longer listing, which ends after about so many bytes. The request must
+  // name a revision, ask for ascending keys, and have no filter. Earlier pages had `keys_before`.
+  void set_page(size_t bytes, uint64_t keys_before) {
+    page_bytes_ = bytes;
+    keys_before_ = keys_before;
+  }
+  // The request for the next page, once this one is complete. Nothing: this page is the last.
+  [[nodiscard]] std::optional<etcd::RangeRequest> next_page() const;
+  // The keys that this page and the earlier ones have counted.
+  [[nodiscard]] uint64_t count() const { return keys_before_ + count_; }
+
   // Goes on for about as much work as it is to write so many bytes. True: the answer is complete.
   [[nodiscard]] EtcdResult<bool> step(const EtcdReader& reader, size_t work_bytes);
   // The tree has changed since then, and `changed` is told of each key, in the order of revisions.
@@ -82,6 +93,8 @@ class EtcdListing {
   void write_first_row();
   void count_bytes(size_t bytes);
   [[nodiscard]] EtcdResult<void> finish();
+  [[nodiscard]] EtcdResult<void> end_page_if_full();
+  [[nodiscard]] EtcdResult<void> check_listed_deletions() const;
   [[nodiscard]] bool passes_filters(const ShownKey& key) const;
   void write(ShownKey shown, std::string& out) const;
   void replace(NodeSlot slot, std::string_view key);
@@ -105,6 +118,9 @@ class EtcdListing {
   size_t work_bytes_ = 0;  // in this step
   EtcdBody blocks_;        // of keys and values, each a whole field; never empty ones
   size_t bytes_ = 0;
+  size_t page_bytes_ = SIZE_MAX;
+  uint64_t keys_before_ = 0;
+  bool has_next_page_ = false;  // it begins behind the key of `walk_`
 };
 
 }  // namespace topod::state

@@ -1,8 +1,10 @@
 """What a client of the proxy sees on the wire while members come and go."""
 
+import json
 import socket
 import unittest
 
+from etcd.serving import etcdctl
 from harness import records
 from harness.awaiting import await_log, await_that
 from harness.codes import EventType, Flags
@@ -39,6 +41,19 @@ class ProxyCase(unittest.TestCase):
         with self.assertRaises(Closed):
             while True:
                 connection.receive_exactly(1)
+
+
+class MemberList(ProxyCase):
+
+    def test_clients_that_follow_it_stay_at_the_proxy(self):
+        data, stat = self.client.get_data('/zookeeper/config')
+        self.assertEqual(stat.data_length, len(data))
+        lines = [line for line in data.split(b'\n') if line.startswith(b'server.')]
+        self.assertEqual([line.count(b';') for line in lines], [0, 0, 0])
+        listed = etcdctl(self.proxy.address, 'member', 'list', '-w', 'json', check=True).stdout
+        self.assertEqual([url for member in json.loads(listed)['members']
+                          for url in member.get('clientURLs', [])],
+                         [f'http://{self.proxy.address}'])
 
 
 class Moving(ProxyCase):

@@ -15,6 +15,7 @@ state_tests = files(
   'naive_tree.cc',
   'naive_watches.cc',
   'path_test.cc',
+  'published_members_test.cc',
   'quota_test.cc',
   'read_fixture.cc',
   'read_model_test.cc',

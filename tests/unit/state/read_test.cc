@@ -49,18 +49,6 @@ TEST_F(ReadTest, TheConfigurationNodeShowsWhatTheAnsweringServerIsTold) {
   EXPECT_EQ(parse_stat(ask_path(OpCode::kExists, "/a/b").body).data_length, 0);
 }
 
-TEST_F(ReadTest, OnceTheMembersAreAgreedOnTheConfigurationNodeShowsThem) {
-  config_node_data_ = "version=0";
-  state_.feature_level = kConfigurationLevel;
-  const auto shown = [&] {
-    const Reply reply = ask_path(OpCode::kGetData, kConfigPath);
-    return std::string(JuteReader(reply.body).read_buffer().value_or("(null)"));
-  };
-  EXPECT_EQ(shown(), "version=0");
-  state_.tree.set_data(state_.tree.find(kConfigPath), "version=7");
-  EXPECT_EQ(shown(), "version=7");
-}
-
 TEST_F(ReadTest, ChildrenAreSortedNamesAndLeaveAChildWatch) {
   const Reply reply = ask_path(OpCode::kGetChildren, "/a", true);
   ASSERT_EQ(reply.error, ErrorCode::kOk);

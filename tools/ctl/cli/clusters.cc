@@ -7,7 +7,7 @@
 #include <set>
 
 #include "server/state/configuration.h"
-#include "server/state/path.h"
+#include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
@@ -32,15 +32,10 @@ AddressSet address_set(const std::string& servers) {
 // A cell may be served by the global ensemble, whose addresses topoctl need not have been given.
 AddressSet published_addresses(Znodes& znodes) {
   AddressSet set;
-  const auto node = znodes.get(std::string(state::kConfigPath));
-  const auto ensemble = state::parse_configuration(node ? node->bytes() : "");
-  for (const auto& member : ensemble.value_or(state::Configuration()).members) {
-    for (std::optional<HostPort> address : {member.client, member.secure_client}) {
-      if (!address) continue;
-      if (address->host.empty() || is_any_address(address->host)) {
-        address->host = member.addresses.front().host;
-      }
-      set.insert(to_string(*address));
+  const auto ensemble = read_client_addresses(znodes).value_or(state::Configuration());
+  for (const state::ConfiguredMember& member : ensemble.members) {
+    for (const std::optional<HostPort>& address : {member.client, member.secure_client}) {
+      if (address) set.insert(to_string(*address));
     }
   }
   return set;

@@ -166,9 +166,10 @@ std::shared_ptr<client::Tls> tls_of(const config::Config& server, tls::Access ac
 
 std::shared_ptr<client::Tls> tls_signed_by(const tls::Authority& authority, const std::string& file,
                                            tls::Access access) {
-  // No client of `topoctl client` can have this name. `topoctl ui` may run for long.
+  // `topoctl ui` may run for long.
   constexpr int kDays = 365;
-  const auto own = authority.sign_client("topoctl of a member", kDays, std::time(nullptr), access);
+  const auto own =
+      authority.sign_client(std::string(tls::kMemberToolName), kDays, std::time(nullptr), access);
   return client::Tls::of({file, file}, tls::to_pem(authority.trusted()), tls::to_pem(*own))
       .value_or(nullptr);
 }

@@ -1,6 +1,7 @@
 ctl_sources += files(
   'cell_roots.cc',
   'child_process.cc',
+  'client_addresses.cc',
   'clusters.cc',
   'config_file.cc',
   'connect_string.cc',

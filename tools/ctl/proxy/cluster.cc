@@ -150,6 +150,12 @@ void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& v
     if (++generation_ > 1) metrics_.member_changes.Increment();
     system::log_info("proxy", "using a member",
                      {{"cell", route_.cell}, {"address", member_.text()}});
+    if (view && !view->knows_proxy_frame) {
+      system::log_warn("proxy",
+                       "the member is older than 0.3.0, so an etcd client that follows the member "
+                       "list would leave the proxy: set its AutoSyncInterval to 0, or upgrade",
+                       {{"cell", route_.cell}, {"address", member_.text()}});
+    }
   }
   if (view && !view->cluster_id.empty()) {
     if (!route_.objection_to(*view).empty()) {

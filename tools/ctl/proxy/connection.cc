@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/proxy_frame.h"
 #include "tools/client/connection.h"
 #include "tools/client/core/tls_end.h"
 
@@ -20,11 +21,20 @@ constexpr auto kFirstBytesTimeout = std::chrono::milliseconds(limits::kSessionle
 constexpr auto kMemberTimeout = 60s;
 constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr size_t kCommandBytes = 4;
+// The highest length of an HTTP/2 frame until the server has allowed more.
+constexpr size_t kFirstFrameBytesMax = 16'384;
+
+HostPort local_address_of(const tcp::socket& socket) {
+  asio::error_code closed;
+  const tcp::endpoint endpoint = socket.local_endpoint(closed);
+  return {endpoint.address().to_string(), endpoint.port()};
+}
 
 }  // namespace
 
 Connection::Connection(tcp::socket socket, const Parts& parts)
     : parts_(parts),
+      address_(local_address_of(socket)),
       client_(std::make_unique<Stream>(
           std::move(socket),
           Stream::Handlers{.received = [this](std::string_view bytes) { from_client(bytes); },
@@ -89,6 +99,7 @@ bool Connection::detect_protocol() {
   } else if (std::all_of(held_.begin(), held_.begin() + kCommandBytes, is_lower_case)) {
     greeting_bytes_ = held_.size();
   } else if (held_.starts_with(kHttp2Preface)) {
+    if (!insert_proxy_frame()) return false;
     greeting_bytes_ = kHttp2Preface.size();
   } else if (kHttp2Preface.starts_with(held_)) {
     return false;
@@ -99,6 +110,17 @@ bool Connection::detect_protocol() {
   close(client::is_tls(held_) ? "the client uses TLS; connect to the proxy in plain text"
                               : "the proxy serves only the ZooKeeper protocol and gRPC");
   return false;
+}
+
+// Returns false while the client's first frame, its SETTINGS, is incomplete.
+bool Connection::insert_proxy_frame() {
+  const std::string_view frames = std::string_view(held_).substr(kHttp2Preface.size());
+  if (frames.size() < kHttp2FrameHeaderBytes) return false;
+  const size_t length = static_cast<uint32_t>(JuteReader(frames).read_int()) >> 8;
+  if (length > kFirstFrameBytesMax) return true;  // the member refuses it
+  if (frames.size() < kHttp2FrameHeaderBytes + length) return false;
+  held_.insert(kHttp2Preface.size() + kHttp2FrameHeaderBytes + length, proxy_frame(address_));
+  return true;
 }
 
 bool Connection::is_four_letter_command() const {

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "proto/base/address.h"
 #include "proto/frame.h"
 #include "server/system/logging.h"
 #include "tools/ctl/proxy/cluster.h"
@@ -50,6 +51,7 @@ class Connection {
   void log(system::LogLevel level, std::string_view sentence, const std::string& why);
   void from_client(std::string_view bytes);
   [[nodiscard]] bool detect_protocol();
+  [[nodiscard]] bool insert_proxy_frame();
   [[nodiscard]] bool is_four_letter_command() const;
   void client_ended();
   void dial();
@@ -61,6 +63,7 @@ class Connection {
   void flush();
 
   const Parts parts_;
+  const HostPort address_;          // at which the client has reached the proxy
   std::unique_ptr<Stream> client_;  // null once the connection is closed
   std::unique_ptr<Stream> member_;
   uint64_t generation_ = 0;  // of the cluster, when `member_` was dialled

@@ -21,7 +21,8 @@ constexpr auto kCertificateReloadInterval = 1s;
 constexpr std::string_view kHealthServing("\x08\x01", 2);
 constexpr std::string_view kStatusDenied = "7";
 
-// A member with both kinds of port lists only one. The other is assumed to be the same everywhere.
+// Before 0.3.0, a member with both kinds of port lists only one. The other is then assumed to be
+// the same everywhere.
 std::optional<client::Address> address_in(const std::string& url, bool uses_tls, uint16_t port) {
   const size_t scheme_end = url.find("://");
   if (scheme_end == std::string::npos) return std::nullopt;
@@ -115,6 +116,7 @@ void Probe::health_checked(const GrpcClient::Response& response) {
   view_due_ = Clock::now() + kViewInterval;
   etcd::MemberListRequest request;
   request.set_with_deployment(true);
+  request.set_hides_addresses(true);
   call("/etcdserverpb.Cluster/MemberList", request.SerializeAsString(), &Probe::members_listed);
 }
 
@@ -127,6 +129,7 @@ void Probe::members_listed(const GrpcClient::Response& response) {
   }
   View& view = view_.emplace();
   view.identity = ClusterIdentity::parse(list.identity());
+  view.knows_proxy_frame = list.knows_proxy_frame();
   view.cluster_id = std::to_string(list.header().cluster_id());
   for (const etcd::Member& member : list.members()) {
     for (const std::string& url : member.client_urls()) {

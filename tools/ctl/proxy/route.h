@@ -24,6 +24,7 @@ struct View {
   ClusterIdentity identity;  // empty outside a deployment
   std::string cluster_id;    // that of the etcd API; empty if the member has refused to tell
   std::vector<client::Address> members;
+  bool knows_proxy_frame = true;  // otherwise etcd clients are given the members' addresses
   Registry registry;
   // The addresses in the CellInfo records, by cell. Missing if they were not read.
   std::optional<std::map<std::string, std::string>> records;

@@ -112,6 +112,7 @@ Result<ClusterIdentity> probe_server(Context& context, const GatewayServer& serv
   }
   MemberReport report;
   if (!read_mntr(ask("mntr").value_or(""), report)) return {};
+  read_conf(ask("conf").value_or(""), report);
   const ClusterIdentity expected = context.expected_identity();
   const ClusterIdentity found = report.cluster();
   if (expected.empty() || found.id == expected.id) return found;

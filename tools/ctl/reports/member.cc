@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include <fmt/format.h>
 #include "server/config/config.h"
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
@@ -453,6 +454,13 @@ bool read_mntr(std::string_view text, MemberReport& report) {
     if (tab == std::string::npos || !line.starts_with("zk_")) continue;
     report.mntr[line.substr(3, tab - 3)] = trimmed(std::string_view(line).substr(tab + 1));
   }
+  // The id is a decimal number only here, for the sake of monitoring agents.
+  const auto id = report.mntr.find("ensemble_id");
+  if (id != report.mntr.end() && !id->second.starts_with("0x")) {
+    int64_t number = 0;
+    std::from_chars(id->second.data(), id->second.data() + id->second.size(), number);
+    id->second = fmt::format("0x{:016x}", static_cast<uint64_t>(number));
+  }
   return !report.mntr.empty();
 }
 
@@ -473,6 +481,14 @@ bool read_conf(std::string_view text, MemberReport& report) {
   std::erase_if(members, [](const auto& entry) { return entry.second.peer_address.empty(); });
   report.configured.clear();
   for (auto& [id, member] : members) report.configured.push_back(std::move(member));
+  // mntr has these only for an operator.
+  for (const auto& [key, mntr_key] : {std::pair("ensembleId", "ensemble_id"),
+                                      {"clusterName", "cluster_name"},
+                                      {"clusterId", "cluster_id"},
+                                      {"tlsCa", "tls_ca"}}) {
+    const auto found = report.conf.find(key);
+    if (found != report.conf.end() && !report.mntr.empty()) report.mntr[mntr_key] = found->second;
+  }
   if (const auto why = report.conf.find("restartError"); why != report.conf.end()) {
     report.restart_error = why->second;
   }
@@ -482,6 +498,20 @@ bool read_conf(std::string_view text, MemberReport& report) {
 }
 
 MemberPlace place_of(const ConfiguredMember& member, const MemberReport& teller, bool is_for_tls) {
+  const auto told = [&](const char* key) {
+    const auto found = teller.conf.find(key + std::to_string(member.id));
+    return found == teller.conf.end() ? "" : found->second;
+  };
+  const std::string plain = told("clientAddress.");
+  const std::string secure = told("secureClientAddress.");
+  if (is_for_tls && !secure.empty()) return {secure, false};
+  if (!plain.empty() || !secure.empty()) return {plain, plain.empty()};
+  // A current server knows the address of every running member, unless that is an older version.
+  const auto peer_report = std::ranges::find(teller.peers, int64_t{member.id}, &PeerReport::id);
+  if (teller.conf.contains("ensembleId") && peer_report != teller.peers.end() &&
+      !peer_report->is_linked) {
+    return {"", true};
+  }
   // Both may be spoken at one port, and then there is none for TLS alone.
   const auto secure_port = teller.conf.find("secureClientPort");
   const bool has_secure_port =

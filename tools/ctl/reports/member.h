@@ -152,8 +152,9 @@ bool read_conf(std::string_view text, MemberReport& report);
 [[nodiscard]] bool is_not_serving(std::string_view answer);
 [[nodiscard]] bool srvr_lacks_quorum(std::string_view answer);
 
-// Where to ask a member that another one names, `teller`: at its published address, or else on its
-// host at the port where the clients of `teller` connect.
+// Where to ask a member that another one names, `teller`. Apache ZooKeeper and topod before 0.3.0
+// may tell no address. Such a member is looked for on its peer host, at the client port of
+// `teller`.
 struct MemberPlace {
   std::string address;  // empty: not even a guess is possible
   bool is_guess = false;

@@ -16,9 +16,9 @@
 #include "server/tls/expiry.h"
 #include "server/tls/secrets.h"
 #include "server/tls/subject.h"
+#include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/setup/cell_rotation.h"
 #include "tools/ctl/setup/client_flags.h"
 #include "tools/ctl/setup/client_list_commands.h"
@@ -120,8 +120,8 @@ Result<std::vector<ScrapeTarget>> scrape_targets_of_cells(Context& context,
   auto clusters = TRY(find_clusters(context));
   std::erase_if(clusters, [](const Cluster& one) { return !one.identity.is_cell(); });
   return for_each_cluster(clusters, [&](Cluster& one) {
-    const auto members =
-        one.context.znodes().and_then([](Znodes* znodes) { return read_members(*znodes); });
+    const auto members = one.context.znodes().and_then(
+        [](Znodes* znodes) { return read_client_addresses(*znodes); });
     const std::vector<std::string> known = split(one.context.addresses().value_or(""), ',');
     // A cell that is still being set up has fewer members than addresses.
     const bool is_complete = members && members->members.size() >= known.size();
@@ -134,7 +134,7 @@ Result<ClientTarget> client_target(Context& context, const RunningServer& server
                                    const Installation& place) {
   const config::Config& settings = server.settings();
   ClientTarget target;
-  target.addresses = client_addresses(settings, TRY(read_members(server.znodes())));
+  target.addresses = client_addresses(settings, TRY(read_client_addresses(server.znodes())));
   target.shared_address = target.addresses.front();
   // The names of `init --names` come last.
   for (const std::string& name : settings.client_tls.names) {
@@ -385,7 +385,7 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
                    files.own + " is the CA: choose another directory with --out");
   }
   if (options.ensures && are_files_current(files, authority, list, options.name, access)) {
-    const auto members = TRY(read_members(server.znodes()));
+    const auto members = TRY(read_client_addresses(server.znodes()));
     TRY(save_client_context(context, options, client_addresses(settings, members), files));
     say(context, files.own + " is valid, and nothing was changed.");
     return done_with(

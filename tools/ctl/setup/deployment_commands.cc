@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/reports/servers.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
@@ -205,7 +205,8 @@ Result<std::vector<std::string>> refresh_registry(Context& context) {
   auto clusters = TRY(find_clusters(context));
   std::erase_if(clusters, [](const Cluster& one) { return one.is_unregistered; });
   const auto members = for_each_cluster(clusters, [](Cluster& one) {
-    return one.context.znodes().and_then([](Znodes* znodes) { return read_members(*znodes); });
+    return one.context.znodes().and_then(
+        [](Znodes* znodes) { return read_client_addresses(*znodes); });
   });
   Znodes& global = *TRY(context.global());
   for (size_t i = 0; i < clusters.size(); ++i) {

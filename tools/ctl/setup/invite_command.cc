@@ -15,6 +15,7 @@
 #include "server/join/token.h"
 #include "server/tls/secrets.h"
 #include "storage/data_dir.h"
+#include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/moments.h"
@@ -224,7 +225,7 @@ Result<std::string> why_not_invite(Context& context, const RunningServer& server
 
 Result<void> must_be_new_addresses(const RunningServer& server, Registry cells,
                                    const std::vector<client::Address>& wanted) {
-  const auto members = TRY(read_members(server.znodes()));
+  const auto members = TRY(read_client_addresses(server.znodes()));
   cells[std::string(state::kGlobalName)].servers =
       fmt::to_string(fmt::join(client_addresses(server.settings(), members), ","));
   for (const auto& [name, entry] : cells) {

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "server/config/config_node.h"
+#include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/maintenance.h"
@@ -276,7 +277,8 @@ Result<int> finish_joining(Context& context, const Installation& place, Service&
     say(context, fmt::format("Server {} is no longer a member. If it is still running, run topoctl "
                              "leave on its machine.",
                              replaces->value()));
-    tell_new_addresses(context, settings, members->ensemble);
+    tell_new_addresses(context, settings,
+                       read_client_addresses(server->znodes()).value_or(members->ensemble));
   }
   const bool votes = !is_observer(members->ensemble, settings.server_id);
   schedule_sync(context, place, *server);

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "server/join/messages.h"
+#include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/standby.h"
@@ -78,7 +79,7 @@ Result<int> run_leave(Context& context, const LeaveOptions& options) {
   TRY(place.must_be_changeable());
   const auto server = TRY(RunningServer::open(context, place));
   const config::Config& settings = server.settings();
-  auto rest = TRY(read_members(server.znodes()));
+  auto rest = TRY(read_client_addresses(server.znodes()));
   const auto changes = TRY(take_out(context, server, options.yes));
   std::erase_if(rest.members, [&](const auto& one) { return one.id == settings.server_id; });
   server.znodes().client().close();

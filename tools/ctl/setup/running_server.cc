@@ -75,17 +75,17 @@ uint16_t client_port_of(const config::Config& settings) {
 
 std::vector<std::string> client_addresses(const config::Config& settings,
                                           const state::Configuration& ensemble) {
-  const uint16_t port = client_port_of(settings);
-  if (ensemble.members.empty()) return {to_string(HostPort{config::machine_name(), port})};
   std::vector<std::string> addresses;
-  addresses.reserve(ensemble.members.size());
-  for (const state::ConfiguredMember& member : ensemble.members) {
-    const auto& published = settings.secure_client_port >= 0 ? member.secure_client : member.client;
-    HostPort address = published.value_or(HostPort{"", port});
-    if (address.host.empty() || is_any_address(address.host)) {
-      address.host = member.addresses.front().host;
-    }
-    addresses.push_back(to_string(address));
+  for (const state::ConfiguredMember& line : ensemble.members) {
+    const state::ConfiguredMember member = with_client_hosts(line);
+    const auto& address = settings.secure_client_port >= 0 ? member.secure_client : member.client;
+    if (address) addresses.push_back(to_string(*address));
+  }
+  if (addresses.empty()) {
+    const state::ConfiguredMember* const self = config::find_self(settings);
+    const std::string host =
+        self == nullptr ? config::machine_name() : self->addresses.front().host;
+    addresses.push_back(to_string(HostPort{host, client_port_of(settings)}));
   }
   return addresses;
 }

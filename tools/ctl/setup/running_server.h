@@ -30,8 +30,8 @@ inline constexpr auto kSetupPoll = std::chrono::milliseconds(100);
 }
 // The port for TLS, if there is one.
 [[nodiscard]] uint16_t client_port_of(const config::Config& settings);
-// Where clients reach the members. A member that publishes no address is taken to have the port of
-// this server.
+// The members' addresses of the kind of port that `client_port_of` chooses. Members without one are
+// left out, and the address of this machine stands in if that leaves none.
 [[nodiscard]] std::vector<std::string> client_addresses(const config::Config& settings,
                                                         const state::Configuration& ensemble);
 

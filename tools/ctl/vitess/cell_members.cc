@@ -11,8 +11,8 @@
 #include <asio/ip/tcp.hpp>
 
 #include "tools/client/address.h"
+#include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/text.h"
-#include "tools/ctl/members/agreed_members.h"
 
 namespace topod::ctl {
 
@@ -42,11 +42,8 @@ std::vector<PublishedMember> members_with_address(const state::Configuration& en
   std::vector<PublishedMember> members;
   members.reserve(ensemble.members.size());
   for (const state::ConfiguredMember& member : ensemble.members) {
-    std::optional<HostPort> address = is_secure ? member.secure_client : member.client;
+    const std::optional<HostPort>& address = is_secure ? member.secure_client : member.client;
     if (!address) return {};
-    if (address->host.empty() || is_any_address(address->host)) {
-      address->host = member.addresses.front().host;
-    }
     members.push_back({to_string(*address), endpoints_of(*address),
                        member.role == state::MemberRole::kParticipant});
   }
@@ -100,7 +97,7 @@ std::optional<Finding> check_members(Context& context, const std::string& name,
                                      const CellView& cell) {
   if (cell.recorded_servers().find(',') == std::string::npos) return std::nullopt;
   const auto ensemble = servers_of(context, name, cell).and_then([](Znodes* znodes) {
-    return read_members(*znodes);
+    return read_client_addresses(*znodes);
   });
   const auto found = ensemble ? compare_with_members(cell.servers, *ensemble) : std::nullopt;
   if (!found) return std::nullopt;

@@ -43,6 +43,21 @@ TEST(MemberPlace, IsPublishedOrThePortOfWhoNamesIt) {
   EXPECT_EQ(place_of(ConfiguredMember(), teller).address, "");
 }
 
+TEST(MemberPlace, IsNotGuessedWhereMembersTellTheirAddresses) {
+  const auto place = [](const std::string& told, const std::string& link, bool is_for_tls) {
+    MemberReport teller;
+    read_srvr("Peer 2: " + link + "\n", teller);
+    read_conf("clientPort=2182\nserverId=1\nensembleId=0x1\n" + told + "server.2=h2:2888:3888\n",
+              teller);
+    return place_of(teller.configured.front(), teller, is_for_tls).address;
+  };
+  const std::string both = "clientAddress.2=c2:5\nsecureClientAddress.2=s2:6\n";
+  EXPECT_EQ(place(both, "linked", false), "c2:5");
+  EXPECT_EQ(place(both, "waiting", true), "s2:6");
+  EXPECT_EQ(place("", "waiting", false), "");
+  EXPECT_EQ(place("", "linked", false), "h2:2182") << "it is an older version";
+}
+
 TEST(MemberPlace, ForTlsIsThatOfTls) {
   MemberReport teller;
   const auto place = [&](const std::string& more, const std::string& line) {

@@ -56,6 +56,36 @@ class EtcdWatching : public EtcdFixture {
   }
 };
 
+// etcd's clients resume an idle watch from the revision of its creation.
+TEST_F(EtcdWatching, AWatchThatIsTheFirstEtcdCallResumesAtARestartedMember) {
+  ensemble_.write(leader_, "/by-zookeeper");
+  const EtcdStream first = watch(ensemble_.open_etcd(follower_), "/d/", {.range_end = "/d0"});
+  ensemble_.advance(100);
+  const int64_t created = take<etcd::WatchResponse>(first).at(0).header().revision();
+  restart(follower_);
+  EXPECT_THAT(
+      told(watch(ensemble_.open_etcd(follower_), "/d/", {.range_end = "/d0", .start = created})),
+      ElementsAre("created"));
+}
+
+TEST_F(EtcdWatching, AStoppingMemberMovesOnlyTheWatchesThatCouldNotResume) {
+  Client& client = ensemble_.open_etcd(follower_);
+  put(client, "/d/a", "1");
+  const int64_t updated = put(client, "/d/a", "2");
+  const EtcdStream at_risk = watch(client, "/d/", {.range_end = "/d0", .prev_kv = true});
+  const EtcdStream without_past = watch(client, "/d/", {.range_end = "/d0"});
+  const EtcdStream elsewhere = watch(client, "/e", {.prev_kv = true});
+  for (const EtcdStream& one : {at_risk, without_past, elsewhere}) told(one);
+  ensemble_.replica(follower_).etcd(ensemble_.now(follower_)).prepare_stop();
+  ensemble_.advance(100);
+  EXPECT_THAT(take<etcd::WatchResponse>(without_past), IsEmpty());
+  EXPECT_THAT(take<etcd::WatchResponse>(elsewhere), IsEmpty());
+  EXPECT_EQ(take<etcd::WatchResponse>(at_risk).at(0).header().revision(), updated);
+  restart(follower_);
+  EXPECT_THAT(resumed(follower_, updated), ElementsAre("created", "compacted"));
+  EXPECT_THAT(resumed(follower_, updated + 1), ElementsAre("created"));
+}
+
 TEST_F(EtcdWatching, AWatchIsToldOfChangesThroughAnyMember) {
   Client& client = ensemble_.open_etcd(follower_);
   const EtcdStream key = watch(client, "/a/b");

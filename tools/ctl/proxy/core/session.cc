@@ -7,6 +7,8 @@
 #include "proto/frame.h"
 #include "proto/limits.h"
 #include "server/replica/zk/local_writes.h"
+#include "server/state/path.h"
+#include "server/state/published_members.h"
 
 namespace topod::ctl::proxy {
 
@@ -43,6 +45,18 @@ void append_frame(std::string& out, std::string_view head, std::string_view body
 bool is_last_reply(OpCode op, ErrorCode error) {
   return (op == OpCode::kCloseSession && error == ErrorCode::kOk) ||
          error == ErrorCode::kAuthFailed || error == ErrorCode::kSessionClosedRequireAuth;
+}
+
+bool returns_members(OpCode op, std::string_view body) {
+  return op == OpCode::kReconfig ||
+         (op == OpCode::kGetData && decoded<PathWatchRequest>(body).path == state::kConfigPath);
+}
+
+// Curator would replace the proxy's address by those of the members.
+std::string without_client_addresses(std::string_view reply) {
+  const auto stored = state::parse_configuration(JuteReader(reply).read_buffer().value_or(""));
+  if (!stored || stored->members.empty()) return std::string(reply);
+  return state::with_published_text(reply, state::published_text(*stored, {}));
 }
 
 // The reply that this create got, given the znode's current Stat.
@@ -228,7 +242,11 @@ void Session::answered(const ReplyHeader& header, std::string_view frame, JuteRe
     request.handler(header.error, in);
   } else {
     request_bytes_ -= request.body.size() + kBytesPerRequest;
-    append_frame(output_.to_client, frame);
+    if (header.error == ErrorCode::kOk && returns_members(request.op(), request.body)) {
+      append_frame(output_.to_client, encoded(header), without_client_addresses(in.rest()));
+    } else {
+      append_frame(output_.to_client, frame);
+    }
     remember(request, header.error);
   }
   advance();
