@@ -69,6 +69,7 @@ class Tests:
         client.ask('keepWriting', '/range/a', '/range/z')
         self.assert_is_one_revision(self.etcdctl('get', '--prefix', '--stream', '/range/'))
 
+        client.ask('keepWriting', '/range/a', '/range/z')
         client.ask('openStream', '/range/')
         client.ask('put', f'/range/large{LARGE_KEYS - 1:04}', 'changed')
         client.ask('delete', f'/range/large{LARGE_KEYS - 2:04}')

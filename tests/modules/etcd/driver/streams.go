@@ -25,7 +25,8 @@ func (d *driver) fill(prefix, countText, sizeText string) error {
 	return err
 }
 
-// keepWriting puts all these keys in one transaction, and repeats that until the process ends.
+// keepWriting puts all these keys in one transaction, and repeats that in the background. All
+// repetitions together fit into a member's history, however slowly a stream is read.
 func (d *driver) keepWriting(keys []string) error {
 	var puts []clientv3.Op
 	for _, key := range keys {
@@ -36,7 +37,7 @@ func (d *driver) keepWriting(keys []string) error {
 		return err
 	}
 	go func() {
-		for {
+		for repetition := 0; repetition < 2000; repetition++ {
 			if err := write(); err != nil {
 				log.Print(err)
 			}
