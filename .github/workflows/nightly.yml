@@ -18,6 +18,7 @@ jobs:
           - ensemble
           - members
           - vitess vitess_life_cycle
+          - current_clients programs
           - more_worlds
           - sim_second
           - sim_third

@@ -98,10 +98,12 @@ sanitized = ['asan_clients', 'tsan_clients']
 real_clients = ['kazoo_suite', 'c_client', 'java_cli', 'curator', 'go_client']
 quick_incidents = ['incidents.test_incidents.Quick', 'incidents.test_table',
                    'incidents.test_production']
+# The comparisons with a current ZooKeeper and etcd need `tools/setup clients`.
+debians_differential = ['differential', '--without', 'differential.test_current']
 client_suites = {
   'transcripts' : {'suites' : ['transcripts', 'quick']},
   'wire' : {'suites' : ['wire', 'quick', sanitized]},
-  'differential' : {'suites' : ['differential', 'quick', sanitized]},
+  'differential' : {'suites' : ['differential', 'quick', sanitized], 'run' : debians_differential},
   'libraries' : {'suites' : ['libraries', 'quick'], 'run' : [
     'curator.test_curator.Curator.test_operations',
     'go_client.test_go_client.GoClient.test_locks',
@@ -121,7 +123,7 @@ client_suites = {
   'ui' : {'suites' : ['page', 'extended']},
   'tls' : {'suites' : ['tls', 'extended']},
   'identity' : {'suites' : ['identity', 'extended', sanitized]},
-  'etcd' : {'suites' : ['etcd', 'extended']},
+  'etcd' : {'suites' : ['etcd', 'extended'], 'run' : ['etcd', '--without', 'etcd.test_current']},
   'monitoring' : {'suites' : ['monitoring', 'extended', sanitized]},
   'released' : {'suites' : ['released', 'extended']},
   'crashes' : {'suites' : ['crashes', 'extended', sanitized]},
@@ -141,6 +143,13 @@ client_suites = {
                                   'vitess.test_migration']},
   'vitess_undo' : {'suites' : ['vitess_life_cycle', 'extended'], 'is_alone' : true,
                    'timeout' : 1200, 'run' : 'vitess.test_undo'},
+  'current_java_and_kazoo' : {'suites' : ['current_clients', 'extended'], 'run' : [
+    'programs.test_zookeeper', 'programs.test_curator', 'programs.test_kazoo']},
+  'current_etcd' : {'suites' : ['current_clients', 'extended'], 'run' : 'programs.test_etcd'},
+  'programs' : {'suites' : ['programs', 'extended'],
+                'run' : ['programs.test_flink', 'programs.test_kafka', 'programs.test_pulsar']},
+  'current_peers' : {'suites' : ['programs', 'extended'],
+                     'run' : ['differential.test_current', 'etcd.test_current']},
   'upgrade' : {'suites' : ['upgrade', 'full'], 'timeout' : 3600},
 }
 foreach feature, tests : features
@@ -153,7 +162,7 @@ foreach name : real_clients
 endforeach
 foreach via : ['leader', 'follower', 'observer', 'all']
   client_suites += {'members_via_' + via : {
-    'suites' : ['members', 'full'], 'run' : ['wire', real_clients, 'differential'],
+    'suites' : ['members', 'full'], 'run' : ['wire', real_clients, debians_differential],
     'env' : {'VIA' : via, 'SEEDS' : '1..40'}, 'timeout' : 1800}}
 endforeach
 

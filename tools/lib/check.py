@@ -25,7 +25,7 @@ EXTRA_PROCESSES = 3
 QUICK = 'source transcripts wire libraries differential sim unit smoke'.split()
 EXTENDED = ('topoctl page incidents tls identity joining deployment pods proxy etcd monitoring '
             'released crashes asan more_worlds deploy locks ensemble clients memory vitess '
-            'vitess_life_cycle').split()
+            'vitess_life_cycle current_clients programs').split()
 FULL = ('fuzz fuzz_second fuzz_third members upgrade sim_second sim_third sim_fourth mutants model '
         'clang_tidy asan_clients tsan tsan_clients').split()
 BY_NAME = 'tidy metrics_cost compare compare_ensemble'.split()
@@ -37,6 +37,8 @@ STAGES = QUICK + EXTENDED + FULL + BY_NAME
 # The kind of build (see tools/build) of each stage that does not use the release build.
 BUILDS = {'asan': 'address', 'asan_clients': 'asan', 'tsan': 'tsan', 'tsan_clients': 'tsan',
           'mutants': 'mutants', 'fuzz': 'fuzz', 'fuzz_second': 'fuzz', 'fuzz_third': 'fuzz'}
+# The set of tools/setup that a stage needs besides those that tools/check has installed.
+SETS = {'current_clients': 'clients', 'programs': 'programs'}
 
 # The lines by which TAP and GoogleTest report one test case.
 OUTCOMES = {'passed': r'ok (?!.* # SKIP)|\[       OK \]',
@@ -217,6 +219,9 @@ def main() -> int:
     names = options.stages or ['full' if options.full else
                                'extended' if options.extended else 'quick']
     stages = [stage for name in names for stage in TIERS.get(name, [name])]
+    sets = [SETS[stage] for stage in stages if stage in SETS]
+    if sets and subprocess.run(['tools/setup', *sets], cwd=ROOT, check=False).returncode:
+        return 1
     total = (execute_full(stages) if options.full else
              sum(map(execute, plan(stages)), collections.Counter()))
     print(f'{total["by design"]} skipped by design, {total["on this machine"]} on this machine; '
