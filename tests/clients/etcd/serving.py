@@ -11,6 +11,7 @@ import unittest
 from harness.cases import TESTS_APACHE, ServerCase
 from harness.ensemble import Ensemble, chosen_way
 from harness.server import Server, free_port
+from external_programs import ETCD
 
 # Keeps the settings of whoever runs the tests out of them.
 ENVIRONMENT = {key: value for key, value in os.environ.items() if not key.startswith('ETCD')}
@@ -92,11 +93,12 @@ class EtcdServer(Server):
     """Debian's etcd: one member."""
 
     name = 'etcd'
+    program = 'etcd'
 
     def _prepare(self):
         self.port = self.port or free_port()
         own, peers = f'http://{self.address}', f'http://{self.host}:{free_port()}'
-        command = ['etcd', '--name=one', f'--data-dir={self.data_dir}', '--logger=zap',
+        command = [self.program, '--name=one', f'--data-dir={self.data_dir}', '--logger=zap',
                    f'--listen-client-urls={own}', f'--advertise-client-urls={own}',
                    f'--listen-peer-urls={peers}', f'--initial-advertise-peer-urls={peers}',
                    f'--initial-cluster=one={peers}',
@@ -106,3 +108,9 @@ class EtcdServer(Server):
 
     def _serves(self):
         return etcdctl(self.address, 'endpoint', 'health').returncode == 0
+
+
+class CurrentEtcd(EtcdServer):
+    """The current release of etcd, which `tools/setup clients` installs."""
+
+    program = ETCD / 'bin/server'

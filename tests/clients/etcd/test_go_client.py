@@ -25,8 +25,8 @@ def program_path():
 
 class GoClient(EtcdCase, TapCase):
 
-    def run_group(self, group, *others):
-        self.run_program(program_path(), ' '.join([self.endpoints, *others]), group)
+    def run_group(self, group):
+        self.run_program(program_path(), self.endpoints, group)
 
     def test_directories(self):
         self.run_group('directories')
@@ -67,7 +67,12 @@ class GoClient(EtcdCase, TapCase):
     def test_watches(self):
         self.run_group('watches')
 
+
+class RandomRequests(EtcdCase, TapCase):
+    # The removal of an empty directory would make a revision that etcd does not have.
+    config = {'znode.container.checkIntervalMs': 86_400_000}
+
     def test_differences(self):
         """The same random requests to topod and to etcd."""
         with EtcdServer() as etcd:
-            self.run_group('differences', etcd.address)
+            self.run_program(program_path(), f'{self.endpoints} {etcd.address}', 'differences')

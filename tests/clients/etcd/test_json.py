@@ -5,7 +5,9 @@ import http.client
 import json
 import socket
 
-from .serving import EtcdCase, etcdctl
+from harness.server import Topod
+
+from .serving import EtcdCase, JsonCall, await_writes, etcdctl
 
 
 def coded(text):
@@ -85,6 +87,25 @@ class Json(EtcdCase):
         self.assertEqual(self.connection.getresponse().status, 200)
         self.assertEqual(etcdctl(self.endpoints, 'get', '/json-chunked').stdout,
                          '/json-chunked\n\n')
+
+    def test_an_answer_that_is_too_long_has_the_status_of_resource_exhausted(self):
+        for number in range(9):
+            self.ask('/kv/put', key=coded(f'/json-long/{number}'), value=coded('x' * 10**6)).read()
+        everything = {'key': coded('/json-long/'), 'range_end': coded('/json-long0')}
+        refused = self.ask('/kv/range', **everything)
+        self.assertEqual((refused.status, json.load(refused)['code']), (429, 8))
+        self.assertEqual(json.load(self.ask('/kv/deleterange', **everything))['deleted'], '9')
+
+    def test_an_error_in_a_stream_has_the_fields_of_old_and_current_gateways(self):
+        with Topod() as server:
+            await_writes([server])
+            call = JsonCall(server.address, '/watch', create_request={'key': coded('/key')})
+            self.addCleanup(call.connection.close)
+            watch = call.connection.getresponse()
+            self.assertTrue(json.loads(watch.readline())['result']['created'])
+            server.stop()
+            error = json.loads(watch.readlines()[-1])['error']
+        self.assertEqual((error['code'], error['grpc_code'], error['http_code']), (14, 14, 503))
 
     def test_errors_have_a_status_and_a_text(self):
         refused = self.ask('/kv/put', value=coded('no key'))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand"
+	"os"
 	"sort"
 	"strings"
 
@@ -18,7 +19,7 @@ import (
 //
 //   - revisions: etcd counts its changes, topod has zxids. Here they are the number of the request
 //     that made them;
-//   - a key that is also a directory goes on counting its versions when it is put again;
+//   - with keys_only, etcd 3.7 omits the leases, while topod and earlier releases show them;
 //   - asked for a limit and to sort by something else than the key, without an order, etcd cuts
 //     before it sorts: such requests are not made here;
 //   - a lock key cannot change its lease, so each one is always put with the same lease.
@@ -49,10 +50,22 @@ type side struct {
 	client *clientv3.Client
 	steps  map[int64]int
 	made   []int64 // the revision after each request
+
+	omitsLeases bool // in the text of a range with keys_only
 }
 
 func newSide(endpoints string) *side {
 	return &side{client: connect(endpoints), steps: map[int64]int{}}
+}
+
+// isCurrent tells etcd 3.7 or later from Debian's etcd.
+func (s *side) isCurrent() bool {
+	status, err := s.client.Status(soon(), s.client.Endpoints()[0])
+	tap.Must(err, "the status")
+	var major, minor int
+	_, err = fmt.Sscanf(status.Version, "%d.%d", &major, &minor)
+	tap.Must(err, "the version")
+	return major > 3 || minor >= 7
 }
 
 // revisionAt is 0 for a request that has not been made.
@@ -70,21 +83,20 @@ func (s *side) name(revision int64) string {
 	return "?"
 }
 
-func (s *side) file(file *clientv3.GetResponse) string {
+func (s *side) file(request clientv3.Op, file *clientv3.GetResponse) string {
 	text := fmt.Sprintf("at %s count %d more %v:", s.name(file.Header.Revision), file.Count, file.More)
 	for _, kv := range file.Kvs {
+		if s.omitsLeases && request.IsKeysOnly() {
+			kv.Lease = 0
+		}
 		text += " " + s.pair(kv)
 	}
 	return text
 }
 
 func (s *side) pair(kv *mvccpb.KeyValue) string {
-	text := fmt.Sprintf("%q=%q mod %s made %s lease %d", kv.Key, kv.Value, s.name(kv.ModRevision),
-		s.name(kv.CreateRevision), kv.Lease)
-	if !isDirectory(string(kv.Key)) {
-		text += fmt.Sprintf(" version %d", kv.Version)
-	}
-	return text
+	return fmt.Sprintf("%q=%q mod %s made %s lease %d version %d", kv.Key, kv.Value, s.name(kv.ModRevision),
+		s.name(kv.CreateRevision), kv.Lease, kv.Version)
 }
 
 func (s *side) event(event *mvccpb.Event) string {
@@ -104,37 +116,50 @@ func isDirectory(key string) bool {
 	return false
 }
 
-func (s *side) text(answer clientv3.OpResponse) string {
-	switch {
-	case answer.Get() != nil:
-		return s.file(answer.Get())
-	case answer.Put() != nil:
-		if before := answer.Put().PrevKv; before != nil {
-			return fmt.Sprintf("put over %q", before.Value)
-		}
-		return "put"
-	case answer.Del() != nil:
-		text := fmt.Sprintf("deleted %d", answer.Del().Deleted)
-		for _, before := range answer.Del().PrevKvs {
-			text += fmt.Sprintf(" %s=%q", before.Key, before.Value)
-		}
-		return text
+func (s *side) putText(answer *pb.PutResponse) string {
+	text := "put at " + s.name(answer.Header.GetRevision())
+	if answer.PrevKv != nil {
+		text += " over " + s.pair(answer.PrevKv)
 	}
-	return s.txnText(answer.Txn())
+	return text
 }
 
-func (s *side) txnText(answer *clientv3.TxnResponse) string {
+func (s *side) deletionText(answer *pb.DeleteRangeResponse) string {
+	text := fmt.Sprintf("deleted %d at %s", answer.Deleted, s.name(answer.Header.GetRevision()))
+	for _, before := range answer.PrevKvs {
+		text += " " + s.pair(before)
+	}
+	return text
+}
+
+func (s *side) text(request clientv3.Op, answer clientv3.OpResponse) string {
+	switch {
+	case answer.Get() != nil:
+		return s.file(request, answer.Get())
+	case answer.Put() != nil:
+		return s.putText((*pb.PutResponse)(answer.Put()))
+	case answer.Del() != nil:
+		return s.deletionText((*pb.DeleteRangeResponse)(answer.Del()))
+	}
+	return s.txnText(request, answer.Txn()) + "; at " + s.name(answer.Txn().Header.Revision)
+}
+
+func (s *side) txnText(request clientv3.Op, answer *clientv3.TxnResponse) string {
 	text := fmt.Sprintf("txn %v", answer.Succeeded)
-	for _, part := range answer.Responses {
+	_, done, otherwise := request.Txn()
+	if !answer.Succeeded {
+		done = otherwise
+	}
+	for i, part := range answer.Responses {
 		switch {
 		case part.GetResponseRange() != nil:
-			text += "; " + s.file((*clientv3.GetResponse)(part.GetResponseRange()))
+			text += "; " + s.file(done[i], (*clientv3.GetResponse)(part.GetResponseRange()))
 		case part.GetResponsePut() != nil:
-			text += "; put"
+			text += "; " + s.putText(part.GetResponsePut())
 		case part.GetResponseDeleteRange() != nil:
-			text += fmt.Sprintf("; deleted %d", part.GetResponseDeleteRange().Deleted)
+			text += "; " + s.deletionText(part.GetResponseDeleteRange())
 		case part.GetResponseTxn() != nil:
-			text += "; (" + s.txnText((*clientv3.TxnResponse)(part.GetResponseTxn())) + ")"
+			text += "; (" + s.txnText(done[i], (*clientv3.TxnResponse)(part.GetResponseTxn())) + ")"
 		}
 	}
 	return text
@@ -152,12 +177,13 @@ func (s *side) note(step int) {
 }
 
 func (s *side) do(step int, request func(*side) clientv3.Op) string {
-	answer, err := s.client.Do(soon(), request(s))
+	op := request(s)
+	answer, err := s.client.Do(soon(), op)
 	s.note(step)
 	if err != nil {
 		return "error: " + err.Error()
 	}
-	return s.text(answer)
+	return s.text(op, answer)
 }
 
 // change ends a lease, if it exists, and mostly grants it again.
@@ -186,11 +212,14 @@ func readOptions(random *rand.Rand) []clientv3.OpOption {
 		options = append(options, clientv3.WithPrefix())
 	} else if random.Intn(4) == 0 {
 		options = append(options, clientv3.WithFromKey())
+	} else if random.Intn(4) == 0 {
+		options = append(options, clientv3.WithRange(anyOf(random, keys)))
 	}
 	if random.Intn(3) == 0 {
-		targets := []clientv3.SortTarget{clientv3.SortByKey, clientv3.SortByModRevision, clientv3.SortByValue}
+		targets := []clientv3.SortTarget{clientv3.SortByKey, clientv3.SortByModRevision, clientv3.SortByValue,
+			clientv3.SortByVersion, clientv3.SortByCreateRevision}
 		orders := []clientv3.SortOrder{clientv3.SortAscend, clientv3.SortDescend}
-		options = append(options, clientv3.WithSort(targets[random.Intn(3)], orders[random.Intn(2)]))
+		options = append(options, clientv3.WithSort(targets[random.Intn(len(targets))], orders[random.Intn(2)]))
 	}
 	if random.Intn(3) == 0 {
 		options = append(options, clientv3.WithLimit(int64(random.Intn(4))))
@@ -213,9 +242,23 @@ func operation(random *rand.Rand) clientv3.Op {
 		if !isLock && random.Intn(4) > 0 {
 			lease = anyLease(random)
 		}
-		return clientv3.OpPut(key, anyOf(random, []string{"", "one", "two", "three"}), clientv3.WithLease(lease))
+		value, options := anyOf(random, []string{"", "one", "two", "three"}), []clientv3.OpOption{clientv3.WithLease(lease)}
+		switch random.Intn(10) {
+		case 0:
+			value, options = "", []clientv3.OpOption{clientv3.WithIgnoreValue(), clientv3.WithIgnoreLease()}
+		case 1:
+			options = []clientv3.OpOption{clientv3.WithIgnoreLease()}
+		case 2:
+			if !isLock {
+				value, options = "", []clientv3.OpOption{clientv3.WithIgnoreValue()}
+			}
+		}
+		if random.Intn(2) == 0 {
+			options = append(options, clientv3.WithPrevKV())
+		}
+		return clientv3.OpPut(key, value, options...)
 	case 5:
-		return clientv3.OpDelete(key)
+		return clientv3.OpDelete(key, clientv3.WithPrevKV())
 	case 6:
 		return clientv3.OpDelete(key, clientv3.WithPrefix())
 	}
@@ -223,18 +266,21 @@ func operation(random *rand.Rand) clientv3.Op {
 }
 
 func comparison(random *rand.Rand, step int) func(*side) clientv3.Cmp {
-	key, word := anyOf(random, files), anyOf(random, []string{"=", "!=", "<", ">"})
-	switch random.Intn(4) {
-	case 0:
-		return func(*side) clientv3.Cmp { return isNew(key) }
-	case 1:
-		return func(*side) clientv3.Cmp { return clientv3.Compare(clientv3.Value(key), word, "one") }
-	case 2:
-		return func(*side) clientv3.Cmp { return clientv3.Compare(clientv3.Version(key), word, 1) }
-	}
-	past := step - random.Intn(50)
+	key, word := anyOf(random, keys), anyOf(random, []string{"=", "!=", "<", ">"})
+	kind, lease, past, isPrefix := random.Intn(6), anyLease(random), step-random.Intn(50), random.Intn(5) == 0
 	return func(s *side) clientv3.Cmp {
-		return clientv3.Compare(clientv3.ModRevision(key), word, s.revisionAt(past))
+		condition := []clientv3.Cmp{
+			isNew(key),
+			clientv3.Compare(clientv3.Value(key), word, "one"),
+			clientv3.Compare(clientv3.Version(key), word, 1),
+			clientv3.Compare(clientv3.LeaseValue(key), word, lease),
+			clientv3.Compare(clientv3.ModRevision(key), word, s.revisionAt(past)),
+			clientv3.Compare(clientv3.CreateRevision(key), word, s.revisionAt(past)),
+		}[kind]
+		if isPrefix {
+			return condition.WithPrefix()
+		}
+		return condition
 	}
 }
 
@@ -246,8 +292,11 @@ func request(random *rand.Rand, step int) func(*side) clientv3.Op {
 		return func(*side) clientv3.Op { return clientv3.OpGet(key, options...) }
 	case 1:
 		key, options, past := anyOf(random, keys), readOptions(random), step-random.Intn(50)
+		withRevision := []func(int64) clientv3.OpOption{clientv3.WithRev, clientv3.WithRev, clientv3.WithRev,
+			clientv3.WithMinModRev, clientv3.WithMaxModRev, clientv3.WithMinCreateRev, clientv3.WithMaxCreateRev,
+		}[random.Intn(7)]
 		return func(s *side) clientv3.Op {
-			return clientv3.OpGet(key, append(options, clientv3.WithRev(s.revisionAt(past)))...)
+			return clientv3.OpGet(key, append(options, withRevision(s.revisionAt(past)))...)
 		}
 	case 2:
 		key := anyOf(random, files)
@@ -316,6 +365,10 @@ func checkDifferences(both string) {
 		s.note(0)
 		sides, watches = append(sides, s), append(watches, s.watch(s.made[0]+1))
 	}
+	sides[0].omitsLeases = sides[1].isCurrent()
+	sides[1].omitsLeases = sides[0].omitsLeases
+	// The seed is fixed, because etcd leaves the order of ties open when it sorts more than 12 keys.
+	fmt.Fprintln(os.Stderr, "seed", seed)
 	random := rand.New(rand.NewSource(seed))
 	differences := 0
 	for step := 1; step < steps && differences < 10; step++ {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 //   - topod puts the key again when a Campaign is repeated with the same value, so each step has
 //     its own value;
 //   - the header of a Campaign that waited or was repeated has a later revision in topod;
+//   - an error in JSON also has the field "error" in topod, which etcd 3.6 dropped;
 //   - two errors keep their gRPC codes in topod, and have the code Unknown in etcd;
 //   - topod keeps the key of a cancelled Campaign if it was put again meanwhile, because that may
 //     be a retry through another member. Such a call is not cancelled here;
@@ -95,6 +97,8 @@ type electionTest struct {
 	waiting map[string]string // the election's name, by the candidate's key
 	leaders map[string]int64  // the mod revision in etcd that each observer has reported last
 	counts  map[string]int
+
+	dropsErrorField bool
 }
 
 // compare ends the program at the first difference, because the states may differ after it.
@@ -104,6 +108,8 @@ func (t *electionTest) compare(what string, do func(s *electionSide) string) {
 	}
 }
 
+var errorField = regexp.MustCompile(`("error":(".*"),)"message":(".*")}`)
+
 func (t *electionTest) call(outcome, method string, request func(s *electionSide) interface{}) {
 	t.counts[outcome]++
 	t.compare(fmt.Sprintf("%s {%v}", method, request(t.etcd)), func(s *electionSide) string {
@@ -112,6 +118,9 @@ func (t *electionTest) call(outcome, method string, request func(s *electionSide
 		text := s.comparableJSON(response, outcome != repeated)
 		if s == t.etcd {
 			return withExactCode(text)
+		}
+		if found := errorField.FindStringSubmatch(text); t.dropsErrorField && found != nil && found[2] == found[3] {
+			return strings.Replace(text, found[1], "", 1)
 		}
 		return text
 	})
@@ -322,6 +331,7 @@ func checkElections(arguments string) {
 		s.note(0)
 		t.sides, t.etcd = append(t.sides, s), s
 	}
+	t.dropsErrorField = t.etcd.isCurrent()
 	for _, lease := range leases {
 		t.changeLease(lease, true)
 	}

@@ -194,7 +194,7 @@ func (t *historyTest) expected(request *pb.WatchCreateRequest, from, checkedAt i
 		if request.PrevKv {
 			shown.PrevKv = event.PrevKv
 		}
-		// A key that was a directory starts above version 1, so topod cannot tell that it is new.
+		// Before its history, topod cannot order the creation of a key that was a directory.
 		changes = append(changes, change{step: step, text: t.etcd.event(shown),
 			isDeletion: event.Type == mvccpb.DELETE, isCreation: event.PrevKv == nil && !isDirectory(key),
 			isLatest: latest[key] == event})
