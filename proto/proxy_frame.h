@@ -6,7 +6,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "proto/base/address.h"
 
@@ -23,6 +25,15 @@ inline constexpr size_t kHttp2FrameHeaderBytes = 9;
   frame[2] = static_cast<char>(payload.size());
   frame[3] = static_cast<char>(kProxyFrameType);
   return frame + payload;
+}
+
+// Nothing: the payload is malformed.
+[[nodiscard]] inline std::optional<HostPort> parse_proxy_frame(std::string_view payload) {
+  const std::optional<std::string> host = take_host(payload);
+  if (!host || !payload.starts_with(':')) return std::nullopt;
+  const std::optional<uint16_t> port = parse_port(payload.substr(1));
+  if (!port) return std::nullopt;
+  return HostPort{*host, *port};
 }
 
 }  // namespace topod

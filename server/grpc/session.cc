@@ -16,7 +16,6 @@
 #include "proto/proxy_frame.h"
 #include "server/grpc/methods.h"
 #include "server/grpc/percent.h"
-#include "server/state/server_lines.h"
 
 namespace topod::grpc {
 
@@ -146,7 +145,7 @@ const nghttp2_session_callbacks* Session::callbacks() {
     nghttp2_session_callbacks_set_unpack_extension_callback(
         callbacks, [](nghttp2_session*, void**, const nghttp2_frame_hd*, void* self) {
           auto& session = *static_cast<Session*>(self);
-          const auto proxy = state::parse_client_part(std::exchange(session.proxy_frame_, {}));
+          const auto proxy = parse_proxy_frame(std::exchange(session.proxy_frame_, {}));
           if (proxy) session.service_.proxied(*proxy);
           return 0;
         });

@@ -115,6 +115,17 @@ void keep_unpublished(const Configuration& present, ConfiguredMember& member) {
   }
 }
 
+// A client may have read a member's line without its client part. Returns that part, with its
+// semicolon, unless `line` is that of a new server or has other peer addresses.
+std::string stored_client_part(const Lines& stored, const std::string& key, std::string_view line) {
+  const auto before = stored.find(key);
+  if (before == stored.end()) return {};
+  const auto old_member = parse_member({}, before->second);
+  const auto new_member = parse_member({}, line);
+  if (!old_member || !new_member || old_member->addresses != new_member->addresses) return {};
+  return before->second.substr(std::min(before->second.find(';'), before->second.size()));
+}
+
 // Takes out and adds lines of single servers. The error says what was expected.
 std::optional<std::string> change_lines(const Configuration& present,
                                         const ReconfigRequest& request, Lines& lines) {
@@ -140,7 +151,9 @@ std::optional<std::string> change_lines(const Configuration& present,
       std::any_of(present.members.begin(), present.members.end(), is_reachable);
   for (auto& [key, value] : joining) {
     if (shows_clients && key.starts_with("server.") && value.find(';') == std::string::npos) {
-      return key + " to have an address for clients, as the others have";
+      const std::string clients = stored_client_part(lines, key, value);
+      if (clients.empty()) return key + " to have an address for clients, as the others have";
+      value += clients;
     }
     lines[key] = std::move(value);
   }

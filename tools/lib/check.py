@@ -37,8 +37,6 @@ STAGES = QUICK + EXTENDED + FULL + BY_NAME
 # The kind of build (see tools/build) of each stage that does not use the release build.
 BUILDS = {'asan': 'address', 'asan_clients': 'asan', 'tsan': 'tsan', 'tsan_clients': 'tsan',
           'mutants': 'mutants', 'fuzz': 'fuzz', 'fuzz_second': 'fuzz', 'fuzz_third': 'fuzz'}
-# The set of tools/setup that a stage needs besides those that tools/check has installed.
-SETS = {'current_clients': 'clients', 'programs': 'programs'}
 
 # The lines by which TAP and GoogleTest report one test case.
 OUTCOMES = {'passed': r'ok (?!.* # SKIP)|\[       OK \]',
@@ -219,9 +217,6 @@ def main() -> int:
     names = options.stages or ['full' if options.full else
                                'extended' if options.extended else 'quick']
     stages = [stage for name in names for stage in TIERS.get(name, [name])]
-    sets = [SETS[stage] for stage in stages if stage in SETS]
-    if sets and subprocess.run(['tools/setup', *sets], cwd=ROOT, check=False).returncode:
-        return 1
     total = (execute_full(stages) if options.full else
              sum(map(execute, plan(stages)), collections.Counter()))
     print(f'{total["by design"]} skipped by design, {total["on this machine"]} on this machine; '

@@ -63,6 +63,13 @@ TEST_F(PublishedMembersTest, AClientCanEditTheTextAndSendItBack) {
   EXPECT_EQ(after_reconfig("version=0,server.3=c:1:2"), "server.3=c:1:2:participant\n");
 }
 
+TEST_F(PublishedMembersTest, AMemberThatChangesItsRoleKeepsTheAddressThatWasNotShown) {
+  const auto wanted = changed(stored_, {.joining = "server.2=b:1:2:observer"}, true).value();
+  EXPECT_EQ(wanted.members.at(1).role, MemberRole::kObserver);
+  EXPECT_EQ(wanted.members.at(1).secure_client, stored_.members.at(1).secure_client);
+  EXPECT_FALSE(changed(stored_, {.joining = "server.2=elsewhere:1:2"}, true));
+}
+
 TEST_F(PublishedMembersTest, AServerThatAZooKeeperClientAddsHasATlsAddressLikeTheOthers) {
   const auto wanted = changed(stored_, {.joining = "server.3=c:1:2;c:3"}, true).value();
   for (const ConfiguredMember& member : wanted.members) {

@@ -90,6 +90,7 @@ TEST_F(EtcdWatching, AWatchIsToldOfChangesThroughAnyMember) {
   Client& client = ensemble_.open_etcd(follower_);
   const EtcdStream key = watch(client, "/a/b");
   const EtcdStream range = watch(client, "/a/", {.range_end = "/a0"});
+  ensemble_.run();  // the first watches wait for the list of deletions
   Client& writer = ensemble_.open_etcd(leader_);
   put(writer, "/a/b", "1");
   put(writer, "/a/c", "2");
@@ -412,6 +413,7 @@ TEST_F(EtcdWatching, ManyWatchesOfOneStreamEndOneByOne) {
   etcd::WatchRequest cancel;
   cancel.mutable_cancel_request()->set_watch_id(0);
   ensemble_.send(client, stream, EtcdMethod::kWatch, cancel.SerializeAsString());
+  ensemble_.run();
   const auto responses = take<etcd::WatchResponse>(stream);
   ASSERT_EQ(responses.size(), 3u);
   EXPECT_EQ(responses[1].watch_id(), 1);

@@ -202,6 +202,7 @@ TEST_F(Etcd, APutMakesParentsThatAreNoKeys) {
 }
 
 TEST_F(Etcd, ANewKeyHasVersion1WhateverLiesBelowIt) {
+  driver_.state.feature_level = kKeyVersionLevel;
   const auto version = [&] { return driver_.range(range_of("/a")).kvs(0).version(); };
   const auto znode = [&] { return driver_.state.tree.fields(driver_.state.tree.find("/a")); };
   driver_.put("/a/b", "below");
@@ -222,6 +223,7 @@ TEST_F(Etcd, ANewKeyHasVersion1WhateverLiesBelowIt) {
 }
 
 TEST_F(Etcd, ANewKeyHasVersion1AfterMoreChangesThanItsBaseCanCount) {
+  driver_.state.feature_level = kKeyVersionLevel;
   driver_.put("/a/b", "below");
   for (int i = 0; i <= UINT16_MAX; ++i) driver_.put("/a", "old");
   driver_.remove_range("/a");
