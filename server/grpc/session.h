@@ -64,6 +64,7 @@ class Session final : public ClientSession {
   [[nodiscard]] size_t unsent_bytes() const override { return unsent_bytes_; }
   [[nodiscard]] size_t own_unsent_bytes() const override { return own_unsent_bytes_; }
   [[nodiscard]] size_t unsent_answers_bytes() const override { return unsent_answers_bytes_; }
+  [[nodiscard]] size_t unsent_page_bytes() const override { return unsent_page_bytes_; }
   [[nodiscard]] size_t calls() const override { return calls_.size(); }
 
  private:
@@ -107,6 +108,7 @@ class Session final : public ClientSession {
     const size_t more = call.unsent.size() + call.converting_bytes - before;  // modulo 2^64
     unsent_bytes_ += more;
     if (!may_stay_unread(call.method)) unsent_answers_bytes_ += more;
+    if (call.method == replica::EtcdMethod::kRangeStream) unsent_page_bytes_ += more;
   }
   void forget_unsent(Call& call);
   void give(int32_t stream, Call& call, const std::optional<std::string_view>& message);
@@ -154,6 +156,7 @@ class Session final : public ClientSession {
   size_t unsent_bytes_ = 0;
   size_t own_unsent_bytes_ = 0;
   size_t unsent_answers_bytes_ = 0;
+  size_t unsent_page_bytes_ = 0;
   std::string error_;
   std::string proxy_frame_;  // its payload, while it is incomplete
   bool is_paused_ = false;   // by the service

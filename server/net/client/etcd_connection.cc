@@ -40,6 +40,9 @@ constexpr int64_t kElectionGraceMs = 400;
 // Open streams that require a leader end after this time without one. As in etcd, this is three
 // times the silence after which a follower suspects its leader.
 constexpr int64_t kLeaderlessStreamMs = 1'200;
+// A client may leave some RangeStream calls unread while it makes others. Its reads wait only when
+// their pages take this part of the limit of unsent bytes, as a divisor.
+constexpr size_t kUnsentPagesShare = 4;
 // More of a backup is handed to a session only while it has less than this to send.
 constexpr size_t kDownloadUnsentBytes = size_t{128} * 1024;
 }  // namespace
@@ -273,7 +276,9 @@ size_t EtcdConnection::write(size_t bytes_max) {
 
 void EtcdConnection::tell_if_full() {
   if (!is_introduced_) return;
-  const bool is_full = session_->unsent_answers_bytes() > listener_.options().unsent_pause_bytes;
+  const ClientOptions& options = listener_.options();
+  const bool is_full = session_->unsent_answers_bytes() > options.unsent_pause_bytes ||
+                       session_->unsent_page_bytes() > options.max_unsent_bytes / kUnsentPagesShare;
   if (std::exchange(is_full_, is_full) != is_full) handler().etcd_full(id_, is_full);
 }
 

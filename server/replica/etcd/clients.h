@@ -282,7 +282,7 @@ class EtcdClients {
   EtcdAnswers answers_;
   EtcdWatches watches_;
   EtcdLocks locks_;
-  EtcdRangeStreams range_streams_{parts_.state, answers_};
+  EtcdRangeStreams range_streams_{parts_.config, parts_.state, answers_};
   EtcdObservers observers_{watches_, answers_};
   MemoryReserve reserve_{parts_.config};
   std::map<EtcdStream, Call> calls_;

@@ -1,5 +1,6 @@
 #include "server/replica/etcd/range_streams.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/state/etcd/keys.h"
@@ -7,7 +8,9 @@
 namespace topod::replica {
 
 namespace {
-constexpr size_t kStreamPageBytes = size_t{512} * 1024;
+constexpr size_t kStreamPageBytesMax = size_t{512} * 1024;
+// A page takes at most this part of what a connection may leave unread, as a divisor.
+constexpr size_t kStreamPageShare = 128;
 
 // The tag and the length of the only field of a RangeStreamResponse.
 std::string range_response_prefix(size_t length) {
@@ -38,7 +41,8 @@ EtcdRange EtcdRangeStreams::begin_page(const EtcdStream& stream, etcd::RangeRequ
   if (request.revision() <= 0) request.set_revision(progress.revision.value());
   request.set_sort_target(etcd::RangeRequest::KEY);
   EtcdRange page(stream, state_, std::move(request));
-  page.set_page(kStreamPageBytes, progress.keys_sent);
+  const size_t share = config_.max_unsent_bytes / kStreamPageShare;
+  page.set_page(std::clamp<size_t>(share, 1, kStreamPageBytesMax), progress.keys_sent);
   return page;
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "proto/etcd.pb.h"
+#include "server/replica/config.h"
 #include "server/replica/etcd/answers.h"
 #include "server/replica/etcd/calls.h"
 #include "server/replica/etcd/range.h"
@@ -22,8 +23,8 @@ namespace topod::replica {
 
 class EtcdRangeStreams {
  public:
-  EtcdRangeStreams(const state::State& state, EtcdAnswers& answers)
-      : state_(state), answers_(answers) {}
+  EtcdRangeStreams(const ReplicaConfig& config, const state::State& state, EtcdAnswers& answers)
+      : config_(config), state_(state), answers_(answers) {}
 
   // `request` is that of the client for the first page, and from `take_next_request` for the
   // others.
@@ -42,6 +43,7 @@ class EtcdRangeStreams {
     std::optional<std::string> next_request = {};
   };
 
+  const ReplicaConfig& config_;
   const state::State& state_;
   EtcdAnswers& answers_;
   std::map<EtcdStream, Progress> calls_;

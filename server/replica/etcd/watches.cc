@@ -113,7 +113,6 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
     if (filter == etcd::WatchCreateRequest::NOPUT) watch.wants_puts = false;
     if (filter == etcd::WatchCreateRequest::NODELETE) watch.wants_deletions = false;
   }
-  watch.has_start_revision = asked > Zxid(0);
   watch.wants_progress = request.progress_notify();
   watch.wants_past = request.prev_kv();
   watch.wants_fragments = request.fragment();
@@ -483,22 +482,14 @@ void EtcdWatches::notify_of_progress(const WatchId& id, const Watch& watch) {
   answers_.tell(id.stream, std::move(response));
 }
 
-bool EtcdWatches::may_have_changed_at(const state::KeyRange& range, Zxid revision) const {
-  return revision <= history_.after() ||
-         std::any_of(history_.first_after(Zxid(revision.value() - 1)),
-                     history_.first_after(revision),
-                     [&](const EtcdEvent& event) { return range.contains(event.key); });
-}
-
-// etcd's clients resume a watch that has had no event from the revision of its creation, and not
-// from the next one. A restarted member lacks the previous values of that revision.
+// A client resumes behind its last event, or else at the revision of the watch's creation. Keys may
+// have changed from there on without an event for it, and a restarted member lacks their old
+// values.
 void EtcdWatches::prepare_stop() {
   const Zxid listed_after = state::deletions_listed_after(state_);
   for (const auto& [id, watch] : watches_) {
     const Zxid created(watch.from.value() - 1);
-    const bool needs_past =
-        watch.wants_past && !watch.has_start_revision && may_have_changed_at(watch.range, created);
-    if (needs_past || created <= listed_after) notify_of_progress(id, watch);
+    if (watch.wants_past || created <= listed_after) notify_of_progress(id, watch);
   }
 }
 

@@ -72,7 +72,7 @@ class EtcdWatches {
   void catch_up();
   [[nodiscard]] bool are_behind() const { return !behind_.empty(); }
   void tick(Moment now);
-  // Sends a progress notification to each watch that a restarted member would cancel as compacted,
+  // Sends a progress notification to each watch that a restarted member could cancel as compacted,
   // although it has missed nothing. Its client then resumes from the present revision.
   void prepare_stop();
 
@@ -111,8 +111,7 @@ class EtcdWatches {
     bool wants_progress = false;
     bool wants_past = false;
     bool wants_fragments = false;
-    bool has_start_revision = true;  // otherwise it began at the revision of its creation
-    bool is_observer = false;        // its events go into `observed_`
+    bool is_observer = false;  // its events go into `observed_`
     bool is_behind = true;
     std::unique_ptr<state::MissedChanges> missed = {};  // while the history is too short for it
   };
@@ -166,7 +165,6 @@ class EtcdWatches {
   [[nodiscard]] bool tell_progress(const EtcdStream& stream);
   void tell_awaited_progress();
   void notify_of_progress(const WatchId& id, const Watch& watch);
-  [[nodiscard]] bool may_have_changed_at(const state::KeyRange& range, Zxid revision) const;
 
   const ReplicaConfig& config_;
   const state::State& state_;

@@ -15,7 +15,7 @@ constexpr uint64_t kDeletedZnodeBytes = 500;
 constexpr uint64_t kStoredPageBytes = 4'096;
 
 // An ordinary key takes at most so many znodes with it, and is at most so long.
-constexpr uint64_t kOrdinaryKeyZnodes = 4;
+constexpr uint64_t kOrdinaryKeyZnodes = 8;
 constexpr uint64_t kOrdinaryKeyBytes = 256;
 
 // How much of `free_bytes` a deletion takes. Each key and each returned value is copied, into a

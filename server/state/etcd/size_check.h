@@ -34,8 +34,8 @@ inline constexpr etcd::Refusal kTooManyTxnKeys{
 
 inline constexpr etcd::Refusal kDeletionTooLarge{
     etcd::kResourceExhausted,
-    "the server has too little free memory to delete so many keys at once: delete at most 5000 "
-    "at a time and without prev_kv, or use `topoctl rm -r`"};
+    "the server has too little free memory to delete so many keys at once: delete fewer at a time "
+    "and without prev_kv, or use `topoctl rm -r`"};
 
 struct EtcdKeyLimits {
   uint64_t deleted = kEtcdDeletedKeysMax;

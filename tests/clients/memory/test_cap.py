@@ -237,6 +237,19 @@ class OneServer(MemoryCase):
         self.await_writes(self.server)
         self.assertEqual(self.server.stop(), 0)
 
+    def test_5000_keys_with_directories_of_their_own_can_be_deleted_under_a_small_cap(self):
+        self.start(cap_mib=64)
+        etcd = self.connect_etcd()
+        for first in range(0, 5_000, 50):
+            puts = [{'request_put': {'key': coded(f'/p/{i}/a/b/c/d/e/f')}}
+                    for i in range(first, first + 50)]
+            self.assertNotIn('error', ask(etcd, '/kv/txn', success=puts))
+        self.fill_for_good(self.connect())
+        answer = ask(etcd, '/kv/deleterange', key=coded('/p/'), range_end=coded('/p0'))
+        self.assertEqual(answer.get('deleted'), '5000', answer)
+        self.await_writes(self.server)
+        self.assertEqual(self.server.stop(), 0)
+
     def test_updates_of_a_znode_with_a_long_acl(self):
         self.start(cap_mib=128)
         ask(self.connect_etcd(), '/kv/range', key=coded('/k'))

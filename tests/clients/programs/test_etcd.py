@@ -79,6 +79,11 @@ class Tests:
         client.ask('finishStream', saved)
         self.assert_is_one_revision(json.loads(saved.read_text()))
 
+    def test_more_streams_than_a_connection_may_leave_unread_wait_for_each_other(self):
+        client = self.connect()
+        client.ask('fill', '/range/', 4, LARGE_SIZE)
+        self.assertEqual(client.ask('streamAtOnce', '/range/', 300), '')
+
     def restart_all(self, client):
         # After these ZooKeeper writes, each member's history restarts later than the watch began.
         self.await_writes()

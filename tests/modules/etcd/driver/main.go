@@ -72,6 +72,8 @@ func (d *driver) execute(command string, words []string) (string, error) {
 		return "", d.keepWriting(words)
 	case "openStream":
 		return "", d.openStream(words[0])
+	case "streamAtOnce":
+		return "", d.streamAtOnce(words[0], words[1])
 	case "finishStream":
 		return "", d.finishStream(words[0])
 	}

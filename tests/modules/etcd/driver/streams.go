@@ -46,6 +46,31 @@ func (d *driver) keepWriting(keys []string) error {
 	return write()
 }
 
+// streamAtOnce opens so many streams of the prefix before it reads any, and then reads all.
+func (d *driver) streamAtOnce(prefix, countText string) error {
+	count, err := strconv.Atoi(countText)
+	var streams []clientv3.GetStreamChan
+	for len(streams) < count && err == nil {
+		var stream clientv3.GetStreamChan
+		stream, err = d.client.GetStream(ctx, prefix, clientv3.WithPrefix())
+		streams = append(streams, stream)
+	}
+	if err != nil {
+		return err
+	}
+	results := make(chan error)
+	for _, stream := range streams {
+		go func() {
+			_, err := clientv3.GetStreamToGetResponse(stream)
+			results <- err
+		}()
+	}
+	for range streams {
+		err = errors.Join(err, <-results)
+	}
+	return err
+}
+
 // openStream reads only the first piece of the range.
 func (d *driver) openStream(prefix string) (err error) {
 	if d.stream, err = d.client.GetStream(ctx, prefix, clientv3.WithPrefix()); err != nil {

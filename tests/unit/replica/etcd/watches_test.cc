@@ -74,12 +74,10 @@ TEST_F(EtcdWatching, AStoppingMemberMovesOnlyTheWatchesThatCouldNotResume) {
   const int64_t updated = put(client, "/d/a", "2");
   const EtcdStream at_risk = watch(client, "/d/", {.range_end = "/d0", .prev_kv = true});
   const EtcdStream without_past = watch(client, "/d/", {.range_end = "/d0"});
-  const EtcdStream elsewhere = watch(client, "/e", {.prev_kv = true});
-  for (const EtcdStream& one : {at_risk, without_past, elsewhere}) told(one);
+  for (const EtcdStream& one : {at_risk, without_past}) told(one);
   ensemble_.replica(follower_).etcd(ensemble_.now(follower_)).prepare_stop();
   ensemble_.advance(100);
   EXPECT_THAT(take<etcd::WatchResponse>(without_past), IsEmpty());
-  EXPECT_THAT(take<etcd::WatchResponse>(elsewhere), IsEmpty());
   EXPECT_EQ(take<etcd::WatchResponse>(at_risk).at(0).header().revision(), updated);
   restart(follower_);
   EXPECT_THAT(resumed(follower_, updated), ElementsAre("created", "compacted"));
