@@ -119,6 +119,7 @@ namespace topod {
   X(ResignsWithAllDisks, "a leader with a stalled disk resigns though all disks stall")         \
   X(PartialFrameIsLife, "the bytes of a frame that never ends count as a sign of life")         \
   X(RoundTripKept, "the round trip of a link is never measured again")                          \
+  X(FirstAddressKept, "the client address of a member that has moved is never replaced") \
   X(EtcdKeyLostBetweenBlocks, "a range skips the first name of a block of the index")           \
   X(EtcdKeysStay, "keys outlive their lease")                                                   \
   X(EtcdComparesLate, "a transaction has written before it compares")                           \

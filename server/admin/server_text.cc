@@ -306,7 +306,8 @@ std::string conf_text(const Settings& settings, const DirectorySizes& sizes,
   if (!sizes.backups.empty()) text += "backups=" + sizes.backups + "\n";
   if (!settings.restart_error.empty()) text += "restartError=" + settings.restart_error + "\n";
   if (!config.begins_empty) text += "beginsEmpty=false\n";
-  text += identity;
+  // A server without server lines answers as a standalone ZooKeeper does.
+  if (!settings.members().empty()) text += identity;
   append_client_addresses(text, settings.published);
   if (has_others) append_shared_settings(text, config);
   if (!settings.agreed.members.empty()) {

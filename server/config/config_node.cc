@@ -62,7 +62,7 @@ std::string config_node_text(const Config& config) {
   return state::lines_of(members) + "version=0";
 }
 
-// An advertised port is that of the plain port, or of the TLS port if there is no other.
+// An advertised port stands for the plain port, unless it is the TLS port or there is no other.
 OwnAddresses own_addresses(const Config& config, uint16_t port, uint16_t secure_port) {
   const auto address = [&](const std::string& bound_host, uint16_t bound_port, bool is_main) {
     if (bound_port == 0) return std::optional<HostPort>();
@@ -73,8 +73,10 @@ OwnAddresses own_addresses(const Config& config, uint16_t port, uint16_t secure_
     }
     return std::optional(own);
   };
-  OwnAddresses own{address(config.client_address, port, true),
-                   address(config.secure_client_address, secure_port, port == 0)};
+  const bool advertises_tls =
+      port == 0 || (config.advertised_client && config.advertised_client->port == secure_port);
+  OwnAddresses own{address(config.client_address, port, !advertises_tls),
+                   address(config.secure_client_address, secure_port, advertises_tls)};
   if (!own.secure && config.client_port_takes_tls) own.secure = own.plain;
   const auto has_host = [](const std::optional<HostPort>& listed) {
     return listed && !is_any_address(listed->host);

@@ -21,8 +21,7 @@ namespace topod::replica {
 class MemberAddresses {
  public:
   // Keeps `config.published` up to date.
-  MemberAddresses(ReplicaConfig& config, const state::State& state)
-      : config_(config), state_(state) {}
+  MemberAddresses(ReplicaConfig& config, const state::State& state);
 
   // Completes a status message to a peer.
   void tell(peer::Founded& status) const;
@@ -37,11 +36,14 @@ class MemberAddresses {
   [[nodiscard]] bool has_older_member() const;
 
  private:
-  [[nodiscard]] std::vector<state::ConfiguredMember> members_of_file() const;
+  // Null: nothing is known beyond the line.
+  [[nodiscard]] const peer::ClientAddresses* told_of(const state::ConfiguredMember& line) const;
+  [[nodiscard]] std::string peer_host_of(const state::ConfiguredMember& line) const;
   [[nodiscard]] std::string text_for(const state::Configuration& stored, bool is_secure) const;
 
   ReplicaConfig& config_;
   const state::State& state_;
+  std::vector<state::ConfiguredMember> file_;  // the members of this server's configuration
   std::map<ServerId, peer::ClientAddresses> told_;
   std::set<ServerId> older_;
   std::string own_peer_host_;

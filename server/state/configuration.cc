@@ -108,6 +108,8 @@ void keep_unpublished(const Configuration& present, ConfiguredMember& member) {
   const auto before = std::ranges::find(present.members, member.id, &ConfiguredMember::id);
   if (before == present.members.end()) return;
   if (member.cell.empty()) member.cell = before->cell;
+  if (member.addresses == std::vector{before->addresses.front()})
+    member.addresses = before->addresses;
   if (!member.group && member.weight == 1) member.weight = before->weight;
   if (!is_reachable(member) && member.addresses == before->addresses) {
     member.client = before->client;

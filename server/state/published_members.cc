@@ -20,6 +20,7 @@ std::string published_text(const Configuration& stored,
   std::vector<ConfiguredMember> shown = stored.members;
   for (ConfiguredMember& member : shown) {
     member.client = has_all ? std::optional(clients.at(member.id)) : std::nullopt;
+    member.addresses.resize(1);
     member.secure_client.reset();
     member.cell.clear();
     if (!member.group) member.weight = 1;

@@ -1,6 +1,6 @@
 // The text that ZooKeeper clients read in /zookeeper/config, and get from `reconfig`. Pure.
 //
-// ZooKeeper's parser accepts one client address in a server line, no `cell.N`, and no weight
+// ZooKeeper's parser accepts one peer and one client address in a line, no `cell.N`, and no weight
 // without groups. Released versions of topoctl need all of these, because they write back what they
 // have read. The stored lines therefore follow in one more line, if they differ:
 //

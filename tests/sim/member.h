@@ -148,6 +148,10 @@ class Member final : public StreamHandler, private system::Clock, private system
   [[nodiscard]] bool refuses_to_start() { return !open_data().has_value(); }
   [[nodiscard]] bool is_running() const { return process_ != nullptr; }
   [[nodiscard]] const replica::Replica* replica() const;
+  // It changes with every start, and the server lines do not have it.
+  [[nodiscard]] uint16_t client_port() const {
+    return static_cast<uint16_t>(1 + life_ % UINT16_MAX);
+  }
   // Of its last checkpoint: up to where it goes, and the sums of its rows. It must be running.
   [[nodiscard]] std::pair<Zxid, storage::SnapshotSums> stored_tree() const;
   // Of the batch that is being written to the log; 0: none is.

@@ -32,6 +32,7 @@ replica::ReplicaConfig Member::replica_config(const recovery::OpenedData& data) 
   replica::ReplicaConfig config = recovery::replica_config(config_, data.identity);
   config.can_be_called = true;  // there are no strangers here, and so no secret
   config.feature_level = feature_level_;
+  config.own_addresses.set_plain("clients:" + std::to_string(client_port()));
   config.apply_budget = ensemble_.apply_budget.value_or(config.apply_budget);
   // Watches then resume before the history without a restart, too.
   if (id_.value() % 2 == 0) config.etcd_history_bytes = kShortEtcdHistoryBytes;

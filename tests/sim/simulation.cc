@@ -249,6 +249,9 @@ class Simulation {
     ensemble_.replay_seed.reset();
     expire_the_dead();
     compare_stored_trees();
+    if (!run_until(kLeaderWithinUs, [&] { return lists_client_ports(); })) {
+      complain("a member lists an old client port of a peer");
+    }
     survive_blackout(faults);
     if (world_.violation() || members_may_be_changing()) return;
     if (shape_.faults.failovers && epilogue_.empty()) {
@@ -279,6 +282,19 @@ class Simulation {
     // All have left their queues, or ended.
     const std::string left = history_.witness().somebody_waiting();
     if (!left.empty()) complain("nobody knows of the place in a queue " + left);
+  }
+
+  [[nodiscard]] bool lists_client_ports() const {
+    for (const size_t i : core_) {
+      if (!members_[i]->is_running()) continue;
+      const replica::Replica& replica = *members_[i]->replica();
+      for (const state::ConfiguredMember& listed : replica.published().members) {
+        if (!replica.zab().is_linked(listed.id)) continue;
+        const Member& peer = *members_[listed.id.value() - shape_.first_id];
+        if (!listed.client || listed.client->port != peer.client_port()) return false;
+      }
+    }
+    return true;
   }
 
   // By now all have stored the last entry, and then the same rows, byte by byte.

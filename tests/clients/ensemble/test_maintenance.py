@@ -17,7 +17,7 @@ from harness.ensemble import Ensemble
 from harness.server import Apache, Topod
 from harness.wire import WireClient
 from joining.machines import MachinesCase
-from topoctl.tool import PATIENT, make_path, run_tool, topoctl_binary
+from topoctl.tool import OF_THE_MACHINE, PATIENT, make_path, run_tool, topoctl_binary
 
 from .changing import CONFIG_PATH, SUPER, SUPER_DIGEST
 from .writer import WINDOW, Writer
@@ -79,7 +79,8 @@ class LeaderMove(MaintenanceCase):
             self.assertEqual(successor.mode(), 'leader')
             self.assertEqual(epoch_at(successor), epoch + 1)
             await_log(leader, 'leadership was transferred')
-            self.tool('doctor', '--wait')
+            found = self.tool('doctor', '--wait', '-q', '-o', 'json', code=None).json
+            self.assertEqual([one for one in found if one['id'] not in OF_THE_MACHINE], [])
             leader = successor
         self.assertIn(f'server {leader.number} is already the leader',
                       as_superuser(leader, 'leader', 'move', leader.number).out)

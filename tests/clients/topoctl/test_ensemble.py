@@ -205,7 +205,7 @@ class PlainLines(unittest.TestCase):
             self.assertEqual(self.problems(server), [])
 
     def test_who_cannot_be_found_is_not_called_dead(self):
-        ensemble = self.start()
+        ensemble = self.start({'advertisedClientAddress': f'{LOOPBACK}:{free_port()}'})
         for server in ensemble.members:
             shown = run_tool('--servers', server.address, 'status', code=7).out
             self.assertEqual((shown.count(' unknown'), shown.count(' down')), (2, 0), shown)

@@ -41,7 +41,8 @@ CONF = (rf'clientPort=-?{NUMBER}\nsecureClientPort=-?{NUMBER}\n'
         rf'clientPortListenBacklog=-?{NUMBER}\nserverId={NUMBER}\n')
 if chosen_way():
     CONF += (rf'initLimit={NUMBER}\nsyncLimit={NUMBER}\nelectionAlg=3\nelectionPort={NUMBER}\n'
-             rf'quorumPort={NUMBER}\npeerType=[01]\n(setting\.[\w.]+=[^\n]*\n)*'
+             rf'quorumPort={NUMBER}\npeerType=[01]\nensembleId={HEX}\n'
+             r'(clientAddress\.\d+=[^\n]+\n)+(setting\.[\w.]+=[^\n]*\n)*'
              r'membership: \n(server\.\d+=[^\n]+\n)+version=[0-9a-f]+')
 EXPIRY = r'\d+ expire at [A-Z][a-z]{2} [A-Z][a-z]{2} +\d+ [0-9:]+ [A-Z]+ \d{4}:\n'
 # Only a leader, or a single server, knows when sessions expire.

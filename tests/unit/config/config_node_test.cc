@@ -77,6 +77,18 @@ TEST(ConfigNode, WhereOneAddressIsAdvertisedPeersAddressesAreNotForClients) {
             kNoneReachable);
 }
 
+TEST(ConfigNode, AnAdvertisedPortStandsForOnlyOneOfTwoPorts) {
+  const auto own = [](uint16_t advertised_port) {
+    Config config;
+    config.advertised_client = HostPort{"front", advertised_port};
+    const OwnAddresses addresses = own_addresses(config, 2181, 2281);
+    return to_string(addresses.plain.value()) + " " + to_string(addresses.secure.value());
+  };
+  EXPECT_EQ(own(0), "front:2181 front:2281");
+  EXPECT_EQ(own(7), "front:7 front:2281");
+  EXPECT_EQ(own(2281), "front:2181 front:2281");
+}
+
 TEST(ConfigNode, ClientAddressesCanBeHidden) {
   EXPECT_EQ(text_with("server.1=a:1:2;2181\nserver.2=b:1:2;2182\nadvertisedClientAddress=none"),
             kNoneReachable);

@@ -73,6 +73,20 @@ TEST_F(MemberAddressesTest, ARestartedMemberLearnsOfOneThatIsDownAndOfOneThatHas
   EXPECT_EQ(urls_at(1).at(2), "http://moved:1003");
 }
 
+TEST_F(MemberAddressesTest, AMemberThatIsMovedWhileItIsDownHasTheAddressOfItsNewLine) {
+  start_all();
+  ensemble_.crash(3);
+  const auto moved = state::parse_member(ServerId(3), "elsewhere:2888:3888;elsewhere:7").value();
+  EXPECT_EQ(ensemble_.replica(1).member_addresses().resolve(moved).client, moved.client);
+}
+
+TEST_F(MemberAddressesTest, AWildcardInAMembersOwnLineIsReplacedByTheHostInThisServersFile) {
+  ensemble_.config(1).members.at(0).lines = "server.1=0.0.0.0:2888:3888\n";
+  start_all();
+  EXPECT_EQ(urls_at(2).at(0), "http://10.0.0.1:1001");
+  EXPECT_EQ(urls_at(1).at(0), "http://own:1");
+}
+
 TEST_F(MemberAddressesTest, NoAddressIsInventedForAnOlderMember) {
   ensemble_.set_filter([](int from, int /*to*/, peer::Message& message) {
     if (from == 3 && message.has_founded()) message.mutable_founded()->clear_client_addresses();

@@ -38,6 +38,13 @@ TEST_F(PublishedMembersTest, TopodsParserGetsTheStoredMembers) {
   }
 }
 
+TEST_F(PublishedMembersTest, OnlyTheFirstPeerAddressIsShownAndTheOthersSurviveAnEdit) {
+  const Configuration stored = parse_configuration("server.1=a:1:2|aa:1:2").value();
+  const std::string text = published_text(stored, {});
+  EXPECT_TRUE(text.starts_with("server.1=a:1:2:participant\n")) << text;
+  EXPECT_EQ(changed(stored, {.members = text}).value().members, stored.members);
+}
+
 TEST_F(PublishedMembersTest, OneUnknownAddressHidesAll) {
   EXPECT_TRUE(published_text(stored_, {{ServerId(1), {"a", 3}}})
                   .starts_with("server.1=a:1:2:participant\nserver.2=b:1:2:participant\n"));

@@ -112,7 +112,10 @@ Result<ClusterIdentity> probe_server(Context& context, const GatewayServer& serv
   }
   MemberReport report;
   if (!read_mntr(ask("mntr").value_or(""), report)) return {};
-  read_conf(ask("conf").value_or(""), report);
+  // Only an operator finds the identity of a deployment's ensemble in mntr.
+  if (!report.text("version").empty() && report.text("ensemble_id").empty()) {
+    read_conf(ask("conf").value_or(""), report);
+  }
   const ClusterIdentity expected = context.expected_identity();
   const ClusterIdentity found = report.cluster();
   if (expected.empty() || found.id == expected.id) return found;
