@@ -169,6 +169,15 @@ MemoryNeed memory_need(const state::State& state, state::EtcdWrite write, std::s
   return MemoryNeed::kRoom;
 }
 
+// The program's share is half of a cap below 128 MiB, so a small cap leaves little of it.
+size_t deletion_memory(const MemoryAllowance& memory) {
+  constexpr size_t kFullShareQuotaBytes = size_t{50} * 1024 * 1024;
+  constexpr size_t kSpareBytes = size_t{24} * 1024 * 1024;
+  if (memory.quota_bytes == 0) return memory.scratch_bytes;
+  return memory.scratch_bytes +
+         (memory.quota_bytes >= kFullShareQuotaBytes ? kSpareBytes : memory.quota_bytes / 4);
+}
+
 size_t deep_key_bytes(const etcd::PutRequest& request) {
   const auto depth = static_cast<size_t>(std::ranges::count(request.key(), '/'));
   return (depth - std::min(depth, kOrdinaryKeyDepth)) * kNewDirectoryBytes;

@@ -7,6 +7,7 @@
 
 #include "proto/codes.h"
 #include "proto/etcd.pb.h"
+#include "server/replica/config.h"
 #include "server/state/etcd/requests.h"
 #include "server/state/state.h"
 #include "server/zab/memory_space.h"
@@ -19,6 +20,10 @@ namespace topod::replica {
 // The same for etcd's API.
 [[nodiscard]] zab::MemoryNeed memory_need(const state::State& state, state::EtcdWrite write,
                                           std::string_view message, bool is_super);
+
+// The most that one etcd request may take to delete keys. Deleting a prefix is how an operator
+// recovers from the memory limit, so this includes what the program leaves of its own share.
+[[nodiscard]] size_t deletion_memory(const MemoryAllowance& memory);
 
 // A key creates a znode for each of its components, so a short request may need much memory.
 // Returns the most that the components of unusually deep keys need.

@@ -165,8 +165,8 @@ void EtcdClients::delete_range(const EtcdStream& stream, std::string_view bytes)
     return refuse(stream, *objection);
   }
   check_size({.stream = stream,
-              .check = state::EtcdSizeCheck(parts_.state, *request,
-                                            {.memory_bytes = parts_.config.memory.scratch_bytes}),
+              .check = state::EtcdSizeCheck(
+                  parts_.state, *request, {.memory_bytes = deletion_memory(parts_.config.memory)}),
               .op = state::EtcdWrite::kDeleteRange,
               .makes_space = true},
              bytes);
@@ -336,8 +336,8 @@ void EtcdClients::txn(const EtcdStream& stream, std::string_view bytes) {
   const bool is_read_only = state::is_read_only(*request);
   if (!is_read_only && is_restricted(stream)) return refuse_and_audit(stream, etcd::kDenied, bytes);
   check_size({.stream = stream,
-              .check = state::EtcdSizeCheck(parts_.state, *request,
-                                            {.memory_bytes = parts_.config.memory.scratch_bytes}),
+              .check = state::EtcdSizeCheck(
+                  parts_.state, *request, {.memory_bytes = deletion_memory(parts_.config.memory)}),
               .op = state::EtcdWrite::kTxn,
               .is_read_only = is_read_only,
               .makes_space = state::only_deletes(*request),

@@ -14,18 +14,21 @@ constexpr uint64_t kDeletedZnodeBytes = 500;
 // The checkpoint copies each page of the stored tree that it changes into memory.
 constexpr uint64_t kStoredPageBytes = 4'096;
 
-// An ordinary key takes at most so many znodes with it, and is at most so long.
-constexpr uint64_t kOrdinaryKeyZnodes = 8;
-constexpr uint64_t kOrdinaryKeyBytes = 256;
+// A row that is stored between two other deleted rows takes so much of a page.
+constexpr uint64_t kStoredRowBytes = 256;
+
+// The stored tree is about as large as the one in memory. If half of the free memory holds all of
+// its pages, a deletion is charged to the other half, and its pages need not be counted.
+bool holds_all_pages(const Tree& tree, uint64_t free_bytes) {
+  return tree.memory_bytes() <= free_bytes / 2;
+}
 
 // How much of `free_bytes` a deletion takes. Each key and each returned value is copied, into a
-// buffer that may be twice as large. At worst each znode lies in a page of its own, but the stored
-// tree is about as large as the one in memory: if half of the free memory holds all of its pages,
-// the deletion is charged to the other half.
+// buffer that may be twice as large.
 uint64_t deletion_bytes(const Tree& tree, uint64_t free_bytes, uint64_t znodes,
-                        uint64_t copied_bytes) {
+                        uint64_t copied_bytes, uint64_t page_bytes) {
   const uint64_t bytes = znodes * kDeletedZnodeBytes + 2 * copied_bytes;
-  return tree.memory_bytes() <= free_bytes / 2 ? 2 * bytes : bytes + znodes * kStoredPageBytes;
+  return holds_all_pages(tree, free_bytes) ? 2 * bytes : bytes + page_bytes;
 }
 }  // namespace
 
@@ -66,10 +69,11 @@ void EtcdSizeCheck::add(std::string_view key, std::string_view range_end, bool i
   if (top == kNoNode) return;
   const Tree::Subtree subtree = state_->tree.subtree(top);
   const uint64_t copied = subtree.znodes * key.size() + (returns_values ? subtree.data_bytes : 0);
-  ranges_.push_back(
-      {std::move(keys), is_deletion, subtree.znodes, returns_values,
-       is_deletion ? deletion_bytes(state_->tree, limits_.memory_bytes, subtree.znodes, copied)
-                   : 0});
+  ranges_.push_back({std::move(keys), is_deletion, subtree.znodes, returns_values,
+                     is_deletion
+                         ? deletion_bytes(state_->tree, limits_.memory_bytes, subtree.znodes,
+                                          copied, subtree.znodes * kStoredPageBytes)
+                         : 0});
   znodes_ += ranges_.back().znodes;
 }
 
@@ -107,15 +111,20 @@ void EtcdSizeCheck::charge_deletion(const Range& range) {
   // The directories that this key does not share with the one before may be deleted, too.
   const std::string& key = walk_->key();
   const auto own = std::ranges::mismatch(key, last_key_).in1;
-  auto znodes = static_cast<uint64_t>(1 + std::count(own, key.end(), '/'));
-  uint64_t copied = key.size();
-  if (++deleted_ <= limits_.always_deleted) {
-    znodes -= std::min(znodes, kOrdinaryKeyZnodes);
-    copied -= std::min(copied, kOrdinaryKeyBytes);
-  }
-  if (range.returns_values) copied += state_->tree.data_length(walk_->slot());
-  memory_bytes_ += deletion_bytes(state_->tree, limits_.memory_bytes, znodes, copied);
+  const auto znodes = static_cast<uint64_t>(1 + std::count(own, key.end(), '/'));
+  const uint64_t value = range.returns_values ? state_->tree.data_length(walk_->slot()) : 0;
+  memory_bytes_ += deletion_bytes(state_->tree, limits_.memory_bytes, znodes, key.size() + value,
+                                  kStoredPageBytes + znodes * kStoredRowBytes);
   last_key_ = key;
+  if (holds_all_pages(state_->tree, limits_.memory_bytes)) return;
+  // Rows are stored by id, and a key's own directories were created just before it. Keys with
+  // consecutive ids share pages, so each run of them is charged only one page besides its rows.
+  const uint64_t last = state_->tree.id(walk_->slot()).value();
+  const uint64_t first = last - std::min(last, znodes - 1);
+  const uint64_t joined_runs = last_ids_.count(first - 1) + first_ids_.count(last + 1);
+  memory_bytes_ -= std::min(memory_bytes_, joined_runs * kStoredPageBytes);
+  first_ids_.insert(first);
+  last_ids_.insert(last);
 }
 
 void EtcdSizeCheck::finish_range() {

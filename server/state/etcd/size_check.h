@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_set>
 #include <vector>
 
 #include "proto/etcd.pb.h"
@@ -23,10 +24,6 @@ inline constexpr uint64_t kEtcdDeletedKeysMax = 500'000;
 // branches. Every member reads them in one turn.
 inline constexpr uint64_t kEtcdTxnKeysMax = 1'000'000;
 
-// One request may always delete so many ordinary keys, because that is how an operator recovers
-// from the memory limit. The part of the memory cap that is set aside for the program covers them.
-inline constexpr uint64_t kEtcdAlwaysDeletedKeys = 5'000;
-
 inline constexpr etcd::Refusal kTooManyTxnKeys{
     etcd::kInvalidArgument,
     "the ranges and comparisons of a txn cannot cover more than 1000000 keys together: use "
@@ -41,7 +38,6 @@ struct EtcdKeyLimits {
   uint64_t deleted = kEtcdDeletedKeysMax;
   uint64_t txn = kEtcdTxnKeysMax;
   uint64_t memory_bytes = UINT64_MAX;  // for all deletions together
-  uint64_t always_deleted = kEtcdAlwaysDeletedKeys;
 };
 
 class EtcdSizeCheck {
@@ -78,8 +74,10 @@ class EtcdSizeCheck {
   uint64_t znodes_ = 0;          // of `ranges_`
   uint64_t counted_ = 0;         // keys, in all ranges
   uint64_t memory_bytes_ = 0;    // for the deletions that were checked so far
-  uint64_t deleted_ = 0;         // keys that were counted for these deletions
   std::string last_key_;         // of these
+  // Of each of their keys, the ids of the first and the last znode that go with it.
+  std::unordered_set<uint64_t> first_ids_;
+  std::unordered_set<uint64_t> last_ids_;
 };
 
 }  // namespace topod::state

@@ -217,38 +217,65 @@ class OneServer(MemoryCase):
         self.await_writes(self.server)
         self.assertNotIn('NOSPACE', run('endpoint', 'status') + run('alarm', 'list'))
 
-    def test_5000_keys_in_all_pages_can_be_deleted_under_a_small_cap(self):
-        self.start(cap_mib=64)
-        etcd = self.connect_etcd()
-        ask(etcd, '/kv/range', key=coded('/k'))
+    def assert_deletes_scattered_keys(self, cap_mib, count):
+        """No two of the keys share a page of the stored tree."""
+        self.start(cap_mib=cap_mib)
+        ask(self.connect_etcd(), '/kv/range', key=coded('/k'))
         client = self.connect()
         for prefix in range(3):
             client.create(f'/{prefix}')
-        numbers = itertools.count()
-        creates = (records.create(f'/{i % 3}/{i:05}', b'v' * 1_300) for i in numbers)
+        creates = (records.create(f'/{i % 3}/{i:05}', b'v' * 1_300) for i in itertools.count())
         while flood(client, creates, 30, 100_000)[0]:
             await_that(lambda: metric(self.server, 'memory_used_bytes_buffers') < len(LARGE),
                        'a checkpoint')
-        self.assertEqual(ask(etcd, '/kv/put', key=coded('/k')).get('error'), NO_SPACE)
-        names = sorted(client.get_children('/1'))
-        answer = ask(etcd, '/kv/deleterange', key=coded('/1/'),
-                     range_end=coded(f'/1/{names[5_000]}'))
-        self.assertEqual(answer.get('deleted'), '5000', answer)
-        self.await_writes(self.server)
-        self.assertEqual(self.server.stop(), 0)
+        end = sorted(client.get_children('/1'))[count]
+        self.assert_deletes_at_the_limit('/1/', f'/1/{end}', count)
 
-    def test_5000_keys_with_directories_of_their_own_can_be_deleted_under_a_small_cap(self):
-        self.start(cap_mib=64)
+    def assert_deletes_keys_written_together(self, cap_mib, tail):
+        self.start(cap_mib=cap_mib)
         etcd = self.connect_etcd()
         for first in range(0, 5_000, 50):
-            puts = [{'request_put': {'key': coded(f'/p/{i}/a/b/c/d/e/f')}}
+            puts = [{'request_put': {'key': coded(f'/p/{i}{tail}'), 'value': coded('v' * 1_000)}}
                     for i in range(first, first + 50)]
             self.assertNotIn('error', ask(etcd, '/kv/txn', success=puts))
         self.fill_for_good(self.connect())
-        answer = ask(etcd, '/kv/deleterange', key=coded('/p/'), range_end=coded('/p0'))
-        self.assertEqual(answer.get('deleted'), '5000', answer)
+        self.assert_deletes_at_the_limit('/p/', '/p0', 5_000)
+
+    def assert_deletes_at_the_limit(self, key, end, count):
+        etcd = self.connect_etcd()
+        self.assertEqual(ask(etcd, '/kv/put', key=coded('/k')).get('error'), NO_SPACE)
+        answer = ask(etcd, '/kv/deleterange', key=coded(key), range_end=coded(end))
+        self.assertEqual(answer.get('deleted'), str(count), answer)
         self.await_writes(self.server)
         self.assertEqual(self.server.stop(), 0)
+
+    def test_a_prefix_of_scattered_keys(self):
+        self.assert_deletes_scattered_keys(128, 7_000)
+
+    def test_a_prefix_of_scattered_keys_under_a_small_cap(self):
+        self.assert_deletes_scattered_keys(64, 2_500)
+
+    def test_the_largest_admitted_prefix_of_keys_that_were_written_together(self):
+        """Their rows fill more pages than the free memory holds, unless emptied ones are reused."""
+        self.start()
+        client = self.connect()
+        for prefix in range(10):
+            client.create(f'/{prefix}')
+        creates = (records.create(f'/{i // 10_000 % 10}/{i * 7_919 % 1_000_003}', b'v' * 1_800)
+                   for i in itertools.count())
+        flood(client, creates, 100, 200_000)
+        etcd = self.connect_etcd()
+        answers = (ask(etcd, '/kv/deleterange', key=coded('/0'), range_end=coded(f'/{end}'))
+                   for end in range(9, 0, -1))
+        self.assertGreaterEqual(int(next(one for one in answers if 'deleted' in one)['deleted']),
+                                50_000)
+        self.assertEqual(self.server.stop(), 0)
+
+    def test_a_prefix_of_deep_keys(self):
+        self.assert_deletes_keys_written_together(128, '/a/b/c/d/e/f')
+
+    def test_a_prefix_of_keys_with_directories_under_a_small_cap(self):
+        self.assert_deletes_keys_written_together(64, '/Tablet')
 
     def test_updates_of_a_znode_with_a_long_acl(self):
         self.start(cap_mib=128)
