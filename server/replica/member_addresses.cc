@@ -41,12 +41,17 @@ void MemberAddresses::tell(peer::Founded& status) const {
 void MemberAddresses::hear(ServerId sender, const peer::Founded& status) {
   if (!MUTANT(FirstAddressKept)) told_.erase(sender);
   older_.erase(sender);
+  linked_.insert(sender);
   if (status.client_addresses().empty()) older_.insert(sender);
   for (const peer::ClientAddresses& addresses : status.client_addresses()) {
     const ServerId server(addresses.server());
     if (server != config_.self && !older_.contains(server)) told_.try_emplace(server, addresses);
   }
   publish();
+}
+
+void MemberAddresses::lost(ServerId peer) {
+  if (linked_.erase(peer) > 0) publish();
 }
 
 bool MemberAddresses::has_older_member() const {
@@ -60,7 +65,8 @@ const peer::ClientAddresses* MemberAddresses::told_of(const ConfiguredMember& li
   const auto found = told_.find(line.id);
   if (found == told_.end()) return nullptr;
   // A member that was moved while it was down is expected where its line says.
-  const bool is_outdated = (line.client || line.secure_client) && !found->second.peer().empty() &&
+  const bool is_outdated = !linked_.contains(line.id) && (line.client || line.secure_client) &&
+                           !found->second.peer().empty() &&
                            found->second.peer() != peer_address_of(line);
   return is_outdated ? nullptr : &found->second;
 }

@@ -27,6 +27,8 @@ class MemberAddresses {
   void tell(peer::Founded& status) const;
   // Takes the status message of a peer of this ensemble.
   void hear(ServerId sender, const peer::Founded& status);
+  // The link to this peer is gone.
+  void lost(ServerId peer);
   // Call whenever the stored members or the feature level may have changed.
   void publish();
 
@@ -46,6 +48,7 @@ class MemberAddresses {
   std::vector<state::ConfiguredMember> file_;  // the members of this server's configuration
   std::map<ServerId, peer::ClientAddresses> told_;
   std::set<ServerId> older_;
+  std::set<ServerId> linked_;
   std::string own_peer_host_;
 };
 

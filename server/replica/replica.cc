@@ -142,6 +142,7 @@ void Replica::peer_disconnected(LinkId link, Moment now) {
   if (!server) return;
   zab_.peer_disconnected(*server, now);
   comparison_.peer_gone(*server);
+  member_addresses_.lost(*server);
 }
 
 bool Replica::peer_message(LinkId link, peer::Message& message, Moment now) {
