@@ -80,7 +80,7 @@ struct Stats {
   ServerId server;
   EnsembleId ensemble;             // 0: this server has not joined one yet
   state::ClusterIdentity cluster;  // empty outside a deployment
-  bool has_older_member = false;   // it runs a version before 0.3.0
+  bool has_older_member = false;   // a member runs a version before 0.3.0
   Role role = Role::kStandalone;
   bool observes = false;      // as the configuration says
   std::string_view phase;     // "election", "discovery", "synchronization", "broadcast"

@@ -113,7 +113,7 @@ class ClientSession {
   [[nodiscard]] virtual size_t own_unsent_bytes() const = 0;
   // Without the events of watches: whoever reads these later goes on with other calls.
   [[nodiscard]] virtual size_t unsent_answers_bytes() const = 0;
-  // The responses of RangeStream calls, which are not among those answers either.
+  // The unsent responses of RangeStream calls, which `unsent_answers_bytes` leaves out.
   [[nodiscard]] virtual size_t unsent_page_bytes() const { return 0; }
   [[nodiscard]] virtual size_t calls() const = 0;
 };

@@ -143,7 +143,7 @@ class Session final : public ClientSession {
   std::deque<Waiting> waiting_;
   std::set<int32_t> unadmitted_;    // streams whose large request waits for its window
   std::vector<int32_t> given_up_;   // of which the service does not know yet
-  std::vector<int32_t> drained_;    // likewise
+  std::vector<int32_t> drained_;    // RangeStream calls whose next page is due
   std::deque<int32_t> converting_;  // streams with a long answer for JSON
   size_t work_bytes_ = 0;
   std::string* out_ = nullptr;  // where `write` writes to, and until it is so long
@@ -158,7 +158,7 @@ class Session final : public ClientSession {
   size_t unsent_answers_bytes_ = 0;
   size_t unsent_page_bytes_ = 0;
   std::string error_;
-  std::string proxy_frame_;  // its payload, while it is incomplete
+  std::string proxy_frame_;  // the payload of an incomplete proxy frame
   bool is_paused_ = false;   // by the service
   bool is_crowded_ = false;
   bool is_greeted_ = false;

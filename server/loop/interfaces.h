@@ -38,7 +38,7 @@ class ClientHandler {
   virtual void client_opened(ConnectionId id, std::string_view address, uint16_t port) = 0;
   // Called right after it, for a connection with a certificate: the identities that this proves.
   virtual void client_proved(ConnectionId id, std::vector<state::AuthId> ids) = 0;
-  // Called after both, for a connection with TLS.
+  // Called for a TLS connection, after `client_opened` and `client_proved`.
   virtual void client_secured(ConnectionId /*id*/) {}
   // A frame without its length; the bytes are gone after the call. False: nothing more is to be
   // read from this connection until `ClientNet::resume_reading`.

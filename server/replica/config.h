@@ -36,7 +36,7 @@ struct MemoryAllowance {
   bool operator==(const MemoryAllowance&) const = default;
 };
 
-// The members as clients are shown them (member_addresses.h). All is empty for a single server.
+// The members as clients are shown them (member_addresses.h). Empty without server lines.
 struct PublishedMembers {
   std::vector<state::ConfiguredMember> members;  // with their real client addresses
   std::string lines;                             // of `members`

@@ -2,7 +2,7 @@
 //
 // A server line need not have a client address, so each server tells its peers its own. It also
 // passes on those that it has heard, so that a restarted server knows a member that is down.
-// Nothing is stored. The address of a member that has told none is that of its line, or is unknown.
+// The addresses are not replicated. A member that has told none has only the address of its line.
 #pragma once
 
 #include <map>

@@ -164,7 +164,7 @@ EtcdResult<void> EtcdEvaluation::may_move(NodeSlot slot, SessionId lease) {
 
 // Of a key, or of a directory that becomes one.
 EtcdResult<void> EtcdEvaluation::change(NodeSlot slot, std::string_view value, SessionId lease) {
-  // Clients tell by its version and by the revision of its creation that a key is new.
+  // Clients recognize a new key by its version and its create revision.
   const bool is_new = is_whole() && !tree_.data(slot) && !is_renamed(state_, slot);
   const ErrorCode error = change_data(slot, tree_.path(slot), value, kAnyVersion);
   if (error != ErrorCode::kOk) return tl::unexpected(refusal_of(error));

@@ -75,7 +75,7 @@ class EtcdSizeCheck {
   uint64_t counted_ = 0;         // keys, in all ranges
   uint64_t memory_bytes_ = 0;    // for the deletions that were checked so far
   std::string last_key_;         // of these
-  // Of each of their keys, the ids of the first and the last znode that go with it.
+  // For each counted key, the ids of the first and the last znode that are deleted with it.
   std::unordered_set<uint64_t> first_ids_;
   std::unordered_set<uint64_t> last_ids_;
 };
