@@ -1,7 +1,7 @@
 """The ensembles of `tools/compare cells`, with one member in each host of a `CellNetwork`.
 
 topod and Apache ZooKeeper run with the timing of ZooKeeper's sample configuration, and etcd with
-its defaults plus pre-vote, which is the default from etcd 3.5 on.
+its defaults.
 """
 
 import contextlib
@@ -119,9 +119,7 @@ class ZooKeeper(System):
     settings = ['admin.enableServer=false']
 
     def program(self) -> list[str]:
-        return ['java', '-Xmx1g', '-XX:+UseSerialGC', '-cp', compare_servers.APACHE_CLASS_PATH,
-                f'-Dzookeeper.log.dir={self.folder}',
-                'org.apache.zookeeper.server.quorum.QuorumPeerMain']
+        return compare_servers.zookeeper_command('-Xmx1g', '-XX:+UseSerialGC')
 
     def server_command(self, member: int, data: pathlib.Path) -> list[str]:
         (data / 'myid').write_text(f'{member}\n')
@@ -180,7 +178,7 @@ class Etcd(System):
         peers = {other: f'http://{self.network.address(other)}:{PEER_PORT}'
                  for other in self.members}
         clients = f'http://{self.endpoint(member).address}'
-        return ['etcd', f'--name={member}', f'--data-dir={data}', '--pre-vote', '--logger=zap',
+        return [compare_servers.etcd_program('server'), f'--name={member}', f'--data-dir={data}',
                 '--initial-cluster=' + ','.join(f'{name}={url}' for name, url in peers.items()),
                 f'--listen-peer-urls={peers[member]}', f'--listen-client-urls={clients}',
                 f'--initial-advertise-peer-urls={peers[member]}',
@@ -206,8 +204,8 @@ class Etcd(System):
     def move_command(self, leader: int, successor: int) -> list[str] | None:
         with self.network.inside(successor):
             successor_id = etcd_identity(self.endpoint(successor).address)[0]
-        return ['etcdctl', f'--endpoints={self.endpoint(leader).address}', 'move-leader',
-                f'{successor_id:x}']
+        return [compare_servers.etcd_program('etcdctl'),
+                f'--endpoints={self.endpoint(leader).address}', 'move-leader', f'{successor_id:x}']
 
 
 SYSTEMS = {system.name: system for system in (Topod, ZooKeeper, Etcd)}

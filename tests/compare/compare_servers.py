@@ -1,7 +1,8 @@
 """What tools/compare measures with: the two sides, their processes, and topobench.
 
 The servers are those of the client tests' harness, with what a benchmark needs instead: Apache
-ZooKeeper runs as Debian's package starts it, with the JVM's own defaults and every write synced.
+ZooKeeper runs with the JVM's own defaults and every write synced. It and etcd are the releases that
+`tools/setup clients` installs.
 """
 
 import contextlib
@@ -14,16 +15,15 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Iterable
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / 'tests' / 'clients'))
 
 from harness.ensemble import HASTY_CONFIG, Ensemble, MemberOfEnsemble  # noqa: E402
 from harness.server import Apache, ServerError, Topod, free_port  # noqa: E402,F401
+from external_programs import ETCD, ZOOKEEPER, is_installed  # noqa: E402
 
-# Netty is there for TLS.
-APACHE_CLASS_PATH = ':'.join(['/etc/zookeeper/conf', '/usr/share/java/zookeeper.jar',
-                              *map(str, pathlib.Path('/usr/share/java').glob('netty-*.jar'))])
 BENCHMARK_SECONDS_MAX = 1200
 PAUSE_SECONDS = 1
 TOPOD_EPOCH_SHIFT = 40  # the position of the epoch in topod's zxids
@@ -34,8 +34,44 @@ class BenchmarkError(Exception):
     """topobench found errors, or did not end."""
 
 
-class DebianApache(Apache):
-    """Apache ZooKeeper as Debian's zkServer.sh runs it. `heap`: as in "2g", None = the default."""
+def output_of(arguments: Iterable[object]) -> str:
+    """Runs a load generator to its end."""
+    command = [str(argument) for argument in arguments]
+    try:
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True,
+                              text=True, timeout=BENCHMARK_SECONDS_MAX, check=False)
+    except subprocess.TimeoutExpired:
+        raise BenchmarkError(f'did not end: {" ".join(command)}') from None
+    if done.returncode != 0:
+        raise BenchmarkError(f'{" ".join(command)}\n{done.stdout}{done.stderr}')
+    return done.stdout
+
+
+def installed(home: pathlib.Path) -> pathlib.Path:
+    if not is_installed(home):
+        raise BenchmarkError(f'{home} is missing: run tools/setup clients')
+    return home
+
+
+def etcd_program(name: str) -> str:
+    return str(installed(ETCD) / 'bin' / name)
+
+
+def zookeeper_command(*java_options: str) -> list[str]:
+    """The command that takes a zoo.cfg."""
+    return ['java', *java_options, '-Dzookeeper.jmx.log4j.disable=true',
+            '-cp', f'{installed(ZOOKEEPER)}/lib/*',
+            'org.apache.zookeeper.server.quorum.QuorumPeerMain']
+
+
+def cpu_seconds(pids: Iterable[int]) -> float:
+    """The precise CPU time of these processes, including their threads that have ended."""
+    # This is the clock that clock_getcpuclockid(3) returns, which Python does not offer.
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+
+class DurableApache(Apache):
+    """Apache ZooKeeper as in production. `heap`: as in "2g", None = the default."""
 
     def __init__(self, heap=None, config=None):
         super().__init__(config=config)
@@ -48,14 +84,10 @@ class DebianApache(Apache):
             'clientPortAddress': self.host, 'maxClientCnxns': 0, 'autopurge.purgeInterval': 0,
             'admin.enableServer': 'false', '4lw.commands.whitelist': '*'} | self.config)
         heap = [f'-Xmx{self.heap}'] if self.heap else []
-        command = ['java', *heap, f'-Dzookeeper.log.dir={self.folder}',
-                   '-Dzookeeper.root.logger=INFO,CONSOLE', '-Dzookeeper.jmx.log4j.disable=true',
-                   '-cp', APACHE_CLASS_PATH,
-                   'org.apache.zookeeper.server.quorum.QuorumPeerMain', str(path)]
-        return command, {**os.environ, 'JMXDISABLE': 'true'}
+        return [*zookeeper_command(*heap), str(path)], dict(os.environ)
 
 
-class ApacheMember(MemberOfEnsemble, DebianApache):
+class ApacheMember(MemberOfEnsemble, DurableApache):
     """One Apache ZooKeeper of an ensemble."""
 
 
@@ -83,12 +115,7 @@ class CpuShare(threading.Thread):
         self.cores = (self.used_seconds() - before) / (time.monotonic() - began)
 
     def used_seconds(self):
-        """Processor time of all threads, those that have ended included."""
-        ticks = 0
-        for pid in self.pids:
-            fields = pathlib.Path(f'/proc/{pid}/stat').read_text().rpartition(')')[2].split()
-            ticks += int(fields[11]) + int(fields[12])
-        return ticks / os.sysconf('SC_CLK_TCK')
+        return cpu_seconds(self.pids)
 
 
 class Setting:
@@ -116,7 +143,7 @@ class Setting:
     def parameters(self):
         """What results depend on; those of other parameters are not comparable."""
         return {'seconds': self.seconds, 'warmup': self.warmup, 'znodes': self.znodes,
-                'baseline': self.label('baseline')}
+                'baseline': str(self.against or ZOOKEEPER.name)}
 
     def label(self, side):
         if side != 'baseline':
@@ -127,7 +154,7 @@ class Setting:
         """A server of that side, not yet started, with an empty data directory."""
         if side == 'topod':
             return Topod(binary=self.topod)
-        return Topod(binary=self.against) if self.against else DebianApache(heap)
+        return Topod(binary=self.against) if self.against else DurableApache(heap)
 
     def ensemble(self, side, ticks):
         """Three servers of that side, not yet started, with empty data directories."""
@@ -142,15 +169,7 @@ class Setting:
 
     def bench(self, *arguments):
         """Runs topobench to its end; returns its report."""
-        command = self.command(*arguments)
-        try:
-            done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True,
-                                  text=True, timeout=BENCHMARK_SECONDS_MAX, check=False)
-        except subprocess.TimeoutExpired:
-            raise BenchmarkError(f'did not end: {" ".join(command)}') from None
-        if done.returncode != 0:
-            raise BenchmarkError(f'{" ".join(command)}\n{done.stdout}{done.stderr}')
-        return json.loads(done.stdout)
+        return json.loads(output_of(self.command(*arguments)))
 
     def bench_server(self, server, *arguments):
         """The same against a server, with its processor time."""

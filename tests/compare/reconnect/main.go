@@ -1,4 +1,4 @@
-// Command fleet runs the clients of `tools/compare reconnect`. Each client has one mutual TLS
+// Command reconnect runs the clients of `tools/compare reconnect`. Each client has one mutual TLS
 // connection and one session or lease, and the clients are spread evenly over the members. A client
 // that loses its connection tries the other members in turn. The client libraries are not used,
 // because their different backoffs would be measured instead of the servers.
@@ -39,6 +39,7 @@ const (
 var (
 	clients     = flag.Int("clients", 0, "number of clients")
 	timeout     = flag.Duration("session", 0, "session timeout")
+	warm        = flag.Duration("warm", 0, "only reconnect for this long, and print how often")
 	usesEtcd    = flag.Bool("etcd", false, "use the etcd API instead of ZooKeeper's protocol")
 	group       = flag.Uint("group", uint(tls.X25519), "IANA number of the key exchange group")
 	caFile      = flag.String("ca", "", "PEM file of the CA")
@@ -171,16 +172,49 @@ func tlsConfig() *tls.Config {
 	return config
 }
 
+func newClient(number int, config *tls.Config) *client {
+	c := &client{session: &zooKeeperSession{}, config: config, member: number % flag.NArg()}
+	if *usesEtcd {
+		c.session = &etcdLease{}
+	}
+	return c
+}
+
+// warmUp moves a few sessions from member to member, and returns the number of moves.
+func warmUp(config *tls.Config) (total int) {
+	end, counts := time.Now().Add(*warm), make(chan int)
+	for number := 0; number < connectingMax; number++ {
+		go func(c *client) {
+			count := 0
+			for ; time.Now().Before(end); c.member = (c.member + 1) % flag.NArg() {
+				if c.connect() == nil {
+					c.link.close()
+					count++
+				}
+			}
+			counts <- count
+		}(newClient(number, config))
+	}
+	for number := 0; number < connectingMax; number++ {
+		total += <-counts
+	}
+	if total == 0 {
+		log.Fatal("no client could connect")
+	}
+	return total
+}
+
 func main() {
 	flag.Parse()
 	config := tlsConfig()
+	if *warm > 0 {
+		fmt.Println(warmUp(config))
+		return
+	}
 	moves, survivals := make(chan move, *clients), make(chan bool, *clients)
 	connecting, done := make(chan struct{}, connectingMax), make(chan struct{})
 	for number := 0; number < *clients; number++ {
-		c := &client{session: &zooKeeperSession{}, config: config, member: number % flag.NArg()}
-		if *usesEtcd {
-			c.session = &etcdLease{}
-		}
+		c := newClient(number, config)
 		connecting <- struct{}{}
 		go func(number int) {
 			for attempt, err := 1, c.connect(); err != nil; attempt, err = attempt+1, c.connect() {
