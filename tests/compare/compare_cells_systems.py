@@ -10,9 +10,11 @@ import pathlib
 import re
 import subprocess
 import tempfile
+import time
 from typing import Any, NamedTuple
 
 import compare_servers
+import compare_warmup
 from compare_cells_clients import CLIENT_ERRORS, Client, Endpoint, EtcdClient, ZooKeeperClient
 from compare_etcd_client import Connection, field, numbers_in
 from harness.awaiting import await_that
@@ -51,6 +53,7 @@ class System:
             stack.callback(self._kill_all)
             for member in self.members:
                 self.start(member)
+            self.warm_up()
             self._cleanup = stack.pop_all()
         return self
 
@@ -96,6 +99,15 @@ class System:
         found: tuple[int, int] = await_that(find, f'{self.name} has a leader', poll_s=0.05)
         return found
 
+    def warm_up(self) -> None:
+        """Runs before the links have any delay."""
+        with self.network.inside(self.leader()[0]):
+            compare_warmup.warm_up(self.name, [one.pid for one in self.processes.values()],
+                                   self.warming_rates)
+
+    def warming_rates(self) -> compare_warmup.Rates:
+        raise NotImplementedError
+
     def server_command(self, member: int, data: pathlib.Path) -> list[str]:
         raise NotImplementedError
 
@@ -120,6 +132,11 @@ class ZooKeeper(System):
 
     def program(self) -> list[str]:
         return compare_servers.zookeeper_command('-Xmx1g', '-XX:+UseSerialGC')
+
+    def warming_rates(self) -> compare_warmup.Rates:
+        return compare_warmup.topobench_rates(
+            self.setting, [self.endpoint(member) for member in self.members],
+            ('create-delete', '--connections', len(self.members), '--window', 16))
 
     def server_command(self, member: int, data: pathlib.Path) -> list[str]:
         (data / 'myid').write_text(f'{member}\n')
@@ -157,6 +174,9 @@ class Topod(ZooKeeper):
     def program(self) -> list[str]:
         return [str(self.setting.topod), '--config']
 
+    def warm_up(self) -> None:
+        """topod is measured right after its start."""
+
     def move_command(self, leader: int, successor: int) -> list[str] | None:
         return [str(self.setting.topoctl), '--servers', self.endpoint(leader).address,
                 'leader', 'move', str(successor)]
@@ -173,6 +193,14 @@ def etcd_identity(address: str) -> tuple[int, int, int]:
 class Etcd(System):
     name = 'etcd'
     closes_connections = False
+
+    def warming_rates(self) -> compare_warmup.Rates:
+        count, end = 0, time.monotonic() + compare_warmup.PASS_SECONDS
+        with contextlib.closing(Connection(self.endpoint(1).address)) as connection:
+            while time.monotonic() < end:
+                connection.call('KV/Put', field(1, b'/warm'))
+                count += 1
+        return {'puts': count / compare_warmup.PASS_SECONDS}
 
     def server_command(self, member: int, data: pathlib.Path) -> list[str]:
         peers = {other: f'http://{self.network.address(other)}:{PEER_PORT}'

@@ -15,6 +15,7 @@ import signal
 import time
 
 import compare_servers
+import compare_warmup
 from harness.wire import Closed, RequestFailed, WireClient
 
 # Silence is noticed after 2 s, so that a leader that hangs is measured in reasonable time.
@@ -22,6 +23,7 @@ TICKS = {'tickTime': 500, 'initLimit': 20, 'syncLimit': 4}
 SILENCE_MS = TICKS['tickTime'] * TICKS['syncLimit']
 SESSION_MS = 10_000
 WRITING_SECONDS = 0.5  # before the leader fails
+WARMING = ('writes', '--connections', 3, '--window', 16)
 RETRY_SECONDS = 0.001
 PATIENCE_SECONDS = 60
 # Bits of a zxid that count the transactions of one epoch.
@@ -90,6 +92,7 @@ class Failover:
         self.setting = setting
         self.stack = contextlib.ExitStack()
         self.ensembles = {}
+        self.warm_sides = set()
         self.turns = itertools.count()
 
     def __enter__(self):
@@ -102,6 +105,9 @@ class Failover:
 
     def run(self, side):
         ensemble = self.ensembles[side]
+        if side not in self.warm_sides:
+            self.warm_sides.add(side)
+            compare_warmup.warm_zookeeper(self.setting, ensemble.members, WARMING)
         (survivor_ms, own_ms), kill_losses = self.fail(ensemble, signal.SIGKILL, with_own=True)
         (hang_ms,), hang_losses = self.fail(ensemble, signal.SIGSTOP, with_own=False)
         return {'kill_ms': survivor_ms, 'kill_own_ms': own_ms, 'kill_losses': kill_losses,

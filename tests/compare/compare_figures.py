@@ -15,6 +15,7 @@ import time
 
 import compare_failover
 import compare_servers
+import compare_warmup
 
 CPU_ROW = 'server CPU per 100,000 operations, s'
 PROBE_SECONDS_MAX = 2
@@ -54,6 +55,7 @@ class Throughput:
         self.workload = workload
         self.stack = contextlib.ExitStack()
         self.servers = {}
+        self.warm_sides = set()
 
     def __enter__(self):
         self.servers = self.stack.enter_context(
@@ -63,7 +65,14 @@ class Throughput:
     def __exit__(self, *error):
         return self.stack.__exit__(*error)
 
+    def warm_up(self, side: str) -> None:
+        if side not in self.warm_sides:
+            self.warm_sides.add(side)
+            servers = getattr(self.servers[side], 'members', [self.servers[side]])
+            compare_warmup.warm_zookeeper(self.setting, servers, self.workload)
+
     def run(self, side):
+        self.warm_up(side)
         others = compare_servers.pause()
         report = self.bench(side, *self.workload, '--seconds', self.setting.seconds,
                             '--warmup', self.setting.warmup)
@@ -140,6 +149,7 @@ class ContendedLocks(Throughput):
     CONTENDERS = (1, 10, 100)
 
     def run(self, side):
+        self.warm_up(side)
         values = {}
         for contenders in self.CONTENDERS:
             compare_servers.pause()
@@ -284,7 +294,7 @@ FIGURES = (
                           digits=2)),
            Loaded, rounds=3),
     Figure('locks', tuple(ContendedLocks.rows()),
-           lambda setting, _: ContendedLocks(setting, ())),
+           lambda setting, _: ContendedLocks(setting, ('contended-locks', '--connections', 10))),
     ensemble_figure('reads-3', 'reads, 16 connections x 16', ('reads', *PIPELINED), 4),
     ensemble_figure('writes-one-3', 'writes, one synchronous writer at the leader',
                     ('writes', *ONE), 2, 'leader'),

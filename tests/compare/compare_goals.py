@@ -1,4 +1,4 @@
-"""What the tables of `tools/compare bounds` and `tools/compare cells` have in common."""
+"""What the tables of `tools/compare` have in common."""
 
 import statistics
 from typing import Any
@@ -15,6 +15,10 @@ def print_row(*cells: str) -> None:
 def print_header(*titles: str) -> None:
     print_row(*titles)
     print('|---|' + '--:|' * (len(titles) - 1), flush=True)
+
+
+def number_text(value: float) -> str:
+    return f'{value:,.0f}' if value >= 99.95 else f'{value:#.3g}'
 
 
 def verdict(is_met: bool) -> str:

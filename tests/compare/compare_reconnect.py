@@ -21,6 +21,7 @@ import compare_peers
 import compare_servers
 from compare_goals import print_header, print_row, verdict
 from compare_peers import ENVIRONMENT, MEMBERS, Cluster, Product, secure_address
+from compare_warmup import PASS_SECONDS, Rates
 from go_client.build import GoProgram
 
 CLIENTS = 5_000
@@ -41,9 +42,9 @@ TITLES = {'last_s': 'all of its clients are served again after, s',
           'expired': 'sessions lost', 'elections': 'elections'}
 
 
-def reconnection_rate(cluster: Cluster, command: list[Any], seconds: float) -> dict[str, float]:
-    output = compare_servers.output_of([*command, f'-warm={seconds}s', *cluster.addresses()])
-    return {'reconnections': int(output) / seconds}
+def reconnection_rate(cluster: Cluster, command: list[Any]) -> Rates:
+    output = compare_servers.output_of([*command, f'-warm={PASS_SECONDS}s', *cluster.addresses()])
+    return {'reconnections': int(output) / PASS_SECONDS}
 
 
 def lose_member(cluster: Cluster, role: str, command: list[Any]) -> Result:
@@ -114,7 +115,7 @@ def run(setting: Any, arguments: Any) -> None:
                     compare_servers.pause()
                     own = [*command, f'-etcd={product.uses_etcd_api}']
                     with compare_peers.running(setting, product, keys) as cluster:
-                        cluster.warm_up(lambda: reconnection_rate(cluster, own, setting.warmup))
+                        cluster.warm_up(lambda: reconnection_rate(cluster, own))
                         result = lose_member(cluster, role, own)
                     print(f'{role}, {product.title}: {result}', file=sys.stderr, flush=True)
                     results[product].append(result)

@@ -19,6 +19,7 @@ import time
 from typing import Any
 
 import compare_servers
+import compare_warmup
 import local_certificates
 from harness.server import free_port
 
@@ -103,6 +104,12 @@ class Side:
                 'reads, 16 connections x 16, per second': many['throughput'],
                 'sessions opened and closed, 16 at once, per second': sessions['throughput']}
 
+    def warm_up(self) -> None:
+        compare_warmup.warm_up('ZooKeeper', [self.server.pid], lambda: {
+            f'{workload}{", TLS" if by_tls else ""}':
+                self.bench(by_tls, workload, '--seconds', 1, '--warmup', 0)['throughput']
+            for workload in ('reads', 'sessions') for by_tls in (False, True)})
+
     def idle_bytes(self, by_tls: bool) -> Values:
         """Memory of a connection that only pings."""
         before = compare_servers.resident_bytes(self.server.pid)['VmRSS']
@@ -145,6 +152,8 @@ def measure(setting: Any, rounds: int, make: Any) -> dict[tuple[str, bool], list
         for name in setting.sides:
             side = Side(setting, name, make(name), certificate, authority.certificate)
             with side.server:
+                if side.server.is_apache:
+                    side.warm_up()
                 for _ in range(rounds):
                     for by_tls in (False, True):
                         compare_servers.pause()

@@ -9,14 +9,16 @@ import pathlib
 import statistics
 import time
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import compare_servers
+from compare_goals import number_text
 
 WINDOW = 2  # The last so many passes are compared with as many before them.
 RISE_MAX = 1.05
 COMPILER_SHARE_MAX = 0.1
 SECONDS_MAX = 300
+PASS_SECONDS = 4  # Shorter passes would show more noise than progress.
 
 Rates = dict[str, float]
 
@@ -58,8 +60,21 @@ def warm_up(title: str, pids: Sequence[int], run_loads: Callable[[], Rates]) -> 
     state = 'warm' if is_warm(passes) else '**still not warm**'
     print(f'{title} is {state} after {time.monotonic() - began:.0f} s. Rates of each pass:')
     for name in passes[0].rates:
-        print(f'- {name}:', *(f'{one.rates[name]:.0f}' for one in passes))
+        print(f'- {name}:', *(number_text(one.rates[name]) for one in passes))
     if any(one.compiler_share for one in passes):
         print("- the JIT compiler's share of the CPU time:",
               *(f'{one.compiler_share:.0%}' for one in passes))
     print(flush=True)
+
+
+def topobench_rates(setting: Any, servers: Sequence[Any], workload: Sequence[object]) -> Rates:
+    report = setting.bench(*workload, '--servers', ','.join(server.address for server in servers),
+                           '--warmup', 0, '--seconds', PASS_SECONDS)
+    return {str(workload[0]): report['throughput']}
+
+
+def warm_zookeeper(setting: Any, servers: Sequence[Any], workload: Sequence[object]) -> None:
+    """Warms one server or an ensemble with a workload of topobench, unless it is a topod."""
+    if servers[0].is_apache:
+        warm_up('ZooKeeper', [server.pid for server in servers],
+                lambda: topobench_rates(setting, servers, workload))
