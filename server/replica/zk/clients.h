@@ -1,10 +1,11 @@
-// The clients connected to this server: their sessions' connections, the order of their
-// requests, their replies and watch events.
+// Serves the ZooKeeper clients of this server. This class keeps the requests of each connection in
+// order, and decides whether each one is answered now, is forwarded to the leader, or waits.
 //
-// Order (PROTOCOL: what a client may rely on): replies are sent in the order of the requests,
-// except for pings. Writes go into the log as they arrive. A read waits only for earlier writes of
-// its own connection, and sees the effects of exactly those. An event is sent before every reply
-// that shows its change. Pure; one thread.
+// Clients rely on this order. Replies follow the order of the requests, except for pings. Writes
+// enter the log as they arrive. A read waits only for the earlier writes of its own connection, and
+// sees none of its later writes. A watch event precedes every reply that shows its change.
+//
+// Pure; one thread.
 #pragma once
 
 #include <cstdint>
@@ -41,72 +42,75 @@ class Clients {
   Clients(const ReplicaConfig& config, state::State& state, SessionTracker& tracker,
           Forwarding& forwarding, Syncs& syncs, LeaderMoves& leader_moves);
 
-  // ---- inputs ------------------------------------------------------------------------------
+  // ---- inputs from the network ---------------------------------------------------------------
+  // A client has connected. `fresh_secret` becomes the password if the client opens a new session.
   void open(ConnectionId id, std::string_view address, uint16_t port,
             const state::Secret& fresh_secret, Moment now);
-  // Identities that the client has proved before its first frame.
+  // Adds the identities that the client has proved before its first frame.
   void proved(ConnectionId id, std::vector<state::AuthId> ids);
+  // The client itself speaks TLS.
   void secured(ConnectionId id) { connections_.find(id)->is_secure = true; }
-  // A frame has arrived. `bytes` need only live during the call.
+  // A frame has arrived. `bytes` need only live until this function returns.
   void frame(ConnectionId id, std::string_view bytes, Moment now);
   // The socket is gone. The session lives on until it is closed, moved or expired.
   void closed(ConnectionId id);
-  // So much of what was sent to the client is not with the kernel. `drained` follows.
+  // So many bytes wait to be written to the client's socket. `drained` must follow.
   void unsent(ConnectionId id, size_t bytes);
-  // Call once per turn. Returns true if long requests remain.
-  [[nodiscard]] bool resume_long_requests(Moment now);
-  // Everything that was sent to the client is with the kernel: answers that were held back go on.
+  // All bytes have been written to the client's socket, so replies that were held back resume.
   void drained(ConnectionId id, Moment now);
-  // The client is known to live, though its requests are not being read.
+  // Keeps the session alive while the server does not read the client's requests.
   void alive(ConnectionId id, Moment now);
-  // `entry` has been evaluated at `zxid`.
-  void applied(const entry::Entry& entry, Zxid zxid, const state::Effects& effects, Moment now);
-  // The sync request with this number is confirmed, and what was committed then is applied.
-  void synced(uint64_t number, Moment now);
-  // To the step of a login that `collect` gave.
+  // Takes the result of a SASL step that `collect` has handed out.
   void login_answered(LoginAnswer answer, Moment now);
-  // There is a leader again: held connect requests go on.
+
+  // ---- inputs from the replica ---------------------------------------------------------------
+  // Continues long requests, once in each turn. Returns true if work is left for the next turn.
+  [[nodiscard]] bool resume_long_requests(Moment now);
+  // A committed entry has been evaluated. This fires its watches and answers its request.
+  void applied(const entry::Entry& entry, Zxid zxid, const state::Effects& effects, Moment now);
+  // The leader has confirmed this sync request, and all entries committed before it are applied.
+  void synced(uint64_t number, Moment now);
+  // The server has a leader again, so held connect requests continue.
   void resume(Moment now);
-  // Closes connections that cannot be served: held ones after failoverHoldMs without a leader; all
-  // others once a leader may have expired their session, as it has not heard of it for so long.
-  // Monotonic times; `contact_us`: the leader has heard what this server sent until then;
-  // `leaderless_ms`: since when this server does not serve.
+  // Closes connections after failoverHoldMs without a leader, or once a leader may have expired
+  // their sessions. The leader has received all that this server sent until `contact_us`.
+  // `leaderless_ms` is the time at which this server lost its leader. Both times are monotonic.
   void tick(Moment now, int64_t contact_us, std::optional<int64_t> leaderless_ms);
-  // Whether or not there is a leader. Ends the sessions of which only this server could notice that
-  // they have expired.
+  // Handles the timeouts that need no leader, such as the expiry of local sessions.
   void tick_locally(Moment now);
-  // The leader, be it this server or another one, is no longer that.
+  // The server has stopped leading or following, so its last reports of activity may be lost.
   void leader_lost();
   void close_all(CloseReason reason);
-  // Begins or ends read-only service: without a leader, clients that allow it read what is applied
-  // here. Their connections are closed when it ends.
+  // Begins or ends read-only mode, in which clients that allow it read without a leader. The end of
+  // the mode closes their connections.
   void set_read_only(bool read_only, Moment now);
   [[nodiscard]] bool is_read_only() const { return sessions_.is_read_only(); }
 
   // ---- outputs -----------------------------------------------------------------------------
-  // Lists the connections with something to send or to close, and steps of logins.
+  // Adds this turn's bytes for clients, closed connections, SASL steps and audit events to
+  // `output`.
   void collect(Output& output) {
     replies_.collect(connections_, output.clients);
     logins_.collect(output.logins);
     for (AuditEvent& one : handler_.take_refusals()) output.audited.push_back(std::move(one));
   }
-  // The sessions that were active since the last call, for the leader.
+  // Calls take(session, timeout_ms) for each session that was active since the last call.
   template <class Take>
   void take_touches(const Take& take, Moment now) {
     activity_.take(connections_, take, now);
   }
-  // Sync requests that have not been confirmed, in ascending order of their numbers.
+  // Returns the unconfirmed sync requests, by their numbers.
   [[nodiscard]] const std::map<uint64_t, ConnectionId>& syncs() const { return waiting_syncs_; }
 
-  // ---- for back-pressure and the administrator's words ---------------------------------------
+  // ---- back-pressure and monitoring ---------------------------------------------------------
   [[nodiscard]] size_t outstanding_total() const { return outstanding_.requests; }
   [[nodiscard]] size_t outstanding_bytes() const { return outstanding_.bytes; }
   [[nodiscard]] const Connection* find(ConnectionId id) const { return connections_.find(id); }
-  // What the log is to say if this session expires now.
+  // Describes a session for the log line about its expiry.
   [[nodiscard]] ExpiredSession describe(const state::Session& session) const {
     return sessions_.describe(session);
   }
-  // It has neither closed nor is it about to be closed.
+  // Whether the connection exists and is not being closed.
   [[nodiscard]] bool is_open(ConnectionId id) const {
     const Connection* connection = find(id);
     return connection != nullptr && connection->phase != Connection::Phase::kClosing;
@@ -124,9 +128,8 @@ class Clients {
   void reset_connection_stats();
 
  private:
-  // clients.cc
   void connect(Connection& connection, std::string_view bytes);
-  // It has its session now; null: there is none.
+  // Starts the requests of a connection that has just got its session. Null is ignored.
   void begin(Connection* connection) {
     if (connection != nullptr) advance(*connection);
   }
@@ -134,9 +137,19 @@ class Clients {
   void confirmed(Zxid zxid);
   void send_events(Zxid zxid, const state::Effects& effects);
 
-  // Requests.
   void request(Connection& connection, std::string_view bytes, Moment now);
-  enum class Route { kAnswer, kLog, kLogin, kParts, kPieces, kTurn, kUpgrade, kLeader, kMembers };
+  // How a request is served when it reaches the front of its connection's queue.
+  enum class Route {
+    kAnswer,   // at once
+    kLog,      // by a log entry
+    kLogin,    // by the SASL thread
+    kParts,    // a long setWatches, over several turns
+    kPieces,   // a long read, over several turns
+    kTurn,     // in a later turn, because this one has done enough
+    kUpgrade,  // after its local session has become global
+    kLeader,   // a sync, after the leader's confirmation
+    kMembers,  // a reconfig, after the ensemble's first configuration
+  };
   void answer(Connection& connection, const RequestHeader& header, std::string_view body,
               int64_t arrived_us) {
     if (connection.is_local) return handler_.execute_locally(connection, header, body, arrived_us);
@@ -172,11 +185,9 @@ class Clients {
   std::map<uint64_t, ConnectionId> waiting_syncs_;
   uint64_t sync_number_ = 0;
   std::deque<UnconfirmedAnswer> unconfirmed_;
-  std::deque<ConnectionId> queue_;  // connections whose first request takes long
-  // The ensemble's first configuration, until it is confirmed; connections whose first request
-  // waits for that.
-  std::optional<Zxid> first_members_;
-  std::vector<ConnectionId> early_;
+  std::deque<ConnectionId> queue_;     // connections whose first request takes long
+  std::optional<Zxid> first_members_;  // the ensemble's first configuration, until it is confirmed
+  std::vector<ConnectionId> early_;    // connections whose reconfig waits for `first_members_`
   Outstanding outstanding_;
 
   // Reused from call to call to keep their memory.

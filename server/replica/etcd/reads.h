@@ -1,0 +1,133 @@
+// The reads and lease renewals of etcd clients. Pure; one thread.
+//
+// A client spreads its calls over all members, and expects each member to know what any other has
+// answered. A read therefore waits until the leader has confirmed what is committed, unless it is
+// serializable. All reads of a turn share one confirmation. Only the leader knows when a lease
+// expires, so renewals travel with that confirmation.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "proto/base/moment.h"
+#include "server/replica/etcd/call_table.h"
+#include "server/replica/etcd/elections.h"
+#include "server/replica/etcd/range.h"
+#include "server/replica/etcd/range_streams.h"
+#include "server/replica/etcd/watches.h"
+#include "server/replica/heaviest_entry.h"
+
+namespace topod::replica {
+
+// The last grant or renewal of a lease by a client of this server.
+struct LeaseRenewal {
+  ConnectionId connection;
+  int64_t monotonic_ms = 0;
+};
+
+class EtcdReads {
+ public:
+  EtcdReads(const EtcdParts& parts, EtcdCallTable& calls, EtcdAnswers& answers,
+            EtcdWatches& watches, const Moment& now)
+      : parts_(parts), calls_(calls), answers_(answers), watches_(watches), now_(now) {}
+
+  // ---- requests ------------------------------------------------------------------------------
+  // Queues a request that is executed after the leader's confirmation.
+  void wait(const EtcdStream& stream, EtcdMethod method, std::string_view bytes,
+            SessionId lease = {});
+  // Serves Range and RangeStream.
+  void range(const EtcdStream& stream, EtcdMethod method, std::string_view bytes);
+  // Serves Leader and Observe of the Election service.
+  void read_leader(const EtcdStream& stream, EtcdMethod method, std::string_view bytes);
+  void compact(const EtcdStream& stream, std::string_view bytes, bool is_confirmed);
+  void list_members(const EtcdStream& stream, bool with_deployment);
+
+  // ---- flow control and cancellation ---------------------------------------------------------
+  // Begins the next page of a RangeStream call.
+  void drained(const EtcdStream& stream);
+  // The reads of a full connection wait until its client has taken the earlier responses.
+  void set_full(ConnectionId id, bool is_full);
+  void release(const EtcdStream& stream, const EtcdCall& call);
+  // Drops all queued reads. The caller ends their calls.
+  void clear();
+
+  // ---- confirmation by the leader ------------------------------------------------------------
+  // Asks for the confirmation of the reads that have arrived in this turn.
+  void ask_leader();
+  // Asks a new leader for all outstanding confirmations.
+  void ask_again();
+  // Takes the remaining times and the renewals of leases from the leader's reply.
+  void take_lease_status(const peer::SyncReply& reply, Moment now);
+  // Releases the reads of this confirmation. Returns false for the number of a ZooKeeper client.
+  bool synced(uint64_t number);
+  // Releases the confirmed renewals that have waited too long for this server to catch up.
+  void release_renewals();
+  [[nodiscard]] bool awaits_leader() const { return !asked_.empty(); }
+
+  // ---- responses -----------------------------------------------------------------------------
+  // Executes confirmed reads for about one turn's work. Returns true if more can be executed.
+  [[nodiscard]] bool answer_confirmed();
+  // Sends new leaders to Observe calls. Returns true if that has queued reads.
+  bool answer_observers();
+
+  [[nodiscard]] bool is_range_stream(const EtcdStream& stream) const {
+    return range_streams_.contains(stream);
+  }
+  // Returns the heaviest read-only transaction since the last call.
+  [[nodiscard]] HeaviestEntry take_heaviest_txn() { return std::exchange(heaviest_txn_, {}); }
+  [[nodiscard]] std::map<SessionId, LeaseRenewal>& renewals() { return renewals_; }
+  [[nodiscard]] const std::map<SessionId, LeaseRenewal>& renewals() const { return renewals_; }
+
+ private:
+  struct Read {
+    EtcdStream stream;
+    EtcdMethod method = EtcdMethod::kRange;
+    std::string message;
+    SessionId lease = {};                    // the lease to renew or to show
+    int64_t left_ms = -1;                    // the lease's remaining time, or -1 if unknown
+    std::optional<int64_t> renewed_ms = {};  // when the leader confirmed the renewal
+  };
+
+  void ask(uint64_t number, const std::vector<Read>& reads);
+  [[nodiscard]] std::vector<peer::Touch> renew(const std::vector<Read>& reads);
+  void execute(const Read& read);
+  // Builds one piece of the response. A long range continues in a later turn.
+  void step(EtcdRange range);
+  void resume_one_range();
+  // Discards the partial response, and queues the range to start again.
+  void postpone(const EtcdRange& range);
+  void answer_leader(const EtcdStream& stream, const state::EtcdBody& range, Zxid revision);
+  void keep_alive(const EtcdStream& stream, SessionId lease);
+  void show_lease(const Read& read);
+  void list_leases(const EtcdStream& stream);
+  [[nodiscard]] state::EtcdReader reader_of(const EtcdStream& stream) const;
+
+  const EtcdParts parts_;
+  EtcdCallTable& calls_;
+  EtcdAnswers& answers_;
+  EtcdWatches& watches_;
+  const Moment& now_;
+  EtcdRangeStreams range_streams_{parts_.config, parts_.state, answers_};
+  EtcdObservers observers_{watches_, answers_};
+
+  // A read passes through these queues in this order. Only long ranges reach the last two.
+  std::vector<Read> gathered_;                   // arrived in this turn
+  std::map<uint64_t, std::vector<Read>> asked_;  // by the number of their confirmation
+  std::deque<Read> confirmed_;                   // ready to be executed
+  std::deque<EtcdRange> ranges_;                 // partly executed
+  std::deque<Read> postponed_;                   // waiting for a place in `ranges_`
+
+  uint64_t last_number_ = kEtcdNumbers;
+  std::set<ConnectionId> full_;
+  std::map<SessionId, LeaseRenewal> renewals_;
+  HeaviestEntry heaviest_txn_;
+};
+
+}  // namespace topod::replica

@@ -1,0 +1,333 @@
+#include "server/replica/etcd/writes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/replica/memory_needs.h"
+#include "server/state/etcd/keys.h"
+
+namespace topod::replica {
+
+namespace {
+constexpr size_t kLongChecksMax = 4;
+// The keys of a request are counted so far when it arrives, and the rest in later turns.
+constexpr size_t kFirstCheckWorkBytes = limits::kTurnWorkBytes / 8;
+constexpr etcd::Refusal kLargeTxnNeedsLevel5{
+    etcd::kInvalidArgument,
+    "too many operations in txn request: more than 128 need featureLevelMax=5 in the "
+    "configurations of all members"};
+// etcd's Election service gives these texts without a prefix.
+constexpr std::string_view kNoLeaderKey = "\"leader\" field must be provided";
+constexpr std::string_view kNotElected = "election: not leader";
+
+EtcdStatus election_error(std::string_view text) { return {etcd::kUnknown, std::string(text)}; }
+}  // namespace
+
+void EtcdWrites::put(const EtcdStream& stream, std::string_view bytes) {
+  if (const auto request = calls_.parse<etcd::PutRequest>(stream, bytes)) {
+    put_if_sound(stream, state::EtcdWrite::kPut, *request, bytes);
+  }
+}
+
+void EtcdWrites::put_if_sound(const EtcdStream& stream, state::EtcdWrite op,
+                              const etcd::PutRequest& request, std::string_view bytes) {
+  const auto known = state::objection_to(request, parts_.state.feature_level);
+  if (const auto objection = known ? known : state::objection_to_depth(request)) {
+    calls_.refuse(stream, *objection);
+  } else {
+    write(stream, op, bytes, false, deep_key_bytes(request));
+  }
+}
+
+void EtcdWrites::delete_range(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = calls_.parse<etcd::DeleteRangeRequest>(stream, bytes);
+  if (!request) return;
+  if (const auto objection = state::objection_to(*request, parts_.state.feature_level)) {
+    return calls_.refuse(stream, *objection);
+  }
+  check_size({.stream = stream,
+              .check = state::EtcdSizeCheck(
+                  parts_.state, *request, {.memory_bytes = deletion_memory(parts_.config.memory)}),
+              .op = state::EtcdWrite::kDeleteRange,
+              .makes_space = true},
+             bytes);
+}
+
+void EtcdWrites::txn(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = calls_.parse<etcd::TxnRequest>(stream, bytes);
+  if (!request) return;
+  const int operations = state::operations_in(*request);
+  if (operations > parts_.config.max_txn_ops)
+    return calls_.refuse(stream, etcd::kTooManyOperations);
+  if (operations > state::kEtcdOperationsMax &&
+      parts_.state.feature_level < state::kLargeTxnLevel) {
+    return calls_.refuse(stream, kLargeTxnNeedsLevel5);
+  }
+  const auto known = state::objection_to(*request, parts_.state.feature_level);
+  if (const auto objection = known ? known : state::objection_to_depth(*request)) {
+    return calls_.refuse(stream, *objection);
+  }
+  const bool is_read_only = state::is_read_only(*request);
+  if (!is_read_only && calls_.is_restricted(stream))
+    return calls_.refuse_and_audit(stream, etcd::kDenied, bytes);
+  check_size({.stream = stream,
+              .check = state::EtcdSizeCheck(
+                  parts_.state, *request, {.memory_bytes = deletion_memory(parts_.config.memory)}),
+              .op = state::EtcdWrite::kTxn,
+              .is_read_only = is_read_only,
+              .makes_space = state::only_deletes(*request),
+              .deep_bytes = deep_key_bytes(*request)},
+             bytes);
+}
+
+void EtcdWrites::grant(const EtcdStream& stream, std::string_view bytes) {
+  auto request = calls_.parse<etcd::LeaseGrantRequest>(stream, bytes);
+  if (!request) return;
+  if (const auto objection = state::objection_to(*request, parts_.state.feature_level)) {
+    calls_.refuse(stream, *objection);
+  } else {
+    request->set_ttl(std::max(request->ttl(), state::kLeaseSecondsMin));
+    write(stream, state::EtcdWrite::kLeaseGrant, request->SerializeAsString(), false);
+  }
+}
+
+void EtcdWrites::revoke(const EtcdStream& stream, std::string_view bytes) {
+  write(stream, state::EtcdWrite::kLeaseRevoke, bytes, true);
+}
+
+void EtcdWrites::lock(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = calls_.parse<etcd::LockRequest>(stream, bytes);
+  if (!request) return;
+  if (parts_.state.feature_level < state::kWholeEtcdLevel)
+    return calls_.refuse(stream, etcd::kNeedsLevel4);
+  put_if_sound(stream, state::EtcdWrite::kLock, state::place_in(state::as_campaign(*request)),
+               bytes);
+}
+
+void EtcdWrites::campaign(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = calls_.parse<etcd::CampaignRequest>(stream, bytes);
+  if (!request) return;
+  if (parts_.state.feature_level < state::kElectionLevel)
+    return calls_.refuse(stream, etcd::kNeedsLevel5);
+  put_if_sound(stream, state::EtcdWrite::kCampaign, state::place_in(*request), bytes);
+}
+
+template <class Request>
+void EtcdWrites::write_as_leader(const EtcdStream& stream, std::string_view bytes) {
+  const auto request = calls_.parse<Request>(stream, bytes);
+  if (!request) return;
+  if (!request->has_leader()) return calls_.end(stream, election_error(kNoLeaderKey));
+  txn(stream, txn_of(*request).SerializeAsString());
+}
+
+void EtcdWrites::proclaim(const EtcdStream& stream, std::string_view bytes) {
+  write_as_leader<etcd::ProclaimRequest>(stream, bytes);
+}
+
+void EtcdWrites::resign(const EtcdStream& stream, std::string_view bytes) {
+  write_as_leader<etcd::ResignRequest>(stream, bytes);
+}
+
+// ---- admission and forwarding -------------------------------------------------------------------
+
+void EtcdWrites::check_size(Unchecked request, std::string_view bytes) {
+  if (step_check(request, bytes, kFirstCheckWorkBytes)) return;
+  request.message = bytes;
+  unchecked_bytes_ += bytes.size();
+  ++calls_.connections.find(request.stream.connection)->etcd_writes;
+  unchecked_.push_back(std::move(request));
+}
+
+bool EtcdWrites::step_check(Unchecked& request, std::string_view bytes, size_t work_bytes) {
+  const auto has_passed = request.check.step(work_bytes);
+  if (!has_passed) {
+    calls_.refuse(request.stream, has_passed.error());
+  } else if (!*has_passed) {
+    return false;
+  } else if (request.is_read_only) {
+    reads_.wait(request.stream, EtcdMethod::kTxn, bytes);
+  } else {
+    write(request.stream, request.op, bytes, request.makes_space, request.deep_bytes);
+  }
+  return true;
+}
+
+// The requests take turns, so that a short count does not wait for the end of a long one.
+bool EtcdWrites::resume_one_check() {
+  if (unchecked_.empty()) return false;
+  Unchecked request = std::move(unchecked_.front());
+  unchecked_.pop_front();
+  if (!calls_.contains(request.stream) ||
+      step_check(request, request.message, limits::kTurnWorkBytes)) {
+    unchecked_bytes_ -= request.message.size();
+    uncount(request.stream.connection);
+    return true;
+  }
+  // Only the first few are counted at the same time, because each count takes memory.
+  const auto place = static_cast<ptrdiff_t>(std::min(unchecked_.size(), kLongChecksMax - 1));
+  unchecked_.insert(unchecked_.begin() + place, std::move(request));
+  return true;
+}
+
+std::optional<etcd::Refusal> EtcdWrites::why_not_write(bool makes_space) const {
+  if (is_hold_over_) return etcd::kNoLeader;
+  if (parts_.state.feature_level < state::kEtcdLevel) return etcd::kTooOldMembers;
+  const zab::Need need = makes_space ? zab::Need::kReserve : zab::Need::kRoom;
+  if (!admits(parts_.forwarding.disk_space(), need)) return etcd::kNoSpace;
+  return std::nullopt;
+}
+
+// The directories of deep keys are checked at once, because the requests of a single turn could
+// otherwise fill the memory before it is counted again.
+bool EtcdWrites::has_memory_for(const Connection& connection, state::EtcdWrite op,
+                                std::string_view bytes, size_t deep_bytes) const {
+  if (deep_bytes > 0 && write_bytes_ + deep_bytes > parts_.config.memory.scratch_bytes / 2) {
+    return false;
+  }
+  const zab::MemorySpace space = parts_.forwarding.memory_space();
+  return space == zab::MemorySpace::kEnough ||
+         reserve_.admits(connection.id, space,
+                         memory_need(parts_.state, op, bytes, connection.is_super));
+}
+
+void EtcdWrites::write(const EtcdStream& stream, state::EtcdWrite op, std::string_view bytes,
+                       bool makes_space, size_t deep_bytes) {
+  if (const auto why = why_not_write(makes_space)) {
+    calls_.refuse_and_audit(stream, *why, bytes);
+    return;
+  }
+  Connection& connection = *calls_.connections.find(stream.connection);
+  if (connection.is_restricted) return calls_.refuse_and_audit(stream, etcd::kDenied, bytes);
+  if (!has_memory_for(connection, op, bytes, deep_bytes)) {
+    return calls_.refuse_and_audit(stream, etcd::kNoSpace, bytes);
+  }
+  reserve_.submitted(connection.id, parts_.forwarding.memory_space());
+  ++connection.etcd_writes;
+  connection.etcd_write_bytes += bytes.size() + deep_bytes;
+  entry_.clear_time_ms();
+  const uint64_t number = parts_.forwarding.number(entry_);
+  entry::ClientWrite& write = *entry_.mutable_etcd_write();
+  write.Clear();  // it keeps its memory, which that of the entry would free
+  write.set_connection(stream.connection.value());
+  write.set_op(static_cast<int32_t>(op));
+  write.mutable_body()->assign(bytes);
+  for (const state::AuthId& id : connection.ids) {
+    entry::AuthId* const copy = write.add_auth_ids();
+    copy->set_scheme(id.scheme);
+    copy->set_id(id.id);
+  }
+  write.set_skip_acl(parts_.config.skip_acl || connection.is_super);
+  write.set_enforce_quota(parts_.config.enforce_quota);
+  writes_[number] = {stream, bytes.size() + deep_bytes, now_.monotonic_us};
+  write_bytes_ += bytes.size() + deep_bytes;
+  calls_.at(stream).write = number;
+  parts_.forwarding.submit(entry_, ConnectionId(kEtcdNumbers | number), now_);
+}
+
+bool EtcdWrites::waits_for(ConnectionId name) const {
+  return (name.value() & kEtcdNumbers) != 0 && writes_.contains(name.value() & ~kEtcdNumbers);
+}
+
+void EtcdWrites::forget_write(uint64_t number) {
+  const auto write = writes_.find(number);
+  write_bytes_ -= write->second.bytes;
+  uncount(write->second.stream.connection, write->second.bytes);
+  writes_.erase(write);
+}
+
+void EtcdWrites::uncount(ConnectionId id, size_t bytes) {
+  Connection* const connection = calls_.connections.find(id);
+  if (connection == nullptr) return;
+  --connection->etcd_writes;
+  connection->etcd_write_bytes -= bytes;
+}
+
+void EtcdWrites::release(const EtcdStream& stream, const EtcdCall& call) {
+  if (waits_in_queue(call.method)) locks_.give_up(stream, now_);
+  if (call.write != 0) forget_write(call.write);
+}
+
+void EtcdWrites::clear() {
+  while (!writes_.empty()) calls_.end(writes_.begin()->second.stream, etcd::kTimedOut.status());
+  for (const Unchecked& request : unchecked_) uncount(request.stream.connection);
+  unchecked_.clear();
+  unchecked_bytes_ = 0;
+}
+
+// ---- responses ----------------------------------------------------------------------------------
+
+void EtcdWrites::applied(const entry::Entry& entry, const state::Effects& effects) {
+  reserve_.applied(parts_.state, parts_.forwarding.memory_space());
+  if (entry.has_etcd_write() && !effects.ignored) answer_write(entry, effects);
+  if (effects.may_delete) answer_locks();
+}
+
+void EtcdWrites::answer_write(const entry::Entry& entry, const state::Effects& effects) {
+  if (!parts_.forwarding.is_ours(entry.origin())) return;
+  const auto found = writes_.find(entry.origin().forward_number());
+  const auto op = static_cast<state::EtcdWrite>(entry.etcd_write().op());
+  const bool is_queued = effects.etcd_code == 0 &&
+                         (op == state::EtcdWrite::kLock || op == state::EtcdWrite::kCampaign);
+  if (found == writes_.end()) {
+    if (is_queued) locks_.queued(std::nullopt, entry.etcd_write(), effects.body, now_);
+    return;
+  }
+  const EtcdStream stream = found->second.stream;
+  const int64_t took_us = now_.monotonic_us - found->second.arrived_us;
+  forget_write(found->first);
+  EtcdCall& call = calls_.at(stream);
+  call.write = 0;
+  writes_us_.add(took_us);
+  if (effects.session != SessionId{}) {
+    reads_.renewals()[effects.session] = {stream.connection, now_.monotonic_ms()};
+  }
+  reserve_.charge(stream.connection);
+  Usage& usage = calls_.connections.find(stream.connection)->usage;
+  usage.slowest_us.note(usage_op_of(call.method), took_us);
+  usage.znodes += growth_by(effects);
+  if (effects.etcd_code == etcd::kPermissionDenied) {
+    usage.deny(usage_op_of(call.method), entry.etcd_write().body());
+  }
+  if (is_queued) {
+    locks_.queued(stream, entry.etcd_write(), effects.body, now_);
+    return answer_locks();
+  }
+  if (effects.etcd_code != 0) {
+    answers_.end(stream, {effects.etcd_code, effects.body});
+  } else if (call.method == EtcdMethod::kProclaim || call.method == EtcdMethod::kResign) {
+    answer_as_leader(stream, call.method, effects.body);
+  } else {
+    answers_.answer_with(stream, effects.body);
+  }
+  calls_.answered(stream);
+}
+
+// A candidate that has lost its key may resign, but not proclaim.
+void EtcdWrites::answer_as_leader(const EtcdStream& stream, EtcdMethod method,
+                                  const std::string& txn) {
+  etcd::TxnResponse response;
+  response.ParseFromString(txn);
+  if (response.succeeded() || method == EtcdMethod::kResign) {
+    answers_.answer_with(stream, std::string());
+  } else {
+    answers_.end(stream, election_error(kNotElected));
+  }
+}
+
+void EtcdWrites::answer_locks() {
+  for (auto& [stream, place] : locks_.take_decided()) {
+    if (!place) {
+      calls_.refuse(stream, place.error());
+    } else if (calls_.at(stream).method == EtcdMethod::kCampaign) {
+      etcd::CampaignResponse response;
+      *response.mutable_leader() = std::move(*place);
+      calls_.answer(stream, std::move(response));
+    } else {
+      etcd::LockResponse response;
+      response.set_key(place->key());
+      calls_.answer(stream, std::move(response));
+    }
+  }
+}
+
+}  // namespace topod::replica
