@@ -60,6 +60,8 @@ inline constexpr size_t kUnsentCloseTotalBytes = size_t{512} * 1024 * 1024;
 // Watch events of one transaction, for all connections together, beyond which those that would get
 // more are closed.
 inline constexpr size_t kEventBytesMax = size_t{128} * 1024 * 1024;
+// Delivering events to one more connection takes about as long as delivering so many more bytes.
+inline constexpr size_t kDeliveryCostBytes = size_t{4} * 1024;
 // Bytes read from one connection in one turn of the loop.
 inline constexpr size_t kReadChunkBytes = size_t{64} * 1024;
 // The replica is given ticks at least this often; a longer gap means that the process stood still.
@@ -74,6 +76,11 @@ inline constexpr uint32_t kMaxWatchesPerConnection = 0;
 // ---- etcd's clients ------------------------------------------------------------------------
 // Changes that are remembered for watches which come back.
 inline constexpr size_t kEtcdHistoryBytes = size_t{16} * 1024 * 1024;
+// Events that are queued for a slow watch. Beyond this, the watch continues from the history, or is
+// cancelled as compacted.
+inline constexpr size_t kEtcdWatchLagBytes = size_t{32} * 1024 * 1024;
+// A stream with more unsent bytes than this is congested, and its watches wait.
+inline constexpr size_t kEtcdStreamUnsentBytes = size_t{64} * 1024;
 // Operations in each list of an etcd transaction, including those of nested transactions: the
 // default of "maxTxnOps", which is etcd's, and its highest value.
 inline constexpr int32_t kEtcdTxnOps = 128;

@@ -56,6 +56,7 @@ namespace topod {
   X(SyncWithoutBarrier, "a follower answers sync from what it has applied")                     \
   X(ReadsOvertakeWrites, "a read does not wait for the writes before it")                       \
   X(EventAfterReply, "watch events leave after the reply that shows the change")                \
+  X(ReplyOvertakesQueuedEvents, "a reply does not wait for the queued events of its client") \
   X(WatchFiresTwice, "a one-shot watch is not consumed")                                        \
   X(WatchesNotCaughtUp, "what was missed is not told when watches are set again")               \
   X(MovedSessionWrites, "a connection that a session has left still writes for it")             \

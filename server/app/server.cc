@@ -550,7 +550,8 @@ bool Server::stopped() const {
                         ? loop_->idle()
                         : replica_->clients().outstanding_total() == 0 &&
                               replica_->etcd().outstanding() == 0 && replica_->zab().may_stop();
-  return stopping_ && (stop_overdue_ || (idle && listener_->all_sent()));
+  const bool has_events = replica_->clients().events().undelivered_bytes() > 0;
+  return stopping_ && (stop_overdue_ || (idle && !has_events && listener_->all_sent()));
 }
 
 void Server::finish() {

@@ -109,6 +109,7 @@ class ClientSession {
   // Requests that are incomplete, or that wait for the service.
   [[nodiscard]] virtual size_t request_bytes() const = 0;
   [[nodiscard]] virtual size_t unsent_bytes() const = 0;
+  [[nodiscard]] virtual size_t unsent_bytes_of(int32_t /*stream*/) const { return unsent_bytes(); }
   // Of these, what takes memory for this session alone.
   [[nodiscard]] virtual size_t own_unsent_bytes() const = 0;
   // Without the events of watches: whoever reads these later goes on with other calls.

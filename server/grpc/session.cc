@@ -51,8 +51,9 @@ constexpr size_t kAdmittedMessagesMax = 4;
 // nghttp2 closes a connection that exceeds these limits; its defaults are 1,000 and 33.
 constexpr uint64_t kResetBurstMax = uint64_t{2} * kCallsPerConnectionMax;
 constexpr uint64_t kResetsPerSecondMax = kCallsPerConnectionMax;
-// A watcher may be behind by as much as the window of recent events holds, and a little more.
-constexpr size_t kWatcherUnsentBytesMax = size_t{32} * 1024 * 1024;
+// A stream ends when so much is unsent. Live watches pause long before that, but Observe calls and
+// watches that catch up from the state do not.
+constexpr size_t kWatcherUnsentBytesMax = limits::kEtcdWatchLagBytes;
 // A status may quote a key.
 constexpr size_t kStatusBytesMax = 1'000;
 

@@ -62,6 +62,10 @@ class Session final : public ClientSession {
   [[nodiscard]] const std::string& error() const override { return error_; }
   [[nodiscard]] size_t request_bytes() const override { return gathered_bytes_ + waiting_bytes_; }
   [[nodiscard]] size_t unsent_bytes() const override { return unsent_bytes_; }
+  [[nodiscard]] size_t unsent_bytes_of(int32_t stream) const override {
+    const auto found = calls_.find(stream);
+    return found == calls_.end() ? 0 : found->second.unsent.size();
+  }
   [[nodiscard]] size_t own_unsent_bytes() const override { return own_unsent_bytes_; }
   [[nodiscard]] size_t unsent_answers_bytes() const override { return unsent_answers_bytes_; }
   [[nodiscard]] size_t unsent_page_bytes() const override { return unsent_page_bytes_; }

@@ -49,7 +49,10 @@ class EtcdHandler {
   // Nobody waits for this call any more: its client has given it up, or it took too little of what
   // it was sent. It needs no end.
   virtual void etcd_cancelled(replica::EtcdStream stream) = 0;
-  // All responses of a RangeStream call so far have been written, so the next one is due.
+  // The client is slow to read this stream, so its events must wait until `etcd_drained`. This is
+  // called from within `answer_etcd`.
+  virtual void etcd_congested(replica::EtcdStream /*stream*/) {}
+  // All responses of a congested stream or a RangeStream call have been written, so more are due.
   virtual void etcd_drained(replica::EtcdStream /*stream*/) {}
   // The connection comes from `topoctl proxy`, which its client has reached at this address.
   virtual void etcd_proxied(ConnectionId /*id*/, const HostPort& /*proxy*/) {}

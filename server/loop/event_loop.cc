@@ -216,6 +216,8 @@ void EventLoop::etcd_ended(replica::EtcdStream stream) { etcd().ended(stream); }
 
 void EventLoop::etcd_cancelled(replica::EtcdStream stream) { etcd().cancelled(stream); }
 
+void EventLoop::etcd_congested(replica::EtcdStream stream) { etcd().congested(stream); }
+
 void EventLoop::etcd_drained(replica::EtcdStream stream) { etcd().drained(stream); }
 
 void EventLoop::etcd_proxied(ConnectionId id, const HostPort& proxy) { etcd().proxied(id, proxy); }
@@ -336,7 +338,7 @@ bool EventLoop::end_turn() {
   }
   // Short answers have gone out before any long one.
   goes_on |= net_.resume_sending();
-  goes_on |= replica_.zab().has_backlog();
+  goes_on |= replica_.zab().has_backlog() || replica_.clients().events().undelivered_bytes() > 0;
   turn_began_.reset();
   return goes_on || !is_settled_ || !drained_.empty() || replica_.etcd().has_more_reads() ||
          std::any_of(paused_.begin(), paused_.end(), [&](ConnectionId id) { return may_read(id); });

@@ -91,6 +91,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
                              bool has_begun) override;
   void etcd_ended(replica::EtcdStream stream) override;
   void etcd_cancelled(replica::EtcdStream stream) override;
+  void etcd_congested(replica::EtcdStream stream) override;
   void etcd_drained(replica::EtcdStream stream) override;
   void etcd_proxied(ConnectionId id, const HostPort& proxy) override;
   void etcd_full(ConnectionId id, bool is_full) override;

@@ -77,6 +77,7 @@ MemoryUse count_memory(const replica::Replica& replica, const ClientPortStats& p
       .history = replica.zab().history().memory_bytes() + etcd.watches().history().memory_bytes(),
       .buffers = (clients.outstanding_bytes() + etcd.outstanding_bytes()) * kOutstandingCopies +
                  port.own_unsent_bytes + clients.long_answers().held_bytes() +
+                 clients.events().memory_bytes() + etcd.watches().queued_memory_bytes() +
                  etcd.watches().shared_bytes() + checkpoint_bytes,
       .reserved = ending_bytes - std::min(ending_bytes, unreserved_bytes),
       .holes = holes};

@@ -249,7 +249,7 @@ admin::LongText Administration::etcd_locks() const {
 
 // As in wchc, each client is followed by its keys. An asterisk marks the prefix of a range.
 admin::LongText Administration::etcd_watches() const {
-  replica::EtcdWatches::WatchId id{};
+  replica::EtcdWatchId id{};
   ConnectionId listed;
   while (const state::KeyRange* range = replica_.etcd().watches().next(id)) {
     std::string lines;

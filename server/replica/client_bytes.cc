@@ -17,13 +17,12 @@ size_t ClientBytes::end_frame(size_t place) {
   return bytes;
 }
 
-void ClientBytes::append(ClientBytes& more) {
-  for (Inserted& inserted : more.bodies_) {
-    bodies_.push_back({own.size() + inserted.place, std::move(inserted.body)});
+void ClientBytes::append(const ClientBytes& more) {
+  for (const Inserted& inserted : more.bodies_) {
+    bodies_.push_back({own.size() + inserted.place, inserted.body});
   }
   own.append(more.own);
   shared_bytes_ += more.shared_bytes_;
-  more.clear();
 }
 
 void ClientBytes::clear() {

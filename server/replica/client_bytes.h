@@ -34,8 +34,11 @@ class ClientBytes {
       own.swap(more.own);
     } else {
       append(more);
+      more.clear();
     }
   }
+  // Appends a copy of `more`, of which nothing has been sent. Its long bodies are shared.
+  void append(const ClientBytes& more);
   void clear();
 
   [[nodiscard]] size_t size() const { return own_size() + shared_bytes_; }
@@ -59,7 +62,6 @@ class ClientBytes {
     size_t place;  // in `own`
     state::SharedBody body;
   };
-  void append(ClientBytes& more);
   void forget_sent();
 
   std::vector<Inserted> bodies_;

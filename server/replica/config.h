@@ -54,6 +54,9 @@ struct ReplicaConfig : zab::Config {
 
   // Work (state::WorkMeter) after which no further entry is applied in a turn: 3 to 10 ms.
   uint64_t apply_budget = 3'000;
+  // The bytes of queued watch events that each protocol delivers in a turn: 1 to 2 ms. Each
+  // connection also counts as limits::kDeliveryCostBytes.
+  size_t delivery_budget = size_t{256} * 1024;
   int64_t failover_hold_ms = limits::kFailoverHoldMs;
   bool read_only_enabled = false;  // "readonlymode.enabled"
   // New sessions are known to this server alone until they write ("localSessionsEnabled"), and may

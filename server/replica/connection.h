@@ -72,6 +72,8 @@ struct Outstanding {
   size_t bytes = 0;
 };
 
+struct EventBatch;
+
 struct Connection {
   enum class Phase {
     kAwaitingConnect,  // nothing has arrived
@@ -127,6 +129,8 @@ struct Connection {
   // Of the first of `pending`, while it is carried out in parts.
   std::unique_ptr<state::WatchesToSet> watches_to_set;
   bool close_requested = false;  // closeSession is in the log: what follows is not answered
+
+  std::vector<std::shared_ptr<const EventBatch>> events;  // not yet in `out`; see `EventQueues`
 
   ClientBytes out;                                // of this turn
   size_t unsent_bytes = 0;                        // of earlier turns; `Clients::drained` follows

@@ -409,6 +409,8 @@ void Replica::apply_committed() {
   while (applied_work_ < config_.apply_budget) {
     const zab::Proposal* proposal = zab_.next_committed();
     if (proposal == nullptr) return;
+    // Otherwise a lasting flood of writes would disconnect watchers that read as fast as they can.
+    if (clients_.is_delivery_behind() || etcd_.watches().is_delivery_behind()) return;
     const uint64_t before = state_.work.total();
     applied_work_ += 1 + proposal->bytes.size() / kBytesPerUnit;
     apply(*proposal);

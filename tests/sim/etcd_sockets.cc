@@ -8,6 +8,8 @@ namespace topod::sim {
 namespace {
 // Above the numbers of other clients' connections.
 constexpr uint64_t kFirstEtcdConnection = uint64_t{1} << 40;
+constexpr uint64_t kCongestedEvery = 7;
+constexpr int64_t kCongestedUs = 200'000;
 
 ConnectionId etcd_id_of(StreamId stream) { return ConnectionId(kFirstEtcdConnection + stream); }
 StreamId etcd_stream_of(ConnectionId id) { return id.value() - kFirstEtcdConnection; }
@@ -61,6 +63,18 @@ void Member::EtcdSockets::answer_etcd(replica::EtcdAnswer answer) {
   };
   if (answer.message) send(EtcdFrame::Kind::kMessage, 0, answer.message->text());
   if (answer.end) send(EtcdFrame::Kind::kEnd, answer.end->code, std::move(answer.end->text));
+  // A watch that is congested while it catches up may be compacted, which the oracle does not
+  // expect.
+  const bool are_live = !member_.process_->replica.etcd().watches().has_work();
+  if (!answer.end && are_live && ++streamed_ % kCongestedEvery == 0) congest(answer.stream);
+}
+
+void Member::EtcdSockets::congest(const replica::EtcdStream& call) {
+  member_.process_->event_loop.etcd_congested(call);
+  member_.world_.after(kCongestedUs, [&member = member_, call, life = member_.life_] {
+    if (life != member.life_ || member.process_ == nullptr) return;
+    member.deliver([&member, call] { member.process_->event_loop.etcd_drained(call); });
+  });
 }
 
 void Member::EtcdSockets::resume_etcd(ConnectionId id) {

@@ -34,6 +34,8 @@ replica::ReplicaConfig Member::replica_config(const recovery::OpenedData& data) 
   config.feature_level = feature_level_;
   config.own_addresses.set_plain("clients:" + std::to_string(client_port()));
   config.apply_budget = ensemble_.apply_budget.value_or(config.apply_budget);
+  // Events then wait for several turns, because each turn serves only one connection.
+  if (id_.value() % 3 != 0) config.delivery_budget = 1;
   // Watches then resume before the history without a restart, too.
   if (id_.value() % 2 == 0) config.etcd_history_bytes = kShortEtcdHistoryBytes;
   if (feature_level_ >= state::kConfigurationLevel) {

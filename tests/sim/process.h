@@ -58,7 +58,7 @@ class Member::Sockets final : public loop::ClientNet {
   loop::ClientPortStats stats_;
 };
 
-// Its connections to etcd's clients, which are not slow.
+// The member's connections to etcd clients. Their streams are congested now and then.
 class Member::EtcdSockets final : public loop::EtcdNet {
  public:
   explicit EtcdSockets(Member& member) : member_(member) {}
@@ -73,8 +73,10 @@ class Member::EtcdSockets final : public loop::EtcdNet {
 
  private:
   void read(StreamId stream, const std::string& text);
+  void congest(const replica::EtcdStream& call);
 
   Member& member_;
+  uint64_t streamed_ = 0;  // responses that did not end their call
   std::map<StreamId, std::deque<std::string>> unread_;
   std::set<StreamId> paused_;
 };

@@ -216,6 +216,7 @@ void EtcdConnection::answer(replica::EtcdAnswer answer) {
     if (!answer.end) return;
   }
   session_->answer(answer.stream.stream, std::move(answer.message), answer.end);
+  if (!answer.end) tell_if_congested(answer.stream.stream);
   tell_if_full();
   send_in_turn();
 }
@@ -242,6 +243,7 @@ size_t EtcdConnection::resume_sending(size_t bytes_max) {
   if (is_dropped_) return written;
   session_->step();
   written += session_->take_work_bytes() + continue_download();
+  tell_drained_streams();
   tell_if_full();
   note_unsent();
   note_request_bytes();
@@ -272,6 +274,22 @@ size_t EtcdConnection::write(size_t bytes_max) {
     done += write_some(bytes_max - done);
   }
   return done;
+}
+
+// While much is unsent, each stream may hold only one response.
+void EtcdConnection::tell_if_congested(int32_t stream) {
+  const bool is_congested = session_->unsent_bytes_of(stream) > limits::kEtcdStreamUnsentBytes ||
+                            unsent_bytes() > listener_.options().unsent_pause_bytes ||
+                            listener_.is_much_unsent();
+  if (is_congested && congested_.insert(stream).second) handler().etcd_congested({id_, stream});
+}
+
+void EtcdConnection::tell_drained_streams() {
+  std::erase_if(congested_, [this](int32_t stream) {
+    if (session_->unsent_bytes_of(stream) > 0) return false;
+    drained(stream);
+    return true;
+  });
 }
 
 void EtcdConnection::tell_if_full() {
@@ -343,6 +361,11 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
     send_in_turn();
   }
   if (now_ms - pinged_ms_ < kPongMs) return std::nullopt;
+  // A paused watcher keeps its connection. After reconnecting, it could miss intermediate values.
+  if (session_->calls() > 0 && wire_.is_peer_host_alive()) {
+    if (!is_blocked_) pinged_ms_ = -1;
+    return std::nullopt;
+  }
   return "the client stopped responding";
 }
 

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -77,6 +78,8 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   size_t resume_sending(size_t bytes_max) override;
   size_t write(size_t bytes_max);
   [[nodiscard]] bool is_all_out() const { return out_.empty() && wire_.unsent_bytes() == 0; }
+  void tell_if_congested(int32_t stream);
+  void tell_drained_streams();
   // Tells the loop if the client has ceased to take its answers, or has begun again.
   void tell_if_full();
   // Reports the memory of unfinished requests to the memory budget.
@@ -92,6 +95,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   std::vector<state::AuthId> ids_;
   std::map<int32_t, DownloadRequest> syncing_downloads_;  // streams that wait for the leader
   int64_t answering_ms_ = 0;                              // when a call was last seen in progress
+  std::set<int32_t> congested_;  // streams whose events wait in the replica
   size_t noted_request_bytes_ = 0;
   bool is_introduced_ = false;
   bool is_tool_ = false;  // it has scraped or downloaded

@@ -1,6 +1,8 @@
 #include "server/net/client/wire.h"
 
 #include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -107,6 +109,14 @@ size_t ClientWire::unacknowledged_bytes() {
   int queued = 0;
   if (ioctl(socket_.native_handle(), SIOCOUTQ, &queued) != 0) return 0;
   return static_cast<size_t>(queued);
+}
+
+bool ClientWire::is_peer_host_alive() {
+  constexpr int kUnansweredMax = 3;
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+         info.tcpi_retransmits <= kUnansweredMax && info.tcpi_probes <= kUnansweredMax;
 }
 
 bool ClientWire::is_local_socket() {

@@ -56,6 +56,8 @@ class ClientWire {
 
   // Bytes that the kernel holds because the client's machine has not acknowledged them.
   [[nodiscard]] size_t unacknowledged_bytes();
+  // Whether the client's kernel answers TCP segments and window probes, even if nothing reads them.
+  [[nodiscard]] bool is_peer_host_alive();
   // Closing the socket now would reset the connection.
   [[nodiscard]] bool has_unread_bytes();
 

@@ -206,7 +206,10 @@ void EtcdClients::sync_for_backup(const EtcdStream& stream) {
   reads_.wait(stream, EtcdMethod::kSnapshot, {});
 }
 
-void EtcdClients::drained(const EtcdStream& stream) { reads_.drained(stream); }
+void EtcdClients::drained(const EtcdStream& stream) {
+  reads_.drained(stream);
+  watches_.drained(stream);
+}
 
 void EtcdClients::release(const EtcdStream& stream, const EtcdCall& call) {
   if (call.method == EtcdMethod::kWatch) watches_.remove(stream);
@@ -322,7 +325,7 @@ void EtcdClients::answer_reads() {
   const bool awaits_list = parts_.state.deletions == NodeId{} && deletions_awaited_ms_ &&
                            now_.monotonic_ms() < *deletions_awaited_ms_;
   has_more_reads_ = !awaits_list && reads_.answer_confirmed();
-  if (watches_.are_behind()) watches_.catch_up();
+  watches_.deliver();
   has_more_reads_ |= reads_.answer_observers();
   if (!moves_.empty()) answer_moves();
   has_more_reads_ |= writes_.resume_one_check();  // the next turn sends the request on

@@ -44,6 +44,8 @@ class EtcdClients {
   void ended(const EtcdStream& stream) { calls_.ended(stream); }
   // The client no longer waits for this call.
   void cancelled(const EtcdStream& stream) { calls_.cancel(stream); }
+  // The client is slow to read this stream, so its watches wait until `drained`.
+  void congested(const EtcdStream& stream) { watches_.congested(stream); }
   // All responses of this stream have been written, so it can take more.
   void drained(const EtcdStream& stream);
   // The reads of a full connection wait until its client has taken the earlier responses.
@@ -92,7 +94,7 @@ class EtcdClients {
   [[nodiscard]] std::vector<AuditEvent> take_refusals() { return calls_.take_refusals(); }
   // Whether `answer_reads` has work left for the next turn.
   [[nodiscard]] bool has_more_reads() const {
-    return has_more_reads_ || writes_.has_unchecked() || watches_.are_behind();
+    return has_more_reads_ || writes_.has_unchecked() || watches_.has_work();
   }
   // Whether a client still waits for the write that `Forwarding` knows by this name.
   [[nodiscard]] bool waits_for(ConnectionId name) const { return writes_.waits_for(name); }
@@ -158,7 +160,7 @@ class EtcdClients {
   EtcdCallTable calls_;
   EtcdWatches watches_{parts_.config, parts_.state, calls_.connections, answers_};
   EtcdReads reads_{parts_, calls_, answers_, watches_, now_};
-  EtcdWrites writes_{parts_, calls_, answers_, reads_, now_};
+  EtcdWrites writes_{parts_, calls_, answers_, reads_, watches_, now_};
   ProxyProbes proxies_;
   std::vector<Held> held_;
   std::map<EtcdStream, Move> moves_;

@@ -8,14 +8,12 @@
 
 namespace topod::replica {
 
-namespace {
 size_t memory_of_acl(const state::Acl& acl) {
   constexpr size_t kMapNodeBytes = 96;
   size_t bytes = kMapNodeBytes;
   for (const auto& entry : acl) bytes += sizeof entry + entry.scheme.size() + entry.id.size();
   return bytes;
 }
-}  // namespace
 
 EtcdEvent event_of(const state::State& state, Zxid zxid, std::string key, state::NodeSlot slot) {
   using etcd::Event;

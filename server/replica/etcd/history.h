@@ -57,6 +57,8 @@ struct EtcdEvent {
   const state::Acl* acl = nullptr;
 };
 
+[[nodiscard]] size_t memory_of_acl(const state::Acl& acl);
+
 // That this key got the value that it has now; or, without a znode, that it was deleted.
 [[nodiscard]] EtcdEvent event_of(const state::State& state, Zxid zxid, std::string key,
                                  state::NodeSlot slot);

@@ -11,13 +11,8 @@ namespace {
 constexpr size_t kStreamPageBytesMax = size_t{512} * 1024;
 // A page takes at most this part of what a connection may leave unread, as a divisor.
 constexpr size_t kStreamPageShare = 128;
-
-// The tag and the length of the only field of a RangeStreamResponse.
-std::string range_response_prefix(size_t length) {
-  std::string prefix = "\x0a";
-  for (; length >= 0x80; length >>= 7) prefix += static_cast<char>((length & 0x7f) | 0x80);
-  return prefix + static_cast<char>(length);
-}
+// The number of the only field of a RangeStreamResponse.
+constexpr int kRangeResponseField = 1;
 }  // namespace
 
 // etcd has the same restrictions, with these texts.
@@ -54,7 +49,9 @@ bool EtcdRangeStreams::send_page(const EtcdRange& page, state::EtcdBody body) {
   const std::string header = next ? "" : answers_.header(progress.revision, 0).own;
   size_t length = header.size();
   for (const std::string& piece : body) length += piece.size();
-  ClientBytes message(range_response_prefix(length) + header);
+  ClientBytes message;
+  state::append_length(kRangeResponseField, length, message.own);
+  message.own += header;
   for (std::string& piece : body) {
     if (!piece.empty()) message.add(answers_.share(std::move(piece)));
   }

@@ -205,6 +205,7 @@ state::EtcdReader EtcdReads::reader_of(const EtcdStream& stream) const {
 }
 
 void EtcdReads::execute(const Read& read) {
+  watches_.flush(read.stream.connection);
   switch (read.method) {
     case EtcdMethod::kRange:
       if (auto request = calls_.parse<etcd::RangeRequest>(read.stream, read.message)) {
@@ -276,6 +277,7 @@ void EtcdReads::resume_one_range() {
     ranges_.pop_front();
     if (!calls_.contains(range.stream())) continue;
     if (!full_.contains(range.stream().connection)) {
+      watches_.flush(range.stream().connection);
       step(std::move(range));
       break;
     }

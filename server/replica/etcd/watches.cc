@@ -21,25 +21,16 @@ constexpr size_t kResponseRevisions = 1'000;
 constexpr size_t kResponseBytes = size_t{1} * 1024 * 1024;
 // Passing an event takes about as long as writing so many bytes.
 constexpr size_t kEventWorkBytes = 32;
+// Making one more response takes about as long as writing so many bytes.
+constexpr size_t kResponseWorkBytes = 256;
 constexpr etcd::Refusal kTooManyWatches{etcd::kResourceExhausted, "too many watches"};
 constexpr etcd::Refusal kWatchesNeedMemory{etcd::kResourceExhausted,
                                            "too many watches for the memory limit of this server"};
 
-// A watch with a bucket of its own: three nodes of maps, its range, and the prefix.
+// A watch with a feed of its own: four nodes of maps, its range, and the prefix.
 size_t memory_of_watch(const state::KeyRange& range) {
-  constexpr size_t kNodesBytes = 440;
+  constexpr size_t kNodesBytes = 600;
   return kNodesBytes + range.bytes() + range.common_prefix().size();
-}
-
-// An event as a field of a WatchResponse, so that it is serialized once for all watches.
-void append_event(ClientBytes& response, const EtcdEvent& event, bool with_past) {
-  constexpr int kEventsTag = etcd::WatchResponse::kEventsFieldNumber << 3 | 2;
-  response.own += static_cast<char>(kEventsTag);
-  size_t length = event.bytes.size() + (with_past ? event.past.size() : 0);
-  for (; length >= 0x80; length >>= 7) response.own += static_cast<char>((length & 0x7f) | 0x80);
-  response.own += static_cast<char>(length);
-  event.bytes.append_to(response);
-  if (with_past) event.past.append_to(response);
 }
 
 }  // namespace
@@ -50,6 +41,7 @@ void EtcdWatches::message(const EtcdStream& stream, const etcd::WatchRequest& re
     case etcd::WatchRequest::kCancelRequest: {
       const WatchId id{stream, request.cancel_request().watch_id()};
       if (!watches_.contains(id)) return;
+      flush(stream.connection);
       erase(id);
       etcd::WatchResponse response;
       response.set_watch_id(id.number);
@@ -89,7 +81,7 @@ void EtcdWatches::cancel_as_compacted(const WatchId& id, Zxid oldest) {
 // of a watch that is over. -1: it is taken.
 int64_t EtcdWatches::number_for(const EtcdStream& stream, int64_t asked) {
   if (asked != 0) return watches_.contains({stream, asked}) ? -1 : asked;
-  int64_t& next = next_numbers_[stream];
+  int64_t& next = streams_[stream].next_number;
   while (watches_.contains({stream, next})) ++next;
   return next++;
 }
@@ -98,23 +90,23 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
   // No key at all means from the first one on.
   const std::string_view key =
       request.key().empty() ? std::string_view("\0", 1) : std::string_view(request.key());
-  Watch watch{.range = state::KeyRange(key, request.range_end()), .from = {}};
+  WatchSubject subject{.range = state::KeyRange(key, request.range_end())};
   // The texts are etcd's, and a refused watch takes no id.
   if (request.start_revision() < 0) return refuse(stream, etcd::kCompacted.status().text);
-  if (watch.range.is_empty()) return refuse(stream, "mvcc: watcher range is empty");
+  if (subject.range.is_empty()) return refuse(stream, "mvcc: watcher range is empty");
   if (request.watch_id() < 0) return refuse(stream, "etcdserver: a watch id cannot be negative");
   if (const auto why = why_too_many(stream.connection)) return refuse(stream, why->status().text);
   const WatchId id{stream, number_for(stream, request.watch_id())};
   if (id.number < 0) return refuse(stream, "mvcc: duplicate watch ID provided on the WatchStream");
   const int64_t revision = state::revision_of(state_).value();
   const Zxid asked(request.start_revision());
-  watch.from = asked > Zxid(0) ? asked : Zxid(revision + 1);
+  Watch watch{.from = asked > Zxid(0) ? asked : Zxid(revision + 1)};
   for (const int filter : request.filters()) {
-    if (filter == etcd::WatchCreateRequest::NOPUT) watch.wants_puts = false;
-    if (filter == etcd::WatchCreateRequest::NODELETE) watch.wants_deletions = false;
+    if (filter == etcd::WatchCreateRequest::NOPUT) subject.wants_puts = false;
+    if (filter == etcd::WatchCreateRequest::NODELETE) subject.wants_deletions = false;
   }
   watch.wants_progress = request.progress_notify();
-  watch.wants_past = request.prev_kv();
+  watch.needs_every_event = subject.wants_past = request.prev_kv();
   watch.wants_fragments = request.fragment();
 
   etcd::WatchResponse created;
@@ -128,13 +120,13 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
     return cancel_as_compacted(id, floor);
   }
   if (MUTANT(EtcdWatchSkips)) watch.from = std::max(watch.from, Zxid(revision + 1));
-  start(id, std::move(watch));
+  start(id, std::move(subject), std::move(watch));
 }
 
 std::optional<etcd::Refusal> EtcdWatches::observe(const EtcdStream& stream, state::KeyRange range,
                                                   Zxid from) {
   if (const auto why = why_too_many(stream.connection)) return why;
-  start({stream, 0}, {.range = std::move(range), .from = from, .is_observer = true});
+  start({stream, 0}, {.range = std::move(range), .is_observer = true}, {.from = from});
   return std::nullopt;
 }
 
@@ -149,84 +141,165 @@ std::optional<etcd::Refusal> EtcdWatches::why_too_many(ConnectionId id) const {
   return std::nullopt;
 }
 
-void EtcdWatches::start(const WatchId& id, Watch watch) {
-  const size_t bytes = memory_of_watch(watch.range);
+void EtcdWatches::start(const WatchId& id, WatchSubject subject, Watch watch) {
+  const size_t bytes = memory_of_watch(subject.range);
   Held& held = counts_[id.stream.connection];
   ++held.watches;
   held.bytes += bytes;
   memory_bytes_ += bytes;
-  // Most have missed little, and do not wait for those that have the tree searched.
   Watch& added = watches_.emplace(id, std::move(watch)).first->second;
-  if (added.from > history_.after()) tell_of_history(id, added);
-  if (added.is_behind) behind_.push_back(id);
+  feeds_.attach(id, std::move(subject), added.cursor);
+  // Most have missed little, and do not wait for those that have the tree searched.
+  const bool has_room = !streams_[id.stream].is_congested && answers_.bytes() < lag_bytes_max() / 4;
+  if (added.from > history_.after() && (has_room || added.from > state_.changed)) {
+    tell_of_history(id, added);
+  }
+  if (!added.cursor.is_live()) behind_.push_back(id);
 }
 
-// ---- by prefix -------------------------------------------------------------------------------
+// ---- live watches ----------------------------------------------------------------------------
 
-void EtcdWatches::add_to_bucket(const WatchId& id, const Watch& watch) {
-  const auto [bucket, is_new] = by_prefix_.try_emplace(std::string(watch.range.common_prefix()));
-  if (is_new) ++prefix_lengths_[bucket->first.size()];
-  (watch.range.is_single() ? bucket->second.of_key : bucket->second.of_ranges).emplace(id, &watch);
+void EtcdWatches::deliver() {
+  flushed_bytes_.clear();
+  if (!has_work()) return;
+  for (size_t bytes = 0; bytes < config_.delivery_budget && !ready_.empty();) {
+    served_ = next_ready();
+    bytes += limits::kDeliveryCostBytes + serve(served_, config_.delivery_budget - bytes);
+  }
+  catch_up();
+  if (!has_work()) tell_awaited_progress();
 }
 
-void EtcdWatches::remove_from_bucket(const WatchId& id, const Watch& watch) {
-  const std::string_view prefix = watch.range.common_prefix();
-  const auto found = by_prefix_.find(prefix);
-  Bucket& bucket = found->second;
-  (watch.range.is_single() ? bucket.of_key : bucket.of_ranges).erase(id);
-  if (!bucket.of_key.empty() || !bucket.of_ranges.empty()) return;
-  by_prefix_.erase(found);
-  if (--prefix_lengths_.at(prefix.size()) == 0) prefix_lengths_.erase(prefix.size());
-}
-
-template <class Visit>
-void EtcdWatches::for_each_watch_of(std::string_view key, Visit visit) const {
-  for (const auto& [length, buckets] : prefix_lengths_) {
-    if (length > key.size()) return;
-    state_.work.add_item(length);
-    const auto found = by_prefix_.find(key.substr(0, length));
-    if (found == by_prefix_.end()) continue;
-    const auto visit_all = [&](const std::map<WatchId, const Watch*>& watches) {
-      for (const auto& [id, watch] : watches) {
-        state_.work.add(1);
-        if (watch->range.contains(key)) visit(id, *watch);
-      }
-    };
-    if (length == key.size()) visit_all(found->second.of_key);
-    visit_all(found->second.of_ranges);
+void EtcdWatches::flush(ConnectionId id) {
+  const size_t budget_bytes = lag_bytes_max() / 4;
+  for (auto next = ready_.lower_bound({id, 0}); next != ready_.end() && next->connection == id;) {
+    size_t& flushed = flushed_bytes_[id];
+    if (flushed >= budget_bytes) return;
+    const size_t bytes = serve(*next++, budget_bytes - flushed);
+    flushed += bytes;
+    state_.work.add_item(bytes);
   }
 }
 
-bool EtcdWatches::wants_past_of(std::string_view key) const {
-  bool is_wanted = false;
-  for_each_watch_of(
-      key, [&](const WatchId& /*id*/, const Watch& watch) { is_wanted |= watch.wants_past; });
-  return is_wanted;
+EtcdStream EtcdWatches::next_ready() const {
+  const auto next = ready_.upper_bound(served_);
+  return next == ready_.end() ? *ready_.begin() : *next;
 }
 
-// ---- what was missed -------------------------------------------------------------------------
+size_t EtcdWatches::serve(EtcdStream stream, size_t budget_bytes) {
+  std::list<int64_t>& due = streams_.at(stream).due;
+  size_t bytes = 0;
+  for (; bytes < budget_bytes && !due.empty(); due.pop_front()) {
+    const auto found = watches_.find({stream, due.front()});
+    if (found == watches_.end()) continue;
+    bytes += kResponseWorkBytes + tell_of_feed(found->first, found->second);
+    if (found->second.cursor.next() != nullptr) due.push_back(due.front());
+  }
+  if (due.empty()) ready_.erase(stream);
+  return bytes;
+}
+
+size_t EtcdWatches::tell_of_feed(const WatchId& id, Watch& watch) {
+  Response response;
+  size_t bytes = 0;
+  Zxid last;
+  const state::Acl* permitted = nullptr;
+  for (; const WatchFeeds::Chunk* const chunk = watch.cursor.next(); feeds_.advance(watch.cursor)) {
+    if (std::exchange(last, chunk->zxid) != chunk->zxid && bytes >= limits::kEtcdStreamUnsentBytes)
+      break;
+    bytes += chunk->events.size();
+    if (chunk->zxid < watch.from) continue;
+    if (chunk->acl.get() != permitted && !may_see(id, chunk->acl.get())) continue;
+    permitted = chunk->acl.get();
+    make_room(id, watch, chunk->zxid, chunk->events.size(), response);
+    response.events.append(chunk->events);
+    events_sent_ += chunk->count;
+  }
+  send(id, response);
+  return bytes;
+}
+
+// ---- slow readers ----------------------------------------------------------------------------
+
+void EtcdWatches::congested(const EtcdStream& stream) {
+  const auto found = streams_.find(stream);
+  if (found != streams_.end()) found->second.is_congested = true;
+  ready_.erase(stream);
+}
+
+void EtcdWatches::drained(const EtcdStream& stream) {
+  const auto found = streams_.find(stream);
+  if (found == streams_.end()) return;
+  Stream& resumed = found->second;
+  resumed.is_congested = false;
+  if (!resumed.due.empty()) ready_.insert(stream);
+  for (const int64_t number : std::exchange(resumed.parked, {}))
+    behind_.push_back({stream, number});
+}
+
+size_t EtcdWatches::lag_bytes_max() const {
+  return std::min(limits::kEtcdWatchLagBytes, config_.max_unsent_bytes);
+}
+
+// Both terms are upper bounds: feeds share long values, and ranges have shared bytes too.
+size_t EtcdWatches::queued_bytes() const {
+  return std::min(feeds_.queued_bytes(), feeds_.memory_bytes() + shared_bytes());
+}
+
+bool EtcdWatches::is_delivery_behind() const {
+  if (ready_.empty()) return false;
+  if (queued_bytes() > config_.max_unsent_bytes_total / 4) return true;
+  const EtcdStream stream = next_ready();
+  const auto watch = watches_.find({stream, streams_.at(stream).due.front()});
+  return watch != watches_.end() && watch->second.cursor.lag_bytes() > lag_bytes_max() / 4;
+}
+
+// Each search frees more than is needed, so that the next entry does not search again.
+void EtcdWatches::suspend_slowest() {
+  size_t lag_max = lag_bytes_max() - lag_bytes_max() / 16;
+  do {
+    state_.work.add(watches_.size() / 16);
+    for (auto& [id, watch] : watches_) {
+      if (watch.cursor.lag_bytes() <= lag_max) continue;
+      watch.from = std::max(watch.from, watch.cursor.next()->zxid);
+      watch.needs_every_event = true;
+      feeds_.suspend(watch.cursor);
+      behind_.push_back(id);
+    }
+    lag_max /= 2;
+  } while (queued_bytes() > config_.max_unsent_bytes_total / 3);
+}
+
+// ---- watches that are behind -----------------------------------------------------------------
 
 void EtcdWatches::catch_up() {
   const size_t before = answers_.bytes();
   while (!behind_.empty() && answers_.bytes() - before < limits::kTurnWorkBytes) {
     const WatchId id = behind_.front();
     const auto found = watches_.find(id);
-    if (found == watches_.end() || !found->second.is_behind) {
+    if (found == watches_.end() || found->second.cursor.is_live()) {
       behind_.pop_front();
-    } else if (found->second.missed || found->second.from <= history_.after()) {
-      tell_of_state(id, found->second);
+      continue;
+    }
+    Watch& watch = found->second;
+    // The result of a search of the state is large, so only one watch may hold one.
+    if (Stream& stream = streams_.at(id.stream); stream.is_congested && !watch.missed) {
+      watch.needs_every_event |= watch.from > history_.after();
+      stream.parked.push_back(id.number);
+      behind_.pop_front();
+    } else if (watch.missed || watch.from <= history_.after()) {
+      tell_of_state(id, watch);
     } else {
-      tell_of_history(id, found->second);
+      tell_of_history(id, watch);
     }
   }
-  if (behind_.empty()) tell_awaited_progress();
 }
 
 void EtcdWatches::tell_of_history(const WatchId& id, Watch& watch) {
   Response response;
   auto event = history_.first_after(Zxid(watch.from.value() - 1));
   for (; event != history_.end() && !response.ends_before(event->zxid); ++event) {
-    if (watch.range.contains(event->key)) add(id, watch, *event, response);
+    if (watch.subject().range.contains(event->key)) add(id, watch, *event, response);
     answers_.count_work(kEventWorkBytes);
   }
   send(id, response);
@@ -234,21 +307,20 @@ void EtcdWatches::tell_of_history(const WatchId& id, Watch& watch) {
     watch.from = event->zxid;
     return;
   }
-  watch.is_behind = false;
-  add_to_bucket(id, watch);
+  WatchFeeds::start(watch.cursor);
 }
 
 void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
   if (!watch.missed) {
-    watch.missed =
-        std::make_unique<state::MissedChanges>(state_, watch.range, watch.from, history_.after());
+    watch.missed = std::make_unique<state::MissedChanges>(state_, watch.subject().range, watch.from,
+                                                          history_.after());
   }
   const state::MissedChanges& missed = *watch.missed;
   if (missed.is_searching()) {
     return answers_.count_work(watch.missed->search(limits::kTurnWorkBytes));
   }
   const auto cancel = [&](Zxid oldest) {
-    if (watch.is_observer) {
+    if (watch.subject().is_observer) {
       observed_.push_back({.stream = id.stream});
     } else {
       cancel_as_compacted(id, oldest);
@@ -258,7 +330,7 @@ void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
   // The history moves on during the search, so its start is read only now.
   const Zxid last =
       MUTANT(EtcdHistoryIgnored) ? missed.until() : std::min(missed.until(), history_.after());
-  if (watch.wants_past && !MUTANT(EtcdGapUnreported)) {
+  if (watch.needs_every_event && !MUTANT(EtcdGapUnreported)) {
     const Zxid oldest = std::max(Zxid(history_.after().value() + 1), state::rewind_floor(state_));
     if (!tell_creations(id, watch, last)) return cancel(oldest);
   } else if (missed.compacted()) {
@@ -305,7 +377,7 @@ bool EtcdWatches::tell_creations(const WatchId& id, Watch& watch, Zxid last) {
     answers_.count_work(kEventWorkBytes);
     const state::MissedChanges::Change& change = missed.front();
     if (change.is_deletion && may_see(id, &change.acl)) return false;
-    if (change.is_deletion || !watch.wants_puts) continue;
+    if (change.is_deletion || !watch.subject().wants_puts) continue;
     const state::NodeSlot slot = state::find_key(state_, change.key);
     if (slot == state::kNoNode) return false;
     const state::NodeFields fields = state_.tree.fields(slot);
@@ -327,22 +399,26 @@ bool EtcdWatches::tell_creations(const WatchId& id, Watch& watch, Zxid last) {
 bool EtcdWatches::has_overwritten_gap(const WatchId& id, const Watch& watch, Zxid last) {
   const auto first = history_.first_after(last);
   answers_.count_work(static_cast<size_t>(history_.end() - first) * kEventWorkBytes);
-  return watch.wants_puts && std::any_of(first, history_.end(), [&](const EtcdEvent& event) {
+  return watch.subject().wants_puts &&
+         std::any_of(first, history_.end(), [&](const EtcdEvent& event) {
            return event.past_zxid >= watch.from && event.past_zxid <= last &&
-                  watch.range.contains(event.key) && may_see(id, event.acl);
+                  watch.subject().range.contains(event.key) && may_see(id, event.acl);
          });
 }
 
-// It begins behind the present: told of progress, its client would go back to this revision.
-bool EtcdWatches::is_ahead(const Watch& watch) const {
-  return watch.from.value() - 1 > state::revision_of(state_).value();
+// A watch that starts in the future is not current: a progress notification would take its client
+// back to this revision.
+bool EtcdWatches::is_current(const Watch& watch) const {
+  return watch.cursor.is_live() && watch.cursor.next() == nullptr &&
+         watch.from.value() - 1 <= state::revision_of(state_).value();
 }
 
 // The response promises that every watch of the stream has all events up to its revision.
 bool EtcdWatches::tell_progress(const EtcdStream& stream) {
+  flush(stream.connection);
   for (auto one = watches_.lower_bound({stream, 0});
        one != watches_.end() && one->first.stream == stream; ++one) {
-    if (one->second.is_behind || is_ahead(one->second)) return false;
+    if (!is_current(one->second)) return false;
   }
   etcd::WatchResponse response;
   response.set_watch_id(-1);
@@ -357,12 +433,6 @@ void EtcdWatches::tell_awaited_progress() {
 
 // ---- telling ---------------------------------------------------------------------------------
 
-bool EtcdWatches::wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const {
-  if (event.zxid < watch.from) return false;
-  if (event.is_deletion ? !watch.wants_deletions : !watch.wants_puts) return false;
-  return may_see(id, event.acl);
-}
-
 bool EtcdWatches::may_see(const WatchId& id, const state::Acl* acl) const {
   if (acl == nullptr || config_.skip_acl) return true;
   const Connection* const connection = connections_.find(id.stream.connection);
@@ -375,7 +445,7 @@ bool EtcdWatches::Response::ends_before(Zxid next) const {
 
 void EtcdWatches::add(const WatchId& id, const Watch& watch, const EtcdEvent& event,
                       Response& response) {
-  if (watch.is_observer && event.zxid >= watch.from) {
+  if (watch.subject().is_observer && event.zxid >= watch.from) {
     // An observer that may not see a change reads again and is denied, rather than keep a leader
     // that is gone.
     observed_.push_back(may_see(id, event.acl) ? Observed{id.stream, event.zxid, event.key,
@@ -383,15 +453,20 @@ void EtcdWatches::add(const WatchId& id, const Watch& watch, const EtcdEvent& ev
                                                : Observed{.stream = id.stream});
     return;
   }
-  if (!wants(id, watch, event)) return;
-  const size_t bytes = event.bytes.size() + (watch.wants_past ? event.past.size() : 0);
-  if (watch.wants_fragments && response.events.size() + bytes > kResponseBytes) {
-    send(id, response, event.zxid == response.last);
-  }
-  append_event(response.events, event, watch.wants_past);
+  if (event.zxid < watch.from || !watch.subject().passes_filters(event) || !may_see(id, event.acl))
+    return;
+  make_room(id, watch, event.zxid, watch.subject().size_of(event), response);
+  watch.subject().encode(event, response.events);
   ++events_sent_;
+}
+
+void EtcdWatches::make_room(const WatchId& id, const Watch& watch, Zxid zxid, size_t bytes,
+                            Response& response) {
+  if (watch.wants_fragments && response.events.size() + bytes > kResponseBytes) {
+    send(id, response, zxid == response.last);
+  }
   response.bytes += bytes;
-  if (std::exchange(response.last, event.zxid) != event.zxid) ++response.revisions;
+  if (std::exchange(response.last, zxid) != zxid) ++response.revisions;
 }
 
 // Its header says up to where the watch has been told everything.
@@ -410,25 +485,31 @@ void EtcdWatches::applied(const state::Effects& effects) {
   // An entry that the history cannot hold only concerns the watches of its keys.
   const bool is_remembered = EtcdHistory::can_hold(effects);
   if (!is_remembered) history_.begin(state_.changed);
-  if (!is_remembered && by_prefix_.empty()) return;
-  std::map<WatchId, Response> told;
+  if (!is_remembered && feeds_.empty()) return;
   const auto tell = [&](state::KeyChange&& change) {
     EtcdEvent event = event_of(state_, effects, std::move(change));
     state_.work.add_item(event.bytes.size() + event.past.size());
     const auto share = [&](std::string bytes) { return answers_.share(std::move(bytes)); };
     event.bytes.share(share);
     event.past.share(share);
-    for_each_watch_of(
-        event.key, [&](const WatchId& id, const Watch& watch) { add(id, watch, event, told[id]); });
+    const auto wake = [&](const WatchId& id, const WatchSubject& subject) {
+      if (subject.is_observer) {
+        Response unused;
+        return add(id, watches_.at(id), event, unused);
+      }
+      Stream& stream = streams_.at(id.stream);
+      if (stream.due.empty() && !stream.is_congested) ready_.insert(id.stream);
+      stream.due.push_back(id.number);
+    };
+    const size_t lag_bytes = feeds_.publish(event, std::cref(wake));
+    if (lag_bytes > lag_bytes_max() || queued_bytes() > config_.max_unsent_bytes_total / 2)
+      suspend_slowest();
     history_.add(std::move(event));
   };
   // Only the changes of a closed session have to be sorted.
   std::vector<state::KeyChange> unsorted;
   const auto visit = [&](state::KeyChange&& change) {
-    bool is_needed = is_remembered;
-    if (!is_needed)
-      for_each_watch_of(change.key, [&](const WatchId&, const Watch&) { is_needed = true; });
-    if (!is_needed) return true;
+    if (!is_remembered && !feeds_.is_watched(change.key)) return true;
     if (effects.closed_session == SessionId{}) {
       tell(std::move(change));
     } else {
@@ -439,16 +520,12 @@ void EtcdWatches::applied(const state::Effects& effects) {
   state::for_each_key_change(state_, effects, std::cref(visit));
   state::sort_key_changes(state_, effects, unsorted);
   for (state::KeyChange& change : unsorted) tell(std::move(change));
-  for (auto& [id, response] : told) {
-    state_.work.add_item(response.events.own.size());
-    send(id, response);
-  }
 }
 
 void EtcdWatches::erase(WatchId id) {
   const auto found = watches_.find(id);
-  if (!found->second.is_behind) remove_from_bucket(id, found->second);
-  const size_t bytes = memory_of_watch(found->second.range);
+  const size_t bytes = memory_of_watch(found->second.subject().range);
+  feeds_.detach(id, found->second.cursor);
   watches_.erase(found);
   memory_bytes_ -= bytes;
   Held& held = counts_[id.stream.connection];
@@ -457,7 +534,8 @@ void EtcdWatches::erase(WatchId id) {
 }
 
 void EtcdWatches::remove(const EtcdStream& stream) {
-  next_numbers_.erase(stream);
+  streams_.erase(stream);
+  ready_.erase(stream);
   awaiting_progress_.erase(stream);
   while (true) {
     const auto first = watches_.lower_bound({stream, std::numeric_limits<int64_t>::min()});
@@ -476,7 +554,8 @@ void EtcdWatches::tick(Moment now) {
 }
 
 void EtcdWatches::notify_of_progress(const WatchId& id, const Watch& watch) {
-  if (watch.is_behind || watch.is_observer || is_ahead(watch)) return;
+  flush(id.stream.connection);
+  if (watch.subject().is_observer || !is_current(watch)) return;
   etcd::WatchResponse response;
   response.set_watch_id(id.number);
   answers_.tell(id.stream, std::move(response));
@@ -489,7 +568,7 @@ void EtcdWatches::prepare_stop() {
   const Zxid listed_after = state::deletions_listed_after(state_);
   for (const auto& [id, watch] : watches_) {
     const Zxid created(watch.from.value() - 1);
-    if (watch.wants_past || created <= listed_after) notify_of_progress(id, watch);
+    if (watch.subject().wants_past || created <= listed_after) notify_of_progress(id, watch);
   }
 }
 

@@ -1,22 +1,24 @@
-// Watches of etcd's API. A stream has any number of them. Pure; one thread.
+// The watches of etcd clients. A stream has any number of watches. Pure; one thread.
 //
-// A client resumes each watch from the revision after the last one that it saw, which may be weeks
-// ago for a quiet key, or before this server started. Changes before the history are derived from
-// the state (state/etcd/missed.h), and later ones come from the history. The state lacks previous
-// values, so a watch with `prev_kv` is "compacted" unless it has missed only creations there. A
-// resumed watch catches up in turns with all other work, and only then gets changes as they come.
+// A *live* watch reads its events from a feed (watch_feeds.h). Applying an entry only fills the
+// feeds. The streams then take turns to be sent their events, and a congested stream is left out.
+//
+// A watch that starts in the past is *behind*, and becomes live when it has caught up. It reads
+// from the history, and before that from the state (state/etcd/missed.h), because the last event of
+// a quiet key may be weeks old. The state has only the latest values. A watch that needs every
+// event is therefore "compacted", unless it has missed only creations there. Those are the watches
+// with `prev_kv`, and the watches that are behind because their client reads slowly.
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -28,6 +30,7 @@
 #include "server/replica/etcd/answers.h"
 #include "server/replica/etcd/calls.h"
 #include "server/replica/etcd/history.h"
+#include "server/replica/etcd/watch_feeds.h"
 #include "server/state/etcd/keys.h"
 #include "server/state/etcd/missed.h"
 #include "server/state/evaluate.h"
@@ -44,10 +47,18 @@ class EtcdWatches {
     history_.begin(Zxid(INT64_MAX));  // no revision is covered until `begin` is called
   }
 
-  // There are clients of etcd: changes are remembered from now on.
+  // Starts the history at the current revision.
   void begin() { history_.begin(state_.changed); }
 
+  // ---- streams -------------------------------------------------------------------------------
   void message(const EtcdStream& stream, const etcd::WatchRequest& request);
+  // The client is slow to read this stream, so its watches wait until `drained`.
+  void congested(const EtcdStream& stream);
+  void drained(const EtcdStream& stream);
+  // Removes all watches of a stream.
+  void remove(const EtcdStream& stream);
+
+  // ---- Observe calls -------------------------------------------------------------------------
   // An event of the internal watch of an Observe call. An empty key means that events are missing,
   // so the call must read the leader again.
   struct Observed {
@@ -57,36 +68,40 @@ class EtcdWatches {
     bool is_deletion = false;
     ToldBytes bytes = {};
   };
-  // Begins such a watch, unless the connection has too many.
+  // Starts the internal watch of an Observe call, unless the connection has too many watches.
   [[nodiscard]] std::optional<etcd::Refusal> observe(const EtcdStream& stream,
                                                      state::KeyRange range, Zxid from);
   [[nodiscard]] bool has_observed() const { return !observed_.empty(); }
   [[nodiscard]] std::vector<Observed> take_observed() { return std::exchange(observed_, {}); }
-  // The stream is over.
-  void remove(const EtcdStream& stream);
-  // An entry has been evaluated.
+
+  // ---- events --------------------------------------------------------------------------------
+  // Adds the events of an evaluated entry to the history and to the feeds.
   void applied(const state::Effects& effects);
-  // Whether a watch that hears of changes as they come wants the old values of this key.
-  [[nodiscard]] bool wants_past_of(std::string_view key) const;
-  // Tells watches that began in the past what they have missed: about a turn's work.
-  void catch_up();
-  [[nodiscard]] bool are_behind() const { return !behind_.empty(); }
+  // Whether a live watch wants the previous values of this key.
+  [[nodiscard]] bool wants_past_of(std::string_view key) const { return feeds_.wants_past_of(key); }
+  // Sends about one turn's share of the events that watches are waiting for.
+  void deliver();
+  // Sends the queued events of a connection now, so that they precede its next response. Like
+  // HTTP/2 itself, this lets the response overtake a congested stream or megabytes of events.
+  void flush(ConnectionId id);
+  // Whether `deliver` has work left for the next turn.
+  [[nodiscard]] bool has_work() const { return !behind_.empty() || !ready_.empty(); }
+  // Whether this server is so far behind with delivering events that it must apply no more entries.
+  // Congested streams are not waited for.
+  [[nodiscard]] bool is_delivery_behind() const;
+  // Sends the progress notifications that are due.
   void tick(Moment now);
   // Sends a progress notification to each watch that a restarted member could cancel as compacted,
   // although it has missed nothing. Its client then resumes from the present revision.
   void prepare_stop();
 
-  struct WatchId {
-    EtcdStream stream;
-    int64_t number = 0;
-    auto operator<=>(const WatchId&) const = default;
-  };
+  // ---- monitoring ----------------------------------------------------------------------------
   // Advances `id` to the next watch, and returns its keys. Returns null after the last watch.
-  [[nodiscard]] const state::KeyRange* next(WatchId& id) const {
+  [[nodiscard]] const state::KeyRange* next(EtcdWatchId& id) const {
     const auto found = watches_.upper_bound(id);
     if (found == watches_.end()) return nullptr;
     id = found->first;
-    return &found->second.range;
+    return &found->second.subject().range;
   }
   [[nodiscard]] uint64_t count() const { return watches_.size(); }
   [[nodiscard]] uint64_t events_sent() const { return events_sent_; }
@@ -94,74 +109,86 @@ class EtcdWatches {
     const auto found = counts_.find(id);
     return found == counts_.end() ? 0 : found->second.watches;
   }
-  // Allocated for all watches, approximately.
-  [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
   [[nodiscard]] const EtcdHistory& history() const { return history_; }
-  // Of what several clients are told, and some have yet to be sent; each counted once.
+  // Returns the approximate memory of the watches themselves.
+  [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
+  // Returns the memory of the queued events, without their long values.
+  [[nodiscard]] size_t queued_memory_bytes() const { return feeds_.memory_bytes(); }
+  // Returns the memory of the long values and responses that only clients are still holding.
   [[nodiscard]] size_t shared_bytes() const {
     return answers_.shared_bytes() - history_.shared_bytes();
   }
 
  private:
+  using WatchId = EtcdWatchId;
   struct Watch {
-    state::KeyRange range;
-    Zxid from;  // the first revision that it wants
-    bool wants_puts = true;
-    bool wants_deletions = true;
+    Zxid from;  // the watch wants no earlier revision
     bool wants_progress = false;
-    bool wants_past = false;
     bool wants_fragments = false;
-    bool is_observer = false;  // its events go into `observed_`
-    bool is_behind = true;
-    std::unique_ptr<state::MissedChanges> missed = {};  // while the history is too short for it
+    bool needs_every_event = false;
+    WatchFeeds::Cursor cursor = {};
+    std::unique_ptr<state::MissedChanges> missed = {};  // set while the watch reads from the state
+
+    [[nodiscard]] const WatchSubject& subject() const { return cursor.subject(); }
   };
-  // Events on their way to a watch. Those of one revision belong into one response.
+  // The lists hold numbers of watches, some of which may have ended.
+  struct Stream {
+    int64_t next_number = 0;
+    bool is_congested = false;
+    std::list<int64_t> due;       // live watches with queued events
+    std::vector<int64_t> parked;  // watches that are behind, while the stream is congested
+  };
+  // A response that is being built. The events of one revision belong into one response.
   struct Response {
     ClientBytes events;
     Zxid last;
     size_t revisions = 0;
-    size_t bytes = 0;  // with those of fragments that have left
+    size_t bytes = 0;  // includes the fragments that have been sent
     [[nodiscard]] bool ends_before(Zxid next) const;
   };
-
-  // The watches whose keys all begin with the same prefix.
-  struct Bucket {
-    std::map<WatchId, const Watch*> of_key;  // which is that prefix
-    std::map<WatchId, const Watch*> of_ranges;
-  };
-  struct PrefixHash {
-    using is_transparent = void;
-    size_t operator()(std::string_view prefix) const {
-      return std::hash<std::string_view>()(prefix);
-    }
+  struct Held {
+    uint32_t watches = 0;
+    size_t bytes = 0;
   };
 
-  void add_to_bucket(const WatchId& id, const Watch& watch);
-  void remove_from_bucket(const WatchId& id, const Watch& watch);
-  // Calls visit(id, watch) for each watch of this key that is not behind.
-  template <class Visit>
-  void for_each_watch_of(std::string_view key, Visit visit) const;
   void create(const EtcdStream& stream, const etcd::WatchCreateRequest& request);
   [[nodiscard]] std::optional<etcd::Refusal> why_too_many(ConnectionId id) const;
-  void start(const WatchId& id, Watch watch);
+  void start(const WatchId& id, WatchSubject subject, Watch watch);
   void refuse(const EtcdStream& stream, std::string why);
   void cancel_as_compacted(const WatchId& id, Zxid oldest);
   [[nodiscard]] int64_t number_for(const EtcdStream& stream, int64_t asked);
-  // Each makes one response at most.
+  void erase(WatchId id);  // takes a copy, because callers pass the key that is erased
+
+  [[nodiscard]] EtcdStream next_ready() const;
+  // Sends queued events of a ready stream up to about this budget, and returns the budget used.
+  size_t serve(EtcdStream stream, size_t budget_bytes);
+  // Sends at most one response with queued events, and returns the size of the events passed.
+  size_t tell_of_feed(const WatchId& id, Watch& watch);
+  [[nodiscard]] size_t lag_bytes_max() const;
+  [[nodiscard]] size_t queued_bytes() const;
+  // Frees the queued events of the slowest watches, which are then behind.
+  void suspend_slowest();
+
+  void catch_up();
+  // Sends at most one response from the history.
   void tell_of_history(const WatchId& id, Watch& watch);
+  // Searches the state for a turn, or sends at most one response from it.
   void tell_of_state(const WatchId& id, Watch& watch);
   // Sends one response with changes up to `last`, and returns false if more remain.
   [[nodiscard]] bool tell_latest_values(const WatchId& id, Watch& watch, Zxid last);
   // Sends all changes up to `last`, or sends nothing and returns false if some are incomplete.
   [[nodiscard]] bool tell_creations(const WatchId& id, Watch& watch, Zxid last);
   [[nodiscard]] bool has_overwritten_gap(const WatchId& id, const Watch& watch, Zxid last);
+
   [[nodiscard]] bool may_see(const WatchId& id, const state::Acl* acl) const;
-  [[nodiscard]] bool is_ahead(const Watch& watch) const;
-  void erase(WatchId id);  // a copy: callers name it by the key that goes
-  [[nodiscard]] bool wants(const WatchId& id, const Watch& watch, const EtcdEvent& event) const;
   void add(const WatchId& id, const Watch& watch, const EtcdEvent& event, Response& response);
+  // Prepares the response for so many bytes of this revision, which may end a fragment.
+  void make_room(const WatchId& id, const Watch& watch, Zxid zxid, size_t bytes,
+                 Response& response);
   void send(const WatchId& id, Response& response, bool is_fragment = false);
-  // False: not yet, because a watch of the stream is behind or starts in the future.
+
+  [[nodiscard]] bool is_current(const Watch& watch) const;
+  // Answers a progress request. Returns false instead if a watch of the stream is not current.
   [[nodiscard]] bool tell_progress(const EtcdStream& stream);
   void tell_awaited_progress();
   void notify_of_progress(const WatchId& id, const Watch& watch);
@@ -171,23 +198,19 @@ class EtcdWatches {
   const ConnectionTable& connections_;
   EtcdAnswers& answers_;
   EtcdHistory history_;
+  WatchFeeds feeds_{state_.work};
   std::map<WatchId, Watch> watches_;
+  std::map<EtcdStream, Stream> streams_;
+  std::set<EtcdStream> ready_;  // streams that have due watches and are not congested
+  EtcdStream served_;           // the stream that had the last turn
+  std::map<ConnectionId, size_t> flushed_bytes_;  // since the last `deliver`
+  std::deque<WatchId> behind_;                    // some of these watches may have ended
   std::vector<Observed> observed_;
-  std::deque<WatchId> behind_;  // some may be over
-  // The others. An event looks up one prefix of its key for each length that is in use.
-  std::unordered_map<std::string, Bucket, PrefixHash, std::equal_to<>>
-      by_prefix_;                            // never iterated
-  std::map<size_t, size_t> prefix_lengths_;  // with the number of buckets
-  struct Held {
-    uint32_t watches = 0;
-    size_t bytes = 0;
-  };
   std::map<ConnectionId, Held> counts_;
   size_t memory_bytes_ = 0;
   uint64_t events_sent_ = 0;
-  std::map<EtcdStream, int64_t> next_numbers_;
-  std::set<EtcdStream> awaiting_progress_;  // their requests could not be answered at once
-  int64_t progress_ms_ = 0;                 // when it was last told
+  std::set<EtcdStream> awaiting_progress_;  // streams with an unanswered progress request
+  int64_t progress_ms_ = 0;                 // when progress notifications were last sent
 };
 
 }  // namespace topod::replica

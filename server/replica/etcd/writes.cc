@@ -273,6 +273,7 @@ void EtcdWrites::answer_write(const entry::Entry& entry, const state::Effects& e
     return;
   }
   const EtcdStream stream = found->second.stream;
+  watches_.flush(stream.connection);
   const int64_t took_us = now_.monotonic_us - found->second.arrived_us;
   forget_write(found->first);
   EtcdCall& call = calls_.at(stream);
@@ -316,6 +317,7 @@ void EtcdWrites::answer_as_leader(const EtcdStream& stream, EtcdMethod method,
 
 void EtcdWrites::answer_locks() {
   for (auto& [stream, place] : locks_.take_decided()) {
+    watches_.flush(stream.connection);
     if (!place) {
       calls_.refuse(stream, place.error());
     } else if (calls_.at(stream).method == EtcdMethod::kCampaign) {

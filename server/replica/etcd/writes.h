@@ -26,8 +26,13 @@ namespace topod::replica {
 class EtcdWrites {
  public:
   EtcdWrites(const EtcdParts& parts, EtcdCallTable& calls, EtcdAnswers& answers, EtcdReads& reads,
-             const Moment& now)
-      : parts_(parts), calls_(calls), answers_(answers), reads_(reads), now_(now) {}
+             EtcdWatches& watches, const Moment& now)
+      : parts_(parts),
+        calls_(calls),
+        answers_(answers),
+        reads_(reads),
+        watches_(watches),
+        now_(now) {}
 
   // ---- requests, each named after its method -------------------------------------------------
   void put(const EtcdStream& stream, std::string_view bytes);
@@ -105,6 +110,7 @@ class EtcdWrites {
   EtcdCallTable& calls_;
   EtcdAnswers& answers_;
   EtcdReads& reads_;
+  EtcdWatches& watches_;
   const Moment& now_;
   EtcdLocks locks_{parts_.state, parts_.forwarding};
   MemoryReserve reserve_{parts_.config};

@@ -17,6 +17,10 @@ namespace topod::replica {
 
 namespace {
 
+// One unit of the work meter finds so many watchers, or queues an event for so many.
+constexpr size_t kFiredWatchesPerUnit = 512;
+constexpr size_t kQueuedEventsPerUnit = 16;
+
 // Requests that may change what those behind them are allowed to do, or end the connection. A
 // `reconfig` is answered some time after its evaluation, and answers keep their order.
 bool is_barrier(OpCode op) {
@@ -106,6 +110,7 @@ void Clients::closed(ConnectionId id) {
   outstanding_.requests -= connection->pending.size();
   outstanding_.bytes -= connection->pending_bytes;
   watches_.remove_connection(id);
+  replies_.events().clear(*connection);
   activity_.closed(*connection);
   for (const PendingRequest& request : connection->pending)
     waiting_syncs_.erase(request.sync_number);
@@ -140,7 +145,7 @@ void Clients::applied(const entry::Entry& entry, Zxid zxid, const state::Effects
   now_ = now;
   handler_.reserve().applied(state_, forwarding_.memory_space());
   const bool has_events = !effects.events.empty() && !watches_.empty();
-  if (has_events && !MUTANT(EventAfterReply)) send_events(zxid, effects);
+  if (has_events && !MUTANT(EventAfterReply)) queue_events(zxid, effects);
   if (entry.has_write()) {
     answer_write(entry, effects);
   } else if (entry.has_configuration()) {
@@ -163,7 +168,7 @@ void Clients::applied(const entry::Entry& entry, Zxid zxid, const state::Effects
     case entry::Entry::kConfirm: confirmed(Zxid(entry.confirm().zxid())); break;
     default: break;
   }
-  if (has_events && MUTANT(EventAfterReply)) send_events(zxid, effects);
+  if (has_events && MUTANT(EventAfterReply)) queue_events(zxid, effects);
 }
 
 void Clients::answer_write(const entry::Entry& entry, const state::Effects& effects) {
@@ -210,33 +215,45 @@ void Clients::confirmed(Zxid zxid) {
   }
 }
 
-void Clients::send_events(Zxid zxid, const state::Effects& effects) {
+void Clients::queue_events(Zxid zxid, const state::Effects& effects) {
+  EventQueues& queues = replies_.events();
   size_t bytes = 0;
   for (const state::TreeEvent& event : effects.events) {
     const std::string_view path = effects.path_of(event);
-    events_.clear();
-    watchers_.clear();
     watches_.fire(event.type, path, watchers_);
-    state_.work.add(1 + watchers_.size());
-    if (!watchers_.empty()) replies_.requests().add_event(event.type, watchers_.size());
+    state_.work.add(1 + watchers_.size() / kFiredWatchesPerUnit);
+    if (watchers_.empty()) continue;
+    replies_.requests().add_event(event.type, watchers_.size());
+    events_.clear();
+    state::append_notification(events_, zxid, event.type, path);
+    const state::Acl& acl = state_.checked_acl(event.acl);
+    const size_t bytes_for_all = events_.size() * watchers_.size();
+    if (bytes + bytes_for_all <= config_.max_event_bytes &&
+        queues.extend(events_, watchers_, acl)) {
+      bytes += bytes_for_all;
+      continue;
+    }
+    state_.work.add(watchers_.size() / kQueuedEventsPerUnit);
+    receivers_.clear();
     for (const ConnectionId id : watchers_) {
       Connection* connection = connections_.find(id);
       if (connection == nullptr || connection->phase != Connection::Phase::kLive) continue;
       // A client that may not read a znode gets no events about it (CVE-2024-23944). Its one-shot
       // watch is consumed all the same.
       if (!config_.skip_acl && !connection->is_super &&
-          !state::permits(state_.checked_acl(event.acl), kPermRead, connection->ids)) {
+          !state::permits(acl, kPermRead, connection->ids)) {
         continue;
       }
-      if (events_.empty()) state::append_notification(events_, zxid, event.type, path);
       bytes += events_.size();
       if (bytes > config_.max_event_bytes) {
+        queues.clear(*connection);
         connection->out.clear();
         replies_.close(*connection, CloseReason::kTooMuchUnsent);
         continue;
       }
-      replies_.send_event(*connection, events_);
+      receivers_.push_back(connection);
     }
+    queues.add(events_, receivers_, acl);
   }
 }
 

@@ -90,6 +90,7 @@ class Clients {
   // Adds this turn's bytes for clients, closed connections, SASL steps and audit events to
   // `output`.
   void collect(Output& output) {
+    replies_.deliver_events(connections_, config_.delivery_budget);
     replies_.collect(connections_, output.clients);
     logins_.collect(output.logins);
     for (AuditEvent& one : handler_.take_refusals()) output.audited.push_back(std::move(one));
@@ -105,6 +106,11 @@ class Clients {
   // ---- back-pressure and monitoring ---------------------------------------------------------
   [[nodiscard]] size_t outstanding_total() const { return outstanding_.requests; }
   [[nodiscard]] size_t outstanding_bytes() const { return outstanding_.bytes; }
+  // Whether this server is so far behind with delivering events that it must apply no more entries.
+  // Clients that read slowly do not cause this.
+  [[nodiscard]] bool is_delivery_behind() const {
+    return events().undelivered_bytes() > config_.max_unsent_bytes_total / 2;
+  }
   [[nodiscard]] const Connection* find(ConnectionId id) const { return connections_.find(id); }
   // Describes a session for the log line about its expiry.
   [[nodiscard]] ExpiredSession describe(const state::Session& session) const {
@@ -121,6 +127,7 @@ class Clients {
   [[nodiscard]] const LocalSessions& local_sessions() const { return sessions_.local(); }
   [[nodiscard]] size_t disconnected_sessions() const { return sessions_.disconnected(); }
   [[nodiscard]] const state::Watches& watches() const { return watches_; }
+  [[nodiscard]] const EventQueues& events() const { return replies_.events(); }
   [[nodiscard]] const state::LongAnswers& long_answers() const { return handler_.long_answers(); }
   [[nodiscard]] const ClientStats& stats() const { return replies_.stats(); }
   [[nodiscard]] const RequestStats& request_stats() const { return replies_.requests(); }
@@ -135,7 +142,7 @@ class Clients {
   }
   void answer_write(const entry::Entry& entry, const state::Effects& effects);
   void confirmed(Zxid zxid);
-  void send_events(Zxid zxid, const state::Effects& effects);
+  void queue_events(Zxid zxid, const state::Effects& effects);
 
   void request(Connection& connection, std::string_view bytes, Moment now);
   // How a request is served when it reaches the front of its connection's queue.
@@ -194,6 +201,7 @@ class Clients {
   entry::Entry entry_;
   std::string events_;
   std::vector<ConnectionId> watchers_;
+  std::vector<Connection*> receivers_;
 };
 
 }  // namespace topod::replica

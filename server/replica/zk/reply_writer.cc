@@ -2,6 +2,7 @@
 
 #include "proto/frame.h"
 #include "proto/jute.h"
+#include "proto/limits.h"
 #include "proto/records.h"
 #include "server/replica/zk/local_writes.h"
 
@@ -84,13 +85,29 @@ void ReplyWriter::refuse_session(Connection& connection) {
   connect_response(connection, 0, SessionId{}, {kNoPassword, sizeof kNoPassword});
 }
 
-void ReplyWriter::send_event(Connection& connection, std::string_view event) {
-  mark(connection);
-  connection.out.own += event;
-  connection.usage.bytes_out += event.size();
-  ++connection.stats.sent;
-  ++stats_.sent;
-  ++stats_.notifications;
+size_t ReplyWriter::write_events(Connection& connection) {
+  size_t bytes = 0;
+  size_t count = 0;
+  for (const auto& batch : connection.events) {
+    connection.out.own += batch->frames;
+    bytes += batch->frames.size();
+    count += batch->count;
+  }
+  events_.clear(connection);
+  connection.usage.bytes_out += bytes;
+  connection.stats.sent += count;
+  stats_.sent += count;
+  stats_.notifications += count;
+  return bytes;
+}
+
+void ReplyWriter::deliver_events(ConnectionTable& connections, size_t budget_bytes) {
+  for (size_t bytes = 0; bytes < budget_bytes;) {
+    Connection* const connection = events_.next(connections);
+    if (connection == nullptr) return;
+    bytes += limits::kDeliveryCostBytes + write_events(*connection);
+    mark(*connection);
+  }
 }
 
 void ReplyWriter::close(Connection& connection, CloseReason reason) {

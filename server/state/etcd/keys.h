@@ -44,6 +44,7 @@ class KeyRange {
   [[nodiscard]] std::string_view directory() const;
   // What all of its keys begin with.
   [[nodiscard]] std::string_view common_prefix() const;
+  auto operator<=>(const KeyRange&) const = default;
 
  private:
   std::string key_;

@@ -58,6 +58,11 @@ void append_number(int field, int64_t value, std::string& out) {
   append_written(bytes.data(), write_number(field, value, bytes.data()), out);
 }
 
+void append_length(int field, size_t length, std::string& out) {
+  std::array<uint8_t, kNumberBytesMax> bytes{};
+  append_written(bytes.data(), write_length(field, length, bytes.data()), out);
+}
+
 void append_key(int field, const ShownKey& shown, std::string& out) {
   using etcd::KeyValue;
   std::array<uint8_t, 3 * kNumberBytesMax> numbers;

@@ -36,6 +36,8 @@ struct ShownHeader {
 };
 
 void append_number(int field, int64_t value, std::string& out);
+// Appends the tag and the length of a field, whose bytes must follow.
+void append_length(int field, size_t length, std::string& out);
 void append_key(int field, const ShownKey& shown, std::string& out);
 // Whatever the answer, it is its first field.
 void append_header(const ShownHeader& header, std::string& out);
