@@ -16,7 +16,7 @@ struct Served {
   std::string_view path;
   EtcdMethod method;
 };
-constexpr std::array<Served, 31> kServed{{
+constexpr std::array<Served, 32> kServed{{
     {"/etcdserverpb.KV/Range", EtcdMethod::kRange},
     {"/etcdserverpb.KV/RangeStream", EtcdMethod::kRangeStream},
     {"/etcdserverpb.KV/Put", EtcdMethod::kPut},
@@ -42,6 +42,7 @@ constexpr std::array<Served, 31> kServed{{
     {"/etcdserverpb.Maintenance/Snapshot", EtcdMethod::kSnapshot},
     {"/grpc.health.v1.Health/Check", EtcdMethod::kHealth},
     {"/grpc.health.v1.Health/Watch", EtcdMethod::kHealthWatch},
+    {"/topod.Proxy/Heartbeats", EtcdMethod::kHeartbeats},
     // History is cut, and space freed, by itself. There are no users and roles.
     {"/etcdserverpb.KV/Compact", EtcdMethod::kCompact},
     {"/etcdserverpb.Maintenance/Defragment", EtcdMethod::kNothing},

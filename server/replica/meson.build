@@ -22,6 +22,7 @@ replica_sources = files(
   'etcd/clients.cc',
   'etcd/cluster.cc',
   'etcd/elections.cc',
+  'etcd/heartbeats.cc',
   'etcd/history.cc',
   'etcd/locks.cc',
   'etcd/range.cc',

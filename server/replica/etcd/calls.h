@@ -43,6 +43,7 @@ enum class EtcdMethod : uint8_t {
   kObserve,
   kHistory,      // topod's own, and served like kSnapshot
   kRangeStream,  // one request and many responses
+  kHeartbeats,   // topod's own, for `topoctl proxy`
 };
 
 // Clients enable features by this version, such as requests for the progress of watches.
@@ -52,7 +53,8 @@ inline constexpr std::string_view kEtcdVersion = "3.6.0";
 // and the end, or with the end alone.
 [[nodiscard]] constexpr bool is_streaming(EtcdMethod method) {
   return method == EtcdMethod::kWatch || method == EtcdMethod::kLeaseKeepAlive ||
-         method == EtcdMethod::kHealthWatch || method == EtcdMethod::kObserve;
+         method == EtcdMethod::kHealthWatch || method == EtcdMethod::kObserve ||
+         method == EtcdMethod::kHeartbeats;
 }
 
 // A client that does not read such a stream must not hold up its other calls.

@@ -106,7 +106,7 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
                       : calls_.refuse(stream, etcd::kDenied);
   }
   const bool is_probe = method == EtcdMethod::kHealth || method == EtcdMethod::kHealthWatch ||
-                        method == EtcdMethod::kStatus;
+                        method == EtcdMethod::kHeartbeats || method == EtcdMethod::kStatus;
   // `topoctl proxy` reads the members and cells for ZooKeeper clients too, who need no history.
   if (!deletions_due_ms_ && !is_probe && method != EtcdMethod::kMemberList &&
       !(method == EtcdMethod::kRange && proxies_.contains(stream.connection))) {
@@ -177,13 +177,15 @@ void EtcdClients::dispatch(const EtcdStream& stream, EtcdMethod method, std::str
       }
       break;
     case EtcdMethod::kLeaseLeases: reads_.wait(stream, method, bytes); break;
-    case EtcdMethod::kHealth: {
-      // A follower that is cut off keeps its role for a while, but cannot confirm a read.
-      const bool has_quorum = parts_.forwarding.is_serving() && !parts_.zab.outage_since_ms();
-      answers_.answer_as_is(stream, std::string(has_quorum ? kServing : kNotServing));
+    case EtcdMethod::kHealth:
+      answers_.answer_as_is(stream, std::string(has_quorum() ? kServing : kNotServing));
       calls_.answered(stream);
       break;
-    }
+    case EtcdMethod::kHeartbeats:
+      if (!heartbeats_.add(stream, now_.monotonic_ms())) {
+        calls_.refuse(stream, {etcd::kInvalidArgument, "this connection already gets heartbeats"});
+      }
+      break;
     case EtcdMethod::kHealthWatch:
       // Without a leader it ends like all calls, and its client asks again.
       if (!parts_.forwarding.is_serving()) return calls_.refuse(stream, etcd::kNoLeader);
@@ -201,6 +203,11 @@ void EtcdClients::dispatch(const EtcdStream& stream, EtcdMethod method, std::str
   }
 }
 
+// A follower that is cut off keeps its role for a while, but cannot confirm a read.
+bool EtcdClients::has_quorum() const {
+  return parts_.forwarding.is_serving() && !parts_.zab.outage_since_ms();
+}
+
 void EtcdClients::sync_for_backup(const EtcdStream& stream) {
   calls_.requested(stream, EtcdMethod::kSnapshot);
   reads_.wait(stream, EtcdMethod::kSnapshot, {});
@@ -214,6 +221,7 @@ void EtcdClients::drained(const EtcdStream& stream) {
 void EtcdClients::release(const EtcdStream& stream, const EtcdCall& call) {
   if (call.method == EtcdMethod::kWatch) watches_.remove(stream);
   if (call.method == EtcdMethod::kMoveLeader) moves_.erase(stream);
+  if (call.method == EtcdMethod::kHeartbeats) heartbeats_.remove(stream);
   reads_.release(stream, call);
   writes_.release(stream, call);
 }
@@ -300,10 +308,12 @@ void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effec
   now_ = now;
   if (effects.closed_session != SessionId{}) reads_.renewals().erase(effects.closed_session);
   reads_.answer_observers();
+  heartbeats_.applied(effects);
   writes_.applied(entry, effects);
 }
 
 void EtcdClients::state_replaced() {
+  heartbeats_.state_replaced();
   if (keeps_history_) watches_.begin();
   std::erase_if(reads_.renewals(),
                 [&](const auto& one) { return parts_.state.sessions.find(one.first) == nullptr; });
@@ -351,6 +361,7 @@ void EtcdClients::tick(Moment now, std::optional<int64_t> leaderless_ms) {
   reads_.release_renewals();
   ask_for_deletions();
   const int64_t now_ms = now.monotonic_ms();
+  heartbeats_.tick(has_quorum(), now_ms);
   writes_.set_hold_over(leaderless_ms && now_ms - *leaderless_ms > parts_.config.failover_hold_ms);
   if (!writes_.is_hold_over()) return;
   // Clients come back with their watches at once, and perhaps to this server again.

@@ -17,6 +17,7 @@
 #include "proto/entry.pb.h"
 #include "proto/ids.h"
 #include "server/replica/etcd/call_table.h"
+#include "server/replica/etcd/heartbeats.h"
 #include "server/replica/etcd/proxies.h"
 #include "server/replica/etcd/reads.h"
 #include "server/replica/etcd/watches.h"
@@ -146,6 +147,7 @@ class EtcdClients {
 
   void dispatch(const EtcdStream& stream, EtcdMethod method, std::string_view bytes);
   void release(const EtcdStream& stream, const EtcdCall& call);
+  [[nodiscard]] bool has_quorum() const;
   [[nodiscard]] bool must_hold() const;
   [[nodiscard]] bool must_hold_watches() const;
   void release_held();
@@ -162,6 +164,7 @@ class EtcdClients {
   EtcdReads reads_{parts_, calls_, answers_, watches_, now_};
   EtcdWrites writes_{parts_, calls_, answers_, reads_, watches_, now_};
   ProxyProbes proxies_;
+  ProxyHeartbeats heartbeats_{parts_.config, parts_.state, answers_};
   std::vector<Held> held_;
   std::map<EtcdStream, Move> moves_;
   bool has_more_reads_ = false;

@@ -34,9 +34,9 @@ class Cluster {
   // Restarts the probe, because a new connection has failed on a certificate.
   void certificate_refused(const std::string& why);
   void set_seeds(std::vector<client::Address> seeds) { route_.seeds = std::move(seeds); }
-  // Reads the members and cells again after the next health check.
-  void refresh_view() {
-    for (const auto& [endpoint, probe] : probes_) probe->refresh_view();
+  // Reads the members and cells again, once the last reading has this age.
+  void refresh_view(Clock::duration age = {}) {
+    for (const auto& [endpoint, probe] : probes_) probe->refresh_view(age);
   }
 
   [[nodiscard]] const Route& route() const { return route_; }

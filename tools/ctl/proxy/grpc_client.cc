@@ -32,28 +32,25 @@ GrpcClient::GrpcClient() : session_(nullptr, nghttp2_session_del) {
   nghttp2_session_callbacks* callbacks = nullptr;
   CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
   nghttp2_session_callbacks_set_on_header_callback(
-      callbacks, [](nghttp2_session*, const nghttp2_frame*, const uint8_t* name, size_t name_length,
-                    const uint8_t* value, size_t value_length, uint8_t, void* self) {
+      callbacks,
+      [](nghttp2_session*, const nghttp2_frame* frame, const uint8_t* name, size_t name_length,
+         const uint8_t* value, size_t value_length, uint8_t, void* self) {
         if (text_of(name, name_length) != "grpc-status") return 0;
-        static_cast<GrpcClient*>(self)->status_ = text_of(value, value_length);
+        static_cast<GrpcClient*>(self)->call_of(frame->hd.stream_id).status =
+            text_of(value, value_length);
         return 0;
       });
   nghttp2_session_callbacks_set_on_data_chunk_recv_callback(
       callbacks,
-      [](nghttp2_session*, uint8_t, int32_t, const uint8_t* bytes, size_t length, void* self) {
-        std::string& body = static_cast<GrpcClient*>(self)->body_;
-        if (body.size() <= kGrpcResponseBytesMax) body += text_of(bytes, length);
+      [](nghttp2_session*, uint8_t, int32_t id, const uint8_t* bytes, size_t length, void* self) {
+        static_cast<GrpcClient*>(self)->received_data(id, text_of(bytes, length));
         return 0;
       });
-  nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, [](nghttp2_session*, int32_t,
-                                                                       uint32_t, void* user) {
-    GrpcClient& self = *static_cast<GrpcClient*>(user);
-    const std::string body = std::exchange(self.body_, {});
-    Response& response = self.response_.emplace(Response{std::exchange(self.status_, {}), {}});
-    const bool is_whole = body.size() >= kGrpcPrefixBytes && body.size() <= kGrpcResponseBytesMax;
-    if (response.status == "0" && is_whole) response.message = body.substr(kGrpcPrefixBytes);
-    return 0;
-  });
+  nghttp2_session_callbacks_set_on_stream_close_callback(
+      callbacks, [](nghttp2_session*, int32_t id, uint32_t, void* self) {
+        static_cast<GrpcClient*>(self)->closed(id);
+        return 0;
+      });
   nghttp2_session* session = nullptr;
   CHECK(nghttp2_session_client_new(&session, callbacks, this) == 0);
   nghttp2_session_callbacks_del(callbacks);
@@ -63,8 +60,14 @@ GrpcClient::GrpcClient() : session_(nullptr, nghttp2_session_del) {
 }
 
 void GrpcClient::call(std::string_view path, std::string_view message) {
-  request_.assign(1, '\0');
-  JuteWriter(request_).write_buffer(message);
+  submit(unary_, path, message);
+}
+
+void GrpcClient::subscribe(std::string_view path) { submit(subscription_, path, ""); }
+
+void GrpcClient::submit(Call& call, std::string_view path, std::string_view message) {
+  call.request.assign(1, '\0');
+  JuteWriter(call.request).write_buffer(message);
   const std::array headers = {header_of(":method", "POST"),
                               header_of(":scheme", "http"),
                               header_of(":authority", "topod"),
@@ -72,15 +75,38 @@ void GrpcClient::call(std::string_view path, std::string_view message) {
                               header_of("content-type", "application/grpc"),
                               header_of("te", "trailers")};
   nghttp2_data_provider body{};
-  body.read_callback = [](nghttp2_session*, int32_t, uint8_t* out, size_t room, uint32_t* flags,
+  body.read_callback = [](nghttp2_session*, int32_t id, uint8_t* out, size_t room, uint32_t* flags,
                           nghttp2_data_source*, void* self) {
-    std::string& request = static_cast<GrpcClient*>(self)->request_;
+    std::string& request = static_cast<GrpcClient*>(self)->call_of(id).request;
     const size_t length = request.copy(reinterpret_cast<char*>(out), room);
     if (request.erase(0, length).empty()) *flags |= NGHTTP2_DATA_FLAG_EOF;
     return static_cast<ssize_t>(length);
   };
-  has_failed_ |= nghttp2_submit_request(session_.get(), nullptr, headers.data(), headers.size(),
-                                        &body, nullptr) < 0;
+  call.id = nghttp2_submit_request(session_.get(), nullptr, headers.data(), headers.size(), &body,
+                                   nullptr);
+  has_failed_ |= call.id < 0;
+}
+
+void GrpcClient::received_data(int32_t id, std::string_view bytes) {
+  std::string& body = call_of(id).body;
+  if (body.size() <= kGrpcResponseBytesMax) body += bytes;
+  while (id == subscription_.id && body.size() >= kGrpcPrefixBytes) {
+    JuteReader in(std::string_view(body).substr(1));
+    const auto message = in.read_buffer();
+    if (!in.ok()) return;
+    update_ = Response{"", std::string(message.value_or(""))};
+    body.erase(0, body.size() - in.remaining());
+  }
+}
+
+void GrpcClient::closed(int32_t id) {
+  const bool is_unary = id != subscription_.id;
+  const Call call = std::exchange(call_of(id), {});
+  Response& response = (is_unary ? response_ : update_).emplace(Response{call.status, {}});
+  const bool is_whole =
+      call.body.size() >= kGrpcPrefixBytes && call.body.size() <= kGrpcResponseBytesMax;
+  if (is_unary && call.status == "0" && is_whole)
+    response.message = call.body.substr(kGrpcPrefixBytes);
 }
 
 bool GrpcClient::receive(std::string_view bytes) {

@@ -14,12 +14,13 @@ namespace topod::ctl::proxy {
 
 namespace {
 
-constexpr auto kViewInterval = 5s;
+constexpr auto kUnchangedViewInterval = 60s;
 // Long enough for a member with a queue of handshakes. The cluster leaves a silent one far sooner.
 constexpr auto kProbeTimeout = 10s;
 constexpr auto kCertificateReloadInterval = 1s;
 constexpr std::string_view kHealthServing("\x08\x01", 2);
 constexpr std::string_view kStatusDenied = "7";
+constexpr std::string_view kStatusUnavailable = "14";
 
 // Before 0.3.0, a member with both kinds of port lists only one. The other is then assumed to be
 // the same everywhere.
@@ -89,6 +90,10 @@ void Probe::call(std::string_view path, const std::string& message, Step next) {
   next_ = next;
   grpc_.call(path, message);
   stream_.send(grpc_.take_output());
+  expect_answer();
+}
+
+void Probe::expect_answer() {
   deadline_.start(kProbeTimeout, [this] { fail("the member does not answer"); });
 }
 
@@ -100,7 +105,14 @@ void Probe::received(std::string_view bytes) {
   if (!grpc_.receive(bytes)) return fail("the member is stopping, or does not speak gRPC");
   stream_.send(grpc_.take_output());
   const auto response = grpc_.take_response();
-  if (response && next_ != nullptr) (this->*std::exchange(next_, nullptr))(*response);
+  const auto update = grpc_.take_update();
+  if (update && !update->message) heartbeats_ended(update->status);
+  // A heartbeat counts for nothing while the member owes a response.
+  if (next_ != nullptr) {
+    if (response) (this->*std::exchange(next_, nullptr))(*response);
+  } else if (update && update->message) {
+    heartbeat_received(*update->message);
+  }
 }
 
 void Probe::check_health() {
@@ -111,9 +123,33 @@ void Probe::check_health() {
 void Probe::health_checked(const GrpcClient::Response& response) {
   round_trip_ = Clock::now() - asked_;
   // A member that requires a login denies the check, and then counts as healthy.
-  if (response.message != kHealthServing && response.status != kStatusDenied) return report(false);
-  if (Clock::now() < view_due_) return report(true);
-  view_due_ = Clock::now() + kViewInterval;
+  take_health(response.message == kHealthServing || response.status == kStatusDenied);
+}
+
+// A member ends the heartbeats during a long outage. Before 0.3.0, it refuses them.
+void Probe::heartbeats_ended(std::string_view status) {
+  offers_heartbeats_ = status == kStatusUnavailable;
+  refresh_view(kViewInterval);
+  if (next_ != nullptr) return;
+  timer_.start(
+      offers_heartbeats_ ? retry_pause(healthy_) : healthy_ + kProbeInterval - Clock::now(),
+      [this] { check_health(); });
+}
+
+void Probe::heartbeat_received(const std::string& message) {
+  etcd::ProxyHeartbeat heartbeat;
+  if (!heartbeat.ParseFromString(message)) return fail("the member's heartbeat cannot be decoded");
+  expect_answer();
+  if (std::exchange(view_hash_, heartbeat.view()) != heartbeat.view()) {
+    refresh_view(kViewInterval);
+  }
+  take_health(heartbeat.status() == etcd::ProxyHeartbeat::SERVING);
+}
+
+void Probe::take_health(bool has_quorum) {
+  if (!has_quorum || Clock::now() < view_due_) return report(has_quorum);
+  view_read_ = Clock::now();
+  view_due_ = view_read_ + (grpc_.is_subscribed() ? kUnchangedViewInterval : kViewInterval);
   etcd::MemberListRequest request;
   request.set_with_deployment(true);
   request.set_hides_addresses(true);
@@ -162,7 +198,13 @@ void Probe::records_read(const GrpcClient::Response& response) {
 
 void Probe::report(bool has_quorum) {
   if (has_quorum) healthy_ = Clock::now();
-  timer_.start(has_quorum ? kProbeInterval : retry_pause(healthy_), [this] { check_health(); });
+  if (has_quorum && offers_heartbeats_ && !grpc_.is_subscribed()) {
+    grpc_.subscribe("/topod.Proxy/Heartbeats");
+    stream_.send(grpc_.take_output());
+  }
+  if (!grpc_.is_subscribed()) {
+    timer_.start(has_quorum ? kProbeInterval : retry_pause(healthy_), [this] { check_health(); });
+  }
   const auto answered = handlers_.answered;
   answered(has_quorum, std::exchange(view_, {}));
 }

@@ -1,7 +1,9 @@
-// Watches one member over gRPC, which needs no session: asks for its health again and again, and
-// now and then for its view of the ensemble. One thread. Handlers may destroy the probe.
+// Watches one member over gRPC, which needs no session. The probe checks the member's health, reads
+// its view of the ensemble, and then follows its heartbeats. A member that sends no heartbeats is
+// polled instead. One thread. Handlers may destroy the probe.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -21,8 +23,10 @@ namespace topod::ctl::proxy {
 using Clock = std::chrono::steady_clock;
 using namespace std::chrono_literals;
 
-// The pause after a good answer.
+// The time between two heartbeats, or the pause after a good answer to a poll.
 inline constexpr auto kProbeInterval = 500ms;
+// A view that may have changed is read again at this age.
+inline constexpr auto kViewInterval = 5s;
 
 // The pause before the next try, if the first one failed at `since`. It grows, so that thousands of
 // proxies do not keep an ensemble from recovering.
@@ -77,16 +81,20 @@ class Probe {
   [[nodiscard]] const Target& target() const { return target_; }
   // The duration of the last health check.
   [[nodiscard]] Clock::duration round_trip() const { return round_trip_; }
-  // Reads the view again after the next health check.
-  void refresh_view() { view_due_ = {}; }
+  // Reads the view again at the first good answer after the last reading has this age.
+  void refresh_view(Clock::duration age) { view_due_ = std::min(view_due_, view_read_ + age); }
 
  private:
   using Step = void (Probe::*)(const GrpcClient::Response&);
 
   void call(std::string_view path, const std::string& message, Step next);
+  void expect_answer();
   void received(std::string_view bytes);
   void check_health();
   void health_checked(const GrpcClient::Response& response);
+  void heartbeats_ended(std::string_view status);
+  void heartbeat_received(const std::string& message);
+  void take_health(bool has_quorum);
   void members_listed(const GrpcClient::Response& response);
   void records_read(const GrpcClient::Response& response);
   void report(bool has_quorum);
@@ -103,6 +111,9 @@ class Probe {
   bool has_answered_ = false;
   std::optional<View> view_;  // while it is being read
   Clock::time_point view_due_;
+  Clock::time_point view_read_;
+  std::optional<uint64_t> view_hash_;  // of the last heartbeat
+  bool offers_heartbeats_ = true;
   Clock::time_point asked_;
   Clock::time_point healthy_ = Clock::now();  // when the member last had a quorum
   Clock::duration round_trip_{};

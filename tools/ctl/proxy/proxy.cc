@@ -183,6 +183,7 @@ class Proxy {
   std::map<uint16_t, std::shared_ptr<Port>> ports_;
   std::set<uint16_t> listed_;  // the ports of the current records; only they are cached
   std::set<std::string> errors_;
+  bool has_closed_cell_ = false;  // the port of a cell could not be opened
   std::string cached_;
   Timer timer_{shared_.io};
   Worker cache_writer_{"cache-writer"};
@@ -257,6 +258,7 @@ void Proxy::open_cell(const Route& route) {
   } else if (const Route& other = ports_.at(route.port)->cluster().route(); other.id != route.id) {
     opened = failure(ExitCode::kConflict, "cell " + other.cell + " has the same port");
   }
+  has_closed_cell_ |= !opened;
   if (opened || !errors_.insert(route.cell + opened.error().what).second) return;
   system::log_error("proxy", "a cell cannot be served; free its port, or give it another one",
                     {{"cell", route.cell}, {"why", opened.error().what}});
@@ -266,6 +268,7 @@ void Proxy::open_cell(const Route& route) {
 void Proxy::follow(const View& view) {
   if (!view.records) return;
   listed_.clear();
+  has_closed_cell_ = false;
   for (const Route& route : cell_routes(view)) open_cell(route);
 }
 
@@ -291,6 +294,9 @@ void Proxy::save_routes() {
 void Proxy::tick() {
   shared_.log.tick(client::monotonic_ms());
   shared_.dialer.reload();
+  // The port is tried again with the next view.
+  if (has_closed_cell_)
+    ports_.at(shared_.options.listen.port)->cluster().refresh_view(kViewInterval);
   timer_.start(kTickInterval, [this] { tick(); });
 }
 

@@ -1,0 +1,56 @@
+#include "server/replica/etcd/heartbeats.h"
+
+#include <xxhash.h>
+
+#include <string>
+
+#include "proto/etcd.pb.h"
+#include "server/replica/etcd/cluster.h"
+
+namespace topod::replica {
+
+namespace {
+// A heartbeat leaves at the first tick after this time, which makes two in a second.
+constexpr int64_t kProxyHeartbeatMs = 475;
+// A proxy that searches for a quorum counts its member as gone after 400 ms of silence.
+constexpr int64_t kProxyOutageHeartbeatMs = 175;
+}  // namespace
+
+bool ProxyHeartbeats::add(const EtcdStream& stream, int64_t now_ms) {
+  return subscribers_.emplace(stream.connection, Subscriber{stream.stream, now_ms}).second;
+}
+
+void ProxyHeartbeats::remove(const EtcdStream& stream) {
+  const auto found = subscribers_.find(stream.connection);
+  if (found != subscribers_.end() && found->second.stream == stream.stream)
+    subscribers_.erase(found);
+}
+
+void ProxyHeartbeats::applied(const state::Effects& effects) {
+  for (const state::TreeEvent& event : effects.events) {
+    if (effects.path_of(event).ends_with("/CellInfo")) ++cell_changes_;
+  }
+}
+
+void ProxyHeartbeats::tick(bool has_quorum, int64_t now_ms) {
+  if (subscribers_.empty()) return;
+  etcd::MemberListResponse deployment;
+  add_deployment(state_, deployment);
+  const std::string view = deployment.SerializeAsString() + config_.published.lines;
+  etcd::ProxyHeartbeat heartbeat;
+  heartbeat.set_status(has_quorum ? etcd::ProxyHeartbeat::SERVING
+                                  : etcd::ProxyHeartbeat::NOT_SERVING);
+  heartbeat.set_view(XXH3_64bits_withSeed(view.data(), view.size(), cell_changes_));
+  const std::string message = heartbeat.SerializeAsString();
+  // A proxy that has heard of an outage hears of its end at once.
+  const int64_t outage_pause_ms = has_quorum ? 0 : kProxyOutageHeartbeatMs;
+  for (auto& [connection, subscriber] : subscribers_) {
+    const int64_t pause_ms = subscriber.had_quorum ? kProxyHeartbeatMs : outage_pause_ms;
+    if (now_ms - subscriber.sent_ms < pause_ms) continue;
+    subscriber.sent_ms = now_ms;
+    subscriber.had_quorum = has_quorum;
+    answers_.tell_as_is({connection, subscriber.stream}, ClientBytes(message));
+  }
+}
+
+}  // namespace topod::replica
