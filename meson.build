@@ -14,7 +14,9 @@ cpp = meson.get_compiler('cpp')
 add_project_arguments(
   cpp.get_supported_arguments('-Wconversion', '-Wshadow', '-fno-omit-frame-pointer',
     # Meson compiles static libraries with -fPIC, under which GCC would inline no global function.
-    '-fno-semantic-interposition'),
+    '-fno-semantic-interposition',
+    # All symbols are bound at startup, so a call into a shared library needs no stub.
+    '-fno-plt'),
   language : 'cpp')
 
 # Hardening. The checked functions of libc need optimization, and would bypass a sanitizer.
@@ -43,7 +45,7 @@ add_project_arguments(
 root_include = include_directories('.')
 # With implicit include directories, proto/limits.h would replace <limits.h>.
 hot_code = {'include_directories' : root_include, 'implicit_include_directories' : false}
-# Code outside the path of a request gets only the cheap optimizations, to shorten the build.
+# The commands of topoctl get only the cheap optimizations, to shorten the build.
 cold_options = get_option('optimization') in ['1', '2'] ? ['optimization=g'] : []
 cold_code = hot_code + {'override_options' : cold_options}
 

@@ -27,7 +27,7 @@ core_lib = static_library('core', state_sources, zab_sources, replica_sources, r
   dependencies : core_needs)
 support_lib = static_library('support',
   system_sources, config_sources, join_sources, sasl_sources, http_sources,
-  kwargs : cold_code,
+  kwargs : hot_code,
   cpp_args : '-DTOPOD_VERSION="@0@"'.format(meson.project_version()),
   dependencies : core_needs)
 core_dep = declare_dependency(link_with : [core_lib, support_lib], dependencies : core_needs)
@@ -38,15 +38,13 @@ serving_lib = static_library('serving', grpc_sources, loop_sources, net_sources,
   kwargs : hot_code,
   dependencies : server_needs)
 app_lib = static_library('app', record_sources, admin_sources, app_sources,
-  kwargs : cold_code,
+  kwargs : hot_code,
   dependencies : server_needs)
 server_dep = declare_dependency(link_with : [serving_lib, app_lib], dependencies : server_needs)
 
-# The linker keeps the first copy of an inline function, so the hot code comes first. main.cc is
-# the very first, and provides functions such as std::string::append to all the rest.
 topod = executable('topod', 'main.cc',
   kwargs : hot_code,
   dependencies : server_dep,
-  link_whole : [core_lib, serving_lib, storage_lib, commit],
+  link_whole : commit,
   install_rpath : bundled_libraries,
   install : true)
