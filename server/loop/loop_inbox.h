@@ -8,17 +8,17 @@
 
 #include <sys/eventfd.h>
 
-#include <cstdint>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <utility>
 #include <vector>
 
-#include <asio/buffer.hpp>
 #include <asio/io_context.hpp>
-#include <asio/posix/stream_descriptor.hpp>
+#include <asio/ip/tcp.hpp>
 
 #include "proto/base/check.h"
+#include "server/system/input_wait.h"
 
 namespace topod::loop {
 
@@ -26,7 +26,7 @@ template <class Value>
 class LoopInbox {
  public:
   LoopInbox(asio::io_context& io, std::function<void(const Value&)> handle)
-      : handle_(std::move(handle)), bell_(io, new_event()) {
+      : handle_(std::move(handle)), bell_(io, asio::ip::tcp::v4(), new_event()) {
     wait();
   }
   LoopInbox(const LoopInbox&) = delete;
@@ -51,12 +51,14 @@ class LoopInbox {
   }
 
   void wait() {
-    bell_.async_read_some(asio::buffer(&rings_, sizeof rings_),
-                          [this](const asio::error_code& error, size_t) {
-                            if (error) return;
-                            take();
-                            wait();
-                          });
+    system::async_wait_for_new_input(bell_, [this, alive = std::weak_ptr(alive_)] {
+      if (alive.expired()) return;
+      // Each write to an eventfd is new input, so its counter need not be reset.
+      if (eventfd_t rings = 0; !system::kReportsInputOnce)
+        eventfd_read(bell_.native_handle(), &rings);
+      take();
+      wait();
+    });
   }
 
   void take() {
@@ -69,8 +71,8 @@ class LoopInbox {
   }
 
   const std::function<void(const Value&)> handle_;
-  asio::posix::stream_descriptor bell_;
-  uint64_t rings_ = 0;
+  asio::ip::tcp::socket bell_;  // holds the eventfd, only to wait for it
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
   std::vector<Value> taken_;
 
   std::mutex mutex_;

@@ -75,21 +75,20 @@ void ClientConnection::read() {
   reading_ = true;
   const std::span<char> room = reader_.writable(read_bytes_);
   note_buffer(reader_.pending().size() + room.size());
-  wire_.socket().async_read_some(asio::buffer(room.data(), room.size()),
-                                 [this, alive = shared_from_this(), place = room.data()](
-                                     const asio::error_code& error, size_t bytes) {
-                                   on_read(error, {place, bytes});
-                                 });
+  wire_.wait_readable([this, alive = shared_from_this(), room] { on_readable(room); });
 }
 
-void ClientConnection::on_read(const asio::error_code& error, std::string_view bytes) {
+void ClientConnection::on_readable(std::span<char> room) {
   reading_ = false;
   if (is_dropped_) return;
+  asio::error_code error;
+  const std::string_view bytes(room.data(), wire_.read(room, error));
   if (error) {
     if (!is_shut_ && !closing()) ++listener_.stats().dropped;
     fail({});
     return;
   }
+  if (bytes.empty()) return read();
   listener_.stats().bytes_received += bytes.size();
   if (bytes.size() >= read_bytes_) {
     read_bytes_ = std::min(read_bytes_ * 2, limits::kReadChunkBytes);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -46,7 +47,7 @@ class ClientConnection final : public ClientSocket {
 
  private:
   void read();
-  void on_read(const asio::error_code& error, std::string_view bytes);
+  void on_readable(std::span<char> room);
   void process_frames();
   // True: the next request has to wait, for its address has asked for too much.
   [[nodiscard]] bool must_slow_down();

@@ -76,17 +76,16 @@ void EtcdConnection::start(std::string url, std::vector<state::AuthId> ids,
 
 // Without a buffer of its own: most connections are idle.
 void EtcdConnection::wait_readable() {
-  wire_.socket().async_wait(tcp::socket::wait_read,
-                            [this, alive = shared_from_this()](const asio::error_code& error) {
-                              if (!error && !is_dropped_) read();
-                            });
+  wire_.wait_readable([this, alive = shared_from_this()] {
+    if (!is_dropped_) read();
+  });
 }
 
 void EtcdConnection::read() {
   auto& room = listener_.etcd().room();
   asio::error_code error;
-  const size_t size = wire_.socket().read_some(asio::buffer(room), error);
-  if (error && error != asio::error::would_block && error != asio::error::try_again) {
+  const size_t size = wire_.read(room, error);
+  if (error) {
     if (!closing()) ++listener_.stats().dropped;
     fail({});
     return;
