@@ -16,6 +16,7 @@ namespace topod::tls {
 
 namespace {
 constexpr size_t kRecordBytes = size_t{16} * 1024;
+constexpr size_t kRecordOverheadBytes = 32;
 constexpr size_t kLengthBytes = 4;
 // Clients change their keys after millions of requests; each change costs more than a request does.
 constexpr int kKeyUpdatesMax = 16;
@@ -133,7 +134,8 @@ long Session::control_wire(BIO*, int command, long, void*) {
 
 Session::Status Session::receive(std::string_view bytes, std::string& plaintext) {
   if (!error_.empty()) return Status::kFailed;
-  ERR_clear_error();
+  // SSL_get_error needs an empty queue. Looking at the queue is much cheaper than clearing it.
+  if (ERR_peek_error() != 0) ERR_clear_error();
   input_ = bytes;
   if (!is_established_) {
     const int64_t began_us = thread_cpu_us();
@@ -142,16 +144,18 @@ Session::Status Session::receive(std::string_view bytes, std::string& plaintext)
     handshake_cpu_us_ += thread_cpu_us() - began_us;
     if (result != 1) return fail(result);
     is_established_ = true;
+    SSL_set_read_ahead(ssl_.get(), 1);
   }
   std::array<char, kRecordBytes>
       record;  // not initialised: that would take longer than a short one
-  while (true) {
+  do {
     const int count = SSL_read(ssl_.get(), record.data(), static_cast<int>(record.size()));
     if (!error_.empty()) return Status::kFailed;
     if (count <= 0) return fail(count);
     key_updates_ = 0;
     plaintext.append(record.data(), static_cast<size_t>(count));
-  }
+  } while (!input_.empty() || SSL_has_pending(ssl_.get()) == 1);
+  return Status::kOpen;
 }
 
 // Not every result of OpenSSL that is no success is a failure.
@@ -171,7 +175,10 @@ Session::Status Session::fail(int result) {
 
 void Session::send(std::string_view plaintext) {
   CHECK(is_established_);
-  ERR_clear_error();
+  if (plaintext.size() > kRecordBytes) {
+    output_.reserve(output_.size() + plaintext.size() +
+                    (plaintext.size() / kRecordBytes + 1) * kRecordOverheadBytes);
+  }
   while (!plaintext.empty()) {
     const size_t count = std::min<size_t>(plaintext.size(), INT_MAX);
     // The wire takes everything, so it is written as a whole, or the session has failed before.

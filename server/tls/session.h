@@ -45,6 +45,8 @@ class Session {
   void send_frames(std::string_view frames);
   // Says that nothing more will be sent.
   void close();
+  // Keeps OpenSSL's 33 KiB of buffers between records, for a connection that is always busy.
+  void keep_buffers() { SSL_clear_mode(ssl_.get(), SSL_MODE_RELEASE_BUFFERS); }
   // Keeps this alive as long as the session lives.
   void keep(std::shared_ptr<const void> kept) { kept_ = std::move(kept); }
 

@@ -63,6 +63,7 @@ bool PeerWire::is_asked_for_tls() const {
 
 PeerWire::Status PeerWire::encrypt(std::unique_ptr<tls::Session> session) {
   session_ = std::move(session);
+  session_->keep_buffers();
   const std::string begun(reader_.rest());
   reader_.drop_rest();
   return decrypt(begun);
