@@ -93,6 +93,8 @@ class ClientSession {
   virtual void end_streams_that_need_leader() = 0;
   // Asks the client whether it lives. False: it cannot be asked.
   virtual bool ping() = 0;
+  // Must be called about twice a second. Returns true if it has produced output.
+  virtual bool answer_held_ping() { return false; }
   // Whether the last response went to a script that may be reading until the connection closes.
   [[nodiscard]] virtual bool may_await_close() const { return false; }
   // The connection is gone, and nothing will be written any more: frees what was to be.

@@ -54,6 +54,9 @@ constexpr uint64_t kResetsPerSecondMax = kCallsPerConnectionMax;
 // A stream ends when so much is unsent. Live watches pause long before that, but Observe calls and
 // watches that catch up from the state do not.
 constexpr size_t kWatcherUnsentBytesMax = limits::kEtcdWatchLagBytes;
+// The payload of grpc-go's bandwidth pings, and half of the window that grpc-go starts with.
+constexpr std::array<uint8_t, 8> kBandwidthPing{2, 4, 16, 16, 9, 14, 7, 7};
+constexpr size_t kBulkBytes = size_t{32} * 1024;
 // A status may quote a key.
 constexpr size_t kStatusBytesMax = 1'000;
 
@@ -176,6 +179,7 @@ Session::Session(Service& service, const SessionLimits& limits)
   nghttp2_option* options = nullptr;
   CHECK(nghttp2_option_new(&options) == 0);
   nghttp2_option_set_no_auto_window_update(options, 1);
+  nghttp2_option_set_no_auto_ping_ack(options, 1);
   nghttp2_option_set_no_closed_streams(options, 1);
   nghttp2_option_set_user_recv_extension_type(options, kProxyFrameType);
   nghttp2_option_set_stream_reset_rate_limit(options, kResetBurstMax, kResetsPerSecondMax);
@@ -231,6 +235,8 @@ int Session::received_header(const nghttp2_frame& frame, std::string_view name,
 
 void Session::received_frame(const nghttp2_frame& frame) {
   if (frame.hd.type == NGHTTP2_SETTINGS) is_greeted_ = true;
+  if (frame.hd.type == NGHTTP2_PING && (frame.hd.flags & NGHTTP2_FLAG_ACK) == 0)
+    received_ping(frame.ping);
   if (frame.hd.type != NGHTTP2_HEADERS && frame.hd.type != NGHTTP2_DATA) return;
   const int32_t stream = frame.hd.stream_id;
   Call* call = find(stream);
@@ -245,6 +251,31 @@ void Session::received_frame(const nghttp2_frame& frame) {
     credit_stream(stream, *call);
   }
   regulate_windows();
+}
+
+// grpc-go measures the bandwidth with a ping whenever data arrives and no such ping is outstanding.
+// A prompt answer would therefore cost a read and a write for every response. The answer waits
+// until there is enough data for the measurement to matter, or until `answer_held_ping`.
+void Session::received_ping(const nghttp2_ping& ping) {
+  const bool is_bulk = std::max(std::exchange(bytes_since_ping_, 0), unsent_bytes_) >= kBulkBytes;
+  if (!is_bulk && !holds_ping_ && std::ranges::equal(ping.opaque_data, kBandwidthPing)) {
+    holds_ping_ = true;
+  } else {
+    answer_ping(ping.opaque_data);
+  }
+}
+
+void Session::answer_ping(const uint8_t* payload) {
+  const int result = nghttp2_submit_ping(http_.get(), NGHTTP2_FLAG_ACK, payload);
+  if (result == 0) return;
+  is_broken_ = true;
+  error_ = nghttp2_strerror(result);
+}
+
+bool Session::answer_held_ping() {
+  if (!std::exchange(holds_ping_, false)) return false;
+  answer_ping(kBandwidthPing.data());
+  return true;
 }
 
 // When grpc-go closes a connection, its GOAWAY names a stream that this server never opened.
@@ -520,6 +551,8 @@ void Session::answer(int32_t stream, std::optional<replica::ClientBytes> message
     return;
   }
   if (message) {
+    bytes_since_ping_ += message->size();
+    if (bytes_since_ping_ >= kBulkBytes) answer_held_ping();
     change_unsent(*call, [&](MessageQueue& unsent) { unsent.add(std::move(*message)); });
   }
   if (status) {

@@ -52,6 +52,7 @@ class Session final : public ClientSession {
   void go_away() override;
   void end_streams_that_need_leader() override;
   bool ping() override;
+  bool answer_held_ping() override;
   void forget_answers() override;
 
   [[nodiscard]] bool has_output() const override {
@@ -93,6 +94,8 @@ class Session final : public ClientSession {
   void received_frame(const nghttp2_frame& frame);
   void received_data(int32_t stream, std::string_view bytes);
   void received_invalid_frame(const nghttp2_frame& frame, int error);
+  void received_ping(const nghttp2_ping& ping);
+  void answer_ping(const uint8_t* payload);
   void sent_frame(const nghttp2_frame& frame);
   void closed_stream(int32_t stream);
 
@@ -161,9 +164,11 @@ class Session final : public ClientSession {
   size_t own_unsent_bytes_ = 0;
   size_t unsent_answers_bytes_ = 0;
   size_t unsent_page_bytes_ = 0;
+  size_t bytes_since_ping_ = 0;  // of responses since the client's last ping
   std::string error_;
   std::string proxy_frame_;  // the payload of an incomplete proxy frame
   bool is_paused_ = false;   // by the service
+  bool holds_ping_ = false;
   bool is_crowded_ = false;
   bool is_greeted_ = false;
   bool has_gone_away_ = false;

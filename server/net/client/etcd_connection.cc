@@ -334,6 +334,7 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
     ++listener_.stats().sessionless_closed;
     return "the client sent no request in time";
   }
+  if (session_->answer_held_ping()) send_in_turn();
   if (!is_tool_ && now_ms - opened_ms_ >= kSpareConnectionMs) introduce();
   if (listener_.etcd().downloads().has_stalled(id_, now_ms)) {
     return "the client stopped reading its backup";
