@@ -26,6 +26,7 @@ replica_sources = files(
   'etcd/history.cc',
   'etcd/locks.cc',
   'etcd/range.cc',
+  'etcd/range_cache.cc',
   'etcd/range_streams.cc',
   'etcd/reads.cc',
   'etcd/watch_feeds.cc',

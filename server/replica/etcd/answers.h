@@ -76,11 +76,15 @@ class EtcdAnswers {
       answer_with(stream, body[0], revision);
       return;
     }
+    answer_with(stream, share(std::move(body)), revision);
+  }
+  // Sends the only response of a call, from pieces that other responses may share.
+  void answer_with(const EtcdStream& stream, const std::vector<state::SharedBody>& body,
+                   std::optional<Zxid> revision = {}) {
     answer_with(stream, std::string(), revision);
-    for (std::string& piece : body) {
-      if (piece.empty()) continue;
-      bytes_ += piece.size();
-      answers_.back().message->add(share(std::move(piece)));
+    for (const state::SharedBody& piece : body) {
+      bytes_ += piece->size();
+      answers_.back().message->add(piece);
     }
   }
   void end(const EtcdStream& stream, EtcdStatus status) {
@@ -89,6 +93,13 @@ class EtcdAnswers {
 
   // For any number of messages: it is copied for none of them.
   [[nodiscard]] state::SharedBody share(std::string bytes) { return shared_.add(std::move(bytes)); }
+  [[nodiscard]] std::vector<state::SharedBody> share(state::EtcdBody body) {
+    std::vector<state::SharedBody> pieces;
+    for (std::string& piece : body) {
+      if (!piece.empty()) pieces.push_back(share(std::move(piece)));
+    }
+    return pieces;
+  }
   // Of all that is shared and still in use, each counted once.
   [[nodiscard]] size_t shared_bytes() const { return shared_.held_bytes(); }
 

@@ -306,8 +306,7 @@ void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effec
   if (keeps_history_) watches_.applied(effects);
   if (!is_active_) return;
   now_ = now;
-  if (effects.closed_session != SessionId{}) reads_.renewals().erase(effects.closed_session);
-  reads_.answer_observers();
+  reads_.applied(effects);
   heartbeats_.applied(effects);
   writes_.applied(entry, effects);
 }
@@ -315,8 +314,7 @@ void EtcdClients::applied(const entry::Entry& entry, const state::Effects& effec
 void EtcdClients::state_replaced() {
   heartbeats_.state_replaced();
   if (keeps_history_) watches_.begin();
-  std::erase_if(reads_.renewals(),
-                [&](const auto& one) { return parts_.state.sessions.find(one.first) == nullptr; });
+  reads_.state_replaced();
 }
 
 void EtcdClients::resume() {
@@ -358,7 +356,7 @@ void EtcdClients::tick(Moment now, std::optional<int64_t> leaderless_ms) {
   if (!is_active_ && calls() == 0 && !reads_.awaits_leader() && !writes_.is_hold_over()) return;
   now_ = now;
   watches_.tick(now);
-  reads_.release_renewals();
+  reads_.tick();
   ask_for_deletions();
   const int64_t now_ms = now.monotonic_ms();
   heartbeats_.tick(has_quorum(), now_ms);

@@ -15,8 +15,7 @@ constexpr int kBeginningsMax = 4;
 std::optional<EtcdRange::Answer> EtcdRange::step(const state::EtcdReader& reader,
                                                  const EtcdHistory& history) {
   if (shown_ && shown_ != state_->changed && !catch_up(reader, history)) {
-    listing_ = state::EtcdListing(*state_, listing_.request());
-    listing_.set_page(page_.first, page_.second);
+    listing_ = listing_.restarted();
     shown_.reset();
     ++begun_;
   }

@@ -27,10 +27,7 @@ class EtcdRange {
   [[nodiscard]] const EtcdStream& stream() const { return stream_; }
   [[nodiscard]] const etcd::RangeRequest& request() const { return listing_.request(); }
   // Makes this a page of a RangeStream call; see `EtcdListing::set_page`.
-  void set_page(size_t bytes, uint64_t keys_before) {
-    page_ = {bytes, keys_before};
-    listing_.set_page(bytes, keys_before);
-  }
+  void set_page(size_t bytes, uint64_t keys_before) { listing_.set_page(bytes, keys_before); }
   [[nodiscard]] const state::EtcdListing& listing() const { return listing_; }
   [[nodiscard]] size_t bytes() const { return listing_.bytes(); }
   // About a turn's work. Nothing: it is to go on in another turn. Else the answer without its
@@ -39,6 +36,8 @@ class EtcdRange {
                                            const EtcdHistory& history);
   // For the header of the answer.
   [[nodiscard]] Zxid revision() const;
+  // Whether no entry has been applied since the range began.
+  [[nodiscard]] bool is_undisturbed() const { return first_applied_ == state_->applied; }
 
  private:
   [[nodiscard]] bool catch_up(const state::EtcdReader& reader, const EtcdHistory& history);
@@ -49,7 +48,7 @@ class EtcdRange {
   std::optional<Zxid> shown_;  // the state that the listing fits, once it has begun
   Zxid first_revision_;        // at which it has begun
   int begun_ = 1;
-  std::pair<size_t, uint64_t> page_{SIZE_MAX, 0};
+  Zxid first_applied_ = state_->applied;
 };
 
 }  // namespace topod::replica

@@ -52,9 +52,7 @@ bool EtcdRangeStreams::send_page(const EtcdRange& page, state::EtcdBody body) {
   ClientBytes message;
   state::append_length(kRangeResponseField, length, message.own);
   message.own += header;
-  for (std::string& piece : body) {
-    if (!piece.empty()) message.add(answers_.share(std::move(piece)));
-  }
+  for (const state::SharedBody& piece : answers_.share(std::move(body))) message.add(piece);
   answers_.count_work(length);
   answers_.tell_as_is(stream, std::move(message));
   if (!next) {

@@ -86,6 +86,23 @@ void EtcdReads::release(const EtcdStream& stream, const EtcdCall& call) {
   if (call.method == EtcdMethod::kRangeStream) range_streams_.remove(stream);
 }
 
+void EtcdReads::applied(const state::Effects& effects) {
+  cache_.clear();
+  if (effects.closed_session != SessionId{}) renewals_.erase(effects.closed_session);
+  answer_observers();
+}
+
+void EtcdReads::state_replaced() {
+  cache_.clear();
+  std::erase_if(renewals_,
+                [&](const auto& one) { return parts_.state.sessions.find(one.first) == nullptr; });
+}
+
+void EtcdReads::tick() {
+  cache_.tick(now_.monotonic_ms());
+  release_renewals();
+}
+
 void EtcdReads::clear() {
   gathered_.clear();
   asked_.clear();
@@ -209,9 +226,7 @@ void EtcdReads::execute(const Read& read) {
   switch (read.method) {
     case EtcdMethod::kRange:
       if (auto request = calls_.parse<etcd::RangeRequest>(read.stream, read.message)) {
-        step(calls_.at(read.stream).method == EtcdMethod::kRangeStream
-                 ? range_streams_.begin_page(read.stream, std::move(*request))
-                 : EtcdRange(read.stream, parts_.state, std::move(*request)));
+        begin_range(read.stream, std::move(*request));
       }
       break;
     case EtcdMethod::kTxn:
@@ -240,6 +255,17 @@ void EtcdReads::execute(const Read& read) {
   }
 }
 
+void EtcdReads::begin_range(const EtcdStream& stream, etcd::RangeRequest request) {
+  const EtcdMethod method = calls_.at(stream).method;
+  if (method == EtcdMethod::kRangeStream)
+    return step(range_streams_.begin_page(stream, std::move(request)));
+  const auto* cached =
+      method == EtcdMethod::kRange ? cache_.find(request, reader_of(stream)) : nullptr;
+  if (cached == nullptr) return step(EtcdRange(stream, parts_.state, std::move(request)));
+  answers_.answer_with(stream, *cached);
+  calls_.answered(stream);
+}
+
 void EtcdReads::step(EtcdRange range) {
   const EtcdStream stream = range.stream();
   const uint64_t units = parts_.state.work.total();
@@ -264,6 +290,11 @@ void EtcdReads::step(EtcdRange range) {
     // The answer is short, but all observers read all candidates when a leader's key is deleted.
     answers_.count_work((parts_.state.work.total() - units) * kUnitWorkBytes);
     answer_leader(stream, **answer, range.revision());
+  } else if (range.bytes() >= state::kLongAnswerBytes && range.is_undisturbed()) {
+    EtcdRangeCache::Body body = answers_.share(std::move(**answer));
+    answers_.answer_with(stream, body);
+    calls_.answered(stream);
+    cache_.add(range.listing(), std::move(body));
   } else {
     answers_.answer_with(stream, std::move(**answer), range.revision());
     calls_.answered(stream);

@@ -20,6 +20,7 @@
 #include "server/replica/etcd/call_table.h"
 #include "server/replica/etcd/elections.h"
 #include "server/replica/etcd/range.h"
+#include "server/replica/etcd/range_cache.h"
 #include "server/replica/etcd/range_streams.h"
 #include "server/replica/etcd/watches.h"
 #include "server/replica/heaviest_entry.h"
@@ -58,6 +59,11 @@ class EtcdReads {
   // Drops all queued reads. The caller ends their calls.
   void clear();
 
+  // ---- changes of the state and of the time --------------------------------------------------
+  void applied(const state::Effects& effects);
+  void state_replaced();
+  void tick();
+
   // ---- confirmation by the leader ------------------------------------------------------------
   // Asks for the confirmation of the reads that have arrived in this turn.
   void ask_leader();
@@ -67,8 +73,6 @@ class EtcdReads {
   void take_lease_status(const peer::SyncReply& reply, Moment now);
   // Releases the reads of this confirmation. Returns false for the number of a ZooKeeper client.
   bool synced(uint64_t number);
-  // Releases the confirmed renewals that have waited too long for this server to catch up.
-  void release_renewals();
   [[nodiscard]] bool awaits_leader() const { return !asked_.empty(); }
 
   // ---- responses -----------------------------------------------------------------------------
@@ -97,7 +101,9 @@ class EtcdReads {
 
   void ask(uint64_t number, const std::vector<Read>& reads);
   [[nodiscard]] std::vector<peer::Touch> renew(const std::vector<Read>& reads);
+  void release_renewals();
   void execute(const Read& read);
+  void begin_range(const EtcdStream& stream, etcd::RangeRequest request);
   // Builds one piece of the response. A long range continues in a later turn.
   void step(EtcdRange range);
   void resume_one_range();
@@ -115,6 +121,7 @@ class EtcdReads {
   EtcdWatches& watches_;
   const Moment& now_;
   EtcdRangeStreams range_streams_{parts_.config, parts_.state, answers_};
+  EtcdRangeCache cache_{parts_.config, parts_.state};
   EtcdObservers observers_{watches_, answers_};
 
   // A read passes through these queues in this order. Only long ranges reach the last two.

@@ -109,8 +109,19 @@ EtcdResult<void> EtcdListing::add_found(const EtcdReader& reader) {
     TRY(add_first_earlier());
     if (is_instead) return {};
   }
-  if (!may_read(*state_, reader, walk_.slot())) return tl::unexpected(etcd::kDenied);
+  if (!is_readable(reader, walk_.slot())) return tl::unexpected(etcd::kDenied);
   return add(shown(walk_.slot(), key));
+}
+
+// Most keys of a range have the same ACL, which is checked once.
+bool EtcdListing::is_readable(const EtcdReader& reader, NodeSlot slot) {
+  const Tree& tree = state_->tree;
+  if (std::exchange(sampled_at_, state_->applied) != state_->applied) acl_samples_.clear();
+  const auto has_same_acl = [&](NodeSlot sample) { return tree.acl(sample) == tree.acl(slot); };
+  if (std::ranges::any_of(acl_samples_, has_same_acl)) return true;
+  if (!may_read(*state_, reader, slot)) return false;
+  if (has_all_acl_samples()) acl_samples_.push_back(slot);
+  return true;
 }
 
 EtcdResult<void> EtcdListing::add_first_earlier() {

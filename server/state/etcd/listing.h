@@ -68,8 +68,20 @@ class EtcdListing {
   [[nodiscard]] const etcd::RangeRequest& request() const { return request_; }
   // Of the answer so far.
   [[nodiscard]] size_t bytes() const { return bytes_; }
+  // Returns one listed znode for each ACL, which is only valid while the tree is unchanged. A
+  // client that may read these znodes may read the whole answer, if `has_all_acl_samples`.
+  [[nodiscard]] const std::vector<NodeSlot>& acl_samples() const { return acl_samples_; }
+  [[nodiscard]] bool has_all_acl_samples() const { return acl_samples_.size() < kAclSamplesMax; }
+  // Returns a listing that starts the same request, or the same page, from its beginning.
+  [[nodiscard]] EtcdListing restarted() const {
+    EtcdListing listing(*state_, request_, use_);
+    listing.set_page(page_bytes_, keys_before_);
+    return listing;
+  }
 
  private:
+  static constexpr size_t kAclSamplesMax = 8;
+
   struct Earlier {
     std::optional<etcd::KeyValue> before;
     bool may_read;
@@ -87,6 +99,7 @@ class EtcdListing {
 
   [[nodiscard]] ShownKey shown(NodeSlot slot, std::string_view key) const;
   [[nodiscard]] EtcdResult<void> add_found(const EtcdReader& reader);
+  [[nodiscard]] bool is_readable(const EtcdReader& reader, NodeSlot slot);
   [[nodiscard]] EtcdResult<void> add_first_earlier();
   [[nodiscard]] EtcdResult<void> add(const ShownKey& key);
   [[nodiscard]] EtcdResult<void> add_row(const ShownKey& key);
@@ -109,6 +122,9 @@ class EtcdListing {
   Zxid known_after_;
   Zxid floor_;                                           // older revisions are compacted
   std::map<std::string, Earlier, std::less<>> earlier_;  // those that lie ahead
+
+  std::vector<NodeSlot> acl_samples_;
+  Zxid sampled_at_;  // the last applied entry when `acl_samples_` began
 
   uint64_t count_ = 0;                 // before filters and limit
   uint64_t matching_ = 0;              // before the limit
