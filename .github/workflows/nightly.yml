@@ -18,7 +18,7 @@ jobs:
           - ensemble
           - members
           - vitess vitess_life_cycle
-          - current_clients programs
+          - current_clients programs costs
           - more_worlds
           - sim_second
           - sim_third

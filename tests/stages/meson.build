@@ -150,6 +150,8 @@ client_suites = {
                 'run' : ['programs.test_flink', 'programs.test_kafka', 'programs.test_pulsar']},
   'current_peers' : {'suites' : ['programs', 'extended'],
                      'run' : ['differential.test_current', 'etcd.test_current']},
+  # The suite compiles lock_step.c itself, so that it can count any topod, such as a released one.
+  'costs' : {'suites' : ['costs', 'extended'], 'shards' : 2},
   'upgrade' : {'suites' : ['upgrade', 'full'], 'timeout' : 3600},
 }
 foreach feature, tests : features
