@@ -354,6 +354,9 @@ void Server::turn() {
   slow_turns_->turn_ended(began_us, now.monotonic_us, loop_->take_slowest_request(),
                           replica_->take_heaviest_entry());
   const int64_t now_ms = now.monotonic_ms();
+  // Turns that apply nothing share one check of the memory and the disk in each millisecond.
+  const std::pair checked(now_ms, replica_->state().applied);
+  if (std::exchange(resources_checked_, checked) == checked) return;
   look_at_memory(now_ms);
   tree_->checkpoint_if_due(*replica_, now_ms);
   replica_->set_disk_space(disk_monitor_->look(now_ms));
@@ -546,12 +549,13 @@ void Server::begin_stop(int signal) {
 }
 
 bool Server::stopped() const {
+  if (!stopping_) return false;
   const bool idle = is_alone()
                         ? loop_->idle()
                         : replica_->clients().outstanding_total() == 0 &&
                               replica_->etcd().outstanding() == 0 && replica_->zab().may_stop();
   const bool has_events = replica_->clients().events().undelivered_bytes() > 0;
-  return stopping_ && (stop_overdue_ || (idle && !has_events && listener_->all_sent()));
+  return stop_overdue_ || (idle && !has_events && listener_->all_sent());
 }
 
 void Server::finish() {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
@@ -126,7 +127,8 @@ class Server {
   asio::steady_timer tick_timer_{io_};
   asio::steady_timer stop_timer_{io_};
   asio::signal_set signals_{io_};
-  bool more_to_do_ = false;  // without waiting for anything
+  std::pair<int64_t, Zxid> resources_checked_;  // the time and the last applied entry
+  bool more_to_do_ = false;                     // without waiting for anything
   admin::StartStats loaded_;
   bool awaits_listed_ = false;  // servers of the edited file have not joined yet
   std::string noted_members_;

@@ -192,9 +192,9 @@ void Replica::hear_addresses(LinkId link, ServerId server, const peer::Founded& 
 // Requests of a follower's clients. They are dropped while the follower is not up to date: it sends
 // them again once it is.
 bool Replica::forwarded(ServerId server, const peer::Forward& message) {
+  entry::Entry& entry = parsed_;  // reused to keep its memory
   for (const std::string& bytes : message.entries()) {
     if (!zab_.leading()->accepts_from(server)) return true;
-    entry::Entry entry;
     if (!entry.ParseFromString(bytes) || entry.origin().server() != server.value()) return false;
     // Its client takes the answer as proof that its session lives.
     note_activity(SessionId(entry.write().session()));
