@@ -7,6 +7,7 @@ with clients that reconnect without a pause.
 
 from __future__ import annotations
 
+import argparse
 import contextlib
 import json
 import math
@@ -40,6 +41,12 @@ class Result(NamedTuple):
 TITLES = {'last_s': 'all of its clients are served again after, s',
           'median_s': 'half of them after, s', 'cpu_s': 'CPU time of the other two members, s',
           'expired': 'sessions lost', 'elections': 'elections'}
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    group = parser.add_argument_group('options of reconnect')
+    group.add_argument('--lose', nargs='+', choices=ROLES, default=ROLES,
+                       help='the role of the member that is killed (each in turn)')
 
 
 def reconnection_rate(cluster: Cluster, command: list[Any]) -> Rates:
@@ -108,7 +115,7 @@ def run(setting: Any, arguments: Any) -> None:
         print(f'{CLIENTS} clients, sessions of {SESSION_SECONDS} s, key exchange {group}\n')
         command = [program.path, f'-clients={CLIENTS}', f'-session={SESSION_SECONDS}s',
                    f'-group={compare_peers.GROUPS[group]}', *keys.client_flags()]
-        for role in ROLES:
+        for role in arguments.lose:
             results: dict[Product, list[Result]] = {product: [] for product in products}
             for _ in range(arguments.rounds or 1):
                 for product in products:

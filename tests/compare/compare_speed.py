@@ -14,13 +14,13 @@ import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
 import compare_peers
 from compare_goals import number_text, print_header, print_row, verdict
 from compare_peers import ETCD, MEMBERS, ZOOKEEPER, Cluster, Product
-from compare_servers import BenchmarkError
+from compare_servers import QUIET_CORES_MAX, BenchmarkError, busy_seconds, cpu_seconds
 
 ROUNDS = 3
 SECONDS = 1.5
@@ -188,14 +188,26 @@ def advantage_cells(load: Load, own: list[Sample], other: list[Sample], peer: Pr
                               for name, ratios, goal in goals if goal)]
 
 
+@contextlib.contextmanager
+def warning_if_disturbed(sides: Iterable[Side]) -> Iterator[None]:
+    pids = [pid for side in sides for pid in (*side.cluster.pids, side.generator.process.pid)]
+    before, began = busy_seconds() - cpu_seconds(pids), time.monotonic()
+    yield
+    cores = (busy_seconds() - cpu_seconds(pids) - before) / (time.monotonic() - began)
+    if cores > QUIET_CORES_MAX:
+        print(f'warning: other processes or the hypervisor took {cores:.1f} cores in the next row',
+              file=sys.stderr, flush=True)
+
+
 def compare_loads(sides: dict[Product, Side], loads: list[Load], arguments: Any) -> None:
     is_pair = len(sides) == 2
     print_header('load', *(f'{product.title}: CPU; throughput; median' for product in sides),
                  *(['× CPU', '× throughput', '× latency', 'goal'] if is_pair else []))
     for load in loads:
         samples: dict[Product, list[Sample]] = {product: [] for product in sides}
-        for product in in_turns(list(sides), arguments.rounds or ROUNDS):
-            samples[product].append(sides[product].measure(load, arguments.seconds))
+        with warning_if_disturbed(sides.values()):
+            for product in in_turns(list(sides), arguments.rounds or ROUNDS):
+                samples[product].append(sides[product].measure(load, arguments.seconds))
         print_row(load.title.format(watchers=arguments.watchers),
                   *map(sample_text, samples.values()),
                   *(advantage_cells(load, *samples.values(), list(sides)[1]) if is_pair else []))

@@ -49,6 +49,8 @@ def add_secure_port(server: Any, certificate: local_certificates.Certificate, ca
         server.config |= {
             'serverCnxnFactory': 'org.apache.zookeeper.server.NettyServerCnxnFactory',
             'ssl.trustStore.type': 'PEM', 'ssl.keyStore.type': 'PKCS12',
+            # Without this, it reads and decrypts its key store again for every connection.
+            'ssl.authProvider': 'x509',
             # Its default, TLS 1.2, cannot use a P-256 certificate if only another group is allowed.
             'ssl.protocol': 'TLSv1.3', 'ssl.enabledProtocols': 'TLSv1.3',
             'ssl.ciphersuites': 'TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384'}

@@ -15,8 +15,9 @@ import compare_servers
 from compare_goals import number_text
 
 WINDOW = 2  # The last so many passes are compared with as many before them.
-RISE_MAX = 1.05
-COMPILER_SHARE_MAX = 0.1
+# A steep fall means that something else took the machine, which would hide a rise.
+CHANGE_MIN, CHANGE_MAX = 0.85, 1.05
+COMPILER_SHARE_MAX = 0.05
 SECONDS_MAX = 300
 PASS_SECONDS = 4  # Shorter passes would show more noise than progress.
 
@@ -44,7 +45,7 @@ def is_warm(passes: list[Pass]) -> bool:
         return statistics.geometric_mean(value for one in some for value in one.rates.values())
 
     earlier, latest = passes[-2 * WINDOW:-WINDOW], passes[-WINDOW:]
-    return (len(earlier) == WINDOW and rate(latest) <= RISE_MAX * rate(earlier)
+    return (len(earlier) == WINDOW and CHANGE_MIN <= rate(latest) / rate(earlier) <= CHANGE_MAX
             and statistics.mean(one.compiler_share for one in latest) <= COMPILER_SHARE_MAX)
 
 
