@@ -19,6 +19,8 @@ namespace topod::net {
 namespace {
 // An idle connection costs a small buffer; a busy one is read in large pieces.
 constexpr size_t kFirstReadBytes = 2 * 1024;
+// Only a client that sends much keeps a large output buffer. A burst of events reaches thousands.
+constexpr size_t kKeptRepliesPerReadByte = 2;
 // How long a client may take to notice that its connection was closed.
 constexpr int64_t kLingerMs = 2'000;
 // For so long somebody may stop reading the answer to a word: he may look at it page by page.
@@ -334,6 +336,8 @@ size_t ClientConnection::write(size_t bytes_max) {
     send_in_turn();
     return done;
   }
+  if (out_.empty() && out_.own.capacity() > kKeptRepliesPerReadByte * read_bytes_)
+    out_.own.shrink_to_fit();
   if (closing() && unsent_bytes() == 0) wire_.say_end();
   if (unsent_bytes() > 0) {
     begin_writing();

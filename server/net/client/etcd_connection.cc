@@ -253,7 +253,7 @@ size_t EtcdConnection::resume_sending(size_t bytes_max) {
   } else if (!is_all_out() || session_->has_output()) {
     send_in_turn();
   } else {
-    if (out_.own.capacity() > kKeptOutBytes) out_ = {};
+    if (out_.own.capacity() > kKeptOutBytes) out_.own.shrink_to_fit();
     if (session_->is_over()) close_after_sending();
     if (closing()) finish_sending();
   }
