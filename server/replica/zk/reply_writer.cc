@@ -98,7 +98,9 @@ size_t ReplyWriter::write_events(Connection& connection) {
   connection.stats.sent += count;
   stats_.sent += count;
   stats_.notifications += count;
-  return bytes;
+  // Most clients need a TLS record for each event.
+  constexpr size_t kEventCostBytes = 64;
+  return bytes + count * kEventCostBytes;
 }
 
 void ReplyWriter::deliver_events(ConnectionTable& connections, size_t budget_bytes) {

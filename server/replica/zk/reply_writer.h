@@ -63,7 +63,7 @@ class ReplyWriter {
   [[nodiscard]] const RequestStats& requests() const { return requests_; }
 
  private:
-  // Returns the number of bytes written.
+  // Returns the share of the delivery budget that the events take.
   size_t write_events(Connection& connection);
   void connect_response(Connection& connection, int32_t timeout_ms, SessionId session,
                         std::string_view password);
