@@ -79,7 +79,7 @@ class Probe {
   Probe(Dialer& dialer, Target target, Handlers handlers);
 
   [[nodiscard]] const Target& target() const { return target_; }
-  // The duration of the last health check.
+  // The duration of the last health check. It is zero after a heartbeat, which needs no request.
   [[nodiscard]] Clock::duration round_trip() const { return round_trip_; }
   // Reads the view again at the first good answer after the last reading has this age.
   void refresh_view(Clock::duration age) { view_due_ = std::min(view_due_, view_read_ + age); }
