@@ -3,6 +3,7 @@ grpc_sources = files(
   'json_request.cc',
   'json_routes.cc',
   'json_session.cc',
+  'json_streams.cc',
   'message_queue.cc',
   'message_reader.cc',
   'methods.cc',

@@ -137,7 +137,7 @@ class Session final : public ClientSession {
   void end_admission(int32_t stream, Call& call);
   [[nodiscard]] size_t gathered_bytes_max() const;
 
-  // Streams that are not gRPC.
+  // Streams that are not gRPC, in json_streams.cc.
   void begin_json(int32_t stream, Call& call, std::string_view target);
   void read_body(int32_t stream, Call& call, std::string_view bytes);
   void give_json(int32_t stream, Call& call, std::string_view body);
