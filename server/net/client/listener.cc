@@ -325,19 +325,30 @@ void ClientListener::failed(ClientSocket& socket, std::string_view reason) {
   alive->tell_closed(reason);
 }
 
-// Each connection may use up the rest of the turn: whoever comes first has his answer first, and a
-// very long one does not keep the others waiting.
+// Short and long outputs have a budget each, so that a reply or a heartbeat does not wait until
+// hundreds of clients have received a large value. A connection may use up the rest of a budget.
 bool ClientListener::resume_sending() {
   if (held_bytes() > options_.max_unsent_bytes_total) close_slowest_readers();
-  for (size_t left = limits::kTurnWorkBytes;
-       left > 0 && !in_turn_.empty() && written_sockets_ < kSocketsPerTurn; ++written_sockets_) {
-    const std::shared_ptr<ClientSocket> socket = std::move(in_turn_.front());
-    in_turn_.pop_front();
+  size_t left = limits::kTurnWorkBytes;
+  const auto write_first = [&](auto& queue) {
+    const std::shared_ptr<ClientSocket> socket = std::move(queue.front());
+    queue.pop_front();
     left -= std::min(left, std::max(socket->take_turn(left), kSendCostBytes));
+    ++written_sockets_;
+  };
+  while (left > 0 && !in_turn_.empty() && written_sockets_ < kSocketsPerTurn) {
+    if (in_turn_.front()->unsent_bytes() <= limits::kReadChunkBytes) {
+      write_first(in_turn_);
+    } else {
+      with_long_output_.push_back(std::move(in_turn_.front()));
+      in_turn_.pop_front();
+    }
   }
+  for (left = limits::kTurnWorkBytes; left > 0 && !with_long_output_.empty();)
+    write_first(with_long_output_);
   written_sockets_ = 0;
   left_in_turn_ = in_turn_.size();
-  return !in_turn_.empty();
+  return !in_turn_.empty() || !with_long_output_.empty();
 }
 
 // Sockets that wait since an earlier turn have the first claim, so that none of them starves.

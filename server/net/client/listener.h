@@ -141,8 +141,9 @@ class ClientListener final : public loop::ClientNet {
   uint64_t last_id_ = 0;
   bool stopping_ = false;
   std::unordered_map<ConnectionId, std::shared_ptr<ClientSocket>> sockets_;
-  std::unordered_map<std::string, uint32_t> per_address_;  // handshakes, too
-  std::deque<std::shared_ptr<ClientSocket>> in_turn_;      // with something to send
+  std::unordered_map<std::string, uint32_t> per_address_;       // handshakes, too
+  std::deque<std::shared_ptr<ClientSocket>> in_turn_;           // with something to send
+  std::deque<std::shared_ptr<ClientSocket>> with_long_output_;  // moved here from `in_turn_`
   RequestRates rates_;
   Sockets slowed_down_;
   std::vector<ConnectionId> unchecked_;  // certificates

@@ -77,6 +77,24 @@ TEST_F(ClientPort, AClientThatDoesNotReadIsClosedAndItsBytesAreNotTouchedAgain) 
   EXPECT_EQ(listener_->port_stats().slow_readers_closed, 1U);
 }
 
+TEST_F(ClientPort, AShortOutputDoesNotWaitForLongOnes) {
+  constexpr size_t kClients = 40;
+  start();
+  for (size_t i = 0; i < kClients; ++i) connect();
+  ASSERT_TRUE(run_until([&] { return handler_.out.size() == kClients; }));
+  // Like every response of the etcd API, the short output must now wait for its turn.
+  while (listener_->may_write_now()) {
+  }
+  const ConnectionId last = handler_.out.rbegin()->first;
+  for (auto& [id, bytes] : handler_.out) {
+    bytes.own.assign(id == last ? 1 : 500'000, 'x');
+    listener_->send(id, bytes);
+  }
+  EXPECT_TRUE(listener_->resume_sending());
+  EXPECT_TRUE(listener_->resume_sending());
+  EXPECT_EQ(listener_->describe(last).unsent_bytes, 0U);
+}
+
 TEST_F(ClientPort, ATurnWritesALimitedNumberOfSocketsAndTheRestFollowInOrder) {
   constexpr size_t kClients = kSocketsPerTurn + 200;
   if (raise_open_file_limit() < 3 * kClients) GTEST_SKIP() << "too few file descriptors";
