@@ -19,7 +19,8 @@ from the moment at which it was due until the record is written, including any r
 The clients in tests/modules/etcd/fleet send the requests of the plug-ins zk2 and etcd2, but are
 much lighter. They discard long answers, and send the reads of a list 32 in one write. They connect
 directly, so they do not follow a proxy that leaves a living member. After a dropped connection they
-resume their sessions, which the real zk2 does only behind the proxy.
+resume their sessions, which the real zk2 does only behind the proxy. At most 64 of the proxies'
+probes connect at a time.
 """
 
 import argparse

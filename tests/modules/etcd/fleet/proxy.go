@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"math/rand/v2"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/sys/unix"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 )
@@ -31,6 +33,30 @@ const (
 // Proxies ignore silence until the measurement begins, because the setup saturates the machine.
 var hasBegun atomic.Bool
 
+// Real proxies have their own machines. Here, thousands of dials and handshakes at once would keep
+// the heartbeats of all other proxies unread for seconds.
+var setupSlots = make(chan struct{}, 64)
+
+func inSlot[T any](ctx context.Context, work func() (T, error)) (none T, err error) {
+	select {
+	case setupSlots <- struct{}{}:
+		defer func() { <-setupSlots }()
+		return work()
+	case <-ctx.Done():
+		return none, ctx.Err()
+	}
+}
+
+// silentFor asks the kernel, so that this program's own backlog does not look like silence.
+func silentFor(connection net.Conn) time.Duration {
+	duration := probeTimeout
+	must(connection.(*net.TCPConn).SyscallConn()).Control(func(socket uintptr) {
+		info := must(unix.GetsockoptTCPInfo(int(socket), unix.IPPROTO_TCP, unix.TCP_INFO))
+		duration = time.Duration(info.Last_data_recv) * time.Millisecond
+	})
+	return duration
+}
+
 func pauseAfter(since time.Time) time.Duration {
 	return min(max(time.Since(since)/8, retryPause), time.Second)
 }
@@ -43,8 +69,8 @@ type probe struct {
 }
 
 // runProbe reports the member's health until the connection or the context ends.
-func runProbe(ctx context.Context, address string, awaitTurn func(), report func(bool)) {
-	connection, err := dial(address)
+func runProbe(ctx context.Context, address string, awaitTurn func(), report func(net.Conn, bool)) {
+	connection, err := inSlot(ctx, func() (net.Conn, error) { return dial(address) })
 	if err != nil {
 		return
 	}
@@ -53,15 +79,15 @@ func runProbe(ctx context.Context, address string, awaitTurn func(), report func
 	if awaitTurn(); ctx.Err() != nil {
 		return
 	}
-	connection.SetReadDeadline(time.Now().Add(probeTimeout))
 	p := probe{report: func(isServing bool) {
 		connection.SetReadDeadline(time.Now().Add(probeTimeout))
-		report(isServing)
+		report(connection, isServing)
 	}}
-	if p.channel, err = newChannel(connection, defaultWindow); err != nil || !p.awaitServing() {
-		return
-	}
-	if ctx.Err() == nil {
+	p.channel, err = inSlot(ctx, func() (*channel, error) {
+		connection.SetReadDeadline(time.Now().Add(probeTimeout))
+		return newChannel(connection, defaultWindow)
+	})
+	if err == nil && p.awaitServing() && ctx.Err() == nil {
 		p.followHeartbeats()
 		p.poll()
 	}
@@ -88,7 +114,7 @@ func (p *probe) poll() {
 func isServing(address string) bool {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	runProbe(ctx, address, func() {}, func(isServing bool) {
+	runProbe(ctx, address, func() {}, func(_ net.Conn, isServing bool) {
 		if isServing {
 			cancel()
 		}
@@ -152,6 +178,7 @@ type proxy struct {
 	mutex         sync.Mutex
 	probes        map[int]context.CancelFunc
 	member        int
+	serving       net.Conn // to the member, if its last word was "serving"
 	timer         *time.Timer
 	heard         time.Time
 	searchBegan   time.Time // zero while the member is healthy
@@ -185,6 +212,12 @@ func (p *proxy) search() {
 		p.timer.Reset(probeInterval)
 		return
 	}
+	if p.serving != nil {
+		if left := probeInterval + silence - silentFor(p.serving); left > 0 {
+			p.timer.Reset(left)
+			return
+		}
+	}
 	if p.searchBegan.IsZero() {
 		p.searchBegan = time.Now()
 		count("searches", 1)
@@ -211,32 +244,32 @@ func (p *proxy) startProbe(member int) {
 		time.Sleep(wait)
 	}
 	go func() {
-		runProbe(ctx, members[member], awaitTurn, func(isServing bool) {
-			p.locked(ctx, func() { p.answered(ctx, member, isServing) })
+		runProbe(ctx, members[member], awaitTurn, func(connection net.Conn, isServing bool) {
+			p.locked(ctx, func() { p.answered(ctx, member, connection, isServing) })
 		})
 		p.locked(ctx, func() { p.failed(member) })
 	}()
 }
 
-func (p *proxy) answered(ctx context.Context, member int, isServing bool) {
+func (p *proxy) answered(ctx context.Context, member int, connection net.Conn, isServing bool) {
 	if member == p.member {
-		p.heard = time.Now()
+		p.heard, p.serving = time.Now(), nil
 	}
 	if isServing && (member == p.member || time.Since(p.heard) > silence) {
-		p.choose(member)
+		p.choose(member, connection)
 	} else if isServing {
-		time.AfterFunc(grace, func() { p.locked(ctx, func() { p.choose(member) }) })
+		time.AfterFunc(grace, func() { p.locked(ctx, func() { p.choose(member, connection) }) })
 	}
 }
 
-func (p *proxy) choose(member int) {
+func (p *proxy) choose(member int, connection net.Conn) {
 	for other, cancel := range p.probes {
 		if other != member {
 			cancel()
 			delete(p.probes, other)
 		}
 	}
-	p.member, p.heard, p.searchBegan = member, time.Now(), time.Time{}
+	p.member, p.serving, p.heard, p.searchBegan = member, connection, time.Now(), time.Time{}
 	p.timer.Reset(probeInterval + silence)
 	p.setReady()
 }
@@ -245,7 +278,7 @@ func (p *proxy) failed(member int) {
 	p.probes[member]()
 	delete(p.probes, member)
 	if member == p.member {
-		p.heard = time.Now()
+		p.heard, p.serving = time.Now(), nil
 	}
 	if p.searchBegan.IsZero() {
 		p.search()
