@@ -45,7 +45,9 @@ def is_warm(passes: list[Pass]) -> bool:
         return statistics.geometric_mean(value for one in some for value in one.rates.values())
 
     earlier, latest = passes[-2 * WINDOW:-WINDOW], passes[-WINDOW:]
-    return (len(earlier) == WINDOW and CHANGE_MIN <= rate(latest) / rate(earlier) <= CHANGE_MAX
+    if len(earlier) < WINDOW or any(0 in one.rates.values() for one in earlier + latest):
+        return False
+    return (CHANGE_MIN <= rate(latest) / rate(earlier) <= CHANGE_MAX
             and statistics.mean(one.compiler_share for one in latest) <= COMPILER_SHARE_MAX)
 
 
