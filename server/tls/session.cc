@@ -144,7 +144,6 @@ Session::Status Session::receive(std::string_view bytes, std::string& plaintext)
     handshake_cpu_us_ += thread_cpu_us() - began_us;
     if (result != 1) return fail(result);
     is_established_ = true;
-    SSL_set_read_ahead(ssl_.get(), 1);
   }
   std::array<char, kRecordBytes>
       record;  // not initialised: that would take longer than a short one
@@ -154,7 +153,7 @@ Session::Status Session::receive(std::string_view bytes, std::string& plaintext)
     if (count <= 0) return fail(count);
     key_updates_ = 0;
     plaintext.append(record.data(), static_cast<size_t>(count));
-  } while (!input_.empty() || SSL_has_pending(ssl_.get()) == 1);
+  } while (!input_.empty());
   return Status::kOpen;
 }
 
