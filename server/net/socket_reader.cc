@@ -42,7 +42,7 @@ size_t SocketReader::read(asio::ip::tcp::socket& socket, std::span<char> room,
   if (report != nullptr && report->cmsg_level == IPPROTO_TCP && report->cmsg_type == TCP_CM_INQ) {
     std::memcpy(&unread_bytes, CMSG_DATA(report), sizeof unread_bytes);
   }
-  has_more_ = unread_bytes != 0;
+  has_more_ = unread_bytes != 0 || system::has_reported_reset(socket);
   return static_cast<size_t>(bytes);
 }
 

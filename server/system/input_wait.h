@@ -6,6 +6,8 @@
 // to Asio's reactor instead. That interface is internal, so unknown versions use `async_wait`.
 #pragma once
 
+#include <sys/epoll.h>
+
 #include <cstddef>
 #include <memory>
 #include <utility>
@@ -20,11 +22,28 @@ namespace topod::system {
 // Whether input that was reported once is never reported again, even if it stays unread.
 inline constexpr bool kReportsInputOnce = true;
 
+// These two classes only give access to protected members.
+struct SocketAccess : asio::ip::tcp::socket {
+  static auto& object_of(asio::ip::tcp::socket& socket) { return socket.*&SocketAccess::impl_; }
+};
+struct OperationAccess : asio::detail::operation {
+  static unsigned events_of(const asio::detail::operation& one) {
+    return one.*&OperationAccess::task_result_;
+  }
+};
+
+// Whether epoll has reported a reset, which it will not report again after the last bytes are read.
+[[nodiscard]] inline bool has_reported_reset(asio::ip::tcp::socket& socket) {
+  const auto* const state = SocketAccess::object_of(socket).get_implementation().reactor_data_;
+  // Only a C-style cast converts to a private base class.
+  return (OperationAccess::events_of(*(const asio::detail::operation*)state) & EPOLLHUP) != 0;
+}
+
 template <class Handler>
 class InputWait final : public asio::detail::reactor_op {
  public:
   static void start(asio::ip::tcp::socket& socket, Handler handler) {
-    auto& object = Socket::object_of(socket);
+    auto& object = SocketAccess::object_of(socket);
     asio::use_service<asio::detail::reactor>(object.get_service().context())
         .start_op(asio::detail::reactor::read_op, socket.native_handle(),
                   object.get_implementation().reactor_data_, new InputWait(std::move(handler)),
@@ -32,11 +51,6 @@ class InputWait final : public asio::detail::reactor_op {
   }
 
  private:
-  // This class only gives access to a protected member.
-  struct Socket : asio::ip::tcp::socket {
-    static auto& object_of(asio::ip::tcp::socket& socket) { return socket.*&Socket::impl_; }
-  };
-
   explicit InputWait(Handler handler)
       : reactor_op({}, exhaust, finish), handler_(std::move(handler)) {}
 
@@ -62,6 +76,8 @@ void async_wait_for_new_input(asio::ip::tcp::socket& socket, Handler handler) {
 #else
 
 inline constexpr bool kReportsInputOnce = false;
+
+[[nodiscard]] inline bool has_reported_reset(asio::ip::tcp::socket& /*socket*/) { return false; }
 
 template <class Handler>
 void async_wait_for_new_input(asio::ip::tcp::socket& socket, Handler handler) {
