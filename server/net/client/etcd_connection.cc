@@ -131,6 +131,7 @@ bool EtcdConnection::message(int32_t stream, replica::EtcdMethod method, std::st
     return true;
   }
   introduce();
+  has_watched_ |= method == replica::EtcdMethod::kWatch;
   if (!handler().etcd_message({id_, stream}, method, message)) return false;
   if (listener_.options().max_requests_per_second > 0) {
     listener_.asked(*this);
@@ -362,7 +363,7 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
   }
   if (now_ms - pinged_ms_ < kPongMs) return std::nullopt;
   // A paused watcher keeps its connection. After reconnecting, it could miss intermediate values.
-  if (session_->calls() > 0 && wire_.is_peer_host_alive()) {
+  if (has_watched_ && session_->calls() > 0 && wire_.is_peer_host_alive()) {
     if (!is_blocked_) pinged_ms_ = -1;
     return std::nullopt;
   }

@@ -98,6 +98,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   std::set<int32_t> congested_;  // streams whose events wait in the replica
   size_t noted_request_bytes_ = 0;
   bool is_introduced_ = false;
+  bool has_watched_ = false;
   bool is_tool_ = false;  // it has scraped or downloaded
   bool is_full_ = false;  // the loop knows that the client takes no answers
 };

@@ -239,6 +239,16 @@ TEST_F(EtcdClients, WhoAsksTooFastWaitsAndNothingIsLost) {
   EXPECT_GT(listener_->port_stats().delayed_requests, 0U);
 }
 
+TEST_F(EtcdClients, APausedWatcherKeepsItsConnection) {
+  start();
+  client_.call(grpc::kWatch, grpc::framed("request"), false);
+  ASSERT_TRUE(talk_until([&] { return !etcd_.messages.empty(); }));
+  const auto connection = listener_->find<ClientSocket>(etcd_.opened.at(0));
+  for (int64_t minutes = 1; minutes <= 10; ++minutes) {
+    EXPECT_FALSE(connection->overdue(system::coarse_ms() + minutes * 60'000));
+  }
+}
+
 TEST_F(EtcdClients, TheLoopHearsWhoTakesNoAnswers) {
   start();
   is_reading_nothing_ = true;
