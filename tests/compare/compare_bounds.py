@@ -31,6 +31,7 @@ from harness.server import Topod, free_port
 from harness.wire import Closed, RawConnection, RequestFailed, WireClient
 from harness.wire import connect_request, four_letter
 
+FAN_OUT_CPU_MS = 1_500
 TURN_MS = 20
 READ_US, CHANGE_US = 1, 2  # per key that one entry reads, and per znode that it changes
 ENTRIES_BEFORE_WRITE = 4_200
@@ -105,14 +106,15 @@ def fill(client: Any, directory: str, count: int, flags: int) -> None:
                       for batch in range(count // BATCH)), window=4)
 
 
-def await_idle(server: Any) -> None:
-    def loop_seconds() -> float:
-        return int(pathlib.Path(f'/proc/{server.pid}/schedstat').read_text().split()[0]) / 1e9
+def loop_seconds(server: Any) -> float:
+    return int(pathlib.Path(f'/proc/{server.pid}/schedstat').read_text().split()[0]) / 1e9
 
+
+def await_idle(server: Any) -> None:
     for _ in range(IDLE_SAMPLES_MAX):
-        before = loop_seconds()
+        before = loop_seconds(server)
         time.sleep(IDLE_SAMPLE_S)
-        if loop_seconds() - before < IDLE_SHARE * IDLE_SAMPLE_S:
+        if loop_seconds(server) - before < IDLE_SHARE * IDLE_SAMPLE_S:
             return
 
 
@@ -333,6 +335,11 @@ class Cases:
         with watching_connections(self.server, count, records.add_watch(
                 '/watched', WatchMode.PERSISTENT_RECURSIVE)):
             self.turn(f'1,000 writes with {count:,} recursive watchers', lambda: write(1_000))
+            before = loop_seconds(self.server)
+            write(1_000)
+            await_idle(self.server)
+            report('the same again: CPU time of the event loop',
+                   (loop_seconds(self.server) - before) * 1e3, 'ms', FAN_OUT_CPU_MS)
         count = min(self.scaled(19_000), resource.getrlimit(resource.RLIMIT_NOFILE)[0] - 500)
         with watching_connections(self.server, count, records.get_data('/watched/a', True)):
             self.turn(f'mntr with {count:,} connections', lambda: four_letter(self.server, 'mntr'))

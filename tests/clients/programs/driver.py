@@ -4,8 +4,10 @@ It reads one command per line, whose words are separated by tabs. It answers eac
 "ok RESULT" or "failed REASON", and logs to standard error.
 """
 
+import contextlib
 import pathlib
 import select
+import signal
 import subprocess
 import tempfile
 
@@ -36,6 +38,12 @@ class Driver:
         if outcome != 'ok':
             raise AssertionError(self._complaint(words, f'failed: {result}'))
         return result
+
+    @contextlib.contextmanager
+    def paused(self):
+        self._process.send_signal(signal.SIGSTOP)
+        yield
+        self._process.send_signal(signal.SIGCONT)
 
     def await_result(self, expected, *words):
         """Repeats a command, which may fail meanwhile, until it has this result."""

@@ -84,6 +84,17 @@ class Tests:
         client.ask('fill', '/range/', 4, LARGE_SIZE)
         self.assertEqual(client.ask('streamAtOnce', '/range/', 300), '')
 
+    def test_a_paused_watcher_gets_every_event_or_an_error(self):
+        writer = self.connect()
+        # Both amounts exceed the history, and the second also the 32 MiB that are queued.
+        for prefix, writes, outcome in (('/a/', 96, 'complete'), ('/b/', 240, 'compacted')):
+            watcher = self.connect()
+            watcher.ask('watchPrefix', prefix)
+            with watcher.paused():
+                for _ in range(writes):
+                    writer.ask('fill', prefix, 1, LARGE_SIZE)
+            self.assertEqual(watcher.ask('awaitVersion', writes), outcome)
+
     def restart_all(self, client):
         # After these ZooKeeper writes, each member's history restarts later than the watch began.
         self.await_writes()

@@ -125,7 +125,9 @@ void Client::cancel(int32_t stream) {
   nghttp2_submit_rst_stream(http_.get(), NGHTTP2_FLAG_NONE, stream, NGHTTP2_CANCEL);
 }
 
-void Client::ping() { nghttp2_submit_ping(http_.get(), NGHTTP2_FLAG_NONE, nullptr); }
+void Client::ping(const uint8_t* payload) {
+  nghttp2_submit_ping(http_.get(), NGHTTP2_FLAG_NONE, payload);
+}
 
 std::string Client::status(int32_t stream) {
   const auto& headers = heard_[stream].headers;

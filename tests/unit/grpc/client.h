@@ -46,7 +46,7 @@ class Client {
   void require_leader() { requires_leader_ = true; }
   void send(int32_t stream, std::string_view body, bool ends = false);
   void cancel(int32_t stream);
-  void ping();
+  void ping(const uint8_t* payload = nullptr);
   // The client takes no more than it has credit for.
   void stop_taking() { is_taking_ = false; }
 

@@ -184,5 +184,28 @@ TEST_F(GrpcLimits, AFrameThatMakesNoSenseEndsTheConnectionAndTheClientIsTold) {
   EXPECT_NE(server_.error(), "");
 }
 
+TEST_F(GrpcLimits, ABandwidthPingIsAnsweredWithBulkDataOrAfterAWhile) {
+  constexpr uint8_t kPayload[] = {2, 4, 16, 16, 9, 14, 7, 7};
+  const int32_t stream = client_.call(kWatch, framed("request"), false);
+  const auto pongs_after_ping = [&] {
+    client_.ping(kPayload);
+    talk();
+    return client_.pongs();
+  };
+  EXPECT_EQ(pongs_after_ping(), 0);
+  EXPECT_TRUE(server_.answer_held_ping());
+  EXPECT_FALSE(server_.answer_held_ping());
+  EXPECT_EQ(pongs_after_ping(), 1);
+  server_.answer(stream, replica::ClientBytes(std::string(40'000, 'x')), std::nullopt);
+  EXPECT_EQ(pongs_after_ping(), 3);
+}
+
+TEST_F(GrpcLimits, AFloodOfPingsWhoseAnswersAreNotReadEndsTheConnection) {
+  talk();
+  for (int i = 0; i < 20'000; ++i) client_.ping();
+  server_.receive(client_.output());
+  EXPECT_TRUE(server_.is_over());
+}
+
 }  // namespace
 }  // namespace topod::grpc

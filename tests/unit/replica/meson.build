@@ -34,6 +34,7 @@ replica_tests = files(
   'etcd/past_test.cc',
   'etcd/range_streams_test.cc',
   'etcd/watches_test.cc',
+  'zk/event_queues_test.cc',
   'zk/held_connections_test.cc',
   'zk/identity_test.cc',
   'zk/local_sessions_test.cc',

@@ -66,6 +66,8 @@ func (d *driver) execute(command string, words []string) (string, error) {
 		return "", d.watch(words[0], clientv3.WithPrevKV())
 	case "nextEvent":
 		return d.nextEvent()
+	case "awaitVersion":
+		return d.awaitVersion(words[0]), nil
 	case "fill":
 		return "", d.fill(words[0], words[1], words[2])
 	case "keepWriting":

@@ -31,3 +31,22 @@ func (d *driver) nextEvent() (string, error) {
 	}
 	return text, nil
 }
+
+// awaitVersion follows the events of one new key up to this version, and says how that ended.
+func (d *driver) awaitVersion(last string) string {
+	var version int64
+	for response := range d.watched {
+		if response.CompactRevision != 0 {
+			return "compacted"
+		}
+		for _, event := range response.Events {
+			if version++; event.Kv.Version != version {
+				return fmt.Sprintf("skipped version %d", version)
+			}
+		}
+		if fmt.Sprint(version) == last {
+			return "complete"
+		}
+	}
+	return "closed"
+}

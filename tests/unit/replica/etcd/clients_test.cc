@@ -109,6 +109,33 @@ TEST_F(EtcdCalls, AWriteIsHeldOverAChangeOfTheLeaderAndHappensOnce) {
   EXPECT_EQ(shown.kvs(0).mod_revision(), answers.at(0).header().revision());
 }
 
+TEST_F(EtcdCalls, HeartbeatsTellAProxyOfOutagesAndOfNewCells) {
+  ensemble_.advance(5'000);  // a new ensemble stores its members
+  Client& proxy = ensemble_.open_etcd(follower_);
+  const EtcdStream stream = ensemble_.call(proxy, EtcdMethod::kHeartbeats, "");
+  const auto after = [&](int64_t ms) {
+    ensemble_.advance(ms);
+    return take<etcd::ProxyHeartbeat>(stream);
+  };
+  ask<etcd::ProxyHeartbeat>(proxy, EtcdMethod::kHeartbeats, etcd::StatusRequest());
+  EXPECT_EQ(ended_.value().code, etcd::kInvalidArgument) << "a connection gets only one stream";
+  const auto idle = after(2'000);
+  ASSERT_EQ(idle.size(), 4U);
+  EXPECT_EQ(idle.back().status(), etcd::ProxyHeartbeat::SERVING);
+  EXPECT_FALSE(ensemble_.replica(follower_).etcd().keeps_history());
+
+  Client& writer = ensemble_.open_etcd(leader_);
+  put(writer, "/vitess/keyspaces/a/Keyspace", "1");
+  EXPECT_EQ(after(1'000).at(1).view(), idle.back().view());
+  put(writer, "/vitess/cells/a/CellInfo", "1");
+  EXPECT_NE(after(1'000).at(1).view(), idle.back().view());
+
+  ensemble_.isolate(follower_);
+  EXPECT_EQ(after(1'000).at(1).status(), etcd::ProxyHeartbeat::NOT_SERVING);
+  after(5'000);
+  EXPECT_EQ(ended_, etcd::kNoLeader.status());
+}
+
 TEST_F(EtcdCalls, AProbeIsToldWhetherTheMemberServes) {
   Client& client = ensemble_.open_etcd(follower_);
   const auto answer = [&](EtcdMethod method = EtcdMethod::kHealth) {

@@ -2,6 +2,7 @@
 #include "server/replica/etcd/range.h"
 #include "server/state/etcd/size_check.h"
 #include "tests/unit/replica/etcd/fixture.h"
+#include "tests/unit/state/state_driver.h"
 
 namespace topod::replica {
 namespace {
@@ -130,6 +131,31 @@ TEST_F(EtcdAtScale, ASortedRangeShowsTheRevisionOfItsBeginning) {
   EXPECT_EQ(response.count(), 15'000);
   ASSERT_EQ(response.kvs_size(), 1);
   EXPECT_EQ(response.kvs(0).key(), "/d/114999");
+}
+
+TEST_F(EtcdAtScale, ALongRangeIsSharedUntilTheNextEntryAndOnlyWithItsReaders) {
+  fill(200, std::string(500, 'v'));
+  auto& owner = ensemble_.connect(leader_);
+  ensemble_.run();
+  Client& insider = ensemble_.open_etcd(follower_, "10.0.0.1");
+  const auto list = [&](Client& client) {
+    return ask<etcd::RangeResponse>(client, EtcdMethod::kRange,
+                                    with_prefix<etcd::RangeRequest>("/d/"));
+  };
+  const std::string first = list(insider).SerializeAsString();
+  const uint64_t work = served().work.total();
+  EXPECT_TRUE(list(client_).SerializeAsString() == first);
+  EXPECT_EQ(served().work.total(), work);
+
+  put(client_, "/d/100000", "new");
+  EXPECT_EQ(list(client_).kvs(0).value(), "new");
+
+  ensemble_.request(owner, 1, OpCode::kSetAcl,
+                    state::set_acl("/d/100100", {{kPermAll, "ip", "10.0.0.1"}}).body);
+  ensemble_.run();
+  EXPECT_EQ(list(insider).kvs_size(), 200);
+  list(client_);
+  EXPECT_EQ(ended_, etcd::kDenied.status());
 }
 
 }  // namespace

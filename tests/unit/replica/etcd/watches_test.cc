@@ -497,5 +497,104 @@ TEST_F(EtcdWatching, WithoutALeaderForLongWatchesEndSoThatClientsGoElsewhere) {
   EXPECT_EQ(ended_.value(), etcd::kLeaderChanged.status()) << "it must not wait here, either";
 }
 
+// The limits of the follower are small, and each turn serves only one stream.
+class SlowEtcdWatcher : public EtcdWatching {
+ protected:
+  SlowEtcdWatcher() {
+    ReplicaConfig& config = ensemble_.config(follower_);
+    config.delivery_budget = 1;
+    config.etcd_history_bytes = 100'000;
+    config.max_unsent_bytes = 200'000;
+    config.max_unsent_bytes_total = 1'000'000;
+    restart(follower_);
+  }
+  EtcdClients& served() { return ensemble_.replica(follower_).etcd(ensemble_.now(follower_)); }
+  EtcdStream started(std::string_view key) {
+    const EtcdStream stream = watch(ensemble_.open_etcd(follower_), key);
+    EXPECT_THAT(told(stream), ElementsAre("created"));
+    return stream;
+  }
+  // Returns the events of these writes.
+  std::vector<std::string> write(const std::string& key, int count) {
+    std::vector<std::string> events;
+    for (int i = 0; i < count; ++i) {
+      const std::string value = std::to_string(i) + std::string(10'000, 'x');
+      put(writer_, key, value);
+      events.emplace_back("PUT " + key + "=").append(value);
+    }
+    return events;
+  }
+
+  Client& writer_ = ensemble_.open_etcd(leader_);
+};
+
+TEST_F(SlowEtcdWatcher, GetsEveryEventEvenAfterTheHistoryHasMovedOn) {
+  const EtcdStream slow = started("/a");
+  const EtcdStream fast = started("/a");
+  served().congested(slow);
+  const auto events = write("/a", 15);
+  write("/other", 30);
+  EXPECT_TRUE(told(fast) == events);
+  EXPECT_THAT(told(slow), IsEmpty());
+  EXPECT_GT(served().watches().queued_memory_bytes(), 150'000U);
+  served().drained(slow);
+  EXPECT_TRUE(told(slow) == events);
+  EXPECT_EQ(served().watches().queued_memory_bytes(), 0U);
+}
+
+TEST_F(SlowEtcdWatcher, IsCompactedInsteadOfSkippingEvents) {
+  const EtcdStream slow = started("/a");
+  const EtcdStream fast = started("/a");
+  served().congested(slow);
+  const auto events = write("/a", 30);
+  EXPECT_TRUE(told(fast) == events);
+  EXPECT_EQ(served().watches().queued_memory_bytes(), 0U);
+  served().drained(slow);
+  EXPECT_THAT(told(slow), ElementsAre("compacted"));
+}
+
+TEST_F(SlowEtcdWatcher, AllQueuesTogetherAreBoundedAndTheShortestSurvives) {
+  const EtcdStream quiet = started("/quiet");
+  served().congested(quiet);
+  const auto events = write("/quiet", 2);
+  for (const char* key : {"/a", "/b", "/c", "/d", "/e"}) {
+    served().congested(started(key));
+    write(key, 15);
+    EXPECT_LE(served().watches().queued_memory_bytes(), 500'000U);
+  }
+  served().drained(quiet);
+  EXPECT_TRUE(told(quiet) == events);
+}
+
+TEST_F(SlowEtcdWatcher, GetsNoProgressBeforeItsQueuedEvents) {
+  Client& client = ensemble_.open_etcd(follower_);
+  const EtcdStream stream = watch(client, "/a");
+  EXPECT_THAT(told(stream), ElementsAre("created"));
+  served().congested(stream);
+  write("/a", 1);
+  etcd::WatchRequest progress;
+  progress.mutable_progress_request();
+  ensemble_.send(client, stream, EtcdMethod::kWatch, progress.SerializeAsString());
+  served().drained(stream);
+  ensemble_.advance(100);
+  const auto responses = take<etcd::WatchResponse>(stream);
+  ASSERT_EQ(responses.size(), 2U);
+  EXPECT_EQ(responses[0].events_size(), 1);
+  EXPECT_EQ(responses[1].watch_id(), -1);
+}
+
+TEST_F(SlowEtcdWatcher, AWriteWaitsOnlyForTheEventsOfItsOwnConnection) {
+  for (int i = 0; i < 10; ++i) started("/a");
+  Client& client = ensemble_.open_etcd(follower_);
+  const EtcdStream own = watch(client, "/a");
+  EXPECT_THAT(told(own), ElementsAre("created"));
+  const EtcdStream call =
+      ensemble_.call(client, EtcdMethod::kPut, put_of("/a", "1").SerializeAsString());
+  ensemble_.advance(1'000);
+  ASSERT_EQ(ensemble_.etcd_answers.size(), 12U);
+  EXPECT_EQ(ensemble_.etcd_answers[0].stream, own);
+  EXPECT_EQ(ensemble_.etcd_answers[1].stream, call);
+}
+
 }  // namespace
 }  // namespace topod::replica
