@@ -14,23 +14,23 @@ from harness import records
 from harness.codes import Flags, WatchMode
 from harness.wire import WireClient
 
-from .grpc_client import CallError, GrpcClient, field, numbers_in
+from .grpc_client import GrpcClient, field, numbers_in
 from .lock_step import TICKS_A_SECOND, Servers
 
 # Upper bounds for one operation, summed over all members. Keep them about 5 % above the counts.
 BOUNDS = """
 workload              instructions    send receive epoll_wait epoll_ctl   futex   other
-sequential_reads            29_300     1.1     2.1        2.1         0       0       0
-pipelined_reads             12_100   0.017   0.033      0.033         0       0       0
-etcd_list               12_100_000    15.8     1.1        4.2       1.1       0       0
-watched_writes             987_000     4.3   0.016       0.12         0   0.011   0.021
-etcd_watched_writes        732_000     7.5   0.005       0.17     0.005   0.011   0.021
-idle_proxies                90_200     2.1     2.1        5.3       2.1   0.016     2.4
-write_at_leader            390_000     7.4    14.7       29.4         0     6.3    12.6
-write_at_follower          443_000     8.4    16.8       33.6         0     6.3    12.6
-pipelined_writes            89_100    0.16     0.3       0.56         0   0.099    0.22
-lock                       986_000    17.9    35.7       69.3         0    12.6    25.2
-etcd_get                   152_000     3.2     5.3       10.5       1.1       0       0
+sequential_reads            24_200     1.1     1.1        2.1         0       0       0
+pipelined_reads             11_200   0.017   0.017      0.033         0       0       0
+etcd_list                3_360_000    15.8     1.1        2.1         0       0       0
+watched_writes             871_000    0.54   0.011       0.13         0   0.011   0.011
+etcd_watched_writes        210_000    0.54   0.005       0.14         0   0.011   0.021
+idle_proxies                34_200     2.1       0        1.1         0   0.027     2.4
+write_at_leader            300_000     7.4     7.4       29.4         0     6.3     6.4
+write_at_follower          334_000     8.4     8.4       33.6         0     6.3     6.3
+pipelined_writes            83_000    0.16    0.15       0.56         0   0.099    0.12
+lock                       750_000    17.9    17.9       69.3         0    12.6    12.6
+etcd_get                   114_000     3.2     3.2       10.5         0       0       0
 """
 # The instructions are those of Debian 12 on x86-64. Other compilers and libraries get more room.
 IS_REFERENCE = (platform.machine() == 'x86_64'
@@ -172,19 +172,12 @@ class IdleServer(CostCase):
 
     def test_idle_proxies(self) -> None:
         proxies = [self.connect(GrpcClient) for _ in range(PROXIES)]
-        polling = []
         for proxy in proxies:
-            try:
-                proxy.call('/topod.Proxy/Heartbeats', b'')
-            except CallError:
-                polling.append(proxy)
+            proxy.call('/topod.Proxy/Heartbeats', b'')
 
         def pass_two_seconds() -> None:
-            for _ in range(4):
-                self.servers.tick(TICKS_A_SECOND // 2)
-                for proxy in polling:
-                    proxy.call('/grpc.health.v1.Health/Check', b'')
-            for proxy in {*proxies} - {*polling}:
+            self.servers.tick(2 * TICKS_A_SECOND)
+            for proxy in proxies:
                 self.assertTrue(proxy.next_message(proxy.stream).startswith(field(1, 1)))
 
         self.check(f"a second of one of {PROXIES} proxies, with its share of the server's timers",
