@@ -91,6 +91,9 @@ class ClientSession {
   // Ends the streams that require a leader with "no leader". Other calls keep waiting for their
   // result, because a write may still be committed.
   virtual void end_streams_that_need_leader() = 0;
+  // Frees the unsent events of watch streams, and ends those streams with an error that their
+  // client does not retry. Returns false if there are none.
+  virtual bool reset_unread_watches() { return false; }
   // Asks the client whether it lives. False: it cannot be asked.
   virtual bool ping() = 0;
   // Must be called about twice a second. Returns true if it has produced output.

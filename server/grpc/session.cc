@@ -677,6 +677,23 @@ void Session::end_streams_that_need_leader() {
   }
 }
 
+// A status would have to wait for the rest of a message. gRPC reports this reset as
+// ResourceExhausted.
+bool Session::reset_unread_watches() {
+  bool has_reset = false;
+  for (auto& [stream, call] : calls_) {
+    if (call.method != replica::EtcdMethod::kWatch || call.unsent.empty() || !call.is_awaited())
+      continue;
+    nghttp2_submit_rst_stream(http_.get(), NGHTTP2_FLAG_NONE, stream, NGHTTP2_ENHANCE_YOUR_CALM);
+    forget_unsent(call);
+    call.end = EtcdStatus{etcd::kResourceExhausted, {}};
+    service_.finished(call.method, call.end->code);
+    given_up_.push_back(stream);
+    has_reset = true;
+  }
+  return has_reset;
+}
+
 bool Session::ping() {
   nghttp2_submit_ping(http_.get(), NGHTTP2_FLAG_NONE, nullptr);
   return true;

@@ -51,6 +51,7 @@ class Session final : public ClientSession {
               const std::optional<replica::EtcdStatus>& end) override;
   void go_away() override;
   void end_streams_that_need_leader() override;
+  bool reset_unread_watches() override;
   bool ping() override;
   bool answer_held_ping() override;
   void forget_answers() override;

@@ -248,7 +248,7 @@ size_t EtcdConnection::resume_sending(size_t bytes_max) {
   note_unsent();
   note_request_bytes();
   if (unsent_bytes() > listener_.options().max_unsent_bytes) {
-    fail(listener_.slow_reader(*this));
+    if (!shed_unsent()) fail(listener_.slow_reader(*this));
   } else if (is_blocked_) {
     return written;
   } else if (!is_all_out() || session_->has_output()) {
@@ -368,6 +368,16 @@ std::optional<std::string> EtcdConnection::overdue(int64_t now_ms) {
     return std::nullopt;
   }
   return "the client stopped responding";
+}
+
+// After a closed connection, a watcher would resume by itself, and might miss intermediate values.
+bool EtcdConnection::shed_unsent() {
+  if (!session_->reset_unread_watches()) return false;
+  listener_.etcd().note_unread_watches(*this);
+  session_->step();
+  note_unsent();
+  send_in_turn();
+  return true;
 }
 
 void EtcdConnection::drop() {

@@ -38,6 +38,7 @@ class EtcdConnection final : public ClientSocket, private grpc::Service {
   void stop_reading() override;
   void close_after_sending() override;
   [[nodiscard]] std::optional<std::string> overdue(int64_t now_ms) override;
+  [[nodiscard]] bool shed_unsent() override;
   void drop() override;
   void tell_closed(std::string_view reason) override;
 

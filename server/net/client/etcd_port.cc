@@ -85,6 +85,15 @@ void EtcdPort::note_calls_limit(const EtcdConnection& connection) {
             {"connection", connection.id().value()}});
 }
 
+void EtcdPort::note_unread_watches(const EtcdConnection& connection) {
+  ++listener_.stats().slow_readers_closed;
+  log_.log(system::coarse_ms(), system::LogLevel::kWarn,
+           "ended the watches of an etcd client that does not read its events. Check that client, "
+           "or raise maxUnsentBytes and maxUnsentBytesTotal",
+           {{"peer", to_string(HostPort{connection.address(), connection.port()})},
+            {"connection", connection.id().value()}});
+}
+
 void EtcdPort::log_close(const EtcdConnection& connection, std::string_view reason) {
   log_.log(system::coarse_ms(), system::LogLevel::kWarn, "closed connection of an etcd client",
            {{"reason", reason},

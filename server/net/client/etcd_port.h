@@ -55,6 +55,7 @@ class EtcdPort final : public loop::EtcdNet {
   // One ends because of what the client has sent, if there is an error.
   void note_end(const EtcdConnection& connection, std::string_view error);
   void note_calls_limit(const EtcdConnection& connection);
+  void note_unread_watches(const EtcdConnection& connection);
   void log_close(const EtcdConnection& connection, std::string_view reason);
 
  private:

@@ -21,6 +21,9 @@ namespace {
 constexpr auto kSweepPeriod = std::chrono::milliseconds(500);
 // An attempt to send takes as long as sending so much, even if there is nothing.
 constexpr size_t kSendCostBytes = size_t{1} * 1024;
+// When more than so many sockets have long outputs, a turn writes only so much of those.
+constexpr size_t kFanOutSockets = 16;
+constexpr size_t kFanOutTurnBytes = size_t{128} * 1024;
 // Certificates are looked at again so many at a time, about a millisecond's work, until one does
 // not hold: clients that are closed come back, and not all at once.
 constexpr auto kCheckPeriod = std::chrono::milliseconds(100);
@@ -344,8 +347,12 @@ bool ClientListener::resume_sending() {
       in_turn_.pop_front();
     }
   }
-  for (left = limits::kTurnWorkBytes; left > 0 && !with_long_output_.empty();)
-    write_first(with_long_output_);
+  // Many long outputs take many turns in any case, and short turns delay other clients less. While
+  // the outputs take much memory, they must leave as fast as they are made.
+  const bool is_fan_out = with_long_output_.size() > kFanOutSockets &&
+                          held_bytes() < options_.max_unsent_bytes_total / 8;
+  left = is_fan_out ? kFanOutTurnBytes : limits::kTurnWorkBytes;
+  while (left > 0 && !with_long_output_.empty()) write_first(with_long_output_);
   written_sockets_ = 0;
   left_in_turn_ = in_turn_.size();
   return !in_turn_.empty() || !with_long_output_.empty();
@@ -378,7 +385,7 @@ void ClientListener::close_slowest_readers() {
         std::max_element(sockets_.begin(), sockets_.end(), [](const auto& left, const auto& right) {
           return left.second->held_bytes() < right.second->held_bytes();
         });
-    failed(*slowest->second, slow_reader(*slowest->second));
+    if (!slowest->second->shed_unsent()) failed(*slowest->second, slow_reader(*slowest->second));
   }
 }
 

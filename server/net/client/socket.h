@@ -38,6 +38,8 @@ class ClientSocket : public std::enable_shared_from_this<ClientSocket> {
   // Called about twice a second. The reason for which it must be closed now, which is empty if
   // nothing is wrong; nothing: it stays.
   [[nodiscard]] virtual std::optional<std::string> overdue(int64_t now_ms) = 0;
+  // Frees unsent bytes without closing the connection. Returns false if that is not possible.
+  [[nodiscard]] virtual bool shed_unsent() { return false; }
   // Closes the socket at once; pending handlers do nothing.
   virtual void drop();
   // It has been dropped: whoever answers its client is told.

@@ -254,20 +254,27 @@ bool EtcdWatches::is_delivery_behind() const {
   return watch != watches_.end() && watch->second.cursor.lag_bytes() > lag_bytes_max() / 4;
 }
 
-// Each search frees more than is needed, so that the next entry does not search again.
-void EtcdWatches::suspend_slowest() {
-  size_t lag_max = lag_bytes_max() - lag_bytes_max() / 16;
-  do {
-    state_.work.add(watches_.size() / 16);
-    for (auto& [id, watch] : watches_) {
-      if (watch.cursor.lag_bytes() <= lag_max) continue;
-      watch.from = std::max(watch.from, watch.cursor.next()->zxid);
-      watch.needs_every_event = true;
-      feeds_.suspend(watch.cursor);
-      behind_.push_back(id);
-    }
-    lag_max /= 2;
-  } while (queued_bytes() > config_.max_unsent_bytes_total / 3);
+void EtcdWatches::suspend_lagging(size_t lag_bytes, bool only_congested) {
+  constexpr size_t kWatchesPerUnit = 16;
+  state_.work.add(watches_.size() / kWatchesPerUnit);
+  for (auto& [id, watch] : watches_) {
+    if (watch.cursor.lag_bytes() <= lag_bytes) continue;
+    if (only_congested && !streams_.at(id.stream).is_congested) continue;
+    watch.from = std::max(watch.from, watch.cursor.next()->zxid);
+    watch.needs_every_event = true;
+    feeds_.suspend(watch.cursor);
+    behind_.push_back(id);
+  }
+}
+
+// This frees more than is needed, so that the next entry does not search again. The queues of
+// streams that are not congested are limited by `is_delivery_behind` instead.
+void EtcdWatches::limit_all_queues() {
+  const size_t total = config_.max_unsent_bytes_total;
+  if (queued_bytes() <= total / 2) return;
+  for (size_t lag = lag_bytes_max() / 2; lag > 0 && queued_bytes() > total / 3; lag /= 2) {
+    suspend_lagging(lag, /*only_congested=*/true);
+  }
 }
 
 // ---- watches that are behind -----------------------------------------------------------------
@@ -501,9 +508,9 @@ void EtcdWatches::applied(const state::Effects& effects) {
       if (stream.due.empty() && !stream.is_congested) ready_.insert(id.stream);
       stream.due.push_back(id.number);
     };
-    const size_t lag_bytes = feeds_.publish(event, std::cref(wake));
-    if (lag_bytes > lag_bytes_max() || queued_bytes() > config_.max_unsent_bytes_total / 2)
-      suspend_slowest();
+    if (feeds_.publish(event, std::cref(wake)) > lag_bytes_max()) {
+      suspend_lagging(lag_bytes_max(), /*only_congested=*/false);
+    }
     history_.add(std::move(event));
   };
   // Only the changes of a closed session have to be sorted.
@@ -520,6 +527,7 @@ void EtcdWatches::applied(const state::Effects& effects) {
   state::for_each_key_change(state_, effects, std::cref(visit));
   state::sort_key_changes(state_, effects, unsorted);
   for (state::KeyChange& change : unsorted) tell(std::move(change));
+  limit_all_queues();
 }
 
 void EtcdWatches::erase(WatchId id) {

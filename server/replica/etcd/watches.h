@@ -166,8 +166,9 @@ class EtcdWatches {
   size_t tell_of_feed(const WatchId& id, Watch& watch);
   [[nodiscard]] size_t lag_bytes_max() const;
   [[nodiscard]] size_t queued_bytes() const;
-  // Frees the queued events of the slowest watches, which are then behind.
-  void suspend_slowest();
+  // Frees the queued events of the watches that lag by more than this. They are then behind.
+  void suspend_lagging(size_t lag_bytes, bool only_congested);
+  void limit_all_queues();
 
   void catch_up();
   // Sends at most one response from the history.

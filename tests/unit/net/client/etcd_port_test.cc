@@ -299,8 +299,14 @@ TEST_F(EtcdClients, WhatManyAreToldCountsOnce) {
   EXPECT_THAT(etcd_.closed, IsEmpty());
   is_reading_nothing_ = true;
   for (int i = 0; i < 4; ++i) tell_all();
-  EXPECT_TRUE(talk_until([&] { return !etcd_.closed.empty(); }));
+  EXPECT_TRUE(talk_until([&] { return etcd_.cancelled.size() == kWatches; }));
   EXPECT_EQ(etcd_.shared.held_bytes(), 0U);
+  // A closed connection would make the client resume, perhaps without some events.
+  is_reading_nothing_ = false;
+  const grpc::Heard& heard = client_.heard(etcd_.streams[0].stream);
+  EXPECT_TRUE(talk_until([&] { return heard.closed.has_value(); }));
+  EXPECT_EQ(heard.closed, NGHTTP2_ENHANCE_YOUR_CALM);
+  EXPECT_THAT(etcd_.closed, IsEmpty());
 }
 
 TEST_F(EtcdClients, AServerThatStopsFinishesWhatRunsAndCloses) {

@@ -566,6 +566,21 @@ TEST_F(SlowEtcdWatcher, AllQueuesTogetherAreBoundedAndTheShortestSurvives) {
   EXPECT_TRUE(told(quiet) == events);
 }
 
+TEST_F(SlowEtcdWatcher, OneLargeRevisionDoesNotCancelWatchersThatRead) {
+  std::vector<EtcdStream> streams;
+  for (const char* end : {"/b", "/c", "/d", "/e"}) {
+    streams.push_back(
+        watch(ensemble_.open_etcd(follower_), "/a/", {.range_end = end, .prev_kv = true}));
+  }
+  ensemble_.advance(100);
+  for (int i = 0; i < 15; ++i) write("/a/" + std::to_string(i), 1);
+  for (const EtcdStream& stream : streams) told(stream);
+  auto all = with_key<etcd::DeleteRangeRequest>("/a/");
+  all.set_range_end("/a0");
+  ask<etcd::DeleteRangeResponse>(writer_, EtcdMethod::kDeleteRange, all);
+  for (const EtcdStream& stream : streams) EXPECT_EQ(told(stream).size(), 15U);
+}
+
 TEST_F(SlowEtcdWatcher, GetsNoProgressBeforeItsQueuedEvents) {
   Client& client = ensemble_.open_etcd(follower_);
   const EtcdStream stream = watch(client, "/a");
