@@ -173,7 +173,8 @@ class IdleServer(CostCase):
     def test_idle_proxies(self) -> None:
         proxies = [self.connect(GrpcClient) for _ in range(PROXIES)]
         for proxy in proxies:
-            proxy.call('/topod.Proxy/Heartbeats', b'')
+            proxy.begin('/topod.Proxy/Heartbeats', [b''])
+        self.servers.settle()
 
         def pass_two_seconds() -> None:
             self.servers.tick(2 * TICKS_A_SECOND)
