@@ -1,10 +1,9 @@
-// A server of an ensemble, without any I/O: inputs in, `Output` out. It joins agreement
-// (server/zab) and state (server/state), and serves the clients that are connected to it.
+// One server of an ensemble, without any I/O. It joins consensus (server/zab) and the state machine
+// (server/state), and serves the clients that are connected to this server.
 //
-// The driver (server/loop, or a simulator) takes what is ready, calls the inputs, carries out
-// `output()` in the order that output.h gives, and ends the turn with `finish_turn`. Same inputs
-// give the same outputs, byte for byte: no clock, thread, random number or address of anything
-// takes part. One thread.
+// In each turn, the driver (server/loop, or a simulator) calls the inputs, executes `output()` in
+// the order that output.h gives, and calls `finish_turn`. The class is pure: it has no clock,
+// thread or random numbers, and equal inputs give equal outputs, byte for byte.
 #pragma once
 
 #include <cstdint>
@@ -40,121 +39,140 @@
 
 namespace topod::replica {
 
-// A whole tree from another member, stored and checked.
+// A snapshot from the leader that has been stored and verified.
 struct ReceivedSnapshot : zab::Snapshot {
   std::unique_ptr<state::State> state;
-  // Set instead of `state` if two states do not fit into memory. It is called once the old state
-  // has been freed.
+  // This function replaces `state` if two states do not fit into memory. It is called once the old
+  // state has been freed.
   std::function<state::State()> load = {};
 };
 
 struct ApplyStats {
   uint64_t applied = 0;
-  // From the leader's time in an entry until it is applied here; as exact as the clocks agree.
+  // The time from an entry's timestamp until it is applied here. It includes any clock skew.
   Histogram propagation_us;
-  uint64_t sessions_claimed = 0;  // leading: by clients that have come to its followers
+  // The leader counts the sessions that clients have resumed at its followers.
+  uint64_t sessions_claimed = 0;
 };
 
 class Replica {
  public:
-  // `state` is the checkpoint's; `incarnation` a fresh random number of this run.
+  // `state` comes from the last checkpoint. `incarnation` is a random number for this process.
   Replica(ReplicaConfig config, state::State state, Incarnation incarnation);
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
 
-  // ---- start: what the log holds beyond the checkpoint, in order ------------------------------
-  // Evaluates an entry that is known to be committed. False: it cannot be decoded, or raises the
-  // feature level beyond what is known; nothing changed.
+  // ---- Startup, in this order ------------------------------------------------------------------
+  // Applies a committed entry from the log. Returns false, and changes nothing, if the entry cannot
+  // be decoded or needs a higher feature level.
   [[nodiscard]] bool replay(Zxid zxid, std::string_view entry_bytes);
-  // Then `prepare`, and `restore` for each remaining entry: these may or may not be committed.
+  // Takes the promises that were read from the log.
   void prepare(zab::Restored restored);
+  // Takes one entry from the end of the log that is not known to be committed.
   void restore(Zxid zxid, Zxid predecessor, std::string_view entry_bytes);
+  // Begins the first election.
   void start(Moment now);
 
-  // ---- inputs --------------------------------------------------------------------------------
+  // ---- Inputs from clients ---------------------------------------------------------------------
+  // Reports a new ZooKeeper connection. `fresh_secret` is the password if it opens a new session.
   void open_connection(ConnectionId id, std::string_view address, uint16_t port,
                        const state::Secret& fresh_secret, Moment now);
-  // Identities that the client has proved before its first frame.
+  // Reports the identities that a client has proved before its first frame.
   void client_proved(ConnectionId id, std::vector<state::AuthId> ids);
-  // The connection uses TLS. This follows `client_proved`.
+  // Reports that a connection uses TLS. The driver calls `client_proved` first.
   void client_secured(ConnectionId id);
+  // Handles one request of a ZooKeeper client.
   void frame(ConnectionId id, std::string_view bytes, Moment now);
-  // To a step of `Output::logins`. It may come after the connection has closed.
+  // Answers a SASL step from `Output::logins`. The connection may have closed meanwhile.
   void login_answered(LoginAnswer answer, Moment now);
   void connection_closed(ConnectionId id);
-  // So much of what was sent on this connection is not with the kernel. `client_drained` must
-  // follow.
+  // Reports how many bytes for a client the socket has not taken yet. `client_drained` must follow.
   void client_unsent(ConnectionId id, size_t bytes);
-  // Call once per turn. Returns true if long requests remain.
+  // Renews the turn's budgets and continues long requests. The driver calls it once in each turn.
+  // Returns true if long requests remain.
   [[nodiscard]] bool resume_long_requests(Moment now) {
     applied_work_ = 0;
     return clients_.resume_long_requests(now);
   }
-  // Called again and again from inside long work on the state. It must not call the replica's
-  // inputs.
+  // Sets a function that is called repeatedly during long work on the state. The function must not
+  // call any input of the replica.
   void set_progress_listener(std::function<void()> listener) {
     progress_listener_ = std::move(listener);
     state_.work.set_listener(progress_listener_);
   }
-  // Everything that was sent on this connection is with the kernel. Needed after `client_unsent`
-  // and where `ClientOutput::holds_answers` was set.
+  // Reports that the socket has taken all bytes for a client. The call is required after
+  // `client_unsent`, and after an output with `ClientOutput::holds_answers`.
   void client_drained(ConnectionId id, Moment now);
-  // The client lives, though the driver does not read its requests at the moment.
+  // Keeps a client's session alive while the driver does not read its requests.
   void client_alive(ConnectionId id, Moment now);
-  // For the inputs of etcd's clients.
+  // Returns the object that takes the inputs of etcd clients.
   [[nodiscard]] EtcdClients& etcd(Moment now) {
     now_ = now;
     return etcd_;
   }
-  // Log records of this run up to this number are on disk.
+
+  // ---- Inputs from this server -----------------------------------------------------------------
+  // Reports that the log records up to this number have been fsynced.
   void durable(uint64_t record_number, Moment now);
+  // Checks all timeouts. The driver ticks at least every 100 ms.
   void tick(Moment now);
-  // Who may log in by digest from now on. Connections keep the ids that they have proved.
+  // Replaces the users of the digest scheme. Open connections keep their identities.
   void set_digest_users(state::DigestUsers users) {
     config_.authentication.digest_users = std::move(users);
   }
-  // The same of those who work on this machine.
+  // Replaces the keys with which topoctl logs in as an operator on a member's machine.
   void set_operator_keys(std::vector<std::string> keys) {
     config_.authentication.operator_keys = std::move(keys);
   }
-  // What this server's disks have left.
+  // Reports the free space on this server's disks.
   void set_disk_space(zab::DiskSpace space) { zab_.set_disk_space(space); }
+  // Reports what the free memory of this server still admits.
   void set_memory(const MemoryAllowance& memory) {
     config_.memory = memory;
     zab_.set_memory_space(memory.space);
   }
 
+  // ---- Inputs from peers -----------------------------------------------------------------------
+  // Reports an authenticated link to a server. `instance` identifies its data directory.
   void peer_connected(LinkId link, ServerId server, const InstanceId& instance, Moment now);
-  // False: protocol violation; the caller closes the link.
+  // Handles a message. Returns false if it violates the protocol; the driver then closes the link.
   [[nodiscard]] bool peer_message(LinkId link, peer::Message& message, Moment now);
-  // A large message to or from this peer has made progress.
+  // Reports that a large message to or from this peer has made progress.
   void peer_alive(LinkId link, Moment now);
   void set_round_trip(LinkId link, int64_t us) { zab_.set_round_trip(link, us); }
   void peer_disconnected(LinkId link, Moment now);
+  // Answers a `zab::HistoryRead`. `gone` means that the log no longer has the entries.
   void history_read(LinkId link, std::vector<zab::HistoryEntry> entries, bool gone, Moment now);
+  // Answers a `zab::SnapshotSend` with the zxid of the snapshot.
   void snapshot_sent(LinkId link, Zxid zxid, bool ok, Moment now);
-  // False: it is no longer wanted; the caller removes the tree.
+  // Takes a snapshot. Returns false if it is no longer needed; the driver then removes its files.
   [[nodiscard]] bool snapshot_received(LinkId link, ReceivedSnapshot snapshot, Moment now);
-  // The tree received on this link is becoming the state, whatever happens to the link.
+  // Returns true if the snapshot from this link will become the state even if the link closes.
   [[nodiscard]] bool is_installing(LinkId link) const;
-  // This server is about to stop: gives up leading, so that another server takes over.
+
+  // ---- Inputs from the operator ----------------------------------------------------------------
+  // Prepares a shutdown: the server transfers its leadership, and stops being a candidate.
   void hand_over(Moment now);
+  // Asks the leader to step down in favour of `successor`, or else of the best follower.
   [[nodiscard]] zab::MoveVerdict move_leader(std::optional<ServerId> successor, Moment now) {
     now_ = now;
     return zab_.request_leader_move(successor, now);
   }
 
-  // ---- outputs -------------------------------------------------------------------------------
+  // ---- The end of a turn, in this order --------------------------------------------------------
+  // Applies the committed entries, and returns what the driver must log, send and close.
   Output& output();
-  // What changed in the state since the last turn; the driver takes the after-images.
+  // Returns what has changed in the state. The driver copies it for the checkpoint, and clears it.
   [[nodiscard]] state::Changes& changes() { return state_.changes; }
+  // Clears the output.
   void finish_turn();
 
-  // ---- for the driver's decisions and the administrator --------------------------------------
+  // ---- Status ----------------------------------------------------------------------------------
+  // Returns true if this server is synchronized with a leader and accepts requests.
   [[nodiscard]] bool serving() const { return forwarding_.is_serving(); }
-  // This server has been without a leader for longer than an election takes.
+  // Returns true if this server has been without a leader for longer than an election takes.
   [[nodiscard]] bool misses_leader() const;
-  // When this server stopped serving or began to suspect its leader. Nothing: it has a leader.
+  // Returns when this server stopped serving or began to suspect its leader, if either is so.
   [[nodiscard]] std::optional<int64_t> leaderless_since_ms() const;
   [[nodiscard]] const zab::Zab& zab() const { return zab_; }
   [[nodiscard]] const state::State& state() const { return state_; }
@@ -167,19 +185,18 @@ class Replica {
   [[nodiscard]] const SessionTracker& tracker() const { return tracker_; }
   [[nodiscard]] const StateComparison& comparison() const { return comparison_; }
   [[nodiscard]] const ApplyStats& stats() const { return stats_; }
-  // Since the last call.
+  // Returns the entry that has taken the most work since the last call.
   [[nodiscard]] HeaviestEntry take_heaviest_entry() {
     const HeaviestEntry entry = std::exchange(heaviest_, {});
     const HeaviestEntry txn = etcd_.take_heaviest_txn();
     return txn.work > entry.work ? txn : entry;
   }
-  // Leading: syncs that wait for a quorum to confirm it.
+  // Counts the syncs that wait for a quorum to confirm this server as the leader.
   [[nodiscard]] size_t pending_syncs() const { return syncs_.pending(); }
-  // Entries proposed and not applied yet, and requests not given to a leader.
+  // Counts the unapplied entries, and the requests that wait for a leader.
   [[nodiscard]] size_t in_flight() const { return zab_.history().unapplied() + forwarding_.size(); }
 
  private:
-  // Of other servers' clients
   [[nodiscard]] bool forwarded(ServerId server, const peer::Forward& message);
   template <class Message>
   void take_touches(const Message& message);
@@ -219,16 +236,16 @@ class Replica {
   Clients clients_;
   EtcdClients etcd_;
 
-  std::unique_ptr<state::State> received_;  // a snapshot's, until it is installed
+  std::unique_ptr<state::State> received_;  // A snapshot waits here for its installation.
   std::function<state::State()> load_received_;
-  uint64_t searches_ = 0;                // as of the last `follow_leader`
-  std::optional<int64_t> suspected_ms_;  // since when, as of the last tick
-  int64_t leaderless_ms_ = 0;            // since when not serving
+  uint64_t searches_ = 0;                // `follow_leader` last saw this `Zab::searches`.
+  std::optional<int64_t> suspected_ms_;  // The last tick saw this start of a suspicion.
+  int64_t leaderless_ms_ = 0;            // The server stopped serving at this time.
   std::optional<int64_t> first_ready_ms_;
-  bool awaits_confirmation_ = false;  // of the last configuration that was applied
+  bool awaits_confirmation_ = false;  // The last applied configuration has no CONFIRM yet.
   Moment now_;
   ApplyStats stats_;
-  uint64_t applied_work_ = 0;  // in this turn
+  uint64_t applied_work_ = 0;  // Applying has taken this much work in the current turn.
   std::function<void()> progress_listener_;
   HeaviestEntry heaviest_;
 

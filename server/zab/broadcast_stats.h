@@ -46,7 +46,6 @@ class ProposalTimes {
       times_us.add(now_us - proposed_.front().at_us);
     }
   }
-  void clear() { proposed_.clear(); }
 
  private:
   struct Proposed {

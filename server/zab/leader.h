@@ -26,6 +26,7 @@
 #include "proto/base/mutants.h"
 #include "proto/ids.h"
 #include "proto/peer.pb.h"
+#include "server/zab/leader_transfer.h"
 #include "server/zab/learner.h"
 #include "server/zab/parts.h"
 #include "server/zab/peers.h"
@@ -47,6 +48,10 @@ class Leader {
 
   [[nodiscard]] Phase phase() const { return phase_; }
   [[nodiscard]] bool established() const { return phase_ == Phase::kEstablished; }
+  // The server takes requests once it has applied this zxid. `set_barrier` fixes it at the commit
+  // point of the established leader, and it is empty until then.
+  [[nodiscard]] std::optional<Zxid> barrier() const { return barrier_; }
+  void set_barrier() { barrier_ = committed_; }
   // Why it no longer leads; empty while it does.
   [[nodiscard]] const std::string& failed() const { return failed_; }
   [[nodiscard]] Epoch epoch() const { return epoch_; }
@@ -98,6 +103,8 @@ class Leader {
   // Heartbeats that no quorum had answered at the last tick.
   [[nodiscard]] size_t unconfirmed_heartbeats() const { return tokens_sent_.size(); }
 
+  [[nodiscard]] LeaderTransfer& transfer() { return transfer_; }
+  [[nodiscard]] ProposalTimes& proposal_times() { return proposal_times_; }
   [[nodiscard]] Reconfiguration& reconfiguration() { return reconfiguration_; }
   [[nodiscard]] const Reconfiguration& reconfiguration() const { return reconfiguration_; }
   // A quorum follows, and those of it who have disk space are none; `has_space`: this server.
@@ -156,11 +163,14 @@ class Leader {
   Zxid offered_;
   Epoch known_accepted_;
   Zxid initial_end_;
+  std::optional<Zxid> barrier_;
   int64_t counter_ = 0;  // of the last zxid proposed in this epoch
   int64_t began_ms_;
   ProposalBytes proposal_bytes_;
   Learners learners_;
   Reconfiguration reconfiguration_;
+  LeaderTransfer transfer_{parts_, *this};
+  ProposalTimes proposal_times_;
   int64_t token_ = 0;
   std::deque<std::pair<int64_t, int64_t>> tokens_sent_;  // not confirmed yet; with their times
   int64_t contact_ms_ = 0;

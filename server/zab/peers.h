@@ -28,6 +28,11 @@ struct Peer {
   // False for earlier versions, which rely on syncLimit alone.
   [[nodiscard]] bool detects_failures() const { return notification.heartbeat_ms() != 0; }
   [[nodiscard]] bool is_current() const { return notification.revision() >= kPeerRevision; }
+  // Returns the round trip in the unit of Notification.distance.
+  [[nodiscard]] uint32_t distance() const {
+    constexpr int64_t kStepUs = 5'000;
+    return static_cast<uint32_t>((round_trip_us + kStepUs / 2) / kStepUs);
+  }
 };
 
 using Peers = std::map<ServerId, Peer>;

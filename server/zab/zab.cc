@@ -1,4 +1,4 @@
-// Entries on their way from the proposal to the state, and the disks under them.
+// Entries on their way from the proposal to the state.
 #include "server/zab/zab.h"
 
 #include <algorithm>
@@ -42,7 +42,8 @@ void Zab::restore(Zxid zxid, Zxid predecessor, std::string_view entry_bytes) {
 void Zab::start(Moment now) {
   now_ = now;
   history_.durable(0);
-  contact_us_ = looking_since_us_ = now.monotonic_us;
+  outages_.note_contact(now.monotonic_us);
+  outages_.begin_election(now);
   bootstrap_.start();
   look(diverged_ ? "started; this server's state differs from that of the others" : "started");
 }
@@ -57,7 +58,7 @@ std::vector<std::string_view> Zab::server_lines() const {
 
 void Zab::propose(const entry::Entry& entry, Moment now) {
   leader_->propose(entry);
-  proposal_times_.proposed(history_.last_zxid(), now.monotonic_us);
+  leader_->proposal_times().proposed(history_.last_zxid(), now.monotonic_us);
 }
 
 void Zab::durable(uint64_t record_number, Moment now) {
@@ -82,7 +83,9 @@ void Zab::note_committed() {
   limit = std::max(limit, membership_.known_committed());
   committed_ = std::max(committed_, std::min(limit, history_.last_zxid()));
   applicable_ = std::min(committed_, history_.durable_zxid());
-  proposal_times_.committed(committed_, now_.monotonic_us, stats_.proposal_us);
+  if (leader_) {
+    leader_->proposal_times().committed(committed_, now_.monotonic_us, stats_.proposal_us);
+  }
 }
 
 const Proposal* Zab::next_committed() const {
@@ -130,7 +133,7 @@ void Zab::send() {
   if (leader_) {
     leader_->advance(holds_back_);
     leader_->send(holds_back_, now_);
-    if (transfer_) finish_transfer();
+    finish_transfer();
   }
   if (output_.append.empty() && !log_watermark_) return;
   // A restart replays up to the logged watermark. Alone, the whole log is committed.
@@ -147,55 +150,6 @@ void Zab::send() {
 
 peer::HeartbeatReply* Zab::heartbeat_reply() {
   return follower_ ? follower_->heartbeat_reply(now_) : nullptr;
-}
-
-// ---- disks -------------------------------------------------------------------------------------
-
-void Zab::set_disk_space(DiskSpace space) {
-  status_changed_ |= space != disk_space_;
-  disk_space_ = space;
-}
-
-// The leader finds out whether those who follow it and have space are a quorum, and tells them. If
-// not, what all of them write would use up the reserves of the others. Where too few follow, for
-// whatever reason, writes wait as always.
-void Zab::look_at_disks() {
-  if (membership_.is_alone()) return;
-  bool lacks = false;
-  if (leader_ && leader_->established()) {
-    lacks = leader_->lacks_disk_space(peers_, has_space(), now_);
-    status_changed_ |= lacks != quorum_lacks_space_;
-  } else if (follower_ && follower_->up_to_date()) {
-    const auto peer = peers_.find(follower_->leader());
-    lacks = peer != peers_.end() && peer->second.notification.quorum_lacks_space() &&
-            !peer->second.notification.lacks_only_memory();
-  }
-  quorum_lacks_space_ = lacks;
-}
-
-// ---- memory ------------------------------------------------------------------------------------
-
-void Zab::set_memory_space(MemorySpace space) {
-  status_changed_ |= space != memory_space_;
-  memory_space_ = space;
-}
-
-// The leader takes the worst state that a linked voter reports, and its followers take the
-// leader's.
-void Zab::look_at_memory() {
-  uint32_t worst = 0;
-  for (const auto& [server, peer] : peers_) {
-    const peer::Notification& told = peer.notification;
-    if (told.memory_space() <= worst) continue;
-    const bool counts =
-        leader_ ? told.role() != peer::Notification::LEADING && membership_.is_voter(server)
-                : follower_ && follower_->leader() == server;
-    if (counts) worst = told.memory_space();
-  }
-  const auto space =
-      static_cast<MemorySpace>(std::min(worst, static_cast<uint32_t>(MemorySpace::kNone)));
-  status_changed_ |= leader_ && space != voters_memory_space_;
-  voters_memory_space_ = space;
 }
 
 }  // namespace topod::zab

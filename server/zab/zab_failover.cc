@@ -1,27 +1,13 @@
-// Replacing a leader that is silent (failure_detector.h), and transferring the leadership.
-//
-// For a transfer, the leader steps down once the successor has answered a heartbeat, has caught up
-// and has been sent the whole log, and names it. That notification does not overtake entries, so
-// the successor has an equal history when it arrives.
+// The replacement of a leader that is silent (failure_detector.h) or steps down
+// (leader_transfer.h), and the rules for a slow disk.
 #include <algorithm>
 #include <limits>
-#include <tuple>
 #include <utility>
 
 #include "proto/base/mutants.h"
 #include "server/zab/zab.h"
 
 namespace topod::zab {
-
-namespace {
-// A successor that cannot take over within this time is given up.
-constexpr int64_t kTransferMs = 1'000;
-constexpr int64_t kDistanceStepUs = 5'000;
-
-uint32_t steps_of(int64_t round_trip_us) {
-  return static_cast<uint32_t>((round_trip_us + kDistanceStepUs / 2) / kDistanceStepUs);
-}
-}  // namespace
 
 // ---- a silent leader -------------------------------------------------------------------------
 
@@ -65,9 +51,9 @@ void Zab::update_suspicion() {
   status_changed_ = true;
   if (suspects) {
     ++elections_.suspicions;
-    begin_outage();
+    outages_.begin_outage(now_);
   } else if (follower_->up_to_date()) {
-    end_outage();
+    outages_.end_outage(now_);
   }
 }
 
@@ -116,7 +102,7 @@ bool Zab::hears_quorum() const {
 void Zab::update_candidacy() {
   if (role_ != Role::kLooking || MUTANT(CandidateWithoutQuorum)) return;
   const int64_t now_ms = now_.monotonic_ms();
-  const bool has_waited = now_ms - looking_since_us_ / 1000 > FailureDetector::kSilenceMs;
+  const bool has_waited = now_ms - outages_.election_began_ms() > FailureDetector::kSilenceMs;
   lacks_pre_votes_ = (lacks_pre_votes_ || has_waited) && !detector_.has_pre_votes(now_ms);
   if (is_eligible() != election_.is_eligible()) look(last_change_);
 }
@@ -135,12 +121,12 @@ uint32_t Zab::distance() const {
   if (flushes_.is_slow()) return std::numeric_limits<uint32_t>::max();
   std::optional<uint32_t> nearest;
   for (const auto& [server, peer] : peers_) {
-    const uint32_t steps = steps_of(peer.round_trip_us);
+    const uint32_t steps = peer.distance();
     const bool is_enough = membership_.in_force().reached([&](const Voter& voter) {
       const auto other = peers_.find(voter.id);
       return voter.id == config_.self ||
              (other != peers_.end() && !is_closing(other->second.link) &&
-              steps_of(other->second.round_trip_us) <= steps);
+              other->second.distance() <= steps);
     });
     if (is_enough) nearest = std::min(nearest.value_or(steps), steps);
   }
@@ -158,7 +144,7 @@ MoveVerdict Zab::request_leader_move(std::optional<ServerId> successor, Moment n
   }
   if (successor == current) return MoveVerdict::kAccepted;
   if (leader_) {
-    begin_transfer(successor, "an operator has moved the leader");
+    leader_->transfer().begin(successor, "an operator has moved the leader", now.monotonic_ms());
     return MoveVerdict::kAccepted;
   }
   if (!peers_.at(*current).detects_failures()) return MoveVerdict::kOldLeader;
@@ -171,61 +157,23 @@ void Zab::hand_over(Moment now) {
   now_ = now;
   stopping_ = true;
   status_changed_ = true;
-  if (was_established_ && nearest_successor()) {
-    begin_transfer(std::nullopt, "this server is about to stop");
+  if (leader_ && leader_->barrier() && leader_->transfer().best_successor(now.monotonic_ms())) {
+    leader_->transfer().begin(std::nullopt, "this server is about to stop", now.monotonic_ms());
   } else if (role_ != Role::kFollowing) {
     look("this server is about to stop");
   }
 }
 
-bool Zab::can_succeed(const Learner& learner) const {
-  const peer::Notification& status = peers_.at(learner.server).notification;
-  return learner.votes && learner.phase == Learner::Phase::kUpToDate &&
-         learner.state_check == peer::STATE_EQUAL &&
-         status.role() == peer::Notification::FOLLOWING && status.eligible() &&
-         now_.monotonic_ms() - learner.last_contact_ms <= FailureDetector::kSilenceMs;
-}
-
-std::optional<ServerId> Zab::nearest_successor() const {
-  const auto rank_of = [&](const Learner& learner) {
-    const Peer& peer = peers_.at(learner.server);
-    return std::tuple(!peer.notification.no_space(), !peer.notification.has_slow_disk(),
-                      learner.is_in_sync, -int64_t{steps_of(peer.round_trip_us)}, learner.server);
-  };
-  const Learner* best = nullptr;
-  for (const auto& [server, learner] : leader_->learners()) {
-    if (can_succeed(learner) && (best == nullptr || rank_of(learner) > rank_of(*best))) {
-      best = &learner;
-    }
-  }
-  return best != nullptr ? std::optional(best->server) : std::nullopt;
-}
-
-void Zab::begin_transfer(std::optional<ServerId> successor, std::string why) {
-  if (!was_established_ || transfer_) return;
-  transfer_ = {successor, std::move(why), now_.monotonic_ms() + kTransferMs,
-               leader_->ask_confirmation(), history_.last_zxid()};
-}
-
-// Call after the proposals of the turn have been sent.
 void Zab::finish_transfer() {
-  const auto successor = transfer_->successor ? transfer_->successor : nearest_successor();
-  const auto learner = successor ? leader_->learners().find(*successor) : leader_->learners().end();
-  const bool is_ready = learner != leader_->learners().end() && can_succeed(learner->second) &&
-                        learner->second.confirmed_token >= transfer_->token &&
-                        learner->second.acked >= transfer_->zxid &&
-                        learner->second.cursor == history_.last_zxid();
-  if (!is_ready && now_.monotonic_ms() < transfer_->deadline_ms) return;
-  std::string why = std::move(transfer_->why);
-  transfer_.reset();
-  if (!is_ready && !stopping_) return;
-  if (is_ready) {
+  auto result = leader_->transfer().take_result(now_.monotonic_ms());
+  if (!result || (!result->successor && !stopping_)) return;
+  if (result->successor) {
     ++elections_.transfers;
-    election_.prefer(*successor, now_.monotonic_ms());
-    why += ", and " + name_of(*successor) + " takes over";
+    election_.prefer(*result->successor, now_.monotonic_ms());
+    result->why += ", and " + name_of(*result->successor) + " takes over";
   }
-  look(std::move(why));
-  if (is_ready) successor_ = successor;
+  look(std::move(result->why));
+  successor_ = result->successor;
   notify_all();
 }
 
@@ -237,7 +185,7 @@ bool Zab::may_stop() const {
              holds(peer->second);
     });
   };
-  if (transfer_) return false;
+  if (leader_ && leader_->transfer().is_in_progress()) return false;
   const bool could_go_on = others_are_quorum([](const Peer& peer) {
     return peer.notification.eligible() || peer.notification.role() != peer::Notification::LOOKING;
   });
@@ -261,15 +209,12 @@ void Zab::watch_disk(int64_t awake_ms) {
   status_changed_ |= was_slow != flushes_.is_slow();
   const bool is_behind = committed_ > history_.durable_zxid();
 
-  // The wait gives the followers time to try their own disks, and to report them.
-  if (!leader_ || !flushes_.is_slow() || !others_have_fast_disks()) {
-    outpaced_ms_ = 0;
-  } else if (is_behind) {
-    outpaced_ms_ += awake_ms;
-  }
-  if (outpaced_ms_ > FlushStallDetector::kStalledMs) {
-    begin_transfer(std::nullopt,
-                   flushes_.is_stalled() ? kNotDurable : "this server's fsyncs are slow");
+  const int64_t now_ms = now_.monotonic_ms();
+  if (leader_ &&
+      leader_->transfer().is_due_for_slow_disk(flushes_, is_behind ? awake_ms : 0, now_ms)) {
+    leader_->transfer().begin(std::nullopt,
+                              flushes_.is_stalled() ? kNotDurable : "this server's fsyncs are slow",
+                              now_ms);
   }
 
   if (role_ == Role::kLooking || !flushes_.is_stalled()) return;
@@ -280,41 +225,6 @@ void Zab::watch_disk(int64_t awake_ms) {
     output_.peers_closed.push_back({follower_->link(), kNotDurable});
   }
   look(kNotDurable);
-}
-
-bool Zab::others_have_fast_disks() const {
-  return membership_.in_force().reached([&](const Voter& voter) {
-    const auto learner = leader_->learners().find(voter.id);
-    if (learner == leader_->learners().end() || learner->second.phase < Learner::Phase::kActive ||
-        now_.monotonic_ms() - learner->second.last_contact_ms > FailureDetector::kSilenceMs) {
-      return false;
-    }
-    // Earlier versions know no successor, and would elect this server while it is a candidate.
-    const Peer& peer = peers_.at(voter.id);
-    return peer.detects_failures() ? !peer.notification.has_slow_disk() : flushes_.is_stalled();
-  });
-}
-
-// ---- outages ---------------------------------------------------------------------------------
-
-// After a silence, the outage began with the last contact and not with its detection.
-void Zab::begin_outage() {
-  if (outage_since_ms_) return;
-  const int64_t now_ms = now_.monotonic_ms();
-  const OutageStats& outages = elections_.outages;
-  const int64_t ready_us = looking_since_us_ + elections_.last_us;
-  const int64_t contact_ms =
-      std::max(std::max(contact_us_, ready_us) / 1000, outages.last_began_ms + outages.last_ms);
-  outage_since_ms_ = now_ms - contact_ms >= FailureDetector::kSilenceMs ? contact_ms : now_ms;
-}
-
-void Zab::end_outage() {
-  if (!outage_since_ms_) return;
-  OutageStats& outages = elections_.outages;
-  ++outages.count;
-  outages.last_began_ms = *std::exchange(outage_since_ms_, std::nullopt);
-  outages.last_ms = now_.monotonic_ms() - outages.last_began_ms;
-  outages.total_ms += outages.last_ms;
 }
 
 }  // namespace topod::zab

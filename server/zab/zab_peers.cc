@@ -167,14 +167,10 @@ void Zab::notify(LinkId link) {
     notification.set_distance(election_.distance());
     if (successor_) notification.set_successor(successor_->value());
   }
-  notification.set_no_space(!has_space());
-  notification.set_memory_space(static_cast<uint32_t>(leader_ ? memory_space() : memory_space_));
+  space_.report_in(notification);
   if (leader_) {
     notification.set_established(leader_->established());
     notification.set_leader_epoch(leader_->epoch().value());
-    const bool lacks_memory = memory_space() != MemorySpace::kEnough;
-    notification.set_quorum_lacks_space(quorum_lacks_space_ || lacks_memory);
-    notification.set_lacks_only_memory(lacks_memory && !quorum_lacks_space_);
   }
 }
 

@@ -21,15 +21,13 @@ std::optional<ServerId> Zab::leader() const {
 }
 
 std::optional<Zxid> Zab::barrier() const {
-  if (was_established_) return ready_at_;
+  if (leader_) return leader_->barrier();
   if (!follower_ || follower_->state_check() != peer::STATE_EQUAL) return std::nullopt;
   return follower_->barrier();
 }
 
 void Zab::note_ready() {
-  elections_.last_us = now_.monotonic_us - looking_since_us_;
-  elections_.durations_us.add(elections_.last_us);
-  end_outage();
+  outages_.end_election(now_);
   // The notification now has the new epoch, for which a stopping peer waits.
   status_changed_ = true;
 }
@@ -46,7 +44,8 @@ void Zab::advance(Moment now) {
   }
   for (int changes = 0; changes < kRoleChangesMax && change_role(); ++changes) {
   }
-  look_at_memory();
+  space_.update_memory(leader_.get(), follower_.get());
+  status_changed_ |= space_.take_status_changed();
   if (election_.take_status_changed() || status_changed_) {
     status_changed_ = false;
     notify_all();
@@ -118,11 +117,10 @@ bool Zab::change_role() {
         look(has_rival ? "another server leads" : leader_->failed());
         return true;
       }
-      if (!leader_->established() || was_established_) return false;
-      was_established_ = true;
+      if (!leader_->established() || leader_->barrier()) return false;
+      leader_->set_barrier();
       status_changed_ = true;
-      ready_at_ = leader_->committed();
-      contact_us_ = now_.monotonic_us;
+      outages_.note_contact(now_.monotonic_us);
       return false;
     }
   }
@@ -138,7 +136,7 @@ bool Zab::has_ended(const peer::Notification& leader) const {
 bool Zab::is_eligible() const {
   // Without log space, records that wait do not become durable, nor would a promise behind them.
   const bool can_promise =
-      !flushes_.is_stalled() && (disk_space_ != DiskSpace::kNone || journal_.all_durable());
+      !flushes_.is_stalled() && (space_.own_disk() != DiskSpace::kNone || journal_.all_durable());
   return membership_.may_lead() && !stopping_ && !diverged_ && can_promise && !lacks_pre_votes_;
 }
 
@@ -162,26 +160,24 @@ std::optional<ServerId> Zab::whom_to_follow() const {
 }
 
 void Zab::look(std::string why) {
-  if (leader()) begin_outage();
-  if (role_ != Role::kLooking) looking_since_us_ = now_.monotonic_us;
+  if (leader()) outages_.begin_outage(now_);
+  if (role_ != Role::kLooking) outages_.begin_election(now_);
   static_cast<void>(detector_.set_suspects(false, now_.monotonic_ms()));
-  transfer_.reset();
   successor_.reset();
   ++searches_;
   last_change_ = std::move(why);
   role_ = Role::kLooking;
   leader_.reset();
   follower_.reset();
-  was_established_ = false;
-  proposal_times_.clear();
   const bool has_left = membership_.has_left();
   const Election::Part part = !membership_.takes_part() ? Election::Part::kNone
                               : is_eligible()           ? Election::Part::kCandidate
                               : has_left                ? Election::Part::kGuest
                                                         : Election::Part::kVoter;
   const Zxid last = has_left ? membership_.version() : history_.last_zxid();
-  election_.look({journal_.promises().current_epoch, last, has_space(), distance(), config_.self},
-                 part, now_.monotonic_ms());
+  election_.look(
+      {journal_.promises().current_epoch, last, space_.has_disk_space(), distance(), config_.self},
+      part, now_.monotonic_ms());
 }
 
 void Zab::begin_leading() {
@@ -224,28 +220,18 @@ void Zab::tick(Moment now) {
   if (follower_) follower_->tick(now);
   if (leader_) tick_leader();
   watch_disk(elapsed.awake_ms);
-  look_at_disks();
+  space_.update_disks(leader_.get(), follower_.get(), now);
   const bool stands_otherwise =
-      is_eligible() != election_.is_eligible() || has_space() != election_.has_space();
+      is_eligible() != election_.is_eligible() || space_.has_disk_space() != election_.has_space();
   if (role_ == Role::kLooking && stands_otherwise) look(last_change_);
-  if (follower_) contact_us_ = std::max(contact_us_, follower_->contact_us());
-  if (leader_ && leader_->established()) {
-    contact_us_ = std::max(contact_us_, leader_->contact_ms() * 1000);
-  }
+  if (follower_) outages_.note_contact(follower_->contact_us());
+  if (leader_ && leader_->established()) outages_.note_contact(leader_->contact_ms() * 1000);
 }
 
 void Zab::tick_leader() {
   leader_->tick(now_);
-  if (leader_->failed().empty() && !has_space() && another_has_space()) look("the disk is full");
-}
-
-bool Zab::another_has_space() const {
-  return std::ranges::any_of(leader_->learners(), [&](const auto& one) {
-    const Learner& learner = one.second;
-    // A follower that has not been sent everything would lose the election to this server.
-    return learner.votes && learner.phase == Learner::Phase::kUpToDate &&
-           learner.cursor == history_.last_zxid() && !peers_.at(one.first).notification.no_space();
-  });
+  if (!leader_->failed().empty() || space_.has_disk_space()) return;
+  if (leader_->transfer().has_successor_with_space()) look("the disk is full");
 }
 
 }  // namespace topod::zab

@@ -1,0 +1,46 @@
+#include "server/zab/space_status.h"
+
+namespace topod::zab {
+
+// Without a quorum that has space, further writes would use up the reserves of the full disks.
+void SpaceStatus::update_disks(const Leader* leader, const Follower* follower, Moment now) {
+  if (membership_.is_alone()) return;
+  bool lacks = false;
+  if (leader != nullptr && leader->established()) {
+    lacks = leader->lacks_disk_space(peers_, has_disk_space(), now);
+    has_changed_ |= lacks != quorum_lacks_disk_;
+  } else if (follower != nullptr && follower->up_to_date()) {
+    const auto peer = peers_.find(follower->leader());
+    lacks = peer != peers_.end() && peer->second.notification.quorum_lacks_space() &&
+            !peer->second.notification.lacks_only_memory();
+  }
+  quorum_lacks_disk_ = lacks;
+}
+
+void SpaceStatus::update_memory(const Leader* leader, const Follower* follower) {
+  uint32_t worst = 0;
+  for (const auto& [server, peer] : peers_) {
+    const peer::Notification& told = peer.notification;
+    if (told.memory_space() <= worst) continue;
+    const bool counts = leader != nullptr ? told.role() != peer::Notification::LEADING &&
+                                                membership_.is_voter(server)
+                                          : follower != nullptr && follower->leader() == server;
+    if (counts) worst = told.memory_space();
+  }
+  const auto space =
+      static_cast<MemorySpace>(std::min(worst, static_cast<uint32_t>(MemorySpace::kNone)));
+  has_changed_ |= leader != nullptr && space != voters_memory_;
+  voters_memory_ = space;
+}
+
+void SpaceStatus::report_in(peer::Notification& notification) const {
+  const bool leads = notification.role() == peer::Notification::LEADING;
+  notification.set_no_space(!has_disk_space());
+  notification.set_memory_space(static_cast<uint32_t>(leads ? memory_for_writes() : memory_));
+  if (!leads) return;
+  const bool lacks_memory = memory_for_writes() != MemorySpace::kEnough;
+  notification.set_quorum_lacks_space(quorum_lacks_disk_ || lacks_memory);
+  notification.set_lacks_only_memory(lacks_memory && !quorum_lacks_disk_);
+}
+
+}  // namespace topod::zab
