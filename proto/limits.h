@@ -101,6 +101,8 @@ inline constexpr int32_t kInitLimitTicks = 10;
 inline constexpr int32_t kSyncLimitTicks = 5;
 // Clients keep their connections for this long while there is no leader ("failoverHoldMs").
 inline constexpr int64_t kFailoverHoldMs = 2'000;
+// A member lags if it lacks an entry that was committed longer ago than this.
+inline constexpr int64_t kMemberLagMs = 1'000;
 // A candidate with a quorum of votes waits this long for those who have not spoken.
 inline constexpr int64_t kElectionSettleMs = 25;
 // A candidate that does not come to lead in this time is passed over for as long, the next time

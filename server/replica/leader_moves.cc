@@ -44,6 +44,10 @@ std::string LeaderMoves::refusal_of(zab::MoveVerdict verdict,
     case zab::MoveVerdict::kNoLeader: return "there is no leader now; try again after the election";
     case zab::MoveVerdict::kOldLeader:
       return "the leader runs an older version of topod; restart it to cause an election";
+    case zab::MoveVerdict::kSuccessorLags:
+      return zab::name_of(*successor) + " is " +
+             std::to_string(zab_.lag_ms(zab_.leading()->learners().at(*successor))) +
+             " ms behind; try again when it has caught up";
     case zab::MoveVerdict::kNoSuccessor: break;
   }
   if (zab_.membership().is_alone()) return "a standalone server has no other member to take over";

@@ -8,10 +8,10 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
 
 #include "proto/base/moment.h"
 #include "proto/ids.h"
+#include "server/zab/zxid_times.h"
 
 namespace topod::replica {
 
@@ -30,14 +30,7 @@ class WriteTimes {
   [[nodiscard]] size_t size() const { return samples_.size(); }
 
  private:
-  struct Sample {
-    Zxid applied;
-    int64_t at_ms = 0;
-  };
-
-  void thin_out(int64_t now_ms);
-
-  std::vector<Sample> samples_;  // both ascend; the first one marks the beginning
+  zab::ZxidTimes samples_;
   int64_t wall_at_first_ms_ = 0;
 };
 

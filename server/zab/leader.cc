@@ -51,6 +51,7 @@ void Leader::follower_info(ServerId server, LinkId link, const InstanceId& insta
   learner.accepted_epoch = Epoch(info.accepted_epoch());
   learner.wants_snapshot = info.wants_snapshot();
   if (!parts_.peers.at(server).is_current()) learner.state_check = peer::STATE_EQUAL;
+  learner.joined_with = Zxid(parts_.peers.at(server).notification.last_zxid());
   learner.barrier = parts_.history.last_zxid();
   learner.last_contact_ms = learner.progress_ms = now.monotonic_ms();
   // A member that has promised a later epoch to another leader needs a higher epoch to follow. A
@@ -116,6 +117,7 @@ bool Leader::ack_epoch(ServerId server, const peer::AckEpoch& ack) {
   if (!MUTANT(PromisesDoNotTell)) {
     committed_ = std::max(committed_, std::min(Zxid(ack.applied_zxid()), shared));
   }
+  learner.joined_with = std::max(shared, Zxid(ack.applied_zxid()));
   learner.answer = ack;
   learner.phase = Learner::Phase::kAnswered;
   return true;

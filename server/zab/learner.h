@@ -47,6 +47,7 @@ struct Learner {
 
   Zxid cursor;           // sent up to here
   Zxid acked;            // on its disk up to here
+  Zxid joined_with;      // Its log held this much of the history when it joined.
   Zxid catch_up_to;      // up to date once it has acknowledged this
   Zxid barrier;          // last zxid appended when its link was accepted
   Zxid sent_commit;      // the last commit that it was told of

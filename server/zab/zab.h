@@ -34,6 +34,7 @@
 #include "server/zab/parts.h"
 #include "server/zab/peers.h"
 #include "server/zab/space_status.h"
+#include "server/zab/zxid_times.h"
 
 namespace topod::zab {
 
@@ -45,6 +46,7 @@ enum class MoveVerdict : uint8_t {
   kNoLeader,
   kOldLeader,    // The leader runs a version without transfers.
   kNoSuccessor,  // The named server does not vote, or there is no other voter.
+  kSuccessorLags,
 };
 
 class Zab {
@@ -202,6 +204,9 @@ class Zab {
   [[nodiscard]] const Promises& promises() const { return journal_.promises(); }
   // Returns the epochs that are fsynced. A checkpoint may store only these.
   [[nodiscard]] Promises durable_promises() const { return journal_.durable_promises(); }
+  // Returns the age of the oldest committed entry that a learner of this leader lacks, or 0. An
+  // entry's age counts from when this process learned of its commit.
+  [[nodiscard]] int64_t lag_ms(const Learner& learner) const;
   [[nodiscard]] const ElectionStats& elections() const { return elections_; }
   [[nodiscard]] const BroadcastStats& broadcast() const { return stats_; }
 
@@ -253,6 +258,7 @@ class Zab {
   ElectionStats elections_;
   OutageClock outages_{elections_};
   BroadcastStats stats_;
+  ZxidTimes commit_times_;
 
   Role role_ = Role::kLooking;
   std::unique_ptr<Leader> leader_;

@@ -144,6 +144,11 @@ MoveVerdict Zab::request_leader_move(std::optional<ServerId> successor, Moment n
   }
   if (successor == current) return MoveVerdict::kAccepted;
   if (leader_) {
+    const Learners& learners = leader_->learners();
+    if (successor && learners.contains(*successor) &&
+        lag_ms(learners.at(*successor)) > limits::kMemberLagMs) {
+      return MoveVerdict::kSuccessorLags;
+    }
     leader_->transfer().begin(successor, "an operator has moved the leader", now.monotonic_ms());
     return MoveVerdict::kAccepted;
   }

@@ -214,6 +214,7 @@ void Zab::set_diverged(std::string why, Moment now) {
 void Zab::tick(Moment now) {
   now_ = now;
   const FailureDetector::Elapsed elapsed = detector_.tick(now.monotonic_ms());
+  commit_times_.note(committed_, now.monotonic_ms());
   bootstrap_.tick(now.monotonic_ms());
   election_.tick(now.monotonic_ms());
   detect_failures(elapsed.paused_ms);
