@@ -8,7 +8,9 @@
 #include <csignal>
 #include <cstdio>
 #include <string>
+#include <system_error>
 #include <utility>
+#include <vector>
 
 #include "proto/base/escape.h"
 #include "server/app/check_files.h"
@@ -20,6 +22,7 @@
 #include "server/system/bus_errors.h"
 #include "server/system/crash_trace.h"
 #include "server/system/logging.h"
+#include "storage/descriptors.h"
 #include "storage/lmdb.h"
 #include "storage/verify.h"
 
@@ -58,6 +61,29 @@ void shrink_thread_stacks() {
   pthread_attr_destroy(&attributes);
 }
 
+// Asio throws if it cannot create its own descriptors, so a shortage is detected before the start.
+topod::Result<> check_free_descriptors() {
+  constexpr size_t kStartupFiles = 48;
+  topod::net::raise_open_file_limit();
+  std::vector<int> files(kStartupFiles);
+  for (int& file : files) file = open("/", O_PATH | O_CLOEXEC);
+  const bool is_short = files.back() < 0 && topod::storage::lacks_descriptor(errno);
+  for (const int file : files) {
+    if (file >= 0) close(file);
+  }
+  if (!is_short) return {};
+  return topod::failure("too few file descriptors are free. Raise the open-file limit (ulimit -n)");
+}
+
+void log_descriptor_wait(const std::string& path, int code) {
+  if (code == 0) return topod::system::log_info("disk", "file descriptors are available again");
+  topod::system::log_error(
+      "disk",
+      "the server is out of file descriptors, and writes may wait until one is free. Close "
+      "connections or raise the open-file limit",
+      {{"path", path}, {"why", std::generic_category().message(code)}});
+}
+
 // Exit statuses. After kExitDamaged a restart does not help.
 constexpr int kExitFailed = 1;
 constexpr int kExitDamaged = 3;
@@ -84,6 +110,8 @@ int verify(const topod::config::Config& config) {
 }
 
 int serve(const CommandLine& line, topod::config::Config config) {
+  if (const auto checked = check_free_descriptors(); !checked) return fail(checked.error());
+  topod::storage::set_descriptor_listener(log_descriptor_wait);
   keep_freed_memory();
   shrink_thread_stacks();
   config.system_memory = topod::config::system_memory_cap();

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "storage/atomic_file.h"
+#include "storage/descriptors.h"
 
 namespace topod::storage {
 
@@ -251,6 +252,7 @@ Result<> Archive::write_log(const CheckpointMeta& meta, LogPosition end, const S
   const Producer entries =
       TRY(log_producer(options_, last, meta, end, [&] { return must_stop(held); }));
   const auto produce = [&](std::string& bytes) {
+    const ScopedDescriptorWait wait;  // A failed read would leave a gap in the history.
     auto has_more = entries(bytes);
     has_gap_ = !has_more && !must_stop(held);
     return has_more;

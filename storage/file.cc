@@ -24,6 +24,7 @@
 #include <utility>
 
 #include "proto/base/check.h"
+#include "storage/descriptors.h"
 
 namespace topod::storage {
 namespace {
@@ -310,12 +311,12 @@ class PosixFileSystem final : public FileSystem {
     mode.syncs_each_write = flags.durable && !honours_dsync(type);
     if (flags.durable && !mode.syncs_each_write) bits |= O_DSYNC;
     int fd = -1;
-    if (flags.direct) fd = open_once(path, bits | O_DIRECT, flags.mode);
+    if (flags.direct) fd = open_path(path, bits | O_DIRECT, flags.mode);
     const bool is_direct = fd >= 0;
     // Some file systems (tmpfs) know no direct access; correctness does not depend on it there.
     if (!flags.direct || (fd < 0 && errno == EINVAL)) {
       if (flags.direct && flags.create) ::unlink(path.c_str());
-      fd = open_once(path, bits, flags.mode);
+      fd = open_path(path, bits, flags.mode);
     }
     if (fd < 0) return io_failure(flags.create ? "create" : "open", path);
     Descriptor descriptor(fd);
@@ -343,8 +344,12 @@ class PosixFileSystem final : public FileSystem {
     struct Close {
       void operator()(DIR* handle) const { ::closedir(handle); }
     };
-    const std::unique_ptr<DIR, Close> handle(::opendir(dir.c_str()));
-    if (handle == nullptr) return io_failure("list", dir);
+    std::unique_ptr<DIR, Close> handle;
+    const int code = open_or_wait(dir, [&] {
+      handle.reset(::opendir(dir.c_str()));
+      return handle == nullptr ? errno : 0;
+    });
+    if (handle == nullptr) return io_failure("list", dir, code);
     std::vector<std::string> names;
     while (true) {
       errno = 0;
@@ -369,21 +374,21 @@ class PosixFileSystem final : public FileSystem {
     if (::mkdir(dir.c_str(), 0750) != 0) {
       return errno == EEXIST ? Result<>() : io_failure("make", dir);
     }
-    const Descriptor made(open_once(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    const Descriptor made(open_path(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (made.get() >= 0) change_in_place(made.get());
     return {};
   }
 
   Result<> sync_dir(const std::string& dir) override {
-    const Descriptor descriptor(open_once(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    const Descriptor descriptor(open_path(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (descriptor.get() < 0) return io_failure("open", dir);
     if (::fsync(descriptor.get()) != 0) return io_failure("sync", dir);
     return {};
   }
 
   Result<std::unique_ptr<FileLock>> lock(const std::string& path) override {
-    int fd = open_once(path, O_RDWR | O_CREAT | O_CLOEXEC);
-    if (fd < 0 && (errno == EROFS || errno == EISDIR)) fd = open_once(path, O_RDONLY | O_CLOEXEC);
+    int fd = open_path(path, O_RDWR | O_CREAT | O_CLOEXEC);
+    if (fd < 0 && (errno == EROFS || errno == EISDIR)) fd = open_path(path, O_RDONLY | O_CLOEXEC);
     Descriptor descriptor(fd);
     if (descriptor.get() < 0) return io_failure("open", path);
     if (::flock(descriptor.get(), LOCK_EX | LOCK_NB) != 0) return io_failure("lock", path);
@@ -397,8 +402,13 @@ class PosixFileSystem final : public FileSystem {
   }
 
  private:
-  static int open_once(const std::string& path, int bits, mode_t mode = OpenFlags().mode) {
-    return uninterrupted([&] { return ::open(path.c_str(), bits, mode); });
+  static int open_path(const std::string& path, int bits, mode_t mode = OpenFlags().mode) {
+    int fd = -1;
+    errno = open_or_wait(path, [&] {
+      fd = uninterrupted([&] { return ::open(path.c_str(), bits, mode); });
+      return fd < 0 ? errno : 0;
+    });
+    return fd;
   }
 };
 

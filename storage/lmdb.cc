@@ -12,8 +12,11 @@
 #include <cstdio>
 #include <cstring>
 #include <ctime>
+#include <optional>
+#include <utility>
 
 #include "proto/base/check.h"
+#include "storage/descriptors.h"
 
 namespace topod::storage::lmdb {
 
@@ -100,7 +103,17 @@ Result<> check_library() {
                 "in LD_LIBRARY_PATH."});
 }
 
+// LMDB cannot reuse a handle whose open has failed, so each attempt starts over.
 Result<Environment> Environment::open(const std::string& path, const Options& options) {
+  std::optional<Result<Environment>> opened;
+  open_or_wait(path, [&] {
+    const auto& result = opened.emplace(open_once(path, options));
+    return result ? 0 : result.error().code;
+  });
+  return std::move(*opened);
+}
+
+Result<Environment> Environment::open_once(const std::string& path, const Options& options) {
   if (!options.read_only) TRY(make_lock_file(path));
   MDB_env* raw = nullptr;
   int code = mdb_env_create(&raw);

@@ -71,6 +71,7 @@ class Environment {
     void operator()(MDB_env* env) const { mdb_env_close(env); }
   };
   explicit Environment(MDB_env* env) : env_(env) {}
+  static Result<Environment> open_once(const std::string& path, const Options& options);
   std::unique_ptr<MDB_env, Close> env_;
 };
 

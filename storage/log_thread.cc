@@ -5,6 +5,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/worker.h"
+#include "storage/descriptors.h"
 
 namespace topod::storage {
 namespace {
@@ -84,6 +85,7 @@ void LogThread::stop() {
 // ---- the log thread ------------------------------------------------------------------------
 
 void LogThread::run() {
+  const ScopedDescriptorWait wait;
   while (wait_for_work()) {
     if (!write_queue() || !housekeep()) return;
   }

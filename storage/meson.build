@@ -21,6 +21,7 @@ storage_sources += files(
   'backup.cc',
   'checkpoint.cc',
   'data_dir.cc',
+  'descriptors.cc',
   'foreign_data.cc',
   'identity.cc',
   'leaf_packer.cc',

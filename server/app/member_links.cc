@@ -14,6 +14,7 @@
 #include "server/state/configuration.h"
 #include "server/system/clock.h"
 #include "server/system/logging.h"
+#include "storage/descriptors.h"
 
 namespace topod::server {
 
@@ -163,6 +164,7 @@ void MemberLinks::open_late(const replica::Replica& replica) {
 
 // There is no orderly stop: this process must not send another vote or acknowledgement.
 void MemberLinks::end_as_copy(const std::string& why) {
+  storage::stop_waiting_for_descriptors();
   parts_->log.stop();
   const auto renounced =
       recovery::renounce_copy(config_, storage::posix_file_system(), *parts_->dir, entropy_, why);

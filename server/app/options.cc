@@ -4,6 +4,7 @@
 
 #include "proto/base/subjects.h"
 #include "server/config/memory_cap.h"
+#include "server/http/port.h"
 #include "server/recovery/replica_config.h"
 #include "server/state/state.h"
 #include "server/zab/membership.h"
@@ -14,6 +15,18 @@ namespace {
 // The share of the usable memory for large frames, as a divisor. A write is held in four copies
 // until it is applied.
 constexpr size_t kLargeFrameParts = 32;
+// The descriptors for storage, listening sockets, event loops and established peer links.
+constexpr uint64_t kOwnFiles = 128;
+
+// Returns the number of file descriptors that client connections must leave free.
+uint64_t reserved_files(const config::Config& config) {
+  // A single server also opens its peer port when another one joins.
+  uint64_t files = kOwnFiles + net::kPendingPeerHandshakesMax;
+  for (const int32_t port : {config.metrics_port, config.metrics_https_port, config.status_port}) {
+    if (port >= 0) files += http::kConnectionsMax;
+  }
+  return files;
+}
 
 // Nothing: it was not asked for.
 std::optional<HostPort> address_of_port(const std::string& host, int32_t port) {
@@ -45,9 +58,8 @@ net::ClientOptions client_options(const config::Config& config, uint64_t open_fi
   options.tcp_keep_alive = config.client_tcp_keep_alive;
   if (open_files_max > 0) {  // With very few, clients have half of them.
     options.max_connections_by_files =
-        open_files_max - std::min(net::kReservedFiles, open_files_max / 2);
+        open_files_max - std::min(reserved_files(config), open_files_max / 2);
   }
-  options.unsent_pause_bytes = std::min(options.unsent_pause_bytes, config.max_unsent_bytes);
   options.max_large_frame_bytes = config::fit_to_memory(config, SIZE_MAX, kLargeFrameParts);
   return options;
 }

@@ -16,7 +16,6 @@
 #include "server/config/changes.h"
 #include "server/config/config_node.h"
 #include "server/config/last_members.h"
-#include "server/config/memory_cap.h"
 #include "server/config/operator_key.h"
 #include "server/config/text_file.h"
 #include "server/config/version.h"
@@ -34,6 +33,7 @@
 #include "server/system/logging.h"
 #include "storage/atomic_file.h"
 #include "storage/backup.h"
+#include "storage/descriptors.h"
 
 namespace topod::server {
 
@@ -141,7 +141,7 @@ Result<> Server::load(recovery::OpenedData& data) {
       loop::TreeAdapter::Events{
           .log_trimmable = [this](storage::LogPosition keep) { log_->trim(keep); },
           .fatal = [](const std::string& why) { die("store", why); }});
-  memory_monitor_.set_cap(config_);
+  apply_limits();
   const auto replayed = TRY(recovery::replay_log(
       data, *replica_, [&](const state::State& state, const state::Changes& changes) {
         tree_->collect(state, changes);
@@ -496,6 +496,15 @@ void Server::await_signal() {
   });
 }
 
+// Gives each part its limits, at startup and at every reload.
+void Server::apply_limits() {
+  memory_monitor_.set_cap(config_);
+  replica_->set_limits(recovery::replica_limits(config_));
+  listener_->set_limits(client_options(config_, open_files_max_));
+  // The limits of the event loop also depend on how much memory is free.
+  if (loop_) look_at_memory(clock_.now().monotonic_ms());
+}
+
 void Server::take_config(const config::LoadResult& result) {
   if (!result) {
     for (const config::ConfigError& error : result.error()) {
@@ -513,11 +522,7 @@ void Server::take_config(const config::LoadResult& result) {
   if (config::members_may_change(config_)) {
     replica_->set_operator_keys(config::operator_keys(result->config));
   }
-  config_.system_memory = result->config.system_memory;
-  config::fit_limits_to_memory(config_);
-  memory_monitor_.set_cap(config_);
-  listener_->set_limits(client_options(config_, open_files_max_));
-  loop_->set_limits(loop_limits(config_));
+  apply_limits();
   administration_->words_changed();
   monitoring_.words_changed();
   // What has changed is told by the level that tells more.
@@ -566,6 +571,7 @@ void Server::finish() {
   listener_->close_all();
   loop_->end_turn();
   system::stop_waiting_for_space();
+  storage::stop_waiting_for_descriptors();
   links_.stop();
   monitoring_.stop();
   archiver_->stop();

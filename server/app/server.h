@@ -78,6 +78,7 @@ class Server {
   void watch_config();
   void await_signal();
   void take_config(const config::LoadResult& result);
+  void apply_limits();
   void set_restart_error(const std::string& error);
   void begin_stop(int signal);
   [[nodiscard]] bool stopped() const;

@@ -19,7 +19,8 @@ struct Changes {
 // "a, b"; "nothing" if there is none.
 [[nodiscard]] std::string listed(const std::vector<std::string>& keys);
 
-// Puts into `running` what may change there.
+// Copies the live settings and the system's memory cap into `running`, and fits the default limits
+// to the new cap.
 [[nodiscard]] Changes take_changes(Config& running, const Config& read);
 
 // The settings that should be equal on all members, and do not have their default value. Secrets,

@@ -15,14 +15,16 @@ constexpr int64_t kFirstBytesMaxMs = 3'600'000;
 
 template <auto Port>
 constexpr AppliedKey kPortKeys[] = {
-    {"keyStore.location", text<Port, &TlsOptions::keys, &StoreFile::path>, doubt_about_path},
-    {"keyStore.password", secret<Port, &TlsOptions::keys, &StoreFile::password>},
-    {"keyStore.passwordPath", text<Port, &TlsOptions::keys, &StoreFile::password_path>,
+    {"keyStore.location", text<Port, &TlsOptions::keys, &StoreFile::path>, kPerMachine, kRestart,
      doubt_about_path},
-    {"trustStore.location", text<Port, &TlsOptions::trusted, &StoreFile::path>, doubt_about_path},
-    {"trustStore.password", secret<Port, &TlsOptions::trusted, &StoreFile::password>},
+    {"keyStore.password", secret<Port, &TlsOptions::keys, &StoreFile::password>, kPrivate},
+    {"keyStore.passwordPath", text<Port, &TlsOptions::keys, &StoreFile::password_path>, kPerMachine,
+     kRestart, doubt_about_path},
+    {"trustStore.location", text<Port, &TlsOptions::trusted, &StoreFile::path>, kPerMachine,
+     kRestart, doubt_about_path},
+    {"trustStore.password", secret<Port, &TlsOptions::trusted, &StoreFile::password>, kPrivate},
     {"trustStore.passwordPath", text<Port, &TlsOptions::trusted, &StoreFile::password_path>,
-     doubt_about_path},
+     kPerMachine, kRestart, doubt_about_path},
     {"enabledProtocols", list<Port, &TlsOptions::enabled_protocols>},
     {"protocol", list<Port, &TlsOptions::protocol>},
     {"ciphersuites", list<Port, &TlsOptions::ciphers>},
@@ -31,7 +33,7 @@ constexpr AppliedKey kPortKeys[] = {
     {"hostnameVerification", truth<Port, &TlsOptions::checks_server_name>},
     {"clientHostnameVerification", truth<Port, &TlsOptions::checks_client_address>},
     {"crl", truth<Port, &TlsOptions::checks_revocation>},
-    {"crlFile", text<Port, &TlsOptions::revocation_file>, doubt_about_path},
+    {"crlFile", text<Port, &TlsOptions::revocation_file>, kPerMachine, kRestart, doubt_about_path},
     {"handshakeDetectionTimeoutMillis",
      number_at<1, kFirstBytesMaxMs, Port, &TlsOptions::first_bytes_max_ms>},
 };

@@ -15,9 +15,6 @@ namespace {
 
 using asio::ip::tcp;
 
-// When there are so many the oldest one that waits for no answer has to go. So silent connections,
-// as browsers open in advance and port scanners leave behind, keep no probe and no scrape waiting.
-constexpr size_t kConnectionsMax = 64;
 // Out of descriptors or of room: some connection has to go before another one can be taken.
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 constexpr auto kLogSummaryPeriod = std::chrono::seconds(10);

@@ -24,6 +24,10 @@
 
 namespace topod::http {
 
+// At this number of connections, a port closes the oldest one that awaits no response. Idle
+// connections from browsers and port scanners therefore delay no probe and no scrape.
+inline constexpr size_t kConnectionsMax = 64;
+
 struct Service {
   using Handler = std::function<Answer(const Request&)>;
 

@@ -7,6 +7,7 @@
 
 #include "server/system/clock.h"
 #include "server/system/logging.h"
+#include "storage/descriptors.h"
 
 namespace topod::loop {
 
@@ -57,6 +58,7 @@ void LogAdapter::read_history(const zab::HistoryRead& read) {
   reader_thread_.post([this, queued = std::weak_ptr(reads_[read.link])] {
     const auto request = queued.lock();
     if (!request) return;
+    const storage::ScopedDescriptorWait wait;  // A failed read would force a snapshot transfer.
     asio::post(io_, [this, request, answer = reader_.read(*request)]() mutable {
       history_read(*request, answer);
     });

@@ -12,6 +12,7 @@
 #include "server/system/crash_trace.h"
 #include "server/system/logging.h"
 #include "storage/data_dir.h"
+#include "storage/descriptors.h"
 
 namespace topod::loop {
 
@@ -40,6 +41,7 @@ bool fits_beside_old_tree(const storage::CheckpointMeta& meta, const MemoryStats
 // Runs on the loop while this server serves nobody. The old state is gone and the log already says
 // that this tree is installed, so only a restart can recover from an error.
 state::State load_installed_tree(const std::string& path) {
+  const storage::ScopedDescriptorWait wait;
   auto tree = recovery::load_stored_tree(path);
   if (tree) return std::move(tree->state);
   system::log(system::Event::kFatal, system::LogLevel::kError, "snapshot",

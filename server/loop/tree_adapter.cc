@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <utility>
 
 #include <asio/post.hpp>
@@ -11,6 +12,7 @@
 #include "server/recovery/stored_tree.h"
 #include "server/system/bus_errors.h"
 #include "server/system/logging.h"
+#include "storage/descriptors.h"
 
 namespace topod::loop {
 
@@ -43,6 +45,16 @@ Result<> remove_replaced_tree(const std::string& data_dir, uint64_t generation) 
                                 storage::tree_path(data_dir, generation));
 }
 
+// A job gives up waiting for a descriptor only when the server stops. The process then exits at
+// once, because the last checkpoint must not go into the database that was to be replaced.
+void fail_replacement(const TreeAdapter::Events& events, const Error& error) {
+  if (!storage::lacks_descriptor(error.code)) return events.fatal(error.what);
+  system::log_warn("store",
+                   "the server stops without a last checkpoint; the next start replays the log",
+                   {{"why", error.what}});
+  std::_Exit(0);
+}
+
 }  // namespace
 
 TreeAdapter::TreeAdapter(asio::io_context& io, storage::Store store, uint64_t generation,
@@ -68,6 +80,7 @@ void TreeAdapter::start_next_job() {
   if (running_job_.valid() || jobs_.empty()) return;
   if (!worker_) worker_.emplace("store-replacer");
   running_job_ = worker_->submit([job = std::move(jobs_.front())]() mutable {
+    const storage::ScopedDescriptorWait wait;
     return std::exchange(job, nullptr)();  // what it holds is freed here, too
   });
   jobs_.pop_front();
@@ -127,7 +140,7 @@ void TreeAdapter::switch_generation(uint64_t generation, ReplacedTree replaced) 
     auto store = std::make_shared<Result<storage::Store>>(storage::Store::open(tree, options));
     return [this, dispose, store] {
       --replacements_;
-      if (!*store) return events_.fatal(store->error().what);
+      if (!*store) return fail_replacement(events_, store->error());
       take_over(std::move(**store), dispose);
     };
   });
@@ -165,7 +178,7 @@ void TreeAdapter::write_anew(const replica::Replica& replica, const std::string&
     if (!done && done.error().kind == Error::kNoSpace) {
       return put_off_replacement(why, needed_bytes, now_ms);
     }
-    if (!done) return events_.fatal(done.error().what);
+    if (!done) return fail_replacement(events_, done.error());
     no_space_ms_.reset();
     take_over(std::move(done->store), [] { return Result<>(); });
     previous_ = position;

@@ -1,6 +1,10 @@
 #include "server/net/listening_socket.h"
 
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 
 #include <asio/io_context.hpp>
 #include <asio/ip/v6_only.hpp>
@@ -15,11 +19,10 @@ namespace {
 
 // [::] takes connections to IPv4 addresses, too; some machines have no IPv6.
 asio::ip::address any_address() {
-  asio::io_context io;
-  tcp::socket probe(io);
-  asio::error_code error;
-  probe.open(tcp::v6(), error);
-  if (error) return asio::ip::address_v4::any();
+  // An Asio socket would need an io_context, which throws when no descriptor is free.
+  const int probe = ::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (probe < 0 && errno != EMFILE && errno != ENFILE) return asio::ip::address_v4::any();
+  if (probe >= 0) ::close(probe);
   return asio::ip::address_v6::any();
 }
 

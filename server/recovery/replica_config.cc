@@ -15,6 +15,15 @@ constexpr size_t kHistoryParts = 32;
 constexpr size_t kReplyParts = 8;
 }  // namespace
 
+replica::ReplicaLimits replica_limits(const config::Config& config) {
+  using config::fit_to_memory;
+  return {.max_unsent_bytes = config.max_unsent_bytes,
+          .max_unsent_bytes_total = config.max_unsent_bytes_total,
+          .max_event_bytes = fit_to_memory(config, limits::kEventBytesMax, kReplyParts),
+          .etcd_history_bytes = fit_to_memory(config, limits::kEtcdHistoryBytes, kHistoryParts),
+          .peer_history_bytes = fit_to_memory(config, limits::kHistoryWindowBytes, kHistoryParts)};
+}
+
 replica::ReplicaConfig replica_config(const config::Config& config,
                                       const storage::DirectoryIdentity& identity) {
   replica::ReplicaConfig replica;
@@ -64,13 +73,7 @@ replica::ReplicaConfig replica_config(const config::Config& config,
   replica.serves_sasl = config::serves_sasl(config);
   replica.keeps_failed_sasl_clients = config.keeps_failed_sasl_clients;
   replica.audits = config.audits;
-  replica.max_unsent_bytes = config.max_unsent_bytes;
-  replica.max_unsent_bytes_total = config.max_unsent_bytes_total;
-  replica.history_window_bytes =
-      config::fit_to_memory(config, limits::kHistoryWindowBytes, kHistoryParts);
-  replica.etcd_history_bytes =
-      config::fit_to_memory(config, limits::kEtcdHistoryBytes, kHistoryParts);
-  replica.max_event_bytes = config::fit_to_memory(config, limits::kEventBytesMax, kReplyParts);
+  static_cast<replica::ReplicaLimits&>(replica) = replica_limits(config);
   replica.watch_limit_per_connection = config.max_watches_per_connection;
   replica.container_check_interval_ms = config.container_check_interval_ms;
   replica.container_max_per_minute = config.container_max_per_minute;

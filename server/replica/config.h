@@ -48,7 +48,22 @@ struct PublishedMembers {
   }
 };
 
-struct ReplicaConfig : zab::Config {
+// A reload changes these limits while the server runs, so their users must not keep copies.
+struct ReplicaLimits {
+  // A connection whose unsent replies of one turn exceed this is closed.
+  size_t max_unsent_bytes = limits::kUnsentCloseBytes;
+  // Long replies are postponed while clients have half of this amount left to read.
+  size_t max_unsent_bytes_total = limits::kUnsentCloseTotalBytes;
+  // This limit applies to the watch events of one entry, and to the reply to one range.
+  size_t max_event_bytes = limits::kEventBytesMax;
+  size_t etcd_history_bytes = limits::kEtcdHistoryBytes;
+  // Zab keeps this amount of applied entries in memory for lagging members.
+  size_t peer_history_bytes = limits::kHistoryWindowBytes;
+
+  bool operator==(const ReplicaLimits&) const = default;
+};
+
+struct ReplicaConfig : zab::Config, ReplicaLimits {
   // Tests have older and newer servers.
   ReplicaConfig() { feature_level = state::kFeatureLevel; }
 
@@ -95,13 +110,6 @@ struct ReplicaConfig : zab::Config {
 
   bool audits = false;  // fills `Output::audited`
 
-  // A connection whose unsent replies of one turn exceed this is closed.
-  size_t max_unsent_bytes = limits::kUnsentCloseBytes;
-  // Long answers are not made while clients still have to take half as much.
-  size_t max_unsent_bytes_total = limits::kUnsentCloseTotalBytes;
-  // Of the watch events of one entry, and of the answer to one range.
-  size_t max_event_bytes = limits::kEventBytesMax;
-  size_t etcd_history_bytes = limits::kEtcdHistoryBytes;
   int32_t max_txn_ops = limits::kEtcdTxnOps;
   MemoryAllowance memory;  // changes while the server runs
   uint32_t watch_limit_per_connection = limits::kMaxWatchesPerConnection;

@@ -257,8 +257,6 @@ void ClientListener::check_some_certificates() {
 
 void ClientListener::set_limits(const ClientOptions& options) {
   static_cast<config::ConnectionLimits&>(options_) = options;
-  options_.max_etcd_request_bytes = options.max_etcd_request_bytes;
-  options_.unsent_pause_bytes = options.unsent_pause_bytes;
   options_.max_large_frame_bytes = options.max_large_frame_bytes;
 }
 

@@ -16,10 +16,6 @@
 
 namespace topod::net {
 
-// File descriptors that clients' connections leave for the log, the stored tree and the links to
-// other members: the log must always be able to open its next file.
-inline constexpr uint64_t kReservedFiles = 128;
-
 // Of clients that connect by TLS.
 struct ClientTls {
   std::shared_ptr<const tls::PortKeys> keys;  // null: nobody does

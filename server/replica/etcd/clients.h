@@ -87,6 +87,8 @@ class EtcdClients {
   void end_all(const etcd::Refusal& why, bool with_watches = true);
   // This server is about to stop, and its watchers will resume at another member.
   void prepare_stop() { watches_.prepare_stop(); }
+  // The replica calls this after its ReplicaLimits have changed.
+  void limits_changed() { watches_.limits_changed(); }
 
   // ---- outputs -------------------------------------------------------------------------------
   // Moves the responses of this turn into `answers`.

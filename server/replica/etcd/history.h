@@ -72,7 +72,10 @@ class EtcdHistory {
   EtcdHistory(const EtcdHistory&) = delete;
   EtcdHistory& operator=(const EtcdHistory&) = delete;
 
-  void set_limit(size_t bytes) { limit_bytes_ = bytes; }
+  void set_limit(size_t bytes) {
+    limit_bytes_ = bytes;
+    while (bytes_ > limit_bytes_) forget_oldest();
+  }
   // It knows all that happens from here on.
   void begin(Zxid changed) {
     events_.clear();

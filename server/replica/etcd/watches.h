@@ -43,10 +43,12 @@ class EtcdWatches {
   EtcdWatches(const ReplicaConfig& config, const state::State& state,
               const ConnectionTable& connections, EtcdAnswers& answers)
       : config_(config), state_(state), connections_(connections), answers_(answers) {
-    history_.set_limit(config.etcd_history_bytes);
+    limits_changed();
     history_.begin(Zxid(INT64_MAX));  // no revision is covered until `begin` is called
   }
 
+  // Fits the history to its configured size.
+  void limits_changed() { history_.set_limit(config_.etcd_history_bytes); }
   // Starts the history at the current revision.
   void begin() { history_.begin(state_.changed); }
 

@@ -44,7 +44,7 @@ RequestHandler::RequestHandler(const ReplicaConfig& config, state::State& state,
       watches_(watches),
       replies_(replies),
       now_(now),
-      work_(long_answers_, config.max_unsent_bytes_total / 2) {}
+      work_(long_answers_, config) {}
 
 state::Reader RequestHandler::reader_of(const Connection& connection) const {
   return {.connection = connection.id,

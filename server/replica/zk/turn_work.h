@@ -6,14 +6,15 @@
 #include <cstdint>
 
 #include "proto/limits.h"
+#include "server/replica/config.h"
 #include "server/state/long_answers.h"
 
 namespace topod::replica {
 
 class TurnWork {
  public:
-  TurnWork(state::LongAnswers& answers, size_t max_held_bytes)
-      : answers_(answers), max_held_bytes_(max_held_bytes) {}
+  TurnWork(state::LongAnswers& answers, const ReplicaLimits& limits)
+      : answers_(answers), limits_(limits) {}
 
   void begin_turn() {
     done_before_ = done();
@@ -25,7 +26,9 @@ class TurnWork {
     return done() - done_before_ < limits::kTurnWorkBytes && answers_fit();
   }
   // Otherwise clients have to take their answers first.
-  [[nodiscard]] bool answers_fit() const { return answers_.held_bytes() <= max_held_bytes_; }
+  [[nodiscard]] bool answers_fit() const {
+    return answers_.held_bytes() <= limits_.max_unsent_bytes_total / 2;
+  }
   void tick(int64_t now_ms) {
     if (now_ms - forgot_ms_ < kForgetMs) return;
     forgot_ms_ = now_ms;
@@ -39,7 +42,7 @@ class TurnWork {
   [[nodiscard]] uint64_t done() const { return answers_.encoded_bytes() + other_; }
 
   state::LongAnswers& answers_;
-  size_t max_held_bytes_;
+  const ReplicaLimits& limits_;
   uint64_t other_ = 0;
   uint64_t done_before_ = 0;  // all of it before this turn
   int64_t forgot_ms_ = 0;

@@ -165,6 +165,29 @@ class OneServer(MemoryCase):
         self.assertEqual(topoctl(self.server, 'rm', '-r', '/large').returncode, 0)
         self.await_writes(self.server)
 
+    def reload_cap(self, mib):
+        path = self.server.folder / 'zoo.cfg'
+        path.write_text(re.sub(r'(?<=maxMemoryBytes=)\d+', str(mib * MIB), path.read_text()))
+        before = len(self.server.log_text())
+        self.server.process.send_signal(signal.SIGHUP)
+        await_log(self.server, lambda text: 'changed=maxMemoryBytes' in text[before:])
+
+    def test_a_reloaded_cap_resizes_replies_and_the_history(self):
+        self.start(cap_mib=2048, config={'maxMemoryBytes': 128 * MIB})
+        etcdctl(self.server.address, 'put', '/first', 'x', check=True)
+        self.reload_cap(2048)
+        client = self.connect()
+        client.create('/large')
+        for i in range(140):
+            client.create(f'/large/{i}', LARGE)
+        listing = (self.server.address, '--command-timeout=100s', 'get', '--prefix', '/large/')
+        answer = etcdctl(*listing)
+        self.assertEqual(answer.stdout.count('/large/'), 140, answer.stderr)
+        self.assertGreater(metric(self.server, 'memory_used_bytes_history'), 140 * len(LARGE))
+        self.reload_cap(128)
+        self.assertLess(metric(self.server, 'memory_used_bytes_history'), 3 * MIB)
+        self.assertIn('too long', etcdctl(*listing).stderr)
+
     def test_small_znodes(self):
         self.start(cap_mib=128)
         client = self.connect()

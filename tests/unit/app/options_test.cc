@@ -4,10 +4,19 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <functional>
+#include <set>
+#include <sstream>
 #include <string>
 
+#include "server/config/changes.h"
+#include "server/config/config_keys.h"
+#include "server/config/memory_cap.h"
 #include "server/recovery/founding_zxid.h"
+#include "server/recovery/replica_config.h"
+#include "tests/unit/config/config_text.h"
 
 namespace topod::server {
 namespace {
@@ -90,9 +99,68 @@ TEST(Options, ClientsLeaveOpenFilesToTheLog) {
   const auto clients_of = [](uint64_t open_files_max) {
     return client_options(three_members(), open_files_max).max_connections_by_files;
   };
-  EXPECT_EQ(clients_of(1'024), 1'024U - 128);
+  EXPECT_EQ(clients_of(1'024), 1'024U - 192);
   EXPECT_EQ(clients_of(100), 50U) << "very few are shared";
   EXPECT_EQ(clients_of(0), UINT64_MAX) << "nobody knows how many there are";
+}
+
+TEST(Options, ClientsLeaveOpenFilesToEachHttpPort) {
+  config::Config config = three_members();
+  config.metrics_port = config.metrics_https_port = config.status_port = 0;
+  EXPECT_EQ(client_options(config, 1'024).max_connections_by_files, 1'024U - 192 - 3 * 64);
+}
+
+config::Config read_with_cap(const std::string& lines, uint64_t cap_mib) {
+  config::Config config = config::config_of(lines);
+  config.system_memory = {cap_mib << 20, "test"};
+  return config;
+}
+
+// All limits are pure functions of the configuration, so equal configurations give equal limits.
+void expect_reload_equals_start(config::Config running, const config::Config& read) {
+  config::Config started = read;
+  config::fit_limits_to_memory(started);
+  config::fit_limits_to_memory(running);
+  EXPECT_TRUE(config::take_changes(running, read).need_restart.empty());
+  EXPECT_TRUE(running == started);
+  EXPECT_TRUE(recovery::replica_limits(running) == recovery::replica_config(started, {}));
+}
+
+TEST(LiveSettings, ReloadEqualsFreshStartForEveryLiveKey) {
+  const std::string values[] = {"100000000", "7", "debug"};
+  for (const config::AppliedKey& key : config::applied_keys()) {
+    if (key.live == config::kRestart) continue;
+    SCOPED_TRACE(key.name);
+    const auto* value = std::ranges::find_if(values, [&](const std::string& candidate) {
+      config::Config changed;
+      return !key.apply(candidate, changed) && changed != config::Config();
+    });
+    ASSERT_NE(value, std::end(values));
+    const std::string line = std::string(key.name) + "=" + *value + "\n";
+    expect_reload_equals_start(read_with_cap("", 256), read_with_cap(line, 256));
+    expect_reload_equals_start(read_with_cap(line, 256), read_with_cap("", 256));
+    expect_reload_equals_start(read_with_cap(line, 256), read_with_cap(line, 4'096));
+  }
+}
+
+TEST(LiveSettings, ManualListsExactlyTheLiveKeys) {
+  std::ifstream manual(
+      std::filesystem::path(TOPOD_SAMPLE_CONFIG).replace_filename("docs/configuration.md"));
+  std::string line;
+  while (std::getline(manual, line) && !line.ends_with("take effect at once:")) {
+  }
+  std::set<std::string> listed;
+  while (std::getline(manual, line) && !line.empty()) {
+    std::istringstream words(line);
+    for (std::string name; std::getline(words, name, '`') && std::getline(words, name, '`');) {
+      listed.insert(name);
+    }
+  }
+  std::set<std::string> live;
+  for (const config::AppliedKey& key : config::applied_keys()) {
+    if (key.live != config::kRestart) live.emplace(key.name);
+  }
+  EXPECT_EQ(listed, live);
 }
 
 }  // namespace

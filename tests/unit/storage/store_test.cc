@@ -1,6 +1,8 @@
 #include "storage/store.h"
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <cstdlib>
@@ -12,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/descriptors.h"
 #include "storage/lmdb_pages.h"
 #include "tests/unit/storage/fillable_disk.h"
 #include "tests/unit/storage/store_fixture.h"
@@ -42,6 +45,31 @@ TEST_F(StoreTest, ALaterChangeReplacesAnEarlierOneOfTheSameCheckpoint) {
   EXPECT_EQ(checkpoint.entries(), 2U);
   commit(checkpoint);
   expect_stored();
+}
+
+TEST_F(StoreTest, CreationWaitsAtEachMissingDescriptor) {
+  static rlimit original;
+  static int waits;
+  waits = 0;
+  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &original), 0);
+  const int first_free = dup(STDERR_FILENO);
+  close(first_free);
+  set_descriptor_listener([](const std::string&, int code) {
+    if (code != 0) ++waits;
+    setrlimit(RLIMIT_NOFILE, &original);
+  });
+  const ScopedDescriptorWait wait;
+  constexpr int kFilesOfStore = 4;
+  for (int spare = 0; spare < kFilesOfStore; ++spare) {
+    dir_ = folder_ / ("tree." + std::to_string(spare));
+    const rlimit lowered{static_cast<rlim_t>(first_free + spare), original.rlim_max};
+    setrlimit(RLIMIT_NOFILE, &lowered);
+    create();
+    setrlimit(RLIMIT_NOFILE, &original);
+    expect_stored();
+  }
+  set_descriptor_listener(nullptr);
+  EXPECT_EQ(waits, kFilesOfStore);
 }
 
 TEST_F(StoreTest, NullDataIsNotEmptyData) {
