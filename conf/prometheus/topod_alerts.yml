@@ -110,12 +110,13 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodmemoryhigh
 
       - alert: TopodFollowerLags
-        expr: topod_follower_lag_transactions > 10000
+        # A leader before 0.3.0 reports only the number of transactions.
+        expr: topod_follower_lag_seconds > 1 or (topod_follower_lag_transactions > 10000 unless topod_follower_lag_seconds)
         for: 1m
         labels: {severity: ticket}
         annotations:
           summary: Server {{ $labels.server }} of {{ $labels.ensemble }} is far behind its leader.
-          action: Its reads are stale. Check its fsync latency (topod_log_flush_duration_seconds) and its network.
+          action: Its reads are stale. Stop no other voter. Check its fsync latency (topod_log_flush_duration_seconds) and its network.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfollowerlags
 
       - alert: TopodPeerUnlinked

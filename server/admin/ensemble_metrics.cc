@@ -121,6 +121,12 @@ void add_learners(const std::vector<LearnerStats>& learners, MetricFamilies& fam
   const auto label = [](const LearnerStats& learner) {
     return std::to_string(learner.server.value());
   };
+  families.family(
+      "topod_follower_lag_seconds", MetricType::Gauge,
+      "Age of the oldest committed transaction that a follower lacks; 0 if it has all.");
+  for (const LearnerStats& learner : learners) {
+    families.add(static_cast<double>(learner.lag_ms) / 1000, {{"server", label(learner)}});
+  }
   families.family("topod_follower_lag_transactions", MetricType::Gauge,
                   "Transactions of this leader that a follower has not yet written to disk.");
   for (const LearnerStats& learner : learners) {

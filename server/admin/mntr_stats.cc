@@ -54,6 +54,8 @@ void add_leader(const LeaderStats& leader, uint64_t pending_syncs, MntrList& lis
   for (const Learner& one : leader.learners) {
     const std::string id = std::to_string(one.server.value());
     list.ours("learner_lag_" + id, one.lag_transactions);
+    // topoctl 0.2.0 reads every key that starts with "learner_lag_" as a number of transactions.
+    list.ours("learner_behind_ms_" + id, one.lag_ms);
     list.ours("learner_unacked_bytes_" + id, one.unacknowledged_bytes);
   }
 }

@@ -36,6 +36,7 @@ inline constexpr Role kRoles[] = {Role::kLooking, Role::kStandalone, Role::kLead
 struct LearnerStats {
   ServerId server;
   int64_t lag_transactions = 0;  // of this leader's, not acknowledged
+  int64_t lag_ms = 0;            // the age of the oldest committed entry that it lacks
   uint64_t unacknowledged_bytes = 0;
   bool observes = false;
   bool votes = false;

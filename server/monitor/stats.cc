@@ -56,6 +56,7 @@ std::optional<admin::LeaderStats> leader_stats(const zab::Zab& zab, Moment now) 
   for (const auto& [server, learner] : leader.learners()) {
     stats.learners.push_back({.server = server,
                               .lag_transactions = lag_of(learner, zab.history().last_zxid()),
+                              .lag_ms = zab.lag_ms(learner),
                               .unacknowledged_bytes = learner.unacked_bytes,
                               .observes = is_observer(zab, server),
                               .votes = zab.membership().has_admitted(server, learner.instance),

@@ -71,8 +71,8 @@ spec:
               labelSelector:
                 matchLabels: {app.kubernetes.io/name: topod, app.kubernetes.io/instance: topod-zone1}
       # A shutdown transfers leadership, answers pending requests (5 s at most), and writes a
-      # checkpoint.
-      terminationGracePeriodSeconds: 30
+      # checkpoint. The preStop hook can take four minutes before that.
+      terminationGracePeriodSeconds: 300
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -136,6 +136,15 @@ spec:
             - {name: peer, containerPort: 2888}
             - {name: http, containerPort: 8080}
             - {name: metrics, containerPort: 7000}
+          # The pod keeps running while the quorum would otherwise depend on a lagging member. No
+          # other refusal delays the stop, so that a whole ensemble can be deleted at once.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - if topoctl member can-stop | grep behind; then topoctl member can-stop --wait 240; fi
           # Allows ten minutes to load a tree of many millions of znodes.
           startupProbe:
             httpGet: {path: /healthz, port: http}

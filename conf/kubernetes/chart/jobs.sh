@@ -100,7 +100,15 @@ pod_members() {
 
 remove_surplus() {
   surplus=$(echo "$1" | grep -vxF "$ids" || true)
-  [ -z "$surplus" ] || quietly on_members member remove --yes $surplus
+  [ -n "$surplus" ] || return 0
+  for _ in $(seq 40); do
+    if ! as_admin "$servers" member can-stop $surplus 2> /dev/null | grep behind; then
+      quietly on_members member remove --yes $surplus
+      return
+    fi
+    sleep 2
+  done
+  refuse "No member was removed, because a remaining member lags. Try again when it has caught up."
 }
 
 # An ensemble without a quorum can still be rolled back, if that deletes no pod.

@@ -102,6 +102,9 @@ tests:
       - {series: 'topod_no_disk_space{ensemble="e",instance="b"}', values: '0x60'}
       - {series: 'topod_follower_lag_transactions{ensemble="e",server="2"}', values: '20000x60'}
       - {series: 'topod_follower_lag_transactions{ensemble="e",server="3"}', values: '20x60'}
+      - {series: 'topod_follower_lag_seconds{ensemble="e",server="3"}', values: '5x60'}
+      - {series: 'topod_follower_lag_transactions{ensemble="e",server="4"}', values: '20000x60'}
+      - {series: 'topod_follower_lag_seconds{ensemble="e",server="4"}', values: '0.1x60'}
       # Each time the same one is back before it is asked who leads.
       - {series: 'topod_leader_id{ensemble="e",instance="a"}', values: '1x60'}
       - {series: 'topod_epoch{ensemble="e",instance="a"}', values: '1 2 3 4 5 6 7 8 9 10x52'}
@@ -151,7 +154,12 @@ tests:
           - exp_labels: {severity: ticket, ensemble: e, server: "2"}
             exp_annotations:
               summary: Server 2 of e is far behind its leader.
-              action: Its reads are stale. Check its fsync latency (topod_log_flush_duration_seconds) and its network.
+              action: Its reads are stale. Stop no other voter. Check its fsync latency (topod_log_flush_duration_seconds) and its network.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfollowerlags
+          - exp_labels: {severity: ticket, ensemble: e, server: "3"}
+            exp_annotations:
+              summary: Server 3 of e is far behind its leader.
+              action: Its reads are stale. Stop no other voter. Check its fsync latency (topod_log_flush_duration_seconds) and its network.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfollowerlags
       - eval_time: 6m
         alertname: TopodLeaderChanges

@@ -1,5 +1,6 @@
 """The objects that the chart renders."""
 
+import pathlib
 import subprocess
 import tempfile
 import unittest
@@ -156,6 +157,25 @@ class Jobs(unittest.TestCase):
                 env={'PATH': '/usr/bin:/bin', 'NAME': GLOBAL, 'NAMESPACE': 'topo', 'REPLICAS': '3',
                      'DOMAIN': 'example'}, timeout=60, check=False)
             self.assertEqual(done.returncode, code, done.stderr)
+
+    def test_no_member_is_removed_while_a_remaining_one_lags(self):
+        script = """sleep() { :; }; topoctl() { case "$*" in
+            *list*) echo "server.4=$NAME-3.example:2888" ;;
+            *can-stop*) echo "$ANSWER"; return 7 ;;
+            *remove*) echo removed >&3 ;;
+            esac; }; exec 3>&1; . "$0"
+            """
+        for answer, code in (('server 2 is at least 3.0 s behind the leader', 10),
+                             ('server 2 is unavailable', 0)):
+            with tempfile.TemporaryDirectory() as folder:
+                jobs = pathlib.Path(folder, 'jobs.sh')
+                jobs.write_text((CHART / 'jobs.sh').read_text().replace('/tmp', folder))
+                done = subprocess.run(
+                    ['busybox', 'sh', '-c', script, jobs, 'shrink'], capture_output=True,
+                    env={'PATH': '/usr/bin:/bin', 'NAME': GLOBAL, 'NAMESPACE': 'topo',
+                         'REPLICAS': '3', 'DOMAIN': 'example', 'ANSWER': answer},
+                    timeout=60, check=False)
+            self.assertEqual((done.returncode, b'removed' in done.stdout), (code, code == 0))
 
 
 class Surroundings(unittest.TestCase):

@@ -394,6 +394,10 @@ constexpr Cause kCauses[] = {
      "requests.slow connections.refused"},
     {"leader.changed/again", kWarning, "the server was re-elected as leader", "",
      "requests.slow connections.refused"},
+    {"server.lags", kWarning, "the server is at least {lagMs} behind the leader",
+     "check its disk latency (`topoctl top`) and its network connection to the leader; restart no "
+     "other voter until it has caught up",
+     "quorum.thin cell.at_risk"},
     {"quorum.thin", kWarning, "one more voter failure loses quorum (any of servers {critical})",
      "bring server {unable} back to health, or replace it; restart no other voter meanwhile",
      "cell.at_risk"},
@@ -402,8 +406,6 @@ constexpr Cause kCauses[] = {
     {"cell.at_risk", kWarning,
      "losing this cell would now lose quorum, because other members are unavailable",
      "bring the other members back to health; `topoctl status` shows them"},
-    {"server.lags", kWarning, "the server is {lag} transactions behind the leader",
-     "check its disk latency (`topoctl top`) and its network connection to the leader"},
     {"members.far", kWarning, "a round trip to a quorum takes {agreementMs} from this server",
      "place a majority of the voters, including the leader, closer to each other", "requests.slow"},
 
@@ -632,7 +634,7 @@ constexpr std::pair<std::string_view, std::string_view> kImpacts[] = {
     {"leader.changed", "writes pause during each election"},
     {"quorum.thin", "the next voter failure or restart stops all writes"},
     {"cell.at_risk", "an outage of this cell would stop all writes"},
-    {"server.lags", "reads from this server return stale data"},
+    {"server.lags", "its reads are stale, and writes stop if a quorum needs this server"},
     {"members.far", "every write through this server takes at least that long"},
     {"requests.slow", "clients may hit their timeouts"},
     {"sessions.left", "the ephemeral znodes and locks of those sessions were released"},

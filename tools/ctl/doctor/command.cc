@@ -94,7 +94,8 @@ std::optional<double> quickest_ms(const Call& call) {
 
 // How far the members are from each other: what a sync takes longer than a read.
 void measure_agreement(MemberReport& report, const Servers& servers) {
-  if (!report.answers()) return;
+  // A lagging member would open the session only after it has caught up.
+  if (!report.answers() || report.lags()) return;
   client::Options options;
   options.servers = report.endpoint();
   options.call_timeout_ms = static_cast<int32_t>(servers.asking.timeout_ms);

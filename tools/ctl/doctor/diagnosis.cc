@@ -77,6 +77,9 @@ class Diagnosis : doctor::Findings {
     }
     for (const MemberReport& report : reports_) {
       if (report.answers()) judge_member(report);
+      if (!report.lags()) continue;
+      add("server.lags", report,
+          {{"lagMs", report.lag_ms}, {"lag", report.lag_transactions.value_or(0)}});
     }
     for (const MemberReport& report : reports_) {
       if (report.is_waiting) judge_refused_links(report);
@@ -108,12 +111,12 @@ class Diagnosis : doctor::Findings {
   [[nodiscard]] bool has_full_disk(const MemberReport& report) const {
     return is_short_of_space(report) || (report.refuses_writes() && !any(is_short_of_space));
   }
-  // Who could take the place of one that fails: it is up, it votes, and it can write.
+  // Returns the members that could replace a failed one: they are up, current, vote and can write.
   [[nodiscard]] std::set<uint32_t> who_is_able() const {
     std::set<uint32_t> able = who_is_up();
     for (const MemberReport& report : reports_) {
-      if (report.id &&
-          (has_full_disk(report) || has_lost_data_dir(report) || report.number("votes") == 0)) {
+      if (report.id && (has_full_disk(report) || has_lost_data_dir(report) ||
+                        report.number("votes") == 0 || report.lags())) {
         able.erase(*report.id);
       }
     }
@@ -470,13 +473,6 @@ class Diagnosis : doctor::Findings {
     const auto most = report.number("max_file_descriptor_count");
     if (open && most && *most > 0 && *open * 10 > *most * 8) {
       add("files.short", report, {{"open", *open}, {"most", *most}});
-    }
-    for (const auto& [key, value] : report.mntr) {
-      if (!key.starts_with("learner_lag_")) continue;
-      const int64_t lag = parse_number(value).value_or(0);
-      if (lag < kLagWarning) continue;
-      const std::string id = key.substr(12);
-      add("server.lags", "server " + id, {{"lag", lag}}).servers = {parse_number(id).value_or(0)};
     }
     const double flush_ms = metric(report, "avg_fsynctime");
     if (report.flush_ms > kAgreementWarningMs / 2) {

@@ -38,14 +38,9 @@ std::string id_text(const MemberReport& report) {
 }
 
 // Transactions behind the leader, as the leader counts them.
-std::string lag_of(const std::vector<MemberReport>& reports, const MemberReport& member) {
+std::string lag_of(const MemberReport& member) {
   if (member.mode == "leader" || member.mode == "standalone") return "0";
-  for (const MemberReport& report : reports) {
-    if (report.mode != "leader") continue;
-    const auto lag = report.number("learner_lag_" + id_text(member));
-    if (lag) return std::to_string(*lag);
-  }
-  return "";
+  return member.lag_transactions ? std::to_string(*member.lag_transactions) : "";
 }
 
 std::string free_text(const MemberReport& report) {
@@ -110,8 +105,9 @@ Json report_json(const std::vector<MemberReport>& reports, const MemberReport& r
   if (!report.answers()) json["why"] = report.unreachable;
   json["role"] = role_of(reports, report);
   json["zxid"] = zxid_text(report);
-  const std::string lag = lag_of(reports, report);
+  const std::string lag = lag_of(report);
   if (!lag.empty()) json["lag"] = parse_number(lag).value_or(0);
+  if (report.lags() || (report.has_leader() && !lag.empty())) json["lagMs"] = report.lag_ms;
   json["version"] = report.version;
   json["answerMs"] = std::round(report.answer_ms * 1000) / 1000;
   const ConfiguredMember* member = configured(reports, report.id);
@@ -175,7 +171,7 @@ void add_status_rows(const std::string& cluster, const std::vector<MemberReport>
                              member == nullptr ? "" : member->cell,
                              mode_cell(reports, report),
                              zxid_text(report),
-                             lag_of(reports, report),
+                             Cell(lag_of(report), report.lags() ? Colour::kWarning : Colour::kNone),
                              report.text("global_sessions"),
                              report.text("num_alive_connections"),
                              report.text("znode_count"),
@@ -199,6 +195,7 @@ int judge_status(Context& context, const StatusOptions& options, const std::stri
   }
   for (const MemberReport& report : reports) {
     if (!report.answers()) context.warn(prefix + report.address + ": " + report.unreachable);
+    if (report.lags() && options.wait_s < 0) context.warn(prefix + lag_text(report));
   }
   if (nobody_runs(reports)) return static_cast<int>(ExitCode::kUnreachable);
   if (options.wait_s >= 0) {
@@ -319,7 +316,7 @@ std::vector<Command> ensemble_commands() {
        "between\n"
        "them. The exit code is 0 if all respond and one is the leader, 3 if none responds, and 7\n"
        "otherwise.\n\n"
-       "With --wait, the exit code is 0 once every member serves, votes and is up to date.\n"
+       "With --wait, the exit code is 0 once every member serves, votes and lags by at most 1 s.\n"
        "That is the gate for a rolling restart.",
        "topoctl status\n"
        "topoctl status --cells\n"

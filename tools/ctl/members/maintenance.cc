@@ -7,11 +7,14 @@
 #include <chrono>
 #include <thread>
 
+#include "tools/client/four_letter.h"
+
 namespace topod::ctl {
 
 namespace {
 
 constexpr auto kAskMembersAgainAfter = std::chrono::milliseconds(200);
+constexpr auto kAskZxidAgainAfter = std::chrono::milliseconds(50);
 
 bool is_standalone(const std::vector<MemberReport>& reports) {
   return std::ranges::any_of(reports, [](const auto& one) { return one.mode == "standalone"; });
@@ -23,7 +26,62 @@ std::string why_no_members(const std::vector<MemberReport>& reports) {
              : "no member that responds has a leader";
 }
 
+// Waits until the member has applied `committed`, which was committed before `since`, or lags.
+void watch_catch_up(MemberReport& member, Zxid committed,
+                    std::chrono::steady_clock::time_point since, const Asking& asking) {
+  using std::chrono::milliseconds;
+  const auto address = client::parse_addresses(member.endpoint());
+  while (address && member.zxid < committed && !member.lags()) {
+    const int64_t age_ms = (std::chrono::steady_clock::now() - since) / milliseconds(1);
+    const auto text = client::four_letter_word(address->front(), "srvr",
+                                               milliseconds(asking.timeout_ms), asking.tls);
+    MemberReport latest;
+    if (!text || !read_srvr(*text, latest)) {
+      member.unreachable = text ? "it has just stopped serving" : text.error();
+      member.is_waiting = latest.is_waiting;
+      return;
+    }
+    if (latest.zxid >= committed) return;
+    member.lag_ms = std::max(member.lag_ms, age_ms);
+    std::this_thread::sleep_for(kAskZxidAgainAfter);
+  }
+}
+
+// The leader's figure is not enough: a burst that was just committed is young, but can take long to
+// arrive, and leaders before 0.3.0 report no figure. Each member must therefore also reach the
+// newest zxid in these reports. That target is fixed, so a healthy member reaches it under load.
+void measure_lag(std::vector<MemberReport>& reports, const Asking& asking) {
+  const auto since = std::chrono::steady_clock::now();
+  for (MemberReport& member : reports) {
+    if (!member.id) continue;
+    const std::string id = std::to_string(*member.id);
+    const std::string ensemble = member.text("ensemble_id");
+    Zxid committed;
+    for (const MemberReport& other : reports) {
+      if (!other.has_leader()) continue;
+      // Apache ZooKeeper has no ensemble id, and its new leader shows a zxid that no entry has.
+      if (!ensemble.empty() && other.text("ensemble_id") == ensemble) {
+        committed = std::max(committed, other.zxid.value_or(Zxid()));
+      }
+      if (other.mode != "leader") continue;
+      member.lag_transactions = other.number("learner_lag_" + id);
+      // A frozen member is reported as unavailable, not as lagging.
+      if (!member.is_timed_out) member.lag_ms = other.number("learner_behind_ms_" + id).value_or(0);
+    }
+    if (member.has_leader() && member.mode != "standalone") {
+      watch_catch_up(member, committed, since, asking);
+    }
+  }
+}
+
 }  // namespace
+
+// The hooks in conf/kubernetes look for the word "behind".
+std::string lag_text(const MemberReport& report) {
+  return fmt::format("server {} is {}at least {:.1f} s behind the leader", report.id.value_or(0),
+                     report.is_waiting ? "still synchronizing, and " : "",
+                     static_cast<double>(report.lag_ms) / 1000);
+}
 
 std::string why_unavailable(const std::vector<MemberReport>& reports,
                             const ConfiguredMember& member) {
@@ -32,13 +90,10 @@ std::string why_unavailable(const std::vector<MemberReport>& reports,
       reports, [&](const MemberReport& one) { return one.id == member.id && one.answers(); });
   if (report == reports.end()) report = std::ranges::find(reports, member.id, &MemberReport::id);
   if (report == reports.end()) return name + " is unavailable";
+  if (report->lags()) return lag_text(*report);
   if (!report->answers()) return name + " is unavailable (" + report->unreachable + ")";
   if (!report->has_leader()) return name + " has no leader";
   if (!member.is_observer && report->number("votes") == 0) return name + " does not vote yet";
-  for (const MemberReport& leader : reports) {
-    const int64_t lag = leader.number(fmt::format("learner_lag_{}", member.id)).value_or(0);
-    if (lag >= kLagWarning) return fmt::format("{} is {} transactions behind", name, lag);
-  }
   return "";
 }
 
@@ -100,6 +155,7 @@ std::vector<MemberReport> poll_members(
   const auto began = std::chrono::steady_clock::now();
   while (true) {
     std::vector<MemberReport> reports = ask_members(servers.addresses, servers.asking);
+    measure_lag(reports, servers.asking);
     const std::chrono::duration<double> waited = std::chrono::steady_clock::now() - began;
     if (is_done(reports) || waited.count() >= wait_s) return reports;
     std::this_thread::sleep_for(kAskMembersAgainAfter);

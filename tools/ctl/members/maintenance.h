@@ -16,6 +16,9 @@ namespace topod::ctl {
 // The members as the leader lists them, else as any server that serves; empty if none does.
 [[nodiscard]] std::vector<ConfiguredMember> members_in(const std::vector<MemberReport>& reports);
 
+// Returns a sentence such as "server 3 is at least 4.2 s behind the leader".
+[[nodiscard]] std::string lag_text(const MemberReport& report);
+
 // Why the ensemble cannot rely on this member now; empty: it can.
 [[nodiscard]] std::string why_unavailable(const std::vector<MemberReport>& reports,
                                           const ConfiguredMember& member);
@@ -28,6 +31,7 @@ namespace topod::ctl {
                                        const std::set<uint32_t>& stopped);
 
 // Asks the members until `is_done` accepts their reports or the time is over; the last reports.
+// Each round also measures their lag, which can take `limits::kMemberLagMs`.
 [[nodiscard]] std::vector<MemberReport> poll_members(
     const Servers& servers, double wait_s,
     const std::function<bool(const std::vector<MemberReport>&)>& is_done);

@@ -157,6 +157,8 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
 // A leader gives up a transfer after one second. The rest is for the way there and back.
 constexpr auto kTransferFailedAfter = std::chrono::seconds(3);
 constexpr auto kAskLeaderAgainAfter = std::chrono::milliseconds(20);
+// A member that hangs must not delay the move for the whole request timeout.
+constexpr int64_t kAskLagTimeoutMs = 1'000;
 
 struct LeaderMoveOptions {
   int64_t successor = -1;
@@ -228,12 +230,25 @@ Result<ServerId> await_new_leader(Context& context, Znodes& znodes, ServerId pre
   }
 }
 
+Result<std::vector<MemberReport>> lagging_members(Context& context) {
+  auto servers = TRY(find_servers(context));
+  servers.asking.timeout_ms = std::min(servers.asking.timeout_ms, kAskLagTimeoutMs);
+  auto reports = poll_members(servers, 0, [](const auto&) { return true; });
+  std::erase_if(reports, [](const MemberReport& one) { return !one.lags(); });
+  return reports;
+}
+
 Result<int> run_leader_move(Context& context, const LeaderMoveOptions& options) {
   LeaderMoveRequest move;
   if (options.successor >= 0) move.successor = ServerId(static_cast<uint32_t>(options.successor));
   const auto znodes = TRY(context.znodes());
   // Tells a server without the extension from one that denies the permission.
   TRY(current_leader(*znodes));
+  const auto lagging = TRY(lagging_members(context));
+  for (const MemberReport& member : lagging) {
+    if (member.id != options.successor) continue;
+    return failure(ExitCode::kFailed, "the leader was not moved: " + lag_text(member));
+  }
   const LeaderMoveReply reply = TRY(request_transfer(context, *znodes, move));
   if (!reply.refusal.empty() || !reply.leader) {
     return failure(ExitCode::kFailed, "the leader was not moved: " + reply.refusal);
@@ -243,6 +258,10 @@ Result<int> run_leader_move(Context& context, const LeaderMoveOptions& options) 
     context.out().print_done(fmt::format("server {} is already the leader", previous),
                              {{"leader", previous}, {"previous", previous}});
     return kDone;
+  }
+  for (const MemberReport& member : lagging) {
+    context.warn(lag_text(member) +
+                 ", so its clients must use other members until it has caught up");
   }
   const uint32_t leader = TRY(await_new_leader(context, *znodes, *reply.leader)).value();
   if (leader == previous) {
@@ -271,9 +290,9 @@ std::vector<Command> maintenance_commands() {
   return {
       {"member can-stop", group::kServers,
        "check that members can be stopped without losing quorum",
-       "Considers weights and groups. A voter does not count if it is down, cannot be asked, "
-       "lags,\n"
-       "does not vote yet, or has a full disk. The exit code is 0 for yes and 7 for no.\n\n"
+       "Considers weights and groups. A voter does not count if it is down, cannot be asked, lags\n"
+       "by over 1 s, does not vote yet, or has a full disk. The exit code is 0 for yes, 7 for "
+       "no.\n\n"
        "A warning names each Vitess lock that a ZooKeeper client of these members holds, because\n"
        "the zk2 plug-in loses its locks with its connection. That does not change the exit code.",
        "topoctl member can-stop && systemctl restart topod && topoctl status --wait\n"
@@ -281,7 +300,7 @@ std::vector<Command> maintenance_commands() {
        with_options(declare_can_stop, run_can_stop), kOnMembers},
       {"leader move", group::kServers, "transfer the leadership to another member",
        "Returns when the new leader serves. Clients keep their connections and sessions. If the\n"
-       "successor cannot take over within a second, the leader stays and the exit code is 1.\n"
+       "successor lags or cannot take over within 1 s, the leader stays and the exit code is 1.\n"
        "Requires the superuser, or write permission on /zookeeper/config. On a member's machine,\n"
        "any user who can read its peerSecretFile is the superuser.",
        "topoctl leader move\n"

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "proto/ids.h"
+#include "proto/limits.h"
 #include "server/state/cluster_identity.h"
 #include "server/zab/quorum.h"
 #include "tools/client/address.h"
@@ -21,8 +22,6 @@ struct LocalServer;
 
 // A disk with less free space cannot be relied on.
 inline constexpr int64_t kFreeProblemBytes = int64_t{256} * 1024 * 1024;
-// A member that is so many transactions behind the leader is lagging.
-inline constexpr int64_t kLagWarning = 10'000;
 // An election is over by then, and clients were held meanwhile.
 inline constexpr int64_t kElectionMs = 3'000;
 
@@ -77,6 +76,10 @@ struct MemberReport {
   std::string version;  // "3.9.4-topod-0.1.0"
   std::string mode;     // leader, follower, observer, standalone, read-only
   std::optional<Zxid> zxid;
+  // `poll_members` sets these. The time is a lower bound for the age of the oldest committed entry
+  // that the member lacks. Only a leader that answers provides the count.
+  int64_t lag_ms = 0;
+  std::optional<int64_t> lag_transactions;
   std::vector<PeerReport> peers;
   std::string last_refused;    // the line about the last peer that it refused, only for display
   bool is_given_up = false;    // `topoctl member recover` has replaced its ensemble
@@ -113,6 +116,7 @@ struct MemberReport {
 
   [[nodiscard]] const std::string& endpoint() const { return socket.empty() ? address : socket; }
   [[nodiscard]] bool answers() const { return unreachable.empty(); }
+  [[nodiscard]] bool lags() const { return lag_ms > limits::kMemberLagMs; }
   // For longer than an election takes, it has been unable to get anything committed.
   [[nodiscard]] bool is_stalled() const { return number("current_write_outage_ms") >= kElectionMs; }
   // It serves under a leader, so there is one, and a quorum.

@@ -24,7 +24,13 @@ TEST(CanStop, AMemberThatCannotBeReliedOnDoesNotCountButMayStopItself) {
     return reports;
   };
   check(with(2, "votes", "0"), "server 3 does not vote yet");
-  check(with(0, "learner_lag_3", "10000"), "server 3 is 10000 transactions behind");
+  auto lagging = healthy();
+  lagging[2].lag_ms = 4'200;
+  check(lagging, "server 3 is at least 4.2 s behind the leader");
+  EXPECT_EQ(told_once(lagging).at(0).substr(0, 11), "server.lags");
+  lagging[2].unreachable = "it is running but has no leader";
+  lagging[2].is_waiting = true;
+  check(lagging, "server 3 is still synchronizing, and at least 4.2 s behind the leader");
   check(with(2, "current_write_outage_ms", "3000"), "server 3 has no leader");
   check(with(2, "data_disk_free_bytes", "1000"), "the disk of server 3 is nearly full");
   EXPECT_EQ(why_not_rejoined(with(2, "votes", "0")), "server 3 does not vote yet");
@@ -35,6 +41,13 @@ TEST(CanStop, AMemberThatCannotBeReliedOnDoesNotCountButMayStopItself) {
   check(frozen, "server 3 is unavailable (no answer)");
   EXPECT_EQ(why_not_stop(with(1, "members_changing", "1"), {3}),
             "a membership change is in progress");
+}
+
+TEST(CanStop, ManyRecentTransactionsAreNoLag) {
+  auto reports = healthy();
+  reports[2].lag_transactions = 50'000;
+  reports[2].lag_ms = limits::kMemberLagMs;
+  EXPECT_EQ(why_not_stop(reports, {2}), "");
 }
 
 TEST(CanStop, WeightsGroupsAndObserversCount) {
