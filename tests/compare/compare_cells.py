@@ -18,7 +18,7 @@ import signal
 import statistics
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 import compare_servers
@@ -37,6 +37,10 @@ WARMUP_S = 4  # topod has noticed the new round trips by then
 LATENCY_SAMPLES = 15
 LOSS = 0.05
 NARROW_BITS_PER_S, NARROW_LOSS, LARGE_BYTES = 10_000_000, 0.01, 1_000_000
+BACKLOG_BITS_PER_S, BACKLOG_WRITES = 3_000_000, 8
+QUEUE_S = 0.1  # of the narrow link in the scenarios with a backlog or a token bucket
+BRIEF_FREEZE_S = 0.7
+BURST_BYTES, WRITES_AFTER_BURST = 32_000_000, 4
 THROTTLED_S, UNTHROTTLED_S = 0.08, 0.02  # as a CPU limit of 0.2 does it, with its period of 100 ms
 THROUGHPUT_RATIO = 0.97
 
@@ -62,6 +66,14 @@ GOALS = (
     Goal('move', 'pause: the leader is moved, s', 0.25),
     Goal('stop', 'pause: the leader is stopped, s', 0.25),
     Goal('stop elections', 'elections when the leader is stopped', 1, 0),
+    Goal('lag-freeze', 'pause: the leader freezes for 0.7 s while a member lags, s', 1.5),
+    Goal('lag-evict', 'pause: it freezes until an election begins, while a member lags, s', 1.5),
+    Goal('backlog-stop', 'pause: the leader is stopped with a backlog to all followers, s', 1),
+    Goal('lag-stop', 'pause: the leader is stopped with a backlog to one follower, s', 1),
+    Goal('lag-move', 'a lagging member learns of a leader move after, s', 1),
+    Goal('slowdown elections', "elections when the leader's link slows to 10 Mbit/s", 0, 0),
+    Goal('follower-disk', "a follower's disk stalls: its clients are told after, s", 3),
+    Goal('leader-disk', "the leader's disk stalls: its clients are told after, s", 3),
     Goal('disconnects', 'a cut-off member disconnects its clients after, s', 3),
     Goal('serves again', 'that member serves again after the repair, s', 1),
     Goal('narrow elections', 'elections with 1 MB writes at 10 Mbit/s and 1 % loss', 0, 0),
@@ -118,7 +130,8 @@ class Trial:
         try:
             for member in self.system.members:
                 is_cut_off = scenario == 'cut-off' and member in self.cells['C']
-                session_s = LONG_SESSION_S if is_cut_off else SESSION_S
+                is_long = is_cut_off or scenario in DISK_SCENARIOS
+                session_s = LONG_SESSION_S if is_long else SESSION_S
                 with self.network.inside(member):
                     self.writers[member] = Writer(self.connect(member, session_s),
                                                   f'{self.directory}/m{member}')
@@ -249,6 +262,111 @@ class Trial:
                     failures += 1
         return {'narrow failures': failures}
 
+    def links_from_leader(self) -> list[tuple[int, int]]:
+        return [link for link in self.network.links() if link[0] == self.leader]
+
+    def make_lag(self, senders: Iterable[int]) -> int:
+        """Narrows the links from `senders` to the member in C. Returns it once it lacks 8 MB."""
+        far = self.cells['C'][0]
+        self.healthy.remove(far)
+        self.network.narrow(BACKLOG_BITS_PER_S, [(one, far) for one in senders], queue_s=QUEUE_S)
+        with contextlib.closing(self.connect(self.leader)) as client:
+            for number in range(BACKLOG_WRITES):
+                client.write(f'{self.directory}-large{number}', os.urandom(LARGE_BYTES))
+        return far
+
+    @contextlib.contextmanager
+    def large_writes(self, count: int) -> Iterator[Client]:
+        """Sends writes of 1 MB to the leader without waiting for the replies."""
+        with contextlib.closing(self.connect(self.leader)) as client:
+            with contextlib.suppress(*CLIENT_ERRORS):
+                for number in range(count):
+                    client.begin_write(f'{self.directory}-large{number}', os.urandom(LARGE_BYTES))
+            yield client
+
+    def freeze_with_lag(self, wait: Callable[[], object]) -> float:
+        def freeze() -> None:
+            self.signal_leader(signal.SIGSTOP)
+            wait()
+            self.signal_leader(signal.SIGCONT)
+
+        self.make_lag(self.system.members)
+        return self.pause([self.leader], freeze)
+
+    def lag_freeze(self) -> Values:
+        return {'lag-freeze': self.freeze_with_lag(lambda: time.sleep(BRIEF_FREEZE_S))}
+
+    def await_leader_change(self, member: int, previous: int) -> bool:
+        return wait_until(lambda: self.system.leader_seen_by(member) != previous, OUTAGE_MAX_S)
+
+    def lag_evict(self) -> Values:
+        """The leader returns during the election, however long the system takes to begin one."""
+        previous = self.system.leader_seen_by(self.leader)
+        if previous is None:
+            return {}
+        return {'lag-evict': self.freeze_with_lag(
+            functools.partial(self.await_leader_change, self.cells['B'][0], previous))}
+
+    def backlog_stop(self) -> Values:
+        self.network.narrow(BACKLOG_BITS_PER_S, self.links_from_leader(), queue_s=QUEUE_S)
+        with self.large_writes(BACKLOG_WRITES):
+            time.sleep(SETTLE_S)
+            return {'backlog-stop': self.stop()['stop']}
+
+    def lag_stop(self) -> Values:
+        """Only the leader's link is narrow. Otherwise the pause would be the transfer time."""
+        self.make_lag([self.leader])
+        return {'lag-stop': self.stop()['stop']}
+
+    def lag_move(self) -> Values:
+        """The time counts from the moment at which the former leader steps down."""
+        command = self.system.move_command(self.leader, self.cells['B'][0])
+        previous = self.system.leader_seen_by(self.leader)
+        if not command or previous is None:
+            return {}
+        far = self.make_lag(self.system.members)
+        with self.system.spawn(self.leader, command):
+            if not self.await_leader_change(self.leader, previous):
+                return {'lag-move': math.nan}
+            moved = time.monotonic()
+            has_learned = self.await_leader_change(far, previous)
+            return {'lag-move': time.monotonic() - moved if has_learned else math.inf}
+
+    def slowdown(self) -> Values:
+        """The leader's token bucket runs empty in the middle of pipelined writes.
+
+        The links have no delay, because TCP would otherwise not reach full speed within the burst.
+        """
+        self.network.remove_delays()
+        links = self.links_from_leader()
+        self.network.narrow(NARROW_BITS_PER_S, links, BURST_BYTES, QUEUE_S)
+        count = BURST_BYTES // LARGE_BYTES // len(links) + WRITES_AFTER_BURST
+        with self.large_writes(count) as client, contextlib.suppress(*CLIENT_ERRORS):
+            written: list[str] = []
+            end = time.monotonic() + OUTAGE_MAX_S
+            while len(written) + len(client.errors) < count and time.monotonic() < end:
+                written += client.acknowledged(SETTLE_S)
+        self.await_writes(self.healthy, OUTAGE_MAX_S)
+        return {}
+
+    def stall(self, member: int) -> float:
+        """Returns the time until the member's client gets an error, a disconnect or a new reply."""
+        writer = self.writers[member]
+        self.healthy.remove(member)
+        with self.system.stalled_disk(member):
+            began = time.monotonic()
+            is_told = wait_until(
+                lambda: writer.has_written_since(began)
+                or max(writer.disconnections + writer.client.errors, default=0) > began,
+                OUTAGE_MAX_S)
+            return time.monotonic() - began if is_told else math.inf
+
+    def follower_disk(self) -> Values:
+        return {'follower-disk': self.stall(self.cells['B'][0])}
+
+    def leader_disk(self) -> Values:
+        return {'leader-disk': self.stall(self.leader)}
+
     def loss(self) -> Values:
         self.network.drop(self.network.links_between_cells(), LOSS)
         time.sleep(self.duration)
@@ -284,8 +402,10 @@ class Trial:
         return {}
 
 
+DISK_SCENARIOS = ('follower-disk', 'leader-disk')
 QUICK_SCENARIOS = ('latency', 'dark', 'frozen', 'deaf', 'star', 'move', 'stop', 'cut-off',
-                   'narrow')
+                   'narrow', 'lag-freeze', 'lag-evict', 'backlog-stop', 'lag-stop', 'lag-move',
+                   'slowdown', *DISK_SCENARIOS)
 LONG_SCENARIOS = ('loss', 'load', 'throttled')
 
 
@@ -301,15 +421,16 @@ def add_options(parser: argparse.ArgumentParser) -> None:
                        help=f'seconds for each of {", ".join(LONG_SCENARIOS)} (%(default)s)')
 
 
-def measure(make: Callable[[], System], scenarios: list[str], duration: float) -> Values:
+def measure(make: Callable[[bool], System], scenarios: list[str], duration: float) -> Values:
     """Returns the sum of the losses, and the median of every other value."""
     samples = collections.defaultdict(list)
     with contextlib.ExitStack() as stack:
         system = None
         for scenario in scenarios:
-            if system is None or not system.is_reusable:
+            needs_disks = scenario in DISK_SCENARIOS
+            if system is None or not system.is_reusable or system.has_own_disks != needs_disks:
                 stack.close()
-                system = stack.enter_context(make())
+                system = stack.enter_context(make(needs_disks))
             values = Trial(system, duration).run(scenario)
             print(f'{system.name}, {len(system.members)} members, {scenario}: '
                   + ', '.join(f'{key} {value:.3g}' for key, value in values.items()),
@@ -347,9 +468,10 @@ def run(setting: Any, arguments: argparse.Namespace) -> None:
     lost_writes = 0.0
     for size in arguments.members:
         # Among three members, a star leaves the leader its quorum.
-        scenarios = [name for name in arguments.scenarios if name != 'star' or size > 3]
+        scenarios = [name for name in arguments.scenarios if name != 'star' or size > 3
+                     for _ in range(arguments.rounds or 1)]
         results = {name: measure(functools.partial(SYSTEMS[name], setting, size),
-                                 scenarios * (arguments.rounds or 1), arguments.duration)
+                                 scenarios, arguments.duration)
                    for name in arguments.systems}
         print_table(size, results)
         lost_writes += results.get('topod', {}).get('lost writes', 0)

@@ -30,6 +30,8 @@ class Endpoint(NamedTuple):
 
 
 class Client(Protocol):
+    errors: list[float]  # the times at which `acknowledged` saw a write fail
+
     def connect(self) -> None:
         """Opens a connection. The session or lease of an earlier one is kept if it still exists."""
 
@@ -48,7 +50,7 @@ class Client(Protocol):
     def keys(self, directory: str) -> set[str]:
         """A linearizable listing."""
 
-    def begin_write(self, key: str) -> None:
+    def begin_write(self, key: str, value: bytes = b'') -> None:
         """Sends a write without waiting, and keeps the session or lease alive."""
 
     def acknowledged(self, wait_s: float) -> list[str]:
@@ -59,6 +61,7 @@ class ZooKeeperClient:
     def __init__(self, endpoint: Endpoint, session_s: int) -> None:
         self.endpoint = endpoint
         self.session_s = session_s
+        self.errors: list[float] = []
         self.wire: Any = None
         self.credentials: dict[str, object] = {}
         self.pending: dict[int, str] = {}
@@ -91,8 +94,8 @@ class ZooKeeperClient:
         self.wire.sync()
         return {f'{directory}/{name}' for name in self.wire.get_children(directory)}
 
-    def begin_write(self, key: str) -> None:
-        self.pending[self.wire.send(records.create(key))] = key
+    def begin_write(self, key: str, value: bytes = b'') -> None:
+        self.pending[self.wire.send(records.create(key, value))] = key
 
     def acknowledged(self, wait_s: float) -> list[str]:
         # The connection's own deadline could expire between a frame's length and its body.
@@ -100,13 +103,17 @@ class ZooKeeperClient:
             return []
         reply = self.wire.receive_reply()
         key = self.pending.pop(reply.xid)
-        return [key] if reply.err == Err.OK else []
+        if reply.err == Err.OK:
+            return [key]
+        self.errors.append(time.monotonic())
+        return []
 
 
 class EtcdClient:
     def __init__(self, endpoint: Endpoint, session_s: int) -> None:
         self.endpoint = endpoint
         self.session_s = session_s
+        self.errors: list[float] = []
         self.connection: Connection
         self.pending: dict[int, str] = {}
         self.lease = 0
@@ -136,8 +143,9 @@ class EtcdClient:
         reply = self.connection.call('KV/Range', field(1, name + b'/') + field(2, name + b'0'))
         return {key.decode() for key in re.findall(re.escape(name) + rb'/[\w-]+', reply)}
 
-    def begin_write(self, key: str) -> None:
-        self.pending[self.connection.begin('KV/Put', field(1, key.encode()))] = key
+    def begin_write(self, key: str, value: bytes = b'') -> None:
+        stream = self.connection.begin('KV/Put', field(1, key.encode()) + field(2, value))
+        self.pending[stream] = key
         if self.lease and time.monotonic() > self.renewed + self.session_s / 3:
             self.renewed = time.monotonic()
             self.connection.begin('Lease/LeaseKeepAlive', field(1, self.lease))
@@ -152,6 +160,8 @@ class EtcdClient:
             key = self.pending.pop(stream, None)
             if connection.bodies.pop(stream, None) and key:
                 keys.append(key)
+            elif key:
+                self.errors.append(time.monotonic())
         return keys
 
 

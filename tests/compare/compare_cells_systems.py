@@ -5,12 +5,14 @@ its defaults.
 """
 
 import contextlib
+import http.client
 import os
 import pathlib
 import re
 import subprocess
 import tempfile
 import time
+from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 import compare_servers
@@ -25,6 +27,8 @@ from harness.wire import four_letter
 # Go would send the traffic between members to a proxy that the environment names.
 ENVIRONMENT = {key: value for key, value in os.environ.items()
                if not key.lower().endswith('_proxy') and not key.startswith(('ETCD', 'TOPOCTL'))}
+METRICS_PORT = 7000
+DISK_BYTES = 4 << 30  # The image is sparse.
 
 
 class Status(NamedTuple):
@@ -40,7 +44,8 @@ class System:
     # topod's followers become more patient after each replaced leader, so it starts afresh.
     is_reusable = True
 
-    def __init__(self, setting: Any, size: int) -> None:
+    def __init__(self, setting: Any, size: int, has_own_disks: bool = False) -> None:
+        self.has_own_disks = has_own_disks
         self.setting = setting
         self.members = range(1, size + 1)
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
@@ -50,6 +55,9 @@ class System:
         with contextlib.ExitStack() as stack:
             self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
             self.network = stack.enter_context(contextlib.closing(CellNetwork(len(self.members))))
+            if self.has_own_disks:
+                for member in self.members:
+                    stack.enter_context(self._own_disk(member))
             stack.callback(self._kill_all)
             for member in self.members:
                 self.start(member)
@@ -64,6 +72,33 @@ class System:
         for process in self.processes.values():
             process.kill()
             process.wait()
+
+    @contextlib.contextmanager
+    def _own_disk(self, member: int) -> Iterator[None]:
+        disk, image = self.folder / f'disk{member}', self.folder / f'image{member}'
+        disk.mkdir()
+        with open(image, 'wb') as file:
+            file.truncate(DISK_BYTES)
+        compare_servers.output_of(['mkfs.ext4', image])
+        compare_servers.output_of(['mount', '-o', 'loop', image, disk])
+        try:
+            (disk / 'data').mkdir(mode=0o700)
+            (self.folder / str(member)).symlink_to(disk / 'data')
+            yield
+        finally:
+            compare_servers.output_of(['umount', disk])
+
+    @contextlib.contextmanager
+    def stalled_disk(self, member: int) -> Iterator[None]:
+        """Freezes the member's file system, because a preloaded library would not affect etcd."""
+        disk = self.folder / f'disk{member}'
+        if not disk.is_mount():
+            raise compare_servers.BenchmarkError(f'{disk} is not a separate file system')
+        try:
+            compare_servers.output_of(['fsfreeze', '--freeze', disk])
+            yield
+        finally:
+            compare_servers.output_of(['fsfreeze', '--unfreeze', disk])
 
     def endpoint(self, member: int) -> Endpoint:
         return Endpoint(self.network.address(member), CLIENT_PORT)
@@ -98,6 +133,10 @@ class System:
 
         found: tuple[int, int] = await_that(find, f'{self.name} has a leader', poll_s=0.05)
         return found
+
+    def leader_seen_by(self, member: int) -> int | None:
+        """Returns the system's id of that leader, 0 for no leader, or None if it does not tell."""
+        return None
 
     def warm_up(self) -> None:
         """Runs before the links have any delay."""
@@ -169,13 +208,21 @@ class Topod(ZooKeeper):
     is_reusable = False
     epoch_shift = compare_servers.TOPOD_EPOCH_SHIFT
     # Nothing outside the namespaces can reach the members, so anybody may move the leader.
-    settings = ['peerAuth=none', 'reconfigEnabled=true', 'skipACL=yes']
+    settings = ['peerAuth=none', 'reconfigEnabled=true', 'skipACL=yes',
+                f'metricsProvider.httpPort={METRICS_PORT}']
 
     def program(self) -> list[str]:
         return [str(self.setting.topod), '--config']
 
     def warm_up(self) -> None:
         """topod is measured right after its start."""
+
+    def leader_seen_by(self, member: int) -> int | None:
+        connection = http.client.HTTPConnection(self.endpoint(member).host, METRICS_PORT, 60)
+        with self.network.inside(member), contextlib.closing(connection):
+            connection.request('GET', '/metrics')
+            metrics = connection.getresponse().read()
+        return int(re.findall(rb'\ntopod_leader_id\S* (\d+)', metrics)[0])
 
     def move_command(self, leader: int, successor: int) -> list[str] | None:
         return [str(self.setting.topoctl), '--servers', self.endpoint(leader).address,
@@ -217,6 +264,10 @@ class Etcd(System):
         if not leader:
             raise ConnectionError('the member has no leader')
         return Status(own == leader, term)
+
+    def leader_seen_by(self, member: int) -> int | None:
+        with self.network.inside(member):
+            return etcd_identity(self.endpoint(member).address)[1]
 
     def client(self, member: int, session_s: int) -> Client:
         return EtcdClient(self.endpoint(member), session_s)

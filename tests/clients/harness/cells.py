@@ -9,6 +9,7 @@ import contextlib
 import fcntl
 import itertools
 import json
+import math
 import os
 import pathlib
 import struct
@@ -39,7 +40,7 @@ class CellNetwork(network.Network):
         self.hosts = range(1, count + 1)
         self._devices, self._cells, self._losses = [], {}, {}
         self._line = None
-        self._bits_per_s = 0
+        self._rates = {}
         try:
             super().__init__(count)
             program = pathlib.Path(__file__).with_name('delay_line.py')
@@ -86,14 +87,21 @@ class CellNetwork(network.Network):
         self._send_rules()
         return {cell: [host for host in order if self._cells[host] == cell] for cell in 'ABC'}
 
+    def remove_delays(self):
+        self._cells = {}
+        self._send_rules()
+
     def drop(self, links, probability=1):
         """Drops packets on these links, each (sender, receiver). All links change at once."""
         self._losses |= dict.fromkeys(links, probability)
         self._send_rules()
 
-    def narrow(self, bits_per_s):
-        """Limits the rate at which each host sends, to all others together."""
-        self._bits_per_s = bits_per_s
+    def narrow(self, bits_per_s, links=None, burst_bytes=0, queue_s=math.inf):
+        """Limits the rate at which each host sends on these links together, by default on all.
+
+        A packet that would have to wait for longer than `queue_s` is dropped.
+        """
+        self._rates = dict.fromkeys(links or self.links(), (bits_per_s, burst_bytes, queue_s))
         self._send_rules()
 
     def cut(self, sender, receiver):
@@ -104,7 +112,7 @@ class CellNetwork(network.Network):
         self.drop(link for link in self.links() if (link[0] in hosts) != (link[1] in hosts))
 
     def heal(self):
-        self._losses, self._bits_per_s = {}, 0
+        self._losses, self._rates = {}, {}
         self._send_rules()
 
     def links(self):
@@ -117,8 +125,8 @@ class CellNetwork(network.Network):
         return ROUND_TRIPS_S.get(frozenset(map(self._cells.get, link)), 0) / 2
 
     def _send_rules(self):
-        rules = [[*link, self._delay(link), self._losses.get(link, 0), self._bits_per_s]
-                 for link in self.links()]
+        rules = [[*link, self._delay(link), self._losses.get(link, 0),
+                  *self._rates.get(link, (0, 0, 0))] for link in self.links()]
         print(json.dumps(rules), file=self._line.stdin, flush=True)
         if not self._line.stdout.readline():
             raise OSError('the delay line has ended')

@@ -3,7 +3,8 @@
 The arguments are the open descriptors of the devices of hosts 1, 2 and so on; a host's number is
 the last byte of its address. Each line of input replaces all rules, and is confirmed by an empty
 line. It is a JSON list of [sender, receiver, delay in seconds, probability of loss, the sender's
-bits per second or 0]. The program ends with its input.
+bits per second or 0, the burst of its token bucket in bytes, its longest queue in seconds]. The
+program ends with its input.
 """
 
 import contextlib
@@ -41,6 +42,8 @@ class DelayLine:
                     self._receive(ready)
                 elif line := sys.stdin.readline():
                     self._rules = {(rule[0], rule[1]): rule[2:] for rule in json.loads(line)}
+                    if not any(rule[2] for rule in self._rules.values()):
+                        self._busy_until = dict.fromkeys(self._senders, 0)
                     print(flush=True)
                 else:
                     return
@@ -55,11 +58,15 @@ class DelayLine:
                 if packet[0] >> 4 != 4 or packet[RECEIVER_BYTE] not in self._devices:
                     continue
                 receiver = packet[RECEIVER_BYTE]
-                delay, loss, rate = self._rules.get((self._senders[device], receiver), (0, 0, 0))
+                delay, loss, rate, burst_bytes, queue_s = self._rules.get(
+                    (self._senders[device], receiver), (0,) * 5)
                 sent = time.monotonic()
                 if rate:
-                    sent = max(sent, self._busy_until[device]) + 8 * len(packet) / rate
-                    self._busy_until[device] = sent
+                    begins = max(sent - 8 * burst_bytes / rate, self._busy_until[device])
+                    if begins > sent + queue_s:
+                        continue
+                    self._busy_until[device] = begins + 8 * len(packet) / rate
+                    sent = max(sent, self._busy_until[device])
                 if self._random.random() >= loss:
                     heapq.heappush(self._in_transit, (sent + delay, next(self._order),
                                                       self._devices[receiver], packet))
