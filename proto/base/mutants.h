@@ -121,6 +121,20 @@ namespace topod {
   X(PartialFrameIsLife, "the bytes of a frame that never ends count as a sign of life")         \
   X(RoundTripKept, "the round trip of a link is never measured again")                          \
   X(FirstAddressKept, "the client address of a member that has moved is never replaced") \
+  X(PingBeforeGreeting, "the first ping on a link overtakes the greeting, and is refused")      \
+  X(StaleFollowerInfo, "a leader answers a FollowerInfo from before its election")              \
+  X(BacklogOutlivesRole, "the news that a leader has ended waits behind its entries")           \
+  X(DeposedLeaderFollowed, "a member stays with a deposed leader whose entries still arrive")   \
+  X(NewEpochUntold, "a leader does not tell that a quorum has promised its epoch")              \
+  X(PromiseAwaited, "a leader waits for a stuck member's promise though others are ready")      \
+  X(StopAwaitsBacklog, "a stopping leader waits a second for a successor with a backlog")       \
+  X(NearestSucceeds, "a stopping leader hands over to a member at the edge of the network")     \
+  X(FragmentsGrow, "a fragment from a fast phase outlasts the timeout on a slow link")          \
+  X(FullSocketFed, "entries pile up in front of heartbeats when a link becomes slow")           \
+  X(StalledMemberStays, "a member whose disk alone has stalled keeps its role")                 \
+  X(StallHoldsClients, "the hold of clients begins only when a stalled member leaves")          \
+  X(SnapshotAfterTruncation, "a snapshot follows a truncation on one link, and is refused")     \
+  X(StalledMemberHolds, "a stalled member holds new clients while their sessions run out")      \
   X(EtcdKeyLostBetweenBlocks, "a range skips the first name of a block of the index")           \
   X(EtcdKeysStay, "keys outlive their lease")                                                   \
   X(EtcdComparesLate, "a transaction has written before it compares")                           \

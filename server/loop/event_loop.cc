@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "proto/base/address.h"
+#include "proto/base/mutants.h"
 #include "proto/jute.h"
 #include "proto/limits.h"
 #include "proto/records.h"
@@ -276,6 +277,21 @@ bool EventLoop::has_admitted(ServerId server, const InstanceId& instance) const 
 }
 
 bool EventLoop::peer_frame(LinkId link, std::string_view bytes) {
+  if (take_peer_frame(link, bytes)) return true;
+  const auto server = replica_.zab().server_of(link);
+  if (!server) return false;
+  const auto* const kind = peer::Message::descriptor()->FindFieldByNumber(received_.kind_case());
+  system::log_warn(
+      "peer",
+      "refused a peer message, so the link is made anew. If this repeats, report it as a bug",
+      {{"peer", zab::name_of(*server)},
+       {"kind", kind != nullptr ? std::string(kind->message_type()->name()) : "unknown"},
+       {"phase", replica_.zab().describe_phase(*server)},
+       {"bytes", bytes.size()}});
+  return false;
+}
+
+bool EventLoop::take_peer_frame(LinkId link, std::string_view bytes) {
   switch (peers_.receive(link, bytes, received_)) {
     case PeerChannels::Received::kInvalid: return false;
     case PeerChannels::Received::kNothing: return true;
@@ -319,7 +335,9 @@ void EventLoop::snapshot_received(LinkId link, replica::ReceivedSnapshot snapsho
 void EventLoop::log_durable(uint64_t record_number) { replica_.durable(record_number, now()); }
 
 void EventLoop::tick() {
-  peers_.tick();
+  // The greeting of a new link leaves at the end of the turn, and no ping may overtake it.
+  is_peer_tick_due_ = true;
+  if (MUTANT(PingBeforeGreeting)) peers_.tick();
   for (const auto& [server, peer] : replica_.zab().peers()) {
     replica_.set_round_trip(peer.link, peers_.round_trip_us(peer.link));
   }
@@ -407,6 +425,8 @@ void EventLoop::flush_peer_output(replica::Output& output) {
                                                              : ReplacedTree::kRemoved);
     if (observer_ != nullptr) observer_->state_replaced(replica_.state(), now().monotonic_us);
   }
+  for (const auto& [link, within_ms] : output.peer_deadlines) peers_.set_deadline(link, within_ms);
+  if (std::exchange(is_peer_tick_due_, false)) peers_.tick();
   for (const zab::PeerClose& closed : output.peers_closed) {
     peers_.close(closed.link, closed.reason);
   }

@@ -126,6 +126,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
  private:
   [[nodiscard]] replica::EtcdClients& etcd();
   void flush_output();
+  [[nodiscard]] bool take_peer_frame(LinkId link, std::string_view bytes);
   void tell_peers_busy();
   void audit(replica::Output& output);
   void flush_peer_output(replica::Output& output);
@@ -161,6 +162,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
   int64_t unobserved_frames_ = 0;  // until it wants to see the next
   peer::Message received_;         // reused to keep its memory
   std::string sent_;
+  bool is_peer_tick_due_ = false;
   int64_t told_busy_ms_ = 0;
   SlowestRequest slowest_;  // only for the log
 

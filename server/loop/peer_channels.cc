@@ -17,6 +17,9 @@ namespace {
 constexpr int64_t kWindowUs = 400'000;
 constexpr size_t kFragmentsPerWindow = 16;
 constexpr size_t kFragmentMinBytes = size_t{4} * 1024;
+// A link can become slow at any time. At 1 Mbit/s, this much still arrives before it counts as
+// silent.
+constexpr size_t kFragmentMaxBytes = size_t{32} * 1024;
 constexpr size_t kReportEveryBytes = PeerChannels::kWindowMinBytes / 4;
 
 constexpr int64_t kPingEveryUs = 250'000;
@@ -78,8 +81,13 @@ size_t PeerChannels::transmit(Channel& channel, std::string_view message, size_t
   }
   const uint64_t window = std::max<uint64_t>(channel.recent_bytes, kWindowMinBytes);
   const size_t fragment_bytes =
-      std::max<size_t>(channel.recent_bytes / kFragmentsPerWindow, kFragmentMinBytes);
+      std::clamp<size_t>(channel.recent_bytes / kFragmentsPerWindow, kFragmentMinBytes,
+                         MUTANT(FragmentsGrow) ? SIZE_MAX : kFragmentMaxBytes);
   while (offset < message.size() && channel.sent_bytes - channel.delivered_bytes < window) {
+    // The peer reports the bytes in flight, and that resumes the sending.
+    if (channel.sent_bytes - channel.delivered_bytes >= kWindowMinBytes &&
+        is_socket_full(channel.link))
+      break;
     const std::string_view part = message.substr(offset, fragment_bytes);
     offset += part.size();
     channel.sent_bytes += part.size();
@@ -93,6 +101,31 @@ size_t PeerChannels::transmit(Channel& channel, std::string_view message, size_t
     }
   }
   return offset;
+}
+
+// The window stays wide for a moment after a link has become slow. Heartbeats can overtake only
+// what has not been given to the socket.
+bool PeerChannels::is_socket_full(LinkId link) {
+  if (net_->queued_bytes(link) < kWindowMinBytes / 2 || MUTANT(FullSocketFed)) return false;
+  net_->flush();
+  return net_->queued_bytes(link) > 0;
+}
+
+void PeerChannels::set_deadline(LinkId link, int64_t within_ms) {
+  const auto found = channels_.find(link);
+  if (found == channels_.end() || found->second.deadline) return;
+  Channel& channel = found->second;
+  channel.deadline = {clock_.now().monotonic_us + within_ms * 1000 + channel.fastest_us.value_or(0),
+                      channel.sent_bytes + channel.queued_bytes};
+}
+
+void PeerChannels::check_deadline(Channel& channel, int64_t now_us) {
+  if (!channel.deadline || now_us < channel.deadline->at_us) return;
+  const uint64_t due_bytes = std::exchange(channel.deadline, std::nullopt)->bytes;
+  if (channel.delivered_bytes + kReportEveryBytes >= due_bytes) return;
+  close(channel.link, "the leader has changed, and a backlog of " +
+                          std::to_string(due_bytes - channel.delivered_bytes) +
+                          " bytes would delay the election");
 }
 
 void PeerChannels::drain(Channel& channel) {
@@ -113,6 +146,7 @@ size_t PeerChannels::queued_bytes(LinkId link) const {
 PeerChannels::Received PeerChannels::receive(LinkId link, std::string_view frame,
                                              peer::Message& message) {
   if (!message.ParseFromArray(frame.data(), static_cast<int>(frame.size()))) {
+    message.Clear();
     return Received::kInvalid;
   }
   const auto found = channels_.find(link);
@@ -169,6 +203,9 @@ void PeerChannels::send_status(Channel& channel, bool ping, bool pong) {
 }
 
 PeerChannels::Received PeerChannels::take_status(Channel& channel, const peer::LinkStatus& status) {
+  // The first ping of version 0.2.0 can overtake its notification.
+  if (channel.version == Version::kUnknown && !MUTANT(PingBeforeGreeting))
+    channel.version = Version::kCurrent;
   const uint64_t delivered = status.received_bytes();
   if (channel.version != Version::kCurrent || delivered < channel.delivered_bytes ||
       delivered > channel.sent_bytes) {
@@ -195,6 +232,7 @@ void PeerChannels::tick() {
   for (auto& [link, channel] : channels_) {
     if (channel.version != Version::kCurrent) continue;
     const int64_t now_us = clock_.now().monotonic_us;
+    check_deadline(channel, now_us);
     // Recent round trips would not do, because they include the queue that the window allows.
     const int64_t since_us = now_us - std::max(kWindowUs, 2 * channel.fastest_us.value_or(0));
     while (!channel.recent.empty() && channel.recent.front().at_us < since_us) {

@@ -42,6 +42,9 @@ class PeerChannels final : public PeerNet {
   [[nodiscard]] Received receive(LinkId link, std::string_view frame, peer::Message& message);
   // The peer is an earlier version, so one frame can take seconds.
   [[nodiscard]] bool has_long_frames(LinkId link) const;
+  // Closes the link unless the peer receives the backlog within this time, plus a round trip.
+  void set_deadline(LinkId link, int64_t within_ms);
+  // Sends pings and checks deadlines. The greeting of each link must have been sent.
   void tick();
 
   void send(LinkId link, std::string_view message) override;
@@ -67,7 +70,8 @@ class PeerChannels final : public PeerNet {
     uint64_t sent_bytes = 0;
     uint64_t delivered_bytes = 0;
     std::deque<Delivery> recent;
-    uint64_t recent_bytes = 0;  // their sum
+    uint64_t recent_bytes = 0;         // their sum
+    std::optional<Delivery> deadline;  // `delivered_bytes` must reach this by then.
 
     std::string fragments;
     uint64_t received_bytes = 0;
@@ -81,6 +85,8 @@ class PeerChannels final : public PeerNet {
 
   // Sends the message from `offset` on as far as the window allows, and returns the new offset.
   size_t transmit(Channel& channel, std::string_view message, size_t offset);
+  [[nodiscard]] bool is_socket_full(LinkId link);
+  void check_deadline(Channel& channel, int64_t now_us);
   void drain(Channel& channel);
   [[nodiscard]] Received take_fragment(Channel& channel, peer::Message& message);
   [[nodiscard]] Received take_status(Channel& channel, const peer::LinkStatus& status);

@@ -245,7 +245,9 @@ bool Replica::is_installing(LinkId link) const {
 void Replica::follow_leader() {
   if (searches_ != zab_.searches()) {
     searches_ = zab_.searches();
-    if (serving()) leaderless_ms_ = suspected_ms_.value_or(now_.monotonic_ms());
+    // The clients of a server with a stalled disk have been held already.
+    const int64_t held_ms = MUTANT(StallHoldsClients) ? 0 : zab_.slow_flush_ms();
+    if (serving()) leaderless_ms_ = suspected_ms_.value_or(now_.monotonic_ms() - held_ms);
     clients_.leader_lost();
     tracker_.stop();
     syncs_.leader_lost();
@@ -543,7 +545,13 @@ void Replica::tick(Moment now) {
           !zab_.bootstrap().is_given_up() &&
           leaderless_for_ms > std::max<int64_t>(kReadOnlyAfterMs, config_.tick_ms),
       now);
-  clients_.tick(now, zab_.contact_us(), leaderless_since_ms());
+  // Sessions age while only this server cannot serve, so their clients must try another at once.
+  const zab::Follower* const follower = zab_.following();
+  const bool is_left_behind = zab_.slow_flush_ms() > zab::FlushStallDetector::kStalledMs ||
+                              (follower != nullptr && !follower->up_to_date() &&
+                               now.monotonic_ms() - follower->began_ms() > hold_ms);
+  clients_.tick(now, zab_.contact_us(), leaderless_since_ms(),
+                !is_left_behind || MUTANT(StalledMemberHolds));
 }
 
 // Entries that time calls for: expired sessions, containers to be removed, new members.

@@ -131,6 +131,12 @@ class Replica {
     config_.memory = memory;
     zab_.set_memory_space(memory.space);
   }
+  // Applies the limits that follow from the configuration, at startup and at every reload.
+  void set_limits(const ReplicaLimits& limits) {
+    static_cast<ReplicaLimits&>(config_) = limits;
+    zab_.set_history_window(limits.peer_history_bytes);
+    etcd_.limits_changed();
+  }
 
   // ---- Inputs from peers -----------------------------------------------------------------------
   // Reports an authenticated link to a server. `instance` identifies its data directory.

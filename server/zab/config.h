@@ -49,7 +49,6 @@ struct Config {
   int64_t init_limit_ms = limits::kInitLimitTicks * limits::kTickTimeMs;
   int64_t sync_limit_ms = limits::kSyncLimitTicks * limits::kTickTimeMs;
   int32_t tick_ms = limits::kTickTimeMs;
-  size_t history_window_bytes = limits::kHistoryWindowBytes;
 
   // Between the heartbeats of this server when it leads.
   [[nodiscard]] int64_t heartbeat_ms() const { return std::min<int64_t>(report_ms(), 100); }

@@ -1,6 +1,7 @@
 // Detects that log records become durable slowly or not at all. Pure; times in milliseconds.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 namespace topod::zab {
@@ -25,6 +26,7 @@ class FlushStallDetector {
   [[nodiscard]] bool is_slow() const { return was_slow_ || waited_ms_ > kSlowFlushMs; }
   [[nodiscard]] bool is_stalled() const { return waited_ms_ > kStalledMs; }
   [[nodiscard]] int64_t waited_ms() const { return waited_ms_; }
+  [[nodiscard]] int64_t slow_ms() const { return std::max<int64_t>(waited_ms_ - kSlowFlushMs, 0); }
 
  private:
   static constexpr int64_t kSlowFlushMs = 500;

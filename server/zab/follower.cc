@@ -23,11 +23,24 @@ Follower::Follower(const Parts& parts, ServerId leader, LinkId link, bool wants_
   info.set_accepted_epoch(parts_.journal.promises().accepted_epoch.value());
   info.set_current_epoch(parts_.journal.promises().current_epoch.value());
   info.set_feature_level(parts_.config.feature_level);
+  info.set_round(parts_.peers.at(leader).notification.round());
   info.set_wants_snapshot(wants_snapshot);
   for (const PeerConfig& member : parts_.config.members) {
     if (member.id == parts_.config.self) info.set_lines(member.lines);
   }
   note_state();
+}
+
+const char* Follower::phase_name() const {
+  switch (phase_) {
+    case Phase::kInfoSent: return "awaiting NewEpoch";
+    case Phase::kEpochPending: return "logging the epoch";
+    case Phase::kSyncing: return is_receiving_ ? "receiving a snapshot" : "awaiting NewLeader";
+    case Phase::kNewLeaderPending: return "logging NewLeader";
+    case Phase::kSynced: return "awaiting UpToDate";
+    case Phase::kUpToDate: break;
+  }
+  return "broadcast";
 }
 
 bool Follower::message(peer::Message& message) {

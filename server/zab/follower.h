@@ -38,6 +38,8 @@ class Follower {
   [[nodiscard]] Epoch epoch() const { return epoch_; }
   [[nodiscard]] LinkId link() const { return link_; }
   [[nodiscard]] const std::string& failed() const { return failed_; }
+  [[nodiscard]] int64_t began_ms() const { return began_ms_; }
+  [[nodiscard]] const char* phase_name() const;
   // The leader has sent UP_TO_DATE: what it commits may be served.
   [[nodiscard]] bool up_to_date() const { return phase_ == Phase::kUpToDate; }
   // How much of this server's log the leader has committed; 0 until the log is known to be a prefix

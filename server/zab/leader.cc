@@ -6,6 +6,7 @@
 #include "proto/base/mutants.h"
 #include "proto/entry.pb.h"
 #include "proto/limits.h"
+#include "server/zab/failure_detector.h"
 #include "server/zab/sync_plan.h"
 
 namespace topod::zab {
@@ -121,6 +122,25 @@ bool Leader::ack_epoch(ServerId server, const peer::AckEpoch& ack) {
   learner.answer = ack;
   learner.phase = Learner::Phase::kAnswered;
   return true;
+}
+
+// A looking voter has a better history, or it would follow. Another election can then succeed
+// without the followers whose promises are late.
+bool Leader::has_quorum_with_looking(int64_t now_ms) const {
+  return parts_.journal.is_durable(epoch_record_) && !MUTANT(PromiseAwaited) &&
+         !quorum(true, [](const Learner& learner) { return learner.promised; }) &&
+         parts_.membership.in_force().reached([&](const Voter& voter) {
+           if (voter.id == parts_.config.self) return true;
+           const auto peer = parts_.peers.find(voter.id);
+           if (peer == parts_.peers.end() || !voter.speaks_from(peer->second.instance))
+             return false;
+           const auto learner = learners_.find(voter.id);
+           if (learner != learners_.end())
+             return learner->second.phase > Learner::Phase::kEpochSent;
+           const peer::Notification& status = peer->second.notification;
+           return status.role() == peer::Notification::LOOKING && !status.has_slow_disk() &&
+                  now_ms - peer->second.notified_ms <= FailureDetector::kSilenceMs;
+         });
 }
 
 // ---- synchronisation ------------------------------------------------------------------------
@@ -436,6 +456,9 @@ void Leader::tick(Moment now) {
   const int64_t now_ms = now.monotonic_ms();
   if (phase_ == Phase::kGathering && now_ms - began_ms_ > kGatherMs) {
     failed_ = "no quorum follows";
+  } else if (phase_ == Phase::kPromising && now_ms - began_ms_ > kGatherMs &&
+             has_quorum_with_looking(now_ms)) {
+    failed_ = "a follower's promise is late, and the other voters are a quorum";
   } else if (!established() && now_ms - began_ms_ > parts_.config.init_limit_ms) {
     failed_ = "no quorum was synchronised within initLimit";
   } else if (established() && failed_.empty()) {
@@ -570,7 +593,11 @@ void Leader::history_read(ServerId server, std::vector<HistoryEntry>& entries, b
   if (gone) {
     // The log has been trimmed meanwhile; the next sync plan takes that into account.
     parts_.history.set_gone_after(learner.cursor);
-    if (learner.phase != Learner::Phase::kSyncing || learner.acked > Zxid(0)) {
+    // A learner refuses a snapshot once its log has been truncated or extended on this link.
+    const bool is_touched =
+        (learner.sync != Learner::Sync::kDifference || !learner.unacked.empty()) &&
+        !MUTANT(SnapshotAfterTruncation);
+    if (learner.phase != Learner::Phase::kSyncing || learner.acked > Zxid(0) || is_touched) {
       drop(server, "it has fallen behind the history that is kept");
       return;
     }

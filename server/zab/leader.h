@@ -118,6 +118,7 @@ class Leader {
  private:
   void choose_epoch();
   void send_epoch(Learner& learner);
+  [[nodiscard]] bool has_quorum_with_looking(int64_t now_ms) const;
   void begin_synchronising();
   void establish();
   void commit();

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "proto/base/mutants.h"
 #include "server/zab/failure_detector.h"
 #include "server/zab/leader.h"
 
@@ -12,12 +13,25 @@ namespace topod::zab {
 namespace {
 // A successor that cannot take over within this time is given up.
 constexpr int64_t kTransferMs = 1'000;
+// A stopping leader waits this long, plus a round trip. An election is faster than a longer wait.
+constexpr int64_t kStopTransferMs = 250;
 }  // namespace
 
 void LeaderTransfer::begin(std::optional<ServerId> successor, std::string why, int64_t now_ms) {
   if (!leader_.barrier() || attempt_) return;
   attempt_ = {successor, std::move(why), now_ms + kTransferMs, leader_.ask_confirmation(),
               parts_.history.last_zxid()};
+}
+
+bool LeaderTransfer::begin_for_stop(std::string why, int64_t now_ms) {
+  is_stopping_ = true;
+  const auto best = best_successor(now_ms);
+  if (!leader_.barrier() || !best) return false;
+  begin(std::nullopt, std::move(why), now_ms);
+  if (MUTANT(StopAwaitsBacklog)) return true;
+  const int64_t round_trip_ms = parts_.peers.at(*best).round_trip_us / 1000;
+  attempt_->deadline_ms = std::min(attempt_->deadline_ms, now_ms + kStopTransferMs + round_trip_ms);
+  return true;
 }
 
 std::optional<LeaderTransfer::Result> LeaderTransfer::take_result(int64_t now_ms) {
@@ -44,10 +58,18 @@ bool LeaderTransfer::can_succeed(const Learner& learner, int64_t now_ms) const {
 }
 
 std::optional<ServerId> LeaderTransfer::best_successor(int64_t now_ms) const {
+  const bool prefers_centre = is_stopping_ && !MUTANT(NearestSucceeds) &&
+                              std::ranges::all_of(leader_.learners(), [&](const auto& one) {
+                                return !can_succeed(one.second, now_ms) ||
+                                       parts_.peers.at(one.first).notification.has_farthest();
+                              });
   const auto rank_of = [&](const Learner& learner) {
     const Peer& peer = parts_.peers.at(learner.server);
-    return std::tuple(!peer.notification.no_space(), !peer.notification.has_slow_disk(),
-                      learner.is_in_sync, -int64_t{peer.distance()}, learner.server);
+    const peer::Notification& status = peer.notification;
+    std::pair<int64_t, int64_t> centrality;
+    if (prefers_centre) centrality = {-int64_t{status.distance()}, -int64_t{status.farthest()}};
+    return std::tuple(!status.no_space(), !status.has_slow_disk(), learner.is_in_sync, centrality,
+                      -int64_t{peer.distance()}, learner.server);
   };
   const Learner* best = nullptr;
   for (const auto& [server, learner] : leader_.learners()) {

@@ -29,6 +29,9 @@ class LeaderTransfer {
   // Begins a transfer to `successor`, or else to the best one. The call has no effect while the
   // leader is not ready for requests, or while another transfer is in progress.
   void begin(std::optional<ServerId> successor, std::string why, int64_t now_ms);
+  // Begins the transfer of a stopping leader, which waits less and prefers a central successor,
+  // because every member needs several round trips to join it. Returns false if none can take over.
+  [[nodiscard]] bool begin_for_stop(std::string why, int64_t now_ms);
   [[nodiscard]] bool is_in_progress() const { return attempt_.has_value(); }
   // Ends the transfer if the successor is ready or the time is up. The proposals of the turn must
   // have been sent.
@@ -58,6 +61,7 @@ class LeaderTransfer {
   Parts parts_;
   Leader& leader_;
   std::optional<Attempt> attempt_;
+  bool is_stopping_ = false;
   int64_t delayed_ms_ = 0;
 };
 

@@ -33,6 +33,13 @@ struct PeerClose {
   std::string reason;
 };
 
+// The link must be closed unless the peer receives all that was sent so far within this time, plus
+// a round trip. A change of role must not wait behind entries that nobody needs any more.
+struct PeerDeadline {
+  LinkId link;
+  int64_t within_ms = 0;
+};
+
 // A peer needs history that is no longer in memory: the transactions above `after`, the last of
 // them at most `through`, about so many bytes at a time. Answered by `Replica::history_read`.
 struct HistoryRead {
@@ -51,6 +58,7 @@ struct Output {
   std::vector<Append> append;
   std::vector<PeerSend> peers;  // in this order
   std::vector<PeerClose> peers_closed;
+  std::vector<PeerDeadline> peer_deadlines;
   std::vector<HistoryRead> reads;
   std::vector<SnapshotSend> snapshots;
   // Not 0: the state was replaced by the received tree of this generation, and checkpoints continue
@@ -69,6 +77,7 @@ struct Output {
     append.clear();
     peers.clear();
     peers_closed.clear();
+    peer_deadlines.clear();
     reads.clear();
     snapshots.clear();
     installed_generation = 0;

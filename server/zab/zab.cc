@@ -15,9 +15,7 @@ Zab::Zab(const Config& config, Output& output)
       journal_(output),
       membership_(config, journal_),
       bootstrap_(config, journal_, membership_),
-      election_(config.self, config.instance, membership_.in_force()) {
-  history_.set_window_bytes(config.history_window_bytes);
-}
+      election_(config.self, config.instance, membership_.in_force()) {}
 
 // ---- start -----------------------------------------------------------------------------------
 

@@ -70,6 +70,8 @@ class Zab {
   void set_disk_space(DiskSpace space) { space_.set_own_disk(space); }
   // Reports the free memory of this server.
   void set_memory_space(MemorySpace space) { space_.set_own_memory(space); }
+  // Sets how many bytes of applied entries stay in memory, from the next applied entry on.
+  void set_history_window(size_t bytes) { history_.set_window_bytes(bytes); }
   // Prepares a shutdown: the server transfers its leadership, and stops being a candidate.
   void hand_over(Moment now);
   // Asks the leader, which may be this server, to step down in favour of `successor`, or else of
@@ -164,6 +166,8 @@ class Zab {
   [[nodiscard]] std::optional<int64_t> outage_since_ms() const {
     return outages_.outage_since_ms();
   }
+  // Returns for how long the fsync in progress has counted as slow, or 0.
+  [[nodiscard]] int64_t slow_flush_ms() const { return flushes_.slow_ms(); }
   // Returns true if this server leads, and a quorum is not silent.
   [[nodiscard]] bool hears_quorum() const;
   // Returns true if a stopping server may exit: the others have a leader and a quorum without it,
@@ -183,6 +187,8 @@ class Zab {
   }
   [[nodiscard]] const Peers& peers() const { return peers_; }
   [[nodiscard]] bool is_linked(ServerId server) const { return peers_.contains(server); }
+  // Describes this server's role and its protocol phase with that peer, for the server log.
+  [[nodiscard]] std::string describe_phase(ServerId server) const;
   // Returns a new message to that server, for the caller to fill in, or null without a link.
   [[nodiscard]] peer::Message* send_to(ServerId server);
   // Returns a new message to the leader, or null unless this server follows one.
@@ -216,7 +222,8 @@ class Zab {
 
   // zab_roles.cc
   bool change_role();
-  void look(std::string why);
+  void look(std::string why, std::optional<ServerId> successor = {});
+  void limit_backlogs();
   void begin_leading();
   void follow(ServerId server);
   [[nodiscard]] std::optional<ServerId> whom_to_follow() const;
@@ -229,10 +236,13 @@ class Zab {
   // zab_failover.cc
   void detect_failures(int64_t paused_ms);
   void update_suspicion();
+  [[nodiscard]] std::optional<ServerId> later_leader() const;
   [[nodiscard]] std::string why_evict() const;
   void leave_leader(std::string why);
   void update_candidacy();
   [[nodiscard]] uint32_t distance() const;
+  [[nodiscard]] uint32_t farthest_voter() const;
+  [[nodiscard]] bool others_have_fast_disks() const;
   void finish_transfer();
   void watch_disk(int64_t awake_ms);
 
@@ -273,6 +283,7 @@ class Zab {
   std::string last_change_;
   int64_t old_leader_gone_ms_ = 0;
   bool status_changed_ = false;  // The peers must be sent a notification.
+  Epoch told_epoch_;             // The last notification to all peers had this current epoch.
   bool stopping_ = false;
   bool diverged_ = false;
 

@@ -66,14 +66,20 @@ std::string Zab::why_evict() const {
     return "a quorum finds " + name_of(follower_->leader()) + " unresponsive";
   }
   // The others may have finished their election before this server began to suspect.
+  const auto later = later_leader();
+  if (!later) return {};
+  return name_of(follower_->leader()) + " is unresponsive, and " + name_of(*later) + " leads";
+}
+
+std::optional<ServerId> Zab::later_leader() const {
   for (const auto& [server, peer] : peers_) {
     if (server != follower_->leader() && peer.notification.established() &&
         Epoch(peer.notification.leader_epoch()) > promises().accepted_epoch &&
         bootstrap_.shares_ensemble(server)) {
-      return name_of(follower_->leader()) + " is unresponsive, and " + name_of(server) + " leads";
+      return server;
     }
   }
-  return {};
+  return std::nullopt;
 }
 
 void Zab::leave_leader(std::string why) {
@@ -112,7 +118,10 @@ void Zab::update_candidacy() {
 void Zab::set_round_trip(LinkId link, int64_t round_trip_us) {
   const auto server = server_of(link);
   if (!server) return;
-  peers_.at(*server).round_trip_us = round_trip_us;
+  Peer& peer = peers_.at(*server);
+  const uint32_t before = peer.distance();
+  peer.round_trip_us = round_trip_us;
+  status_changed_ |= follower_ && peer.distance() != before;
   if (role_ == Role::kLooking) election_.set_distance(distance(), now_.monotonic_ms());
 }
 
@@ -131,6 +140,14 @@ uint32_t Zab::distance() const {
     if (is_enough) nearest = std::min(nearest.value_or(steps), steps);
   }
   return nearest.value_or(0);
+}
+
+uint32_t Zab::farthest_voter() const {
+  uint32_t farthest = 0;
+  for (const auto& [server, peer] : peers_) {
+    if (membership_.is_voter(server)) farthest = std::max(farthest, peer.distance());
+  }
+  return farthest;
 }
 
 // ---- leader transfer -------------------------------------------------------------------------
@@ -162,11 +179,9 @@ void Zab::hand_over(Moment now) {
   now_ = now;
   stopping_ = true;
   status_changed_ = true;
-  if (leader_ && leader_->barrier() && leader_->transfer().best_successor(now.monotonic_ms())) {
-    leader_->transfer().begin(std::nullopt, "this server is about to stop", now.monotonic_ms());
-  } else if (role_ != Role::kFollowing) {
-    look("this server is about to stop");
-  }
+  constexpr const char* kWhy = "this server is about to stop";
+  if (leader_ && leader_->transfer().begin_for_stop(kWhy, now.monotonic_ms())) return;
+  if (role_ != Role::kFollowing) look(kWhy);
 }
 
 void Zab::finish_transfer() {
@@ -177,8 +192,7 @@ void Zab::finish_transfer() {
     election_.prefer(*result->successor, now_.monotonic_ms());
     result->why += ", and " + name_of(*result->successor) + " takes over";
   }
-  look(std::move(result->why));
-  successor_ = result->successor;
+  look(std::move(result->why), result->successor);
   notify_all();
 }
 
@@ -224,12 +238,24 @@ void Zab::watch_disk(int64_t awake_ms) {
 
   if (role_ == Role::kLooking || !flushes_.is_stalled()) return;
   if (MUTANT(ResignsWithAllDisks) && leader_) return look(kNotDurable);
-  if (flushes_.waited_ms() <= config_.sync_limit_ms || (leader() && !is_behind)) return;
+  if (leader() && !is_behind) return;
+  const bool hands_over = leader_ && leader_->transfer().best_successor(now_ms);
+  const bool stalls_alone = flushes_.slow_ms() > FlushStallDetector::kStalledMs && !hands_over &&
+                            others_have_fast_disks() && !MUTANT(StalledMemberStays);
+  if (!stalls_alone && flushes_.waited_ms() <= config_.sync_limit_ms) return;
   if (follower_) {
     if (follower_->is_installing()) return;
     output_.peers_closed.push_back({follower_->link(), kNotDurable});
   }
   look(kNotDurable);
+}
+
+bool Zab::others_have_fast_disks() const {
+  return membership_.in_force().reached([&](const Voter& voter) {
+    const auto peer = peers_.find(voter.id);
+    return peer != peers_.end() && peer->second.detects_failures() &&
+           !peer->second.notification.has_slow_disk();
+  });
 }
 
 }  // namespace topod::zab

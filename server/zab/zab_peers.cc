@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "proto/base/check.h"
+#include "proto/base/mutants.h"
 #include "server/zab/zab.h"
 
 namespace topod::zab {
@@ -15,7 +16,29 @@ peer::Notification::Role told_as(Role role) {
   }
   return peer::Notification::LEADING;
 }
+
+const char* learner_phase_name(Learner::Phase phase) {
+  switch (phase) {
+    case Learner::Phase::kInfo: return "choosing the epoch";
+    case Learner::Phase::kEpochSent: return "awaiting AckEpoch";
+    case Learner::Phase::kAnswered: return "awaiting a quorum of promises";
+    case Learner::Phase::kSyncing: return "sending the history";
+    case Learner::Phase::kNewLeaderSent: return "awaiting AckNewLeader";
+    case Learner::Phase::kActive: return "catching up";
+    case Learner::Phase::kUpToDate: break;
+  }
+  return "broadcast";
+}
 }  // namespace
+
+std::string Zab::describe_phase(ServerId server) const {
+  if (follower_)
+    return "following " + name_of(follower_->leader()) + ", " + follower_->phase_name();
+  if (!leader_) return "election";
+  const auto learner = leader_->learners().find(server);
+  if (learner == leader_->learners().end()) return "leading, awaiting FollowerInfo";
+  return std::string("leading, ") + learner_phase_name(learner->second.phase);
+}
 
 peer::Message* Zab::send_to(ServerId server) {
   const auto peer = peers_.find(server);
@@ -87,6 +110,9 @@ bool Zab::peer_message(ServerId server, peer::Message& message, Moment now) {
 bool Zab::on_follower_info(ServerId server, const peer::FollowerInfo& info) {
   const Peer& peer = peers_.at(server);
   if (is_closing(peer.link)) return true;  // its ensemble is another one
+  // The peer follows anew when it hears that this server has won another election.
+  if (info.has_round() && info.round() != election_.round() && !MUTANT(StaleFollowerInfo))
+    return true;
   if (info.accepted_epoch() >= kEpochMax) return false;
   const uint32_t level = membership_.feature_level();
   if (info.feature_level() < level) {
@@ -120,11 +146,13 @@ void Zab::on_peer_status(ServerId server, const peer::Founded& peer_status) {
 
 void Zab::on_notification(ServerId server, const peer::Notification& notification) {
   Peer& peer = peers_.at(server);
+  const bool had_slow_disk = peer.notification.has_slow_disk();
   peer.notification = notification;
   peer.notified_ms = now_.monotonic_ms();
   election_.on_notification(server, peer.instance, notification, now_.monotonic_ms());
-  // The leader needs to know whether this disk is any better, and an idle disk would not show it.
-  if (notification.has_slow_disk() && leader() == server && journal_.all_durable()) {
+  // The peer needs to know whether this disk is any better, and an idle disk would not show it.
+  const bool asks = notification.has_slow_disk() && (!had_slow_disk || leader() == server);
+  if (asks && leader() && journal_.all_durable()) {
     journal_.committed(committed_);
     logged_committed_ = committed_;
   }
@@ -167,6 +195,10 @@ void Zab::notify(LinkId link) {
     notification.set_distance(election_.distance());
     if (successor_) notification.set_successor(successor_->value());
   }
+  if (follower_) {
+    notification.set_distance(distance());
+    notification.set_farthest(farthest_voter());
+  }
   space_.report_in(notification);
   if (leader_) {
     notification.set_established(leader_->established());
@@ -175,6 +207,7 @@ void Zab::notify(LinkId link) {
 }
 
 void Zab::notify_all() {
+  told_epoch_ = promises().current_epoch;
   if (peers_.empty()) return;
   notify(peers_.begin()->second.link);
   PeerSend& send = output_.peers.back();

@@ -10,6 +10,10 @@ namespace topod::zab {
 namespace {
 // Most role changes in one turn; the next turn continues.
 constexpr int kRoleChangesMax = 8;
+// A backlog may delay the news of an election for so long. A successor needs its backlog, and gets
+// most of the time for which the voters prefer it.
+constexpr int64_t kBacklogMs = 100;
+constexpr int64_t kSuccessorBacklogMs = limits::kElectionPatienceMs - kBacklogMs;
 }  // namespace
 
 Parts Zab::parts() { return {config_, membership_, journal_, history_, peers_, output_, stats_}; }
@@ -107,10 +111,18 @@ bool Zab::change_role() {
         leave_leader(std::move(why));
         return true;
       }
+      // Buffers in the network can keep a deposed leader from falling silent.
+      const auto later = follower_->epoch() == Epoch() ? std::nullopt : later_leader();
+      if (later && !MUTANT(DeposedLeaderFollowed)) {
+        leave_leader(name_of(*later) + " leads in a later epoch");
+        return true;
+      }
       return false;
     }
     case Role::kLeading: {
       leader_->advance(holds_back_);
+      // The promised epoch outranks every longer log, so a member with one can now follow.
+      status_changed_ |= promises().current_epoch != told_epoch_ && !MUTANT(NewEpochUntold);
       // Who voted for this server has found a better one meanwhile, and that has a quorum.
       const bool has_rival = leader_->epoch() == Epoch() && whom_to_follow();
       if (has_rival || !leader_->failed().empty()) {
@@ -159,11 +171,27 @@ std::optional<ServerId> Zab::whom_to_follow() const {
   return std::nullopt;
 }
 
-void Zab::look(std::string why) {
+void Zab::limit_backlogs() {
+  if (MUTANT(BacklogOutlivesRole)) return;
+  if (follower_) output_.peer_deadlines.push_back({follower_->link(), kBacklogMs});
+  if (!leader_) return;
+  for (const auto& [server, learner] : leader_->learners()) {
+    if (learner.snapshotting) {
+      output_.peers_closed.push_back(
+          {learner.link, "this server has stopped leading during a snapshot"});
+    } else {
+      output_.peer_deadlines.push_back(
+          {learner.link, server == successor_ ? kSuccessorBacklogMs : kBacklogMs});
+    }
+  }
+}
+
+void Zab::look(std::string why, std::optional<ServerId> successor) {
   if (leader()) outages_.begin_outage(now_);
   if (role_ != Role::kLooking) outages_.begin_election(now_);
   static_cast<void>(detector_.set_suspects(false, now_.monotonic_ms()));
-  successor_.reset();
+  successor_ = successor;
+  limit_backlogs();
   ++searches_;
   last_change_ = std::move(why);
   role_ = Role::kLooking;

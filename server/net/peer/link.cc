@@ -17,6 +17,8 @@
 namespace topod::net {
 
 namespace {
+// The kernel would otherwise take megabytes for a slow link, and heartbeats would wait behind them.
+constexpr int kKernelUnsentBytes = 128 * 1024;
 constexpr size_t kStrangerReadBytes = 1024;
 // With all certificates of the other end: what is unread when it is refused would destroy the alert
 // that tells it why.
@@ -53,6 +55,8 @@ void PeerLink::start(SSL_CTX* tls) {
   asio::error_code ignored;
   socket_.non_blocking(true, ignored);
   socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
+  ::setsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kKernelUnsentBytes,
+               sizeof kKernelUnsentBytes);
   tcp_info info{};
   socklen_t size = sizeof info;
   if (::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0) {
@@ -138,7 +142,7 @@ bool PeerLink::process_frames() {
         } else if (!open_) {
           follow(handshake_.receive(next.payload));
         } else if (!next.payload.empty() && !owner_.link_frame(*this, next.payload)) {
-          fail("a message made no sense");
+          fail("a message was refused");
         }
         break;
       case PeerFrameReader::Verdict::kNeedMore: return has_frames;

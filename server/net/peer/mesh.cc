@@ -334,11 +334,13 @@ void PeerMesh::lose(Member& member, std::string_view reason, const system::LogFi
               {{"member", member.config.id.value()}, code});
   member.is_redialing = false;
   if (now - link->began_ms() < kPeerWorkedMs) {
+    // The failed attempts of a partition say nothing about the link that has followed it.
+    member.attempts = member.brief_links++;
     member.was_refused = true;
     retry(member);
     return;
   }
-  member.attempts = 0;
+  member.attempts = member.brief_links = 0;
   asio::post(io_, [this, &member] { dial(member); });
 }
 

@@ -108,7 +108,8 @@ class PeerMesh final : public loop::PeerNet, public loop::PeerView, private Peer
     PeerCopies copies;               // while it probes, `dialer` and `greeting` serve the probe
     std::optional<uint64_t> probed;  // the run that has answered at its first address
     uint64_t last_link = 0;
-    int attempts = 0;  // that failed since the last link that worked
+    int attempts = 0;     // that failed since the last link that worked
+    int brief_links = 0;  // So many links in a row have ended within kPeerWorkedMs.
     int64_t dialed_ms = 0;
     bool is_redialing = false;  // beside a silent link
     bool was_refused = false;   // the last attempt got as far as the handshake

@@ -293,7 +293,8 @@ void Clients::resume(Moment now) {
   }
 }
 
-void Clients::tick(Moment now, int64_t contact_us, std::optional<int64_t> leaderless_ms) {
+void Clients::tick(Moment now, int64_t contact_us, std::optional<int64_t> leaderless_ms,
+                   bool holds_new) {
   now_ = now;
   activity_.set_contact(contact_us);
   if (!leaderless_ms && activity_.is_in_touch(now, config_.min_session_timeout_ms)) return;
@@ -303,7 +304,8 @@ void Clients::tick(Moment now, int64_t contact_us, std::optional<int64_t> leader
   for (const auto& [id, connection] : connections_.by_id()) {
     switch (connection->phase) {
       case Connection::Phase::kHeld:
-        if (hold_is_over && now_ms - connection->opened_ms > config_.failover_hold_ms) {
+        if (hold_is_over &&
+            (!holds_new || now_ms - connection->opened_ms > config_.failover_hold_ms)) {
           hopeless.push_back(connection);
         }
         break;

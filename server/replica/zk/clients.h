@@ -75,7 +75,8 @@ class Clients {
   // Closes connections after failoverHoldMs without a leader, or once a leader may have expired
   // their sessions. The leader has received all that this server sent until `contact_us`.
   // `leaderless_ms` is the time at which this server lost its leader. Both times are monotonic.
-  void tick(Moment now, int64_t contact_us, std::optional<int64_t> leaderless_ms);
+  // Without `holds_new`, a connection that arrives after the hold gets no hold of its own.
+  void tick(Moment now, int64_t contact_us, std::optional<int64_t> leaderless_ms, bool holds_new);
   // Handles the timeouts that need no leader, such as the expiry of local sessions.
   void tick_locally(Moment now);
   // The server has stopped leading or following, so its last reports of activity may be lost.
