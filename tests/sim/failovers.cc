@@ -42,6 +42,15 @@ std::vector<Failovers::Scenario> Failovers::scenarios() {
       {"deposed-old-leader", &Failovers::depose_old_leader, 15},
       {"frozen-client", &Failovers::freeze_client, 15},
       {"other-state", &Failovers::rejoin_with_other_state},
+      {"lag-freeze", &Failovers::freeze_beside_lag},
+      {"lag-stuck", &Failovers::freeze_beside_stuck_member},
+      {"lag-move", &Failovers::move_beside_lag},
+      {"full-buffers", &Failovers::depose_beside_full_buffers},
+      {"backlog-stop", &Failovers::stop_with_backlog},
+      {"distant-stop", &Failovers::stop_across_cells},
+      {"slowing-links", &Failovers::slow_down_links},
+      {"one-disk-stall", &Failovers::stall_one_disk, 15},
+      {"bad-minority", &Failovers::degrade_minority, 15},
   };
 }
 
@@ -96,7 +105,10 @@ void Failovers::play(const std::string& name) {
   }
   world().note("failovers", std::string_view(scenario.name));
   (this->*scenario.play)();
-  leader_->resume();
+  for (Member* const voter : voters_) {
+    voter->resume();
+    voter->start();
+  }
   mischief_.network().heal_all();
   expect(await(kSettledUs, [&] { return all_serve(); }), "not all voters serve after the repair");
   pass(kSecond);

@@ -2,6 +2,7 @@
 // - Writes resume soon after a quorum hears each other again: the leader is dark, frozen, deaf or
 //   cannot send large messages, or only one member's links work.
 // - Narrow links and a stall of all disks cost no election and no connection.
+// - A lagging member and a backlog delay no failover.
 // - A leader that a quorum hears keeps its epoch, and its followers stay.
 // - A leader that is moved is succeeded by the named voter, in one election.
 // - No session expires that was attached to a member in a healthy cell.
@@ -63,6 +64,29 @@ class Failovers {
   // The other clients of the voters keep their connections for so long.
   void expect_connections_stay(const Client& except, int64_t for_us, const std::string& during);
 
+  // failovers_lagging.cc
+  void freeze_beside_lag();
+  void freeze_beside_stuck_member();
+  void move_beside_lag();
+  void depose_beside_full_buffers();
+  void stop_with_backlog();
+  void stop_across_cells();
+  void slow_down_links();
+  void stall_one_disk();
+  void degrade_minority();
+  void degrade(Member& member, int64_t for_us);
+  // Chooses a client of the leader as the writer, and one of this member as the probe. Returns
+  // false if either has none.
+  [[nodiscard]] bool take_writer_and_probe(const Member& probed);
+  // Makes the largest possible minority of the followers distant, slow and 12 s behind. The last
+  // follower stays current. Returns false if the quorum can spare no follower.
+  [[nodiscard]] bool make_minority_lag();
+  // Lets the window of each link grow with a burst at full speed.
+  void widen_windows();
+  // The probe writes for so long, one request at a time, and each must be answered within the
+  // bound.
+  void expect_writes(int64_t for_us, int64_t within_us, const std::string& after);
+
   void cut(const Cuts& cuts);
   [[nodiscard]] static Cuts between(const Member& one, const Member& other);
   [[nodiscard]] bool is_quorum_without(const Member& one) const;
@@ -79,7 +103,10 @@ class Failovers {
   const History& history_;
   std::vector<Member*> voters_;
   std::vector<Member*> followers_;
+  std::vector<Member*> lagging_;
   Member* leader_ = nullptr;
+  Client* writer_ = nullptr;
+  Client* probe_ = nullptr;
   std::vector<SessionId> healthy_;  // these must not expire
   Epoch epoch_;
   uint64_t searches_ = 0;  // of all voters, before the fault

@@ -132,6 +132,11 @@ void Failovers::depose_old_leader() {
 void Failovers::freeze_client() {
   Client* const client = take_client_of(*followers_[0]);
   if (client == nullptr || !is_quorum_without(*followers_[0])) return;
+  // The member would leave the leader if it knew that the disks of a quorum work.
+  for (size_t i = 1; i < followers_.size(); ++i) {
+    cut(between(*followers_[0], *followers_[i]));
+    mischief_.network().reset_all(followers_[0]->place(), followers_[i]->place());
+  }
   const int64_t expired_us = client->timeout_us() + 3 * kSecond;
   client->freeze(expired_us);
   followers_[0]->disk_speed().frozen_until_us = world().now_us() + expired_us + 2 * kSecond;

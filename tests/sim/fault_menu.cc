@@ -13,7 +13,7 @@ struct Family {
   const char* name;
   bool FaultMenu::*flag;
 };
-constexpr std::array<Family, 43> kFamilies = {{
+constexpr std::array<Family, 45> kFamilies = {{
     {"crashes", &FaultMenu::crashes},
     {"power-cuts", &FaultMenu::power_cuts},
     {"blackouts", &FaultMenu::blackouts},
@@ -56,6 +56,8 @@ constexpr std::array<Family, 43> kFamilies = {{
     {"damaged-frames", &FaultMenu::damaged_frames},
     {"disk-stalls", &FaultMenu::disk_stalls},
     {"slow-applies", &FaultMenu::slow_applies},
+    {"slow-members", &FaultMenu::slow_members},
+    {"stops", &FaultMenu::stops},
     {"failovers", &FaultMenu::failovers},
 }};
 

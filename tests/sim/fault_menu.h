@@ -53,6 +53,8 @@ struct FaultMenu {
   bool damaged_frames = false;          // by a wrong length
   bool disk_stalls = false;             // of all members at once
   bool slow_applies = false;            // some members take long to apply what is committed
+  bool slow_members = false;            // the links of one member become narrow during a burst
+  bool stops = false;                   // by SIGTERM
   bool failovers = false;               // one fault with known bounds, once the world has healed
   int64_t pause_mean_us = 5 * kSecond;  // between two strikes of one family
 

@@ -7,7 +7,7 @@
 namespace topod::sim {
 
 void Faults::begin() {
-  const std::array<std::pair<bool, Strike>, 24> strikes = {{
+  const std::array<std::pair<bool, Strike>, 26> strikes = {{
       {menu_.crashes, &Faults::crash},
       {menu_.power_cuts, &Faults::cut_power},
       {menu_.blackouts, &Faults::black_out},
@@ -19,6 +19,8 @@ void Faults::begin() {
       {menu_.one_way_cuts, &Faults::cut_one_way},
       {menu_.client_cuts, &Faults::cut_clients},
       {menu_.narrow_links, &Faults::narrow_links},
+      {menu_.slow_members, &Faults::slow_member},
+      {menu_.stops, &Faults::stop},
       {menu_.large_stalls, &Faults::drop_large},
       {menu_.damaged_frames, &Faults::damage_frame},
       {menu_.disk_stalls, &Faults::stall_disks},
@@ -62,6 +64,7 @@ void Faults::heal(const std::vector<size_t>& core) {
   mischief_.network().heal_all();
   for (size_t i = 0; i < members().size(); ++i) {
     Member& member = *members()[i];
+    if (member.is_stopping()) member.crash(Stop::kProcess);
     member.resume();
     member.free_clock();
     member.set_apply_time(0);
@@ -99,6 +102,11 @@ void Faults::start_later(Member& member) {
 
 void Faults::crash() { stop_member(mischief_.some_member(), Stop::kProcess); }
 void Faults::cut_power() { stop_member(mischief_.some_member(), Stop::kPower); }
+
+void Faults::stop() {
+  Member& member = mischief_.some_member();
+  member.stop([this, &member] { start_later(member); });
+}
 
 void Faults::black_out() {
   for (const auto& member : members()) stop_member(*member, Stop::kPower);
@@ -269,6 +277,18 @@ void Faults::narrow_links() {
   mischief_.network().narrow(random().between(125, 1'250));
   mischief_.some_client().write_burst(random().index(8), 30'000);
   mischief_.later(500 * kMillisecond, 10 * kSecond, [this] { mischief_.network().narrow(0); });
+}
+
+// The member falls behind by up to 5 s. Only one member is slow at a time.
+void Faults::slow_member() {
+  Network& network = mischief_.network();
+  const auto is_narrow = [&](const auto& member) { return network.is_narrow(member->place()); };
+  if (std::ranges::any_of(members(), is_narrow)) return;
+  const Place place = mischief_.some_member().place();
+  mischief_.world().note("slow member", place);
+  network.narrow(place, random().between(125, 250));
+  mischief_.some_client().write_burst(random().index(20), 30'000);
+  mischief_.later(2 * kSecond, 15 * kSecond, [&network, place] { network.narrow(place, 0); });
 }
 
 void Faults::drop_large() {

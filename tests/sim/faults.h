@@ -28,6 +28,7 @@ class Faults {
 
   void schedule(Strike strike);
   void crash();
+  void stop();
   void cut_power();
   void black_out();
   void pause();
@@ -39,6 +40,7 @@ class Faults {
   void cut_one_way();
   void cut_clients();
   void narrow_links();
+  void slow_member();
   void drop_large();
   void damage_frame();
   void stall_disks();

@@ -69,6 +69,9 @@ class History {
   // The state of a member has been changed on purpose.
   void allow_mismatches() { allows_mismatches_ = true; }
   [[nodiscard]] bool allows_mismatches() const { return allows_mismatches_; }
+  // A member has imitated an earlier release, whose messages can be refused.
+  void allow_refusals() { allows_refusals_ = true; }
+  [[nodiscard]] bool allows_refusals() const { return allows_refusals_; }
   // How many of these sessions have expired.
   [[nodiscard]] uint64_t expiries_of(const std::vector<SessionId>& sessions) const;
   // Whether every member can be expected to hear from all of its clients.
@@ -140,6 +143,7 @@ class History {
   Zxid acknowledged_;
   bool calm_ = false;
   bool allows_mismatches_ = false;
+  bool allows_refusals_ = false;
   uint64_t answered_writes_ = 0;
   uint64_t reads_checked_ = 0;
   uint64_t replays_checked_ = 0;

@@ -52,7 +52,11 @@ std::string Links::as_this_version_has_it(std::string_view message, Link& link,
     if (!is_sent) link.reply_us = parsed.heartbeat_reply().sent_us();
     parsed.mutable_heartbeat_reply()->clear_state_check();
   }
-  if (parsed.has_notification()) parsed.mutable_notification()->clear_revision();
+  if (parsed.has_follower_info()) parsed.mutable_follower_info()->clear_round();
+  if (parsed.has_notification()) {
+    parsed.mutable_notification()->clear_revision();
+    parsed.mutable_notification()->clear_farthest();
+  }
   if (!parsed.has_notification() || *release_ == Release::kWithoutRevision) {
     return parsed.SerializeAsString();
   }
@@ -139,7 +143,10 @@ bool Links::received(StreamId stream, const std::string& bytes) {
       world_.note("message", link.peer, self_, message.ShortDebugString().substr(0, 160));
     }
     if (!handler_->peer_frame(link.id, as_this_version_has_it(bytes, link, /*is_sent=*/false))) {
-      world_.note("nonsense from a peer", self_, link.peer);
+      peer::Message message;
+      message.ParseFromString(bytes);
+      refusal_ = message.ShortDebugString().substr(0, 60) + " from " + std::to_string(link.peer);
+      world_.note("refuses a message", self_, link.peer);
       end(stream);
     }
     return true;

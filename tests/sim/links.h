@@ -56,6 +56,8 @@ class Links final : public loop::PeerNet {
   }
   // Messages travel as from and to this release, which may change.
   void imitate(const Release& release) { release_ = &release; }
+  // Returns the last message that the loop has refused since the last call, or an empty string.
+  [[nodiscard]] std::string take_refusal() { return std::exchange(refusal_, {}); }
   // Looks after the links that are missing; to be called now and then.
   void tick();
 
@@ -111,6 +113,7 @@ class Links final : public loop::PeerNet {
   std::map<StreamId, Link> links_;
   std::map<Place, int64_t> next_dial_us_;
   uint64_t last_link_ = 0;
+  std::string refusal_;
   const Release* release_ = nullptr;
   const bool* judges_copies_ = nullptr;
   std::function<void()> called_a_copy_;

@@ -78,9 +78,9 @@ void LogStore::begin_flush() {
     return;
   }
   if (MUTANT(DurableTooEarly)) events_.durable(durable_ + batch_.records());
-  world_.at(std::max(world_.now_us(), speed_.frozen_until_us) +
-                world_.random().skewed(speed_.flush_min_us, speed_.flush_max_us),
-            alive([this] { end_flush(); }));
+  flush_ends_us_ = std::max(world_.now_us(), speed_.frozen_until_us) +
+                   world_.random().skewed(speed_.flush_min_us, speed_.flush_max_us);
+  world_.at(flush_ends_us_, alive([this] { end_flush(); }));
 }
 
 void LogStore::end_flush() {

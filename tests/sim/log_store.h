@@ -52,6 +52,8 @@ class LogStore final : public loop::LogStore {
   // The member stops: the disk may have a part of what is being written.
   void interrupt();
   [[nodiscard]] size_t flushing_bytes() const { return flushing_ ? batch_.bytes().size() : 0; }
+  // Returns true if the log waits for space, or for an fsync that ends after that time.
+  [[nodiscard]] bool is_blocked_until(int64_t us) const { return no_space_ || flush_ends_us_ > us; }
 
  private:
   void begin_flush();
@@ -82,6 +84,7 @@ class LogStore final : public loop::LogStore {
   size_t submitted_ = 0;  // of the queue
   size_t queued_bytes_ = 0;
   uint64_t durable_ = 0;
+  int64_t flush_ends_us_ = 0;
   bool flushing_ = false;
   bool failed_ = false;
   bool no_space_ = false;

@@ -20,6 +20,7 @@ constexpr int64_t kTickUs = 100 * kMillisecond;
 // Of the loop: from an input to the turn that takes it.
 constexpr int64_t kTurnMinUs = 5;
 constexpr int64_t kTurnMaxUs = 60;
+constexpr int64_t kStopMaxUs = 5 * kSecond;
 constexpr int64_t kWallStartMs = 1'700'000'000'000;
 constexpr const char* kLogDir = "/log";
 constexpr size_t kMapBytes = size_t{1} << 30;
@@ -141,6 +142,37 @@ void Member::crash(Stop kind) {
   ++life_;
   is_paused_ = false;
   stop_disk(kind);
+}
+
+void Member::stop(std::function<void()> ended) {
+  if (process_ == nullptr || process_->stopped) return;
+  world_.note("stop", id_);
+  process_->stopped = std::move(ended);
+  process_->stop_deadline_us = world_.now_us() + kStopMaxUs;
+  deliver([this] {
+    if (!process_->replica.zab().membership().is_alone()) process_->replica.hand_over(now());
+  });
+}
+
+// The conditions are those of server/app/server.cc.
+void Member::exit_if_stopped() {
+  if (process_ == nullptr || !process_->stopped) return;
+  const replica::Replica& replica = process_->replica;
+  const bool is_idle = replica.clients().outstanding_total() == 0 && replica.zab().may_stop();
+  if (!is_idle && world_.now_us() < process_->stop_deadline_us) return;
+  const std::function<void()> ended = process_->stopped;
+  crash(Stop::kProcess);
+  ended();
+}
+
+bool Member::is_stopping() const { return process_ != nullptr && process_->stopped; }
+
+bool Member::is_healthy() const {
+  constexpr int64_t kFlushMaxUs = 20 * kMillisecond;
+  if (process_ == nullptr || process_->stopped || is_paused_ || has_stopped_clock()) return false;
+  return !is_full_ && !is_rotten_ && apply_us_ == 0 && disk_speed_.flush_max_us <= kFlushMaxUs &&
+         disk_speed_.frozen_until_us <= world_.now_us() &&
+         !process_->log.is_blocked_until(world_.now_us() + kFlushMaxUs);
 }
 
 void Member::stop_disk(Stop kind) {
@@ -383,6 +415,7 @@ void Member::turn() {
   write_checkpoint_if_due();
   if (ensemble_.replay_seed) check_replays();
   if (onlooker_) onlooker_();
+  exit_if_stopped();
 }
 
 void Member::schedule_tick() {
@@ -465,6 +498,8 @@ void Member::observe() {
   // Faults of disks and networks never make states differ.
   if (replica.comparison().mismatches().count > 0 && !history_.allows_mismatches())
     broken("digests", replica.comparison().mismatches().last);
+  const std::string refusal = process_->links.take_refusal();
+  if (!refusal.empty() && !history_.allows_refusals()) broken("links", "refuses " + refusal);
   const bool votes = replica.zab().membership().votes();
   if (votes) configurations_.founded(replica.zab().promises().founding);
   const EnsembleId ensemble = replica.zab().membership().ensemble();
@@ -490,6 +525,7 @@ void Member::observe() {
 }
 
 void Member::observe_leader() {
+  led_us_ = world_.now_us();
   const zab::Leader& leader = *process_->replica.zab().leading();
   if (leader.phase() >= zab::Leader::Phase::kSynchronising && synchronising_ != leader.epoch()) {
     synchronising_ = leader.epoch();

@@ -96,11 +96,16 @@ class Member final : public StreamHandler, private system::Clock, private system
   // ---- faults --------------------------------------------------------------------------------
   void start();
   void crash(Stop kind);
+  // Stops the process as SIGTERM does, and calls `ended` once it has exited.
+  void stop(std::function<void()> ended);
   void pause();
   void resume();
   // As an operator asks for it at this member.
   void move_leader(std::optional<ServerId> successor);
-  void imitate(Release release) { release_ = release; }
+  void imitate(Release release) {
+    release_ = release;
+    if (release != Release::kCurrent) history_.allow_refusals();
+  }
   [[nodiscard]] Release release() const { return release_; }
   // From its next start on.
   void set_sync_limit(int32_t ticks) { config_.sync_limit_ticks = ticks; }
@@ -147,6 +152,14 @@ class Member final : public StreamHandler, private system::Clock, private system
   // Its data directory cannot be opened for a start. It must not be running.
   [[nodiscard]] bool refuses_to_start() { return !open_data().has_value(); }
   [[nodiscard]] bool is_running() const { return process_ != nullptr; }
+  // The process runs at full speed, and neither its disk nor its clock has a fault.
+  [[nodiscard]] bool is_healthy() const;
+  [[nodiscard]] bool is_stopping() const;
+  [[nodiscard]] bool is_paused() const { return is_paused_; }
+  [[nodiscard]] bool has_stopped_clock() const { return world_.now_us() < clock_resumes_us_; }
+  [[nodiscard]] uint64_t life() const { return life_; }
+  // Returns the time of the last turn after which it was leading.
+  [[nodiscard]] int64_t led_us() const { return led_us_; }
   [[nodiscard]] const replica::Replica* replica() const;
   // It changes with every start, and the server lines do not have it.
   [[nodiscard]] uint16_t client_port() const {
@@ -179,6 +192,7 @@ class Member final : public StreamHandler, private system::Clock, private system
   void schedule_turn();
   void turn();
   void schedule_tick();
+  void exit_if_stopped();
   void note_listed();
   [[nodiscard]] std::set<ServerId> departed_servers() const;
   void link_with_members();
@@ -255,6 +269,7 @@ class Member final : public StreamHandler, private system::Clock, private system
   bool stays_voter_ = false;  // whatever becomes of the process
   Epoch synchronising_;       // the last epoch in which it led so far
   Epoch established_;
+  int64_t led_us_ = 0;
   size_t applied_count_ = 0;
   std::set<ServerId> newly_listed_;
   std::function<void()> onlooker_;

@@ -56,9 +56,9 @@ void Network::transmit(StreamId id, Stream& stream, int side, bool is_end, std::
                             round_trip_us(stream.ends[0], stream.ends[1]) / 2 +
                             static_cast<int64_t>(bytes.size()) * 1'000 / speed_.bytes_per_ms;
   int64_t sent_us = world_.now_us();
-  if (is_peer && narrow_bytes_per_ms_ > 0) {
+  if (const int64_t rate = rate_between(stream.ends[0], stream.ends[1]); rate > 0) {
     const int64_t began_us = std::max(sent_us, direction.busy_until_us);
-    sent_us = began_us + static_cast<int64_t>(bytes.size()) * 1'000 / narrow_bytes_per_ms_;
+    sent_us = began_us + static_cast<int64_t>(bytes.size()) * 1'000 / rate;
     direction.busy_until_us = sent_us;
     for (int64_t us = began_us + kTrickleUs; us < sent_us; us += kTrickleUs) {
       world_.at(us + travel_us, [this, id, side] { trickle(id, 1 - side); });
@@ -69,6 +69,28 @@ void Network::transmit(StreamId id, Stream& stream, int side, bool is_end, std::
             [this, id, side, is_end, moved = std::move(bytes)]() mutable {
               arrive(id, side, is_end, std::move(moved));
             });
+}
+
+int64_t Network::rate_between(Place one, Place other) const {
+  if (std::max(one, other) >= kFirstClient) return 0;
+  for (const auto& [member, rate] : narrow_members_) {
+    if (rate > 0 && (member == one || member == other)) return rate;
+  }
+  return narrow_bytes_per_ms_;
+}
+
+bool Network::is_sound(Place one, Place other, int64_t since_us) const {
+  if (is_cut(one, other) || is_cut(other, one) || rate_between(one, other) > 0) return false;
+  if (one == drops_large_ || other == drops_large_) return false;
+  const auto last_reset = reset_us_.find(std::minmax(one, other));
+  if (last_reset != reset_us_.end() && last_reset->second >= since_us) return false;
+  return std::ranges::none_of(streams_, [&](const auto& entry) {
+    const Stream& stream = entry.second;
+    return std::minmax(stream.ends[0], stream.ends[1]) == std::minmax(one, other) &&
+           std::ranges::any_of(stream.directions, [&](const Direction& way) {
+             return way.is_stuck || way.is_damaged || way.busy_until_us >= since_us;
+           });
+  });
 }
 
 void Network::arrive(StreamId id, int from_side, bool is_end, std::string bytes) {
@@ -137,7 +159,11 @@ std::vector<StreamId> Network::streams() const {
 size_t Network::held_bytes(StreamId id, Place from) const {
   const auto found = streams_.find(id);
   if (found == streams_.end()) return 0;
-  return found->second.directions[side_of(found->second, from)].held_bytes;
+  const Stream& stream = found->second;
+  const Direction& direction = stream.directions[side_of(stream, from)];
+  const int64_t busy_ms = std::max<int64_t>(direction.busy_until_us - world_.now_us(), 0) / 1'000;
+  const auto waiting = static_cast<size_t>(busy_ms * rate_between(stream.ends[0], stream.ends[1]));
+  return direction.held_bytes + waiting - std::min(waiting, buffer_bytes_);
 }
 
 void Network::drop_all(Place place, bool says_so) {
@@ -160,6 +186,8 @@ void Network::drop_all(Place place, bool says_so) {
 }
 
 void Network::reset(StreamId id) {
+  const Stream& stream = streams_.at(id);
+  reset_us_[std::minmax(stream.ends[0], stream.ends[1])] = world_.now_us();
   for (const int side : {0, 1}) {
     world_.after(world_.random().skewed(speed_.delay_min_us, speed_.delay_max_us),
                  [this, id, side] { tell_closed(id, side); });
@@ -192,6 +220,7 @@ void Network::heal(Place from, Place to) {
 
 void Network::heal_all() {
   narrow(0);
+  narrow_members_.clear();
   drop_large(std::nullopt);
   const std::set<std::pair<Place, Place>> cuts = cuts_;
   for (const auto& [from, to] : cuts) heal(from, to);

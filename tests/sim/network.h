@@ -79,6 +79,13 @@ class Network {
   void drop_large(std::optional<Place> place) { drops_large_ = place; }
   // The next frame announces more bytes than will ever come.
   void damage_length(Place from, Place to);
+  // Narrows only the links of one member, until `heal_all` or a rate of 0.
+  void narrow(Place member, int64_t bytes_per_ms) { narrow_members_[member] = bytes_per_ms; }
+  [[nodiscard]] bool is_narrow(Place member) const { return rate_between(member, member) > 0; }
+  // A narrow link takes this many bytes from its sender. The rest counts as `held_bytes`.
+  void set_buffer_bytes(size_t bytes) { buffer_bytes_ = bytes; }
+  // Returns true if no fault has hit the connections between two members since that time.
+  [[nodiscard]] bool is_sound(Place one, Place other, int64_t since_us) const;
   // The connection delivers no more messages to this place, but a new one would.
   [[nodiscard]] bool is_replaceable(StreamId stream, Place at) const;
   void set_speed(const NetworkSpeed& speed) { speed_ = speed; }
@@ -108,6 +115,8 @@ class Network {
 
   void transmit(StreamId id, Stream& stream, int side, bool is_end, std::string bytes);
   void arrive(StreamId id, int from_side, bool is_end, std::string bytes);
+  // Returns 0 unless the link is narrow.
+  [[nodiscard]] int64_t rate_between(Place one, Place other) const;
   void trickle(StreamId id, int side);
   void tell_closed(StreamId id, int side);
   [[nodiscard]] static int side_of(const Stream& stream, Place place) {
@@ -117,6 +126,9 @@ class Network {
   World& world_;
   NetworkSpeed speed_;
   int64_t narrow_bytes_per_ms_ = 0;
+  std::map<Place, int64_t> narrow_members_;
+  size_t buffer_bytes_ = size_t{128} * 1024;
+  std::map<std::pair<Place, Place>, int64_t> reset_us_;
   std::optional<Place> drops_large_;
   std::unordered_map<Place, StreamHandler*> handlers_;
   std::unordered_map<StreamId, Stream> streams_;  // looked up, never iterated but sorted

@@ -16,6 +16,7 @@
 #include "tests/sim/failovers.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
+#include "tests/sim/liveness.h"
 #include "tests/sim/lock_client.h"
 #include "tests/sim/member.h"
 #include "tests/sim/network.h"
@@ -221,6 +222,7 @@ class Simulation {
     for (const auto& client : etcd_clients_) client->start();
     for (const auto& client : etcd_lock_clients_) client->start();
     faults.begin();
+    liveness_.watch();
     for (const auto& one : operators_) one->begin(shape_.has_key);
     if (world_.run_until(world_.now_us() + shape_.safety_us)) heal(faults);
     return outcome();
@@ -494,6 +496,7 @@ class Simulation {
   std::vector<std::unique_ptr<EtcdClient>> etcd_clients_;
   std::vector<std::unique_ptr<EtcdLockClient>> etcd_lock_clients_;
   Mischief mischief_;
+  Liveness liveness_{mischief_, history_};
   std::string epilogue_;
   std::string failover_;
   std::vector<std::unique_ptr<Operator>> operators_;
