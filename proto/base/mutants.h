@@ -135,6 +135,8 @@ namespace topod {
   X(StallHoldsClients, "the hold of clients begins only when a stalled member leaves")          \
   X(SnapshotAfterTruncation, "a snapshot follows a truncation on one link, and is refused")     \
   X(StalledMemberHolds, "a stalled member holds new clients while their sessions run out")      \
+  X(DeafNewLeaderStays, "a leader that turns deaf before it is established does not step down") \
+  X(StopAbandonsLaggard, "a stopping leader exits while the link to a lagging voter is made anew") \
   X(EtcdKeyLostBetweenBlocks, "a range skips the first name of a block of the index")           \
   X(EtcdKeysStay, "keys outlive their lease")                                                   \
   X(EtcdComparesLate, "a transaction has written before it compares")                           \

@@ -411,7 +411,8 @@ bool Leader::check_quorum(int64_t timeout_ms, int64_t now_ms) {
     return now_ms - learner.last_contact_ms <= timeout_ms ||
            !parts_.peers.at(learner.server).detects_failures();
   };
-  if (!established() || quorum(true, is_heard)) had_quorum_ms_ = now_ms;
+  const bool needs_quorum = MUTANT(DeafNewLeaderStays) ? established() : phase_ > Phase::kGathering;
+  if (!needs_quorum || quorum(true, is_heard)) had_quorum_ms_ = now_ms;
   if (now_ms - had_quorum_ms_ <= timeout_ms || !failed_.empty() || MUTANT(DeafLeaderStays)) {
     return false;
   }

@@ -282,6 +282,7 @@ class Zab {
   uint64_t searches_ = 0;
   std::string last_change_;
   int64_t old_leader_gone_ms_ = 0;
+  int64_t relinked_ms_ = 0;      // A link that was closed for its backlog is back by this time.
   bool status_changed_ = false;  // The peers must be sent a notification.
   Epoch told_epoch_;             // The last notification to all peers had this current epoch.
   bool stopping_ = false;

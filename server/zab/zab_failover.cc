@@ -208,7 +208,8 @@ bool Zab::may_stop() const {
   const bool could_go_on = others_are_quorum([](const Peer& peer) {
     return peer.notification.eligible() || peer.notification.role() != peer::Notification::LOOKING;
   });
-  if (!could_go_on || !membership_.counts(config_.self, config_.instance)) return true;
+  if (!membership_.counts(config_.self, config_.instance)) return true;
+  if (!could_go_on) return now_.monotonic_ms() >= relinked_ms_;
   return follower_ && follower_->up_to_date() && others_are_quorum([&](const Peer& peer) {
            // Earlier versions do not report when they have synchronised.
            return peer.notification.role() != peer::Notification::LOOKING &&

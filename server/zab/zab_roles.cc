@@ -14,6 +14,7 @@ constexpr int kRoleChangesMax = 8;
 // most of the time for which the voters prefer it.
 constexpr int64_t kBacklogMs = 100;
 constexpr int64_t kSuccessorBacklogMs = limits::kElectionPatienceMs - kBacklogMs;
+constexpr int64_t kRelinkMs = 2'000;
 }  // namespace
 
 Parts Zab::parts() { return {config_, membership_, journal_, history_, peers_, output_, stats_}; }
@@ -176,6 +177,9 @@ void Zab::limit_backlogs() {
   if (follower_) output_.peer_deadlines.push_back({follower_->link(), kBacklogMs});
   if (!leader_) return;
   for (const auto& [server, learner] : leader_->learners()) {
+    if (learner.votes && learner.acked < committed_ && !MUTANT(StopAbandonsLaggard)) {
+      relinked_ms_ = now_.monotonic_ms() + kRelinkMs;
+    }
     if (learner.snapshotting) {
       output_.peers_closed.push_back(
           {learner.link, "this server has stopped leading during a snapshot"});

@@ -47,6 +47,7 @@ std::vector<Failovers::Scenario> Failovers::scenarios() {
       {"lag-move", &Failovers::move_beside_lag},
       {"full-buffers", &Failovers::depose_beside_full_buffers},
       {"backlog-stop", &Failovers::stop_with_backlog},
+      {"lag-stop", &Failovers::stop_beside_lag},
       {"distant-stop", &Failovers::stop_across_cells},
       {"slowing-links", &Failovers::slow_down_links},
       {"one-disk-stall", &Failovers::stall_one_disk, 15},

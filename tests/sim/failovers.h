@@ -70,6 +70,7 @@ class Failovers {
   void move_beside_lag();
   void depose_beside_full_buffers();
   void stop_with_backlog();
+  void stop_beside_lag();
   void stop_across_cells();
   void slow_down_links();
   void stall_one_disk();

@@ -87,7 +87,7 @@ void Failovers::freeze_beside_stuck_member() {
     if (freezes) far->pause();
     far->disk_speed().frozen_until_us = world().now_us() + 6 * kSecond;
   }
-  expect(await(kSecond + kFailoverUs, [&] { return followers_.back()->replica()->serving(); }),
+  expect(await(2 * kSecond, [&] { return followers_.back()->replica()->serving(); }),
          "a stuck member delays the election of the others");
 }
 
@@ -137,6 +137,16 @@ void Failovers::stop_with_backlog() {
   pass(mischief_.random().between(1, 1'000) * kMillisecond);
   leader_->stop([] {});
   expect_writes(2 * kSecond, kSecond, "the leader was stopped with a backlog");
+  await(kSettledUs, [&] { return !leader_->is_running(); });
+}
+
+// The stopping leader completes the quorum of its successor while the lagging members catch up.
+void Failovers::stop_beside_lag() {
+  if (!is_quorum_without(*leader_) || !make_minority_lag()) return;
+  pass(kSecond);
+  leader_->stop([] {});
+  expect_writes(3 * kSecond, kFailoverUs, "the leader was stopped beside a lagging member");
+  mischief_.network().heal_all();
   await(kSettledUs, [&] { return !leader_->is_running(); });
 }
 

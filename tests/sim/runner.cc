@@ -288,6 +288,8 @@ const std::vector<Aim> kAims = {
     {Mutant::kStalledMemberStays, {"failovers"}, 3, "", "one-disk-stall"},
     {Mutant::kStallHoldsClients, {"failovers"}, 3, "", "one-disk-stall"},
     {Mutant::kStalledMemberHolds, {"failovers"}, 3, "", "one-disk-stall"},
+    {Mutant::kDeafNewLeaderStays, {"failovers", "distances"}, 3, "", "bad-minority"},
+    {Mutant::kStopAbandonsLaggard, {"failovers"}, 3, "", "lag-stop"},
     {Mutant::kEtcdExpiringRenewed, {"disk-stalls", "slow-disks", "client-cuts"}, 3},
     {Mutant::kCopyKeepsVote, {"copies"}, 3},
     {Mutant::kCopyForgotten, {"copies"}, 3},

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <map>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "server/monitor/administration.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
+#include "server/system/logging.h"
 #include "tests/unit/loop/surroundings.h"
 #include "tests/unit/proto/replies.h"
 
@@ -123,6 +125,22 @@ class EventLoopTest : public ::testing::Test {
   EventLoop loop_;
   uint64_t last_connection_ = 0;
 };
+
+TEST_F(EventLoopTest, ARefusedPeerMessageIsLoggedWithItsKindAndPhase) {
+  const LinkId link(1);
+  static_cast<PeerChannels&>(loop_.peer_channels()).connected(link);
+  replica_.peer_connected(link, ServerId(2), {2}, clock_.now());
+  peer::Message message;
+  message.mutable_follower_info()->set_accepted_epoch(kEpochMax);
+  std::stringstream logged;
+  system::start_logging(system::LogLevel::kWarn, &logged);
+  EXPECT_FALSE(loop_.peer_frame(link, message.SerializeAsString()));
+  EXPECT_FALSE(loop_.peer_frame(link, "\xff"));
+  system::start_logging(system::LogLevel::kError);
+  EXPECT_THAT(logged.str(),
+              HasSubstr(R"(kind=FollowerInfo phase="leading, awaiting FollowerInfo")"));
+  EXPECT_THAT(logged.str(), HasSubstr("kind=unknown"));
+}
 
 TEST_F(EventLoopTest, ATurnHandsItsRecordsToTheLogAtOnce) {
   const ConnectionId client = connect();

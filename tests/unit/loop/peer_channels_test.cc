@@ -22,7 +22,7 @@ struct ChannelEnd final : PeerNet {
   }
   void send(LinkId, std::string_view message) override { frames.emplace_back(message); }
   void close(LinkId, std::string_view) override { is_closed = true; }
-  [[nodiscard]] size_t queued_bytes(LinkId) const override { return 0; }
+  [[nodiscard]] size_t queued_bytes(LinkId) const override { return unsent_bytes; }
 
   PeerChannels::Received take(const std::string& frame) {
     peer::Message message;
@@ -39,6 +39,7 @@ struct ChannelEnd final : PeerNet {
   PeerChannels channels;
   std::vector<std::string> frames;
   std::vector<std::string> received;
+  size_t unsent_bytes = 0;
   bool is_closed = false;
 };
 
@@ -100,6 +101,41 @@ TEST_F(Channels, MessagesOfAnySizeArriveWholeAndInOrder) {
   round_trips(20, 1'000);
   EXPECT_TRUE(two_.received == sent);
   EXPECT_EQ(one_.channels.queued_bytes(kChannelLink), 0U);
+}
+
+TEST_F(Channels, APingMayOvertakeTheGreeting) {
+  one_.take(notification(1));
+  one_.channels.tick();
+  ASSERT_EQ(one_.frames.size(), 1U);
+  EXPECT_EQ(two_.take(one_.frames[0]), PeerChannels::Received::kNothing);
+}
+
+TEST_F(Channels, AFastPhaseNeitherEnlargesFramesNorFloodsAFullSocket) {
+  introduce();
+  one_.channels.send(kChannelLink, proposal(8'000'000));
+  round_trips(10, 1'000);
+  one_.unsent_bytes = PeerChannels::kWindowMinBytes;
+  one_.channels.send(kChannelLink, proposal(1'000'000));
+  EXPECT_EQ(one_.frames.size(), 4U);
+  for (const std::string& frame : one_.frames) EXPECT_LT(frame.size(), 33U * 1024);
+  round_trips(10, 1'000);
+  EXPECT_EQ(two_.received.size(), 2U);
+}
+
+TEST_F(Channels, ADeadlineClosesOnlyALinkThatStillHasItsBacklog) {
+  introduce();
+  one_.channels.send(kChannelLink, proposal(1'000'000));
+  one_.channels.set_deadline(kChannelLink, 100);
+  round_trips(10, 1'000);
+  one_.channels.send(kChannelLink, proposal(1'000'000));
+  now_us_ += 200'000;
+  one_.channels.tick();
+  EXPECT_FALSE(one_.is_closed);
+
+  one_.channels.set_deadline(kChannelLink, 100);
+  now_us_ += 200'000;
+  one_.channels.tick();
+  EXPECT_TRUE(one_.is_closed);
 }
 
 TEST_F(Channels, AnEarlierVersionGetsNothingThatItDoesNotKnow) {
