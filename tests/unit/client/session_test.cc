@@ -79,6 +79,19 @@ TEST_F(SessionTest, AServerThatAnswersOnlyPingsIsLeft) {
   EXPECT_FALSE(is_open_);
 }
 
+TEST_F(SessionTest, ALaggingServerIsLeftBeforeTheSessionIsInDoubt) {
+  make(2);
+  connect();
+  for (int i = 0; i < 30 && is_open_; ++i) {
+    for (const Asked& one : asked()) {
+      if (one.xid == kXidPing) reply(kXidPing, 5);
+    }
+    pass(kTimeoutMs / 30);
+  }
+  EXPECT_FALSE(is_open_);
+  EXPECT_GT(session_->proven_until_ms() - now_ms_, kTimeoutMs / 4);
+}
+
 TEST_F(SessionTest, ASessionIsTakenToTheNextServerWithWhatItHasSeen) {
   make(2);
   connect(7);

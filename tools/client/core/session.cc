@@ -6,6 +6,7 @@
 
 #include "proto/base/check.h"
 #include "proto/frame.h"
+#include "proto/limits.h"
 
 namespace topod::client {
 
@@ -300,6 +301,15 @@ void Session::doubt_session() {
   if (state_ == SessionState::kSuspended) change_state(SessionState::kOverdue);
 }
 
+// A lagging server answers no sync. The session leaves it while another can still confirm it in
+// time.
+int64_t Session::answer_max_ms() const {
+  const bool awaits_proof =
+      !sent_.empty() && sent_.front().id == 0 && sent_.front().op == OpCode::kSync;
+  if (!awaits_proof || order_.size() < 2) return silence_max_ms();
+  return std::min(std::max(ask_after_ms(), limits::kFailoverHoldMs), silence_max_ms());
+}
+
 void Session::keep_connection() {
   switch (phase_) {
     case Phase::kOver: return;
@@ -318,7 +328,7 @@ void Session::keep_connection() {
     case Phase::kLive:
       if (now_ms_ >= heard_ms_ + silence_max_ms()) {
         lose_connection("nothing was heard from the server");
-      } else if (awaits_answer() && now_ms_ >= progress_ms_ + silence_max_ms()) {
+      } else if (awaits_answer() && now_ms_ >= progress_ms_ + answer_max_ms()) {
         // It answers pings and nothing else.
         lose_connection("a request was not answered");
       } else {
@@ -355,7 +365,7 @@ int64_t Session::wake_ms() const {
     case Phase::kHandshaking: by(opening_since_ms_ + patience_ms()); break;
     case Phase::kLive:
       by(heard_ms_ + silence_max_ms());
-      if (awaits_answer()) by(progress_ms_ + silence_max_ms());
+      if (awaits_answer()) by(progress_ms_ + answer_max_ms());
       if (!is_pinged_) by(heard_ms_ + ask_after_ms());
       if (is_let_in_ && !is_proving_ && !close_by_ms_) by(next_proof_ms());
   }

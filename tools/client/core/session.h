@@ -190,6 +190,7 @@ class Session {
   [[nodiscard]] int64_t retry_delay_ms();
   [[nodiscard]] int64_t jitter(int64_t bound_ms);
   [[nodiscard]] int64_t silence_max_ms() const { return int64_t{timeout_ms_} * 2 / 3; }
+  [[nodiscard]] int64_t answer_max_ms() const;
   [[nodiscard]] int64_t patience_ms() const;
   // After this long without, a sign of life and a proof of the session are asked for.
   [[nodiscard]] int64_t ask_after_ms() const { return timeout_ms_ / 3; }
