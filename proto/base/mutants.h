@@ -137,6 +137,8 @@ namespace topod {
   X(StalledMemberHolds, "a stalled member holds new clients while their sessions run out")      \
   X(DeafNewLeaderStays, "a leader that turns deaf before it is established does not step down") \
   X(StopAbandonsLaggard, "a stopping leader exits while the link to a lagging voter is made anew") \
+  X(StalledMemberVotes, "a member votes though its stalled disk keeps it from following")       \
+  X(EvictionOutlivesWin, "an evicted leader is passed over after its successor has failed")     \
   X(EtcdKeyLostBetweenBlocks, "a range skips the first name of a block of the index")           \
   X(EtcdKeysStay, "keys outlive their lease")                                                   \
   X(EtcdComparesLate, "a transaction has written before it compares")                           \

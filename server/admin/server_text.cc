@@ -221,6 +221,9 @@ std::string status_text(const Stats& stats) {
   const std::string refused = last_refusal.empty() ? "" : "Last refused: " + last_refusal + "\n";
   std::string text =
       stats.awaits_data ? "No data: beginsEmpty=false, so it waits for a member with data\n" : "";
+  if (stats.pending_flush_ms > limits::kMemberLagMs && stats.disk_space != zab::DiskSpace::kNone) {
+    text += fmt::format("Stalled WAL: {} ms without an fsync\n", stats.pending_flush_ms);
+  }
   if (stats.role == Role::kStandalone) return text + refused;
   for (const loop::PeerStats& peer : stats.peers) {
     const std::string& details =

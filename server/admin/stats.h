@@ -106,6 +106,7 @@ struct Stats {
   uint64_t pending_syncs = 0;
   zab::ElectionStats elections;
   std::optional<int64_t> outage_since_ms;  // monotonic: nothing could be committed since then
+  int64_t pending_flush_ms = 0;            // The WAL has waited so long for its current fsync.
   zab::BroadcastStats broadcast;
   replica::ApplyStats applying;
   std::optional<LeaderStats> leading;  // of a member that leads, or is about to

@@ -30,9 +30,12 @@ void EnsembleLog::log_failover(int64_t now_ms) {
   const int64_t leader = last_leader_ ? int64_t{last_leader_->value()} : -1;
   if (std::exchange(logged_suspicions_, stats.suspicions) != stats.suspicions) {
     const int64_t silent_from_ms = zab.outage_since_ms().value_or(stats.outages.last_began_ms);
+    // A member that is still synchronizing has not served under the leader that it suspects.
+    const bool still_suspects = zab.following() != nullptr && zab.suspects_since_ms();
+    const int64_t silent = still_suspects ? zab.following()->leader().value() : leader;
     system::log(system::Event::kLeaderSuspected, system::LogLevel::kInfo, "ensemble",
                 "the leader is silent: it is replaced if a quorum agrees",
-                {{"leader", leader}, {"sinceMs", now_ms - silent_from_ms}}, {{"member", leader}});
+                {{"leader", silent}, {"sinceMs", now_ms - silent_from_ms}}, {{"member", silent}});
   }
   if (std::exchange(logged_evictions_, stats.evictions) != stats.evictions) {
     system::log_info("ensemble",

@@ -150,6 +150,7 @@ admin::Stats Administration::stats() const {
       .pending_syncs = replica_.pending_syncs(),
       .elections = zab.elections(),
       .outage_since_ms = zab.outage_since_ms(),
+      .pending_flush_ms = zab.flushes().waited_ms(),
       .broadcast = zab.broadcast(),
       .applying = replica_.stats(),
       .leading = leader_stats(zab, now),

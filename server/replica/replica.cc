@@ -246,7 +246,7 @@ void Replica::follow_leader() {
   if (searches_ != zab_.searches()) {
     searches_ = zab_.searches();
     // The clients of a server with a stalled disk have been held already.
-    const int64_t held_ms = MUTANT(StallHoldsClients) ? 0 : zab_.slow_flush_ms();
+    const int64_t held_ms = MUTANT(StallHoldsClients) ? 0 : zab_.flushes().slow_ms();
     if (serving()) leaderless_ms_ = suspected_ms_.value_or(now_.monotonic_ms() - held_ms);
     clients_.leader_lost();
     tracker_.stop();
@@ -547,7 +547,7 @@ void Replica::tick(Moment now) {
       now);
   // Sessions age while only this server cannot serve, so their clients must try another at once.
   const zab::Follower* const follower = zab_.following();
-  const bool is_left_behind = zab_.slow_flush_ms() > zab::FlushStallDetector::kStalledMs ||
+  const bool is_left_behind = zab_.flushes().slow_ms() > zab::FlushStallDetector::kStalledMs ||
                               (follower != nullptr && !follower->up_to_date() &&
                                now.monotonic_ms() - follower->began_ms() > hold_ms);
   clients_.tick(now, zab_.contact_us(), leaderless_since_ms(),

@@ -223,6 +223,7 @@ void Follower::check_state() {
 
 void Follower::heartbeat(const peer::Heartbeat& message) {
   echo_token_ = message.token();
+  lag_ms_ = message.lag_ms();
   is_reply_due_ = true;
   contact_us_ = std::max(contact_us_, message.echo_us());
 }

@@ -39,6 +39,8 @@ class Follower {
   [[nodiscard]] LinkId link() const { return link_; }
   [[nodiscard]] const std::string& failed() const { return failed_; }
   [[nodiscard]] int64_t began_ms() const { return began_ms_; }
+  // Returns this server's lag, as the leader's last heartbeat has reported it.
+  [[nodiscard]] int64_t lag_ms() const { return lag_ms_; }
   [[nodiscard]] const char* phase_name() const;
   // The leader has sent UP_TO_DATE: what it commits may be served.
   [[nodiscard]] bool up_to_date() const { return phase_ == Phase::kUpToDate; }
@@ -123,6 +125,7 @@ class Follower {
   int64_t began_ms_;
   int64_t last_contact_ms_;
   int64_t contact_us_ = 0;
+  int64_t lag_ms_ = 0;
   int64_t echo_token_ = 0;  // of the last heartbeat
   bool is_reply_due_ = false;
 };

@@ -350,6 +350,7 @@ void Leader::heartbeat(Moment now) {
     }
     peer::Heartbeat& heartbeat = *send_to(learner.link).mutable_heartbeat();
     heartbeat.set_token(token_);
+    heartbeat.set_lag_ms(learner.lag_ms(parts_.commit_times, now.monotonic_ms()));
     heartbeat.set_echo_us(learner.echo_us);
   }
 }

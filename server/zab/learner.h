@@ -1,6 +1,7 @@
 // A follower or observer as its leader sees it. Plain data of `Leader`. Times are monotonic.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -10,6 +11,7 @@
 #include "proto/limits.h"
 #include "proto/peer.pb.h"
 #include "server/zab/history.h"
+#include "server/zab/zxid_times.h"
 
 namespace topod::zab {
 
@@ -86,6 +88,12 @@ struct Learner {
   bool is_in_sync = false;
   Zxid expected;  // at the next check
   int64_t checked_ms = 0;
+
+  // Returns the age of the oldest committed entry that the learner lacks, or 0.
+  [[nodiscard]] int64_t lag_ms(const ZxidTimes& commit_times, int64_t now_ms) const {
+    const auto* const oldest = commit_times.find_above(std::max(acked, joined_with));
+    return oldest == nullptr ? 0 : now_ms - oldest->at_ms;
+  }
 
   // Synchronisation may take long as long as it makes progress. True: it takes a snapshot, which
   // has a time limit of its own, and then reads what it was sent, the longer the more there is.

@@ -8,6 +8,7 @@
 #include "server/zab/membership.h"
 #include "server/zab/output.h"
 #include "server/zab/peers.h"
+#include "server/zab/zxid_times.h"
 
 namespace topod::zab {
 
@@ -19,6 +20,7 @@ struct Parts {
   const Peers& peers;
   Output& output;
   BroadcastStats& stats;
+  const ZxidTimes& commit_times;
 };
 
 }  // namespace topod::zab

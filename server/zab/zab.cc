@@ -87,9 +87,7 @@ void Zab::note_committed() {
 }
 
 int64_t Zab::lag_ms(const Learner& learner) const {
-  const Zxid held = std::max(learner.acked, learner.joined_with);
-  const auto* const oldest = commit_times_.find(Zxid(held.value() + 1));
-  return oldest == nullptr ? 0 : now_.monotonic_ms() - oldest->at_ms;
+  return learner.lag_ms(commit_times_, now_.monotonic_ms());
 }
 
 const Proposal* Zab::next_committed() const {

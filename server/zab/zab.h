@@ -166,8 +166,8 @@ class Zab {
   [[nodiscard]] std::optional<int64_t> outage_since_ms() const {
     return outages_.outage_since_ms();
   }
-  // Returns for how long the fsync in progress has counted as slow, or 0.
-  [[nodiscard]] int64_t slow_flush_ms() const { return flushes_.slow_ms(); }
+  // Returns the detector that times this server's pending fsync.
+  [[nodiscard]] const FlushStallDetector& flushes() const { return flushes_; }
   // Returns true if this server leads, and a quorum is not silent.
   [[nodiscard]] bool hears_quorum() const;
   // Returns true if a stopping server may exit: the others have a leader and a quorum without it,

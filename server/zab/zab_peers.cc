@@ -183,7 +183,9 @@ void Zab::notify(LinkId link) {
   notification.set_revision(kPeerRevision);
   notification.set_role(told_as(role_));
   notification.set_round(election_.round());
-  if (const auto vote = election_.vote()) notification.set_vote(vote->value());
+  // A candidate would wait in vain for a voter whose disk cannot take its promise.
+  const bool abstains = flushes_.is_stalled() && !MUTANT(StalledMemberVotes);
+  if (const auto vote = election_.vote(); vote && !abstains) notification.set_vote(vote->value());
   notification.set_current_epoch(journal_.promises().current_epoch.value());
   notification.set_last_zxid(history_.last_zxid().value());
   notification.set_eligible(is_eligible());

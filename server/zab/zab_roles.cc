@@ -17,7 +17,9 @@ constexpr int64_t kSuccessorBacklogMs = limits::kElectionPatienceMs - kBacklogMs
 constexpr int64_t kRelinkMs = 2'000;
 }  // namespace
 
-Parts Zab::parts() { return {config_, membership_, journal_, history_, peers_, output_, stats_}; }
+Parts Zab::parts() {
+  return {config_, membership_, journal_, history_, peers_, output_, stats_, commit_times_};
+}
 
 std::optional<ServerId> Zab::leader() const {
   if (leader_ && leader_->established()) return config_.self;
@@ -213,6 +215,8 @@ void Zab::look(std::string why, std::optional<ServerId> successor) {
 }
 
 void Zab::begin_leading() {
+  // If this attempt fails, the evicted leader is the better choice again.
+  if (!MUTANT(EvictionOutlivesWin)) detector_.forget_silent_leader();
   successor_.reset();
   election_.stop();
   role_ = Role::kLeading;

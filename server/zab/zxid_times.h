@@ -29,6 +29,11 @@ class ZxidTimes {
     const auto found = std::ranges::lower_bound(samples_, zxid, {}, &Sample::zxid);
     return found == samples_.end() ? nullptr : &*found;
   }
+  // Returns the first sample that has exceeded this zxid, or null.
+  [[nodiscard]] const Sample* find_above(Zxid zxid) const {
+    const auto found = std::ranges::upper_bound(samples_, zxid, {}, &Sample::zxid);
+    return found == samples_.end() ? nullptr : &*found;
+  }
   // The first sample is never thinned out.
   [[nodiscard]] const Sample& front() const { return samples_.front(); }
   [[nodiscard]] size_t size() const { return samples_.size(); }

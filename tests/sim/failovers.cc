@@ -51,6 +51,9 @@ std::vector<Failovers::Scenario> Failovers::scenarios() {
       {"distant-stop", &Failovers::stop_across_cells},
       {"slowing-links", &Failovers::slow_down_links},
       {"one-disk-stall", &Failovers::stall_one_disk, 15},
+      {"stalled-voter", &Failovers::elect_beside_stalled_voter, 15},
+      {"busy-greeting", &Failovers::pause_in_greeting},
+      {"re-election", &Failovers::elect_twice},
       {"bad-minority", &Failovers::degrade_minority, 15},
   };
 }

@@ -54,6 +54,8 @@ class Failovers {
   void stall_disks();
   void damage_frame();
   void lengthen_route();
+  void pause_in_greeting();
+  void elect_twice();
   void depose_leader();
   void depose_old_leader();
   void freeze_client();
@@ -74,6 +76,7 @@ class Failovers {
   void stop_across_cells();
   void slow_down_links();
   void stall_one_disk();
+  void elect_beside_stalled_voter();
   void degrade_minority();
   void degrade(Member& member, int64_t for_us);
   // Chooses a client of the leader as the writer, and one of this member as the probe. Returns

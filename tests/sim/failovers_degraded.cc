@@ -98,6 +98,30 @@ void Failovers::lengthen_route() {
          "the round trip does not follow a longer route");
 }
 
+// A busy member finds the end of a handshake, the peer's greeting and its own tick in one turn.
+void Failovers::pause_in_greeting() {
+  for (int round = 0; round < 10; ++round) {
+    mischief_.network().reset_all(followers_[0]->place(), followers_[1]->place());
+    pass(mischief_.random().between(100, 500));
+    Member* const busy = followers_[mischief_.random().index(2)];
+    busy->pause();
+    pass(150 * kMillisecond);
+    busy->resume();
+    pass(1'500 * kMillisecond);
+  }
+  expect_no_change("two followers made their link anew");
+}
+
+// A server wins two elections before it hears the member that has followed it after each.
+void Failovers::elect_twice() {
+  healthy_.clear();
+  cut({{followers_[0]->place(), followers_[1]->place()}});
+  for (const Member* const successor : {followers_[1], leader_, followers_[1]}) {
+    leader_->move_leader(successor->id());
+    pass(kSecond);
+  }
+}
+
 // Lost quorums double the timeout of the leader alone. It is then cut off with one follower, and
 // the oracle of every world watches the sessions of that follower.
 void Failovers::depose_leader() {

@@ -100,6 +100,8 @@ void Failovers::move_beside_lag() {
     return zab_of(leader_).lag_ms(zab_of(leader_).leading()->learners().at(member->id()));
   };
   expect(lag_of(lagging_[0]) > 2'500 && lag_of(followers_.back()) < 500, "the lag is wrong");
+  expect(zab_of(lagging_[0]).following()->lag_ms() > limits::kMemberLagMs,
+         "a member is not told its lag");
   // An accepted move to the lagging member would block the second move.
   leader_->move_leader(lagging_[0]->id());
   leader_->move_leader(followers_.back()->id());
@@ -198,6 +200,24 @@ void Failovers::stall_one_disk() {
   expect(await(3 * kSecond, [&] { return client->stream() != stream; }),
          "a member with a stalled disk keeps its clients");
   expect_writes(kSecond, kFailoverUs, "the disk of one member has stalled");
+}
+
+// The vote of the stalled member arrives long before the distant leader, which has the longest log,
+// can join a round of the election.
+void Failovers::elect_beside_stalled_voter() {
+  if (!is_quorum_without(*followers_[0]) || !take_writer_and_probe(*followers_[1])) return;
+  healthy_.clear();
+  for (const Member* const follower : followers_) {
+    mischief_.network().set_round_trip(leader_->place(), follower->place(), kFarRoundTripUs);
+  }
+  followers_[0]->disk_speed().frozen_until_us = world().now_us() + 10 * kSecond;
+  expect_writes(3 * kSecond, kFailoverUs, "the disk of one member has stalled");
+  leader_->pause();
+  writer_->write_burst(1, 100);
+  pass(mischief_.random().between(500, 900) * kMillisecond);
+  leader_->resume();
+  expect(await(4 * kSecond, [&] { return has_new_leader() || zab_of(followers_[1]).leader(); }),
+         "a stalled voter keeps the others from electing a leader");
 }
 
 // Lasting faults hit a minority at any moment of an election. The rule of liveness.h is the judge.

@@ -195,6 +195,7 @@ void Member::resume() {
   is_paused_ = false;
   if (process_ == nullptr) return;
   process_->turn_is_due = false;
+  if (std::exchange(process_->is_tick_overdue, false)) deliver([this] { tick(); });
   schedule_turn();
 }
 
@@ -422,17 +423,18 @@ void Member::schedule_tick() {
   world_.after(kTickUs, [this, life = life_] {
     if (life != life_ || process_ == nullptr) return;
     // A loop that stands still ticks once when it goes on.
-    if (!is_paused_) {
-      deliver([this] {
-        process_->event_loop.tick();
-        process_->sockets.tick();
-        note_listed();
-        if (process_->departed != departed_servers()) process_->followed = 0;
-        process_->links.tick();
-      });
-    }
+    process_->is_tick_overdue = is_paused_;
+    if (!is_paused_) deliver([this] { tick(); });
     schedule_tick();
   });
+}
+
+void Member::tick() {
+  process_->event_loop.tick();
+  process_->sockets.tick();
+  note_listed();
+  if (process_->departed != departed_servers()) process_->followed = 0;
+  process_->links.tick();
 }
 
 // As server/app/server.cc does it.

@@ -192,6 +192,7 @@ class Member final : public StreamHandler, private system::Clock, private system
   void schedule_turn();
   void turn();
   void schedule_tick();
+  void tick();
   void exit_if_stopped();
   void note_listed();
   [[nodiscard]] std::set<ServerId> departed_servers() const;

@@ -101,6 +101,7 @@ struct Member::Process {
   std::vector<std::function<void()>> inbox;
   std::function<void()> stopped;  // It is set while the process shuts down.
   int64_t stop_deadline_us = 0;
+  bool is_tick_overdue = false;
   bool turn_is_due = false;
   bool awaits_listed = true;  // servers of the edited file may not have joined yet
   // By frames of this turn, of which its first half could not know yet.

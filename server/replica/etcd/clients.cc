@@ -359,7 +359,8 @@ void EtcdClients::tick(Moment now, std::optional<int64_t> leaderless_ms) {
   reads_.tick();
   ask_for_deletions();
   const int64_t now_ms = now.monotonic_ms();
-  heartbeats_.tick(has_quorum(), now_ms);
+  const zab::Follower* const follower = parts_.zab.following();
+  heartbeats_.tick(has_quorum(), follower != nullptr ? follower->lag_ms() : 0, now_ms);
   writes_.set_hold_over(leaderless_ms && now_ms - *leaderless_ms > parts_.config.failover_hold_ms);
   if (!writes_.is_hold_over()) return;
   // Clients come back with their watches at once, and perhaps to this server again.

@@ -14,6 +14,8 @@ namespace {
 constexpr int64_t kProxyHeartbeatMs = 475;
 // A proxy that searches for a quorum counts its member as gone after 400 ms of silence.
 constexpr int64_t kProxyOutageHeartbeatMs = 175;
+// A move disconnects a proxy's etcd clients, so a brief lag must not cause one.
+constexpr int64_t kProxyLagMs = 2 * limits::kMemberLagMs;
 }  // namespace
 
 bool ProxyHeartbeats::add(const EtcdStream& stream, int64_t now_ms) {
@@ -32,7 +34,7 @@ void ProxyHeartbeats::applied(const state::Effects& effects) {
   }
 }
 
-void ProxyHeartbeats::tick(bool has_quorum, int64_t now_ms) {
+void ProxyHeartbeats::tick(bool has_quorum, int64_t lag_ms, int64_t now_ms) {
   if (subscribers_.empty()) return;
   etcd::MemberListResponse deployment;
   add_deployment(state_, deployment);
@@ -40,6 +42,7 @@ void ProxyHeartbeats::tick(bool has_quorum, int64_t now_ms) {
   etcd::ProxyHeartbeat heartbeat;
   heartbeat.set_status(has_quorum ? etcd::ProxyHeartbeat::SERVING
                                   : etcd::ProxyHeartbeat::NOT_SERVING);
+  heartbeat.set_lags(lag_ms > kProxyLagMs);
   heartbeat.set_view(XXH3_64bits_withSeed(view.data(), view.size(), cell_changes_));
   const std::string message = heartbeat.SerializeAsString();
   // A proxy that has heard of an outage hears of its end at once.

@@ -6,6 +6,7 @@ import subprocess
 from deploy.test_kubernetes import CELL
 from harness import records
 from harness.awaiting import DEADLINE_S, await_that
+from harness.proxy import Proxy
 from harness.slow_links import SlowLinksEnsemble
 from harness.wire import WireClient
 from topoctl.tool import topoctl_binary
@@ -62,6 +63,15 @@ class Lag(MaintenanceCase):
                          f'not moved: {self.behind}')
         self.assertRegex(as_superuser(self.leader, 'leader', 'move', self.near.number).err,
                          f'{self.behind}, so its clients must use other members')
+
+    def test_a_proxy_takes_its_sessions_to_a_current_member(self):
+        proxy = self.enterContext(Proxy(self.far.address))
+        with WireClient(proxy) as client:
+            self.assertEqual(proxy.member(), self.far.address)
+            last = self.write_backlog()
+            client.sync()
+            self.assertLess(self.far.zxid(), last)
+            self.assertIn('the member is seconds behind its leader', proxy.log_text())
 
     def test_steady_writes_are_no_lag(self):
         writer = self.start_writer(self.leader)

@@ -5,6 +5,7 @@ import unittest
 from harness.ensemble import Ensemble
 from harness.slow_disk import SlowDiskMember
 from harness.wire import WireClient
+from topoctl.tool import run_tool
 
 from .writer import WINDOW, Writer
 
@@ -52,6 +53,20 @@ class SlowDiskTest(unittest.TestCase):
         self.leader.slow_down(0)
         self.ensemble.await_that(lambda: self.leader.mode() == 'follower', 'it follows')
         self.check_all_have(writer)
+
+    def test_a_follower_whose_disk_hangs_leaves_and_the_tools_name_its_disk(self):
+        stalled, other = self.ensemble.others(self.leader)
+        writer = self.start_writer(self.leader)
+        stalled.slow_down(600_000)
+        self.addCleanup(stalled.kill)
+        self.ensemble.await_that(
+            lambda: 'the log does not become durable' in stalled.log_text(), 'it leaves')
+        self.await_writes(writer, 4 * WINDOW)
+        writer.finish()
+        servers = '--servers', self.ensemble.hosts
+        self.assertIn(f'server {stalled.number} has been unable to fsync its WAL',
+                      run_tool(*servers, 'member', 'can-stop', other.number, code=7).out)
+        self.assertIn('disk.slow', run_tool(*servers, 'doctor', '-o', 'json', code=None).out)
 
     def test_a_slow_follower_holds_up_nobody_else(self):
         slow = self.ensemble.others(self.leader)[0]

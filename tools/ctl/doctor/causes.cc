@@ -634,7 +634,7 @@ constexpr std::pair<std::string_view, std::string_view> kImpacts[] = {
     {"leader.changed", "writes pause during each election"},
     {"quorum.thin", "the next voter failure or restart stops all writes"},
     {"cell.at_risk", "an outage of this cell would stop all writes"},
-    {"server.lags", "its reads are stale, and writes stop if a quorum needs this server"},
+    {"server.lags", "its data are stale, and writes stop if a quorum needs this server"},
     {"members.far", "every write through this server takes at least that long"},
     {"requests.slow", "clients may hit their timeouts"},
     {"sessions.left", "the ephemeral znodes and locks of those sessions were released"},

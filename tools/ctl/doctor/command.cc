@@ -95,7 +95,7 @@ std::optional<double> quickest_ms(const Call& call) {
 // How far the members are from each other: what a sync takes longer than a read.
 void measure_agreement(MemberReport& report, const Servers& servers) {
   // A lagging member would open the session only after it has caught up.
-  if (!report.answers() || report.lags()) return;
+  if (!report.answers() || report.lags() || report.stalled_wal_ms) return;
   client::Options options;
   options.servers = report.endpoint();
   options.call_timeout_ms = static_cast<int32_t>(servers.asking.timeout_ms);

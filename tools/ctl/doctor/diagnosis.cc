@@ -116,7 +116,7 @@ class Diagnosis : doctor::Findings {
     std::set<uint32_t> able = who_is_up();
     for (const MemberReport& report : reports_) {
       if (report.id && (has_full_disk(report) || has_lost_data_dir(report) ||
-                        report.number("votes") == 0 || report.lags())) {
+                        report.number("votes") == 0 || report.lags() || report.stalled_wal_ms)) {
         able.erase(*report.id);
       }
     }
@@ -134,6 +134,8 @@ class Diagnosis : doctor::Findings {
 
   void judge_presence() {
     for (const MemberReport& report : reports_) {
+      if (report.stalled_wal_ms)
+        add("disk.slow/now", report, {{"flushMs", *report.stalled_wal_ms}});
       if (report.answers()) continue;
       const char* key = "server.silent";
       if (report.is_foreign) {
@@ -474,6 +476,7 @@ class Diagnosis : doctor::Findings {
     if (open && most && *most > 0 && *open * 10 > *most * 8) {
       add("files.short", report, {{"open", *open}, {"most", *most}});
     }
+    if (report.stalled_wal_ms) return;
     const double flush_ms = metric(report, "avg_fsynctime");
     if (report.flush_ms > kAgreementWarningMs / 2) {
       add("disk.slow/now", report, {{"flushMs", std::round(*report.flush_ms)}});

@@ -68,6 +68,8 @@ void measure_lag(std::vector<MemberReport>& reports, const Asking& asking) {
       // A frozen member is reported as unavailable, not as lagging.
       if (!member.is_timed_out) member.lag_ms = other.number("learner_behind_ms_" + id).value_or(0);
     }
+    if (member.is_waiting && member.lags() && !member.stalled_wal_ms)
+      member.unreachable = "it is still synchronizing with the leader";
     if (member.has_leader() && member.mode != "standalone") {
       watch_catch_up(member, committed, since, asking);
     }
@@ -78,9 +80,10 @@ void measure_lag(std::vector<MemberReport>& reports, const Asking& asking) {
 
 // The hooks in conf/kubernetes look for the word "behind".
 std::string lag_text(const MemberReport& report) {
-  return fmt::format("server {} is {}at least {:.1f} s behind the leader", report.id.value_or(0),
+  return fmt::format("server {} is {}at least {:.1f} s behind {}", report.id.value_or(0),
                      report.is_waiting ? "still synchronizing, and " : "",
-                     static_cast<double>(report.lag_ms) / 1000);
+                     static_cast<double>(report.lag_ms) / 1000,
+                     report.mode == "leader" ? "its followers" : "the leader");
 }
 
 std::string why_unavailable(const std::vector<MemberReport>& reports,
@@ -90,6 +93,10 @@ std::string why_unavailable(const std::vector<MemberReport>& reports,
       reports, [&](const MemberReport& one) { return one.id == member.id && one.answers(); });
   if (report == reports.end()) report = std::ranges::find(reports, member.id, &MemberReport::id);
   if (report == reports.end()) return name + " is unavailable";
+  if (report->stalled_wal_ms) {
+    return fmt::format("{} has been unable to fsync its WAL for {} ms", name,
+                       *report->stalled_wal_ms);
+  }
   if (report->lags()) return lag_text(*report);
   if (!report->answers()) return name + " is unavailable (" + report->unreachable + ")";
   if (!report->has_leader()) return name + " has no leader";

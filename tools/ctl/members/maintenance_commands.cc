@@ -234,6 +234,12 @@ Result<std::vector<MemberReport>> lagging_members(Context& context) {
   auto servers = TRY(find_servers(context));
   servers.asking.timeout_ms = std::min(servers.asking.timeout_ms, kAskLagTimeoutMs);
   auto reports = poll_members(servers, 0, [](const auto&) { return true; });
+  // The link on which a member lags can also delay its answer beyond that short timeout.
+  const auto leader = std::ranges::find(reports, "leader", &MemberReport::mode);
+  for (MemberReport& member : reports) {
+    if (leader == reports.end() || !member.id || !member.is_timed_out) continue;
+    member.lag_ms = leader->number(fmt::format("learner_behind_ms_{}", *member.id)).value_or(0);
+  }
   std::erase_if(reports, [](const MemberReport& one) { return !one.lags(); });
   return reports;
 }

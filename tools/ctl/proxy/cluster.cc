@@ -53,6 +53,11 @@ void Cluster::search() {
 }
 
 void Cluster::try_all() {
+  probe_all();
+  timer_.start(2 * retry_pause(search_began_), [this] { try_all(); });
+}
+
+void Cluster::probe_all() {
   std::vector<client::Address> all = route_.seeds;
   for (const client::Address& member : route_.members) {
     if (std::ranges::find(all, member) == all.end()) all.push_back(member);
@@ -60,7 +65,6 @@ void Cluster::try_all() {
   // This spreads proxies over members that are equally near.
   std::ranges::shuffle(all, random_);
   for (const client::Address& address : all) resolve(address);
-  timer_.start(2 * retry_pause(search_began_), [this] { try_all(); });
 }
 
 // The last known endpoints are tried at once, because DNS may be slow or down.
@@ -126,6 +130,11 @@ void Cluster::answered(const tcp::endpoint& endpoint, bool has_quorum,
     if (is_current && heard_ - healthy_ > kNoQuorum && !std::exchange(lacks_quorum_, true)) {
       handlers_.changed();
     }
+  } else if (is_healthy_ && !is_current) {
+    if (probes_.at(endpoint)->lags().value_or(true)) return;
+    complain(member_.text(), "the member is seconds behind its leader");
+    is_healthy_ = false;
+    choose(endpoint, view);
   } else if (is_current || Clock::now() - heard_ > kSilence) {
     choose(endpoint, view);
   } else if (!successor_) {
@@ -136,8 +145,14 @@ void Cluster::answered(const tcp::endpoint& endpoint, bool has_quorum,
 
 void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& view) {
   stop_searching();
-  std::erase_if(probes_, [&](const auto& other) { return other.first != endpoint; });
   const Probe& probe = *probes_.at(endpoint);
+  // A lagging member still keeps sessions and leases alive, so it serves until a better one
+  // answers.
+  if (probe.lags().value_or(false)) {
+    probe_all();
+  } else {
+    std::erase_if(probes_, [&](const auto& other) { return other.first != endpoint; });
+  }
   healthy_ = heard_ = Clock::now();
   // One slow answer must not delay the next search for long.
   const auto round_trip = std::min<Clock::duration>(probe.round_trip(), kSilence);
@@ -174,7 +189,8 @@ void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& v
 }
 
 void Cluster::failed(const tcp::endpoint& endpoint, const std::string& why) {
-  complain(probes_.at(endpoint)->target().text(), why);
+  if (!is_healthy_ || endpoint == member_.endpoint)
+    complain(probes_.at(endpoint)->target().text(), why);
   probes_.erase(endpoint);
   if (successor_ == endpoint) {
     successor_.reset();

@@ -55,6 +55,7 @@ class Cluster {
 
   void search();
   void try_all();
+  void probe_all();
   void resolve(const client::Address& address);
   void try_endpoints(const client::Address& address);
   [[nodiscard]] std::string objection_to(const View& view, bool is_seed) const;

@@ -141,6 +141,7 @@ void Probe::heartbeat_received(const std::string& message) {
   if (!heartbeat.ParseFromString(message)) return fail("the member's heartbeat cannot be decoded");
   expect_answer();
   round_trip_ = {};
+  lags_ = heartbeat.lags();
   if (std::exchange(view_hash_, heartbeat.view()) != heartbeat.view()) {
     refresh_view(kViewInterval);
   }

@@ -81,6 +81,8 @@ class Probe {
   [[nodiscard]] const Target& target() const { return target_; }
   // The duration of the last health check. It is zero after a heartbeat, which needs no request.
   [[nodiscard]] Clock::duration round_trip() const { return round_trip_; }
+  // Returns whether the member is far behind its leader. Only a heartbeat tells that.
+  [[nodiscard]] std::optional<bool> lags() const { return lags_; }
   // Reads the view again at the first good answer after the last reading has this age.
   void refresh_view(Clock::duration age) { view_due_ = std::min(view_due_, view_read_ + age); }
 
@@ -113,6 +115,7 @@ class Probe {
   Clock::time_point view_due_;
   Clock::time_point view_read_;
   std::optional<uint64_t> view_hash_;  // of the last heartbeat
+  std::optional<bool> lags_;
   bool offers_heartbeats_ = true;
   Clock::time_point asked_;
   Clock::time_point healthy_ = Clock::now();  // when the member last had a quorum

@@ -117,6 +117,8 @@ void read_status_line(const std::string& line, MemberReport& report) {
     known->lost_ms_ago = leading_number(lost->substr(lost->find(' ') + 1));
   } else if (const auto own = after("Own data: ", line)) {
     report.own_znodes = leading_number(*own);
+  } else if (const auto stalled = after("Stalled WAL: ", line)) {
+    report.stalled_wal_ms = leading_number(*stalled);
   } else if (line.starts_with("Last refused")) {
     report.last_refused = line;
   }
@@ -169,6 +171,8 @@ MemberReport ask(const client::Address& server, const Asking& asking) {
     const std::string line(trimmed(srvr->substr(0, srvr->find('\n'))));
     report.unreachable = line.empty() ? client::why_unanswered({}) : line;
     if (report.is_waiting) report.unreachable = "it is running but has no leader";
+    if (report.stalled_wal_ms)
+      report.unreachable = "it is running, but writes to its WAL have stalled";
     if (report.awaits_data) {
       report.unreachable =
           "it is empty and has beginsEmpty=false, so it waits for a member with data";

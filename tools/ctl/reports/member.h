@@ -80,6 +80,7 @@ struct MemberReport {
   // that the member lacks. Only a leader that answers provides the count.
   int64_t lag_ms = 0;
   std::optional<int64_t> lag_transactions;
+  std::optional<int64_t> stalled_wal_ms;  // The pending fsync has taken this long, over a second.
   std::vector<PeerReport> peers;
   std::string last_refused;    // the line about the last peer that it refused, only for display
   bool is_given_up = false;    // `topoctl member recover` has replaced its ensemble
