@@ -7,6 +7,15 @@
 
 namespace topod::replica {
 
+void SessionActivity::began(Connection& connection) {
+  const bool was_reported = resuming_.erase(connection.id) > 0 || tracker_.is_active();
+  connection.report = {contact_us_, contact_us_};
+  if (was_reported || connection.is_local || MUTANT(LateSessionServed)) return;
+  // A lagging server learns of a new session so late that the leader may have expired it already.
+  if ((contact_us_ - connection.asked_us) / 1000 > connection.timeout_ms)
+    overdue_.insert(connection.id);
+}
+
 void SessionActivity::touch(Connection& connection, Moment now) {
   const int64_t now_ms = now.monotonic_ms();
   if (connection.touched_ms == now_ms) return;

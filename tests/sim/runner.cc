@@ -292,6 +292,7 @@ const std::vector<Aim> kAims = {
     {Mutant::kStopAbandonsLaggard, {"failovers"}, 3, "", "lag-stop"},
     {Mutant::kStalledMemberVotes, {"failovers"}, 3, "", "stalled-voter"},
     {Mutant::kEvictionOutlivesWin, {"failovers", "distances"}, 3, "", "lag-stuck"},
+    {Mutant::kLateSessionServed, {"changes", "slow-applies", "slow-disks"}},
     {Mutant::kEtcdExpiringRenewed, {"disk-stalls", "slow-disks", "client-cuts"}, 3},
     {Mutant::kCopyKeepsVote, {"copies"}, 3},
     {Mutant::kCopyForgotten, {"copies"}, 3},
