@@ -18,10 +18,11 @@ DELAY_S = 0.01
 NARROW_BYTES_PER_S, BACKLOG_WRITES, WRITE_BYTES = 200_000, 24, 1_000_000
 
 
-class Lag(MaintenanceCase):
+class LagCase(MaintenanceCase):
+    config = WITH_SUPERUSER
 
     def setUp(self):
-        self.ensemble = self.enterContext(SlowLinksEnsemble(DELAY_S, config=WITH_SUPERUSER))
+        self.ensemble = self.enterContext(SlowLinksEnsemble(DELAY_S, config=self.config))
         self.ensemble.await_links()
         self.tool('status', '--wait')
         self.leader = self.ensemble.leader()
@@ -35,6 +36,9 @@ class Lag(MaintenanceCase):
             for number in range(BACKLOG_WRITES):
                 client.send(records.create(f'/large{number}', os.urandom(WRITE_BYTES)))
             return max(client.receive_reply().zxid for _ in range(BACKLOG_WRITES))
+
+
+class Lag(LagCase):
 
     def start_on(self, member, command):
         """Starts a command whose topoctl talks to this member."""
@@ -63,15 +67,6 @@ class Lag(MaintenanceCase):
                          f'not moved: {self.behind}')
         self.assertRegex(as_superuser(self.leader, 'leader', 'move', self.near.number).err,
                          f'{self.behind}, so its clients must use other members')
-
-    def test_a_proxy_takes_its_sessions_to_a_current_member(self):
-        proxy = self.enterContext(Proxy(self.far.address))
-        with WireClient(proxy) as client:
-            self.assertEqual(proxy.member(), self.far.address)
-            last = self.write_backlog()
-            client.sync()
-            self.assertLess(self.far.zxid(), last)
-            self.assertIn('the member is seconds behind its leader', proxy.log_text())
 
     def test_steady_writes_are_no_lag(self):
         writer = self.start_writer(self.leader)
@@ -113,3 +108,17 @@ class Lag(MaintenanceCase):
         self.assertGreaterEqual(self.far.zxid(), last)
         self.far.stop()
         self.assertEqual(self.start_on(self.near, command).wait(DEADLINE_S), 0)
+
+
+class LagBehindProxy(LagCase):
+    # The proxy needs gRPC. The links of the first leader still pass through the relays.
+    config = {'featureLevelMax': 6}
+
+    def test_a_proxy_takes_its_sessions_to_a_current_member(self):
+        proxy = self.enterContext(Proxy(self.far.address))
+        with WireClient(proxy) as client:
+            self.assertEqual(proxy.member(), self.far.address)
+            last = self.write_backlog()
+            client.sync()
+            self.assertLess(self.far.zxid(), last)
+            self.assertIn('the member is seconds behind its leader', proxy.log_text())

@@ -31,6 +31,12 @@ class Lagging : public testing::Test {
     lease_ = granted.id();
   }
 
+  // The follower would leave its leader if the third member could report a working disk.
+  void fall_behind() {
+    ensemble_.cut(follower_, follower_ % 3 + 1);
+    ensemble_.hold_flushes(follower_, true);
+  }
+
   void hold_all_flushes(bool hold) {
     for (int member = 1; member <= 3; ++member) ensemble_.hold_flushes(member, hold);
   }
@@ -56,7 +62,7 @@ class Lagging : public testing::Test {
 };
 
 TEST_F(Lagging, RenewalsAreAnsweredUntilTheLeaseHasExpiredAtTheLeader) {
-  ensemble_.hold_flushes(follower_, true);
+  fall_behind();
   ensemble_.write(leader_, "/backlog");
   for (int second = 0; second <= kTtlSeconds; ++second) EXPECT_EQ(renew(), kTtlSeconds);
   ensemble_.advance(kTtlSeconds * 1'000);
@@ -80,7 +86,7 @@ TEST_F(Lagging, ASessionLivesWhileItsClientWaitsToResumeIt) {
   ensemble_.create(holder, 1, "/lock", CreateMode::kEphemeral);
   ensemble_.run();
   ensemble_.drop(holder);
-  ensemble_.hold_flushes(follower_, true);
+  fall_behind();
   const EnsembleDriver::Client& again = ensemble_.reconnect(follower_, holder, 4'000);
   ensemble_.advance(9'000);
   EXPECT_FALSE(again.connected);

@@ -190,7 +190,7 @@ TEST(PeerMesh, AMessageThatMakesNoSenseEndsItsLinkOnly) {
   two.told.accepts_frames = false;
   one.mesh.send(one.told.links.at(2), "nonsense");
   ASSERT_TRUE(world.run_until([&] { return two.told.disconnected == 1; }));
-  EXPECT_THAT(stats_of(two.mesh.peers(), 1).last_error, HasSubstr("no sense"));
+  EXPECT_THAT(stats_of(two.mesh.peers(), 1).last_error, HasSubstr("a message was refused"));
   two.told.accepts_frames = true;
   ASSERT_TRUE(world.run_until([&] { return linked(one, 1, two, 2); }));
   EXPECT_EQ(three.told.disconnected, 0);
