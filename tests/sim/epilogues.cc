@@ -133,7 +133,9 @@ void Epilogues::bring_guest_with_promise(const Member& leader) {
   const bool has_ended = await(kLinkedUs, [&] { return zab.searches() != searches; });
   const std::string name = zab::name_of(guest->id());
   const bool was_asked_for = is_to_vote && zab.last_change().starts_with(name + " is to vote ");
-  if (has_ended && !was_asked_for && zab.last_change().starts_with(name + " ")) {
+  // The change for such a line may have been under way already, and a member may end an epoch.
+  const bool is_member = is_to_vote && !zab.membership().is_guest(guest->id());
+  if (has_ended && !was_asked_for && !is_member && zab.last_change().starts_with(name + " ")) {
     world().violated("reigns", "a guest ends a reign: " + zab.last_change());
   }
   const auto is_served = [&] { return zab.searches() != searches || guest->replica()->serving(); };

@@ -270,6 +270,10 @@ class DataDirectories(Incidents):
         self.assertIn(clone.host, found['what'])
         self.assertIn('copy', site.finding(clone, f'server.died {original.number}')['what'])
 
+
+class LostQuorum(Incidents):
+    """Doctor would relate this outage to a clone that it saw a few seconds earlier."""
+
     @incident
     def test_two_of_three_are_gone_for_good(self, site):
         for host in site.members[1:]:
