@@ -79,6 +79,10 @@ std::optional<ServerId> FailureDetector::replaceable_leader(int64_t now_ms) cons
   return holds ? silent_leader_ : std::nullopt;
 }
 
+void FailureDetector::note_elected(ServerId winner) {
+  if (winner != silent_leader_ && !MUTANT(EvictionOutlivesWin)) silent_leader_.reset();
+}
+
 bool FailureDetector::is_pre_vote_reported(int64_t now_ms) const {
   return std::ranges::any_of(peers_, [&](const auto& one) {
     return one.second.notification.has_pre_votes() && is_fresh(one.second, now_ms);

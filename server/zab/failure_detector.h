@@ -50,9 +50,10 @@ class FailureDetector {
   [[nodiscard]] bool has_pre_votes(int64_t now_ms, std::optional<ServerId> without = {}) const;
   // This server has left a silent leader, or lost its link with one.
   void note_silent_leader(ServerId leader, int64_t now_ms);
-  void forget_silent_leader() { silent_leader_.reset(); }
   // Returns that leader for a short time, while a quorum without it is ready for an election.
   [[nodiscard]] std::optional<ServerId> replaceable_leader(int64_t now_ms) const;
+  // Reports the winner of an election. If it fails too, the silent leader may win again.
+  void note_elected(ServerId winner);
   // A peer reports that it hears such a quorum.
   [[nodiscard]] bool is_pre_vote_reported(int64_t now_ms) const;
 

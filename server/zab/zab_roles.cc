@@ -215,8 +215,7 @@ void Zab::look(std::string why, std::optional<ServerId> successor) {
 }
 
 void Zab::begin_leading() {
-  // If this attempt fails, the evicted leader is the better choice again.
-  if (!MUTANT(EvictionOutlivesWin)) detector_.forget_silent_leader();
+  detector_.note_elected(config_.self);
   successor_.reset();
   election_.stop();
   role_ = Role::kLeading;
@@ -226,6 +225,7 @@ void Zab::begin_leading() {
 }
 
 void Zab::follow(ServerId server) {
+  detector_.note_elected(server);
   lacks_pre_votes_ = false;
   successor_.reset();
   election_.stop();
