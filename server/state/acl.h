@@ -41,6 +41,9 @@ inline constexpr std::string_view kSchemeSasl = "sasl";
 inline constexpr std::string_view kSchemeOperator = "operator";
 // Of the identity that a read-only or backup certificate adds. No ACL can name it.
 inline constexpr std::string_view kSchemeRestricted = "restricted";
+// A certificate that is confined to a prefix adds an identity of this scheme, whose id is the
+// prefix, such as "/billing". No ACL can name it.
+inline constexpr std::string_view kSchemeConfined = "confined";
 
 struct StoredAclEntry {
   int32_t perms = 0;
