@@ -24,7 +24,8 @@ http::Answer unavailable(LoopSilence silence) {
   return {.status = 503, .body = "the event loop is not responding\n"};
 }
 
-http::Answer readiness(const AdminSource& source) {
+// With `drains`, the status 404 asks HAProxy to keep its connections, but to send no new ones.
+http::Answer readiness(const AdminSource& source, bool drains) {
   const Stats stats = source.stats();
   if (stats.is_stopping) return {.status = 503, .body = "stopping\n"};
   if (!serves_clients(stats)) {
@@ -33,15 +34,20 @@ http::Answer readiness(const AdminSource& source) {
   if (stats.is_read_only) return {.status = 503, .body = "read-only: there is no quorum\n"};
   // A follower that is cut off keeps its role until syncLimit closes its link.
   if (stats.outage_since_ms) return {.status = 503, .body = "not serving: the leader is silent\n"};
+  if (stats.is_fuller_than_others) {
+    return {.status = 503, .body = "no space: writes that other members accept are refused\n"};
+  }
+  if (stats.is_at_connection_limit) {
+    return {.status = drains ? 404 : 503, .body = "the connection limit is reached\n"};
+  }
+  // While all members are full, clients must be able to connect, to read and to delete.
   switch (stats.disk_space) {
     case zab::DiskSpace::kEnough: break;
-    // Clients must be able to come, or nobody could delete anything.
     case zab::DiskSpace::kReserve:
       return {.body = "ready, but no disk space: all writes except deletes are refused\n"};
     case zab::DiskSpace::kNone:
-      return {.status = 503, .body = "no disk space: writes and new sessions are refused\n"};
+      return {.body = "ready, but no disk space: writes and new sessions are refused\n"};
   }
-  // A full memory affects all members alike, and clients must be able to connect and delete.
   if (stats.memory.space != zab::MemorySpace::kEnough) {
     return {.body = "ready, but a memory limit is reached: writes that add data are refused\n"};
   }
@@ -50,9 +56,9 @@ http::Answer readiness(const AdminSource& source) {
 
 }  // namespace
 
-http::Answer HttpStatus::answer(std::string_view path) const {
+http::Answer HttpStatus::answer(std::string_view path, std::string_view query) const {
   if (path == "/healthz" || path == "/livez") return healthz();
-  if (path == "/readyz") return readyz();
+  if (path == "/readyz") return readyz(query == "drain=404");
   if (path == "/record") return record();
   if (path == kCommandsPath || path == "/commands/") {
     return {.type = "text/html; charset=utf-8", .body = command_links(words_)};
@@ -72,8 +78,8 @@ http::Answer HttpStatus::healthz() const {
   return unavailable(answer.error());
 }
 
-http::Answer HttpStatus::readyz() const {
-  auto answer = loop_(readiness);
+http::Answer HttpStatus::readyz(bool drains) const {
+  auto answer = loop_([drains](const AdminSource& source) { return readiness(source, drains); });
   return answer ? std::move(*answer) : unavailable(answer.error());
 }
 

@@ -35,12 +35,12 @@ class HttpStatus {
   HttpStatus(const Whitelist& words, Loop loop, std::vector<std::string> record_files = {})
       : words_(words), loop_(std::move(loop)), record_files_(std::move(record_files)) {}
 
-  [[nodiscard]] http::Answer answer(std::string_view path) const;
+  [[nodiscard]] http::Answer answer(std::string_view path, std::string_view query = {}) const;
   void set_words(std::span<const std::string> names) { words_.set(names); }
 
  private:
   [[nodiscard]] http::Answer healthz() const;
-  [[nodiscard]] http::Answer readyz() const;
+  [[nodiscard]] http::Answer readyz(bool drains) const;
   [[nodiscard]] http::Answer command(std::string_view name) const;
   [[nodiscard]] http::Answer record() const;
   [[nodiscard]] std::function<std::optional<std::string>()> pieces_of(MoreText rest) const;

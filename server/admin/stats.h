@@ -119,6 +119,7 @@ struct Stats {
   uint64_t outstanding_bytes = 0;
   uint64_t requests_in_flight = 0;
   loop::ClientPortStats port;
+  bool is_at_connection_limit = false;
   replica::ClientStats clients;
   replica::RequestStats requests;
   Histogram etcd_writes_us;
@@ -140,6 +141,7 @@ struct Stats {
 
   // ---- disks ---------------------------------------------------------------------------------
   zab::DiskSpace disk_space = zab::DiskSpace::kEnough;
+  bool is_fuller_than_others = false;  // it refuses writes that another member accepts
   bool has_lost_data_directory = false;  // it was deleted while the server ran
   loop::FlushStats flushes;
   uint64_t log_queued_bytes = 0;

@@ -119,8 +119,9 @@ std::optional<HttpPart> JsonCall::begin(std::string_view body, const SessionLimi
                service_.scrape(stream_, request_.query, request_.accepts_gzip);
   if (is_scrape_) return std::nullopt;
   const size_t count_max = is_streaming(route_->method) ? kRequestsPerBodyMax : 1;
-  const auto messages = messages_of_json(body, route_->request, count_max);
+  auto messages = messages_of_json(body, route_->request, count_max);
   if (!messages) return end({etcd::kInvalidArgument, messages.error()});
+  if (request_.path == "/readyz") messages->assign(1, std::string(replica::kReadinessRequest));
   for (const std::string& message : *messages) {
     if (message.size() > limits.message_bytes_max) return end(kTooLarge.status());
   }

@@ -141,6 +141,8 @@ class ClientNet {
   // Empty if the connection has closed.
   [[nodiscard]] virtual ClientSocket describe(ConnectionId id) const = 0;
   [[nodiscard]] virtual const ClientPortStats& port_stats() const = 0;
+  // Returns whether the server refuses new connections from every address.
+  [[nodiscard]] virtual bool is_at_limit() const { return false; }
 };
 
 // Checks logins by SASL on another thread; the answers come back through

@@ -162,6 +162,7 @@ admin::Stats Administration::stats() const {
       .outstanding_bytes = clients.outstanding_bytes() + replica_.etcd().outstanding_bytes(),
       .requests_in_flight = replica_.in_flight(),
       .port = net_.port_stats(),
+      .is_at_connection_limit = net_.is_at_limit(),
       .clients = clients.stats(),
       .requests = clients.request_stats(),
       .etcd_writes_us = replica_.etcd().writes_us(),
@@ -183,6 +184,7 @@ admin::Stats Administration::stats() const {
       .memory = memory_ == nullptr ? loop::MemoryStats{} : *memory_,
 
       .disk_space = zab.disk_space(),
+      .is_fuller_than_others = zab.is_fuller_than_others(),
       .has_lost_data_directory = !files().missing_file.empty(),
       .flushes = log_.flushes(),
       .log_queued_bytes = log_.queued_bytes(),

@@ -33,9 +33,19 @@ void SpaceStatus::update_memory(const Leader* leader, const Follower* follower) 
   voters_memory_ = space;
 }
 
+bool SpaceStatus::is_fuller_than_others(const Follower* follower) const {
+  if (membership_.is_alone()) return false;
+  if (!membership_.votes() && memory_ > voters_memory_) return true;
+  if (!quorum_lacks_disk_) return disk_for_writes(follower) != DiskSpace::kEnough;
+  return disk_ == DiskSpace::kNone && std::ranges::any_of(peers_, [](const auto& peer) {
+           return !peer.second.notification.no_reserve();
+         });
+}
+
 void SpaceStatus::report_in(peer::Notification& notification) const {
   const bool leads = notification.role() == peer::Notification::LEADING;
   notification.set_no_space(!has_disk_space());
+  notification.set_no_reserve(disk_ == DiskSpace::kNone);
   notification.set_memory_space(static_cast<uint32_t>(leads ? memory_for_writes() : memory_));
   if (!leads) return;
   const bool lacks_memory = memory_for_writes() != MemorySpace::kEnough;

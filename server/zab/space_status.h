@@ -40,6 +40,9 @@ class SpaceStatus {
   }
   // Every member holds all data, so the voter with the least memory decides for all.
   [[nodiscard]] MemorySpace memory_for_writes() const { return std::max(memory_, voters_memory_); }
+  // Returns whether this server refuses writes that another member accepts, so that its clients
+  // should move. That is not so while all members are equally full.
+  [[nodiscard]] bool is_fuller_than_others(const Follower* follower) const;
 
   // Adds the space to a notification whose role is set.
   void report_in(peer::Notification& notification) const;

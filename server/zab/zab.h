@@ -179,6 +179,10 @@ class Zab {
   [[nodiscard]] DiskSpace disk_space() const { return space_.disk_for_writes(follower_.get()); }
   // Returns the memory that admits or refuses writes, which is the least of all voters.
   [[nodiscard]] MemorySpace memory_space() const { return space_.memory_for_writes(); }
+  // Returns whether this server refuses writes that another member accepts.
+  [[nodiscard]] bool is_fuller_than_others() const {
+    return space_.is_fuller_than_others(follower_.get());
+  }
 
   // ---- Peers and members -----------------------------------------------------------------------
   // Returns the server at the other end of the link, unless the link is gone.

@@ -60,6 +60,7 @@ class ClientListener final : public loop::ClientNet {
   [[nodiscard]] size_t socket_count() const override { return sockets_.size(); }
   [[nodiscard]] loop::ClientSocket describe(ConnectionId id) const override;
   [[nodiscard]] const loop::ClientPortStats& port_stats() const override { return stats_; }
+  [[nodiscard]] bool is_at_limit() const override { return !limit_reached({}).empty(); }
 
   // For etcd's clients, who come to all ports.
   [[nodiscard]] EtcdPort& etcd() { return etcd_; }

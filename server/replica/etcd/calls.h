@@ -49,6 +49,10 @@ enum class EtcdMethod : uint8_t {
 // Clients enable features by this version, such as requests for the progress of watches.
 inline constexpr std::string_view kEtcdVersion = "3.6.0";
 
+// This HealthCheckRequest names the service "readyz". Unlike a plain check, it also fails while the
+// server refuses writes that other members accept.
+inline constexpr std::string_view kReadinessRequest = "\n\6readyz";
+
 // These take any number of messages in either direction; the others one, and they answer with one
 // and the end, or with the end alone.
 [[nodiscard]] constexpr bool is_streaming(EtcdMethod method) {

@@ -98,15 +98,18 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
       proxies_.asked(*connection, request);
     }
   }
-  if (!connection->is_authenticated_enough ||
+  // Load balancers and proxies must be able to check a member without a login.
+  const bool is_health_check = method == EtcdMethod::kHealth ||
+                               method == EtcdMethod::kHealthWatch ||
+                               method == EtcdMethod::kHeartbeats;
+  if ((!connection->is_authenticated_enough && !is_health_check) ||
       (connection->is_restricted && always_changes(method))) {
     const bool is_audited =
         always_changes(method) || method == EtcdMethod::kTxn || is_download(method);
     return is_audited ? calls_.refuse_and_audit(stream, etcd::kDenied, bytes)
                       : calls_.refuse(stream, etcd::kDenied);
   }
-  const bool is_probe = method == EtcdMethod::kHealth || method == EtcdMethod::kHealthWatch ||
-                        method == EtcdMethod::kHeartbeats || method == EtcdMethod::kStatus;
+  const bool is_probe = is_health_check || method == EtcdMethod::kStatus;
   // `topoctl proxy` reads the members and cells for ZooKeeper clients too, who need no history.
   if (!deletions_due_ms_ && !is_probe && method != EtcdMethod::kMemberList &&
       !(method == EtcdMethod::kRange && proxies_.contains(stream.connection))) {
@@ -177,10 +180,12 @@ void EtcdClients::dispatch(const EtcdStream& stream, EtcdMethod method, std::str
       }
       break;
     case EtcdMethod::kLeaseLeases: reads_.wait(stream, method, bytes); break;
-    case EtcdMethod::kHealth:
-      answers_.answer_as_is(stream, std::string(has_quorum() ? kServing : kNotServing));
+    case EtcdMethod::kHealth: {
+      const bool is_full = bytes == kReadinessRequest && parts_.zab.is_fuller_than_others();
+      answers_.answer_as_is(stream, std::string(has_quorum() && !is_full ? kServing : kNotServing));
       calls_.answered(stream);
       break;
+    }
     case EtcdMethod::kHeartbeats:
       if (!heartbeats_.add(stream, now_.monotonic_ms())) {
         calls_.refuse(stream, {etcd::kInvalidArgument, "this connection already gets heartbeats"});
@@ -359,8 +364,7 @@ void EtcdClients::tick(Moment now, std::optional<int64_t> leaderless_ms) {
   reads_.tick();
   ask_for_deletions();
   const int64_t now_ms = now.monotonic_ms();
-  const zab::Follower* const follower = parts_.zab.following();
-  heartbeats_.tick(has_quorum(), follower != nullptr ? follower->lag_ms() : 0, now_ms);
+  heartbeats_.tick(has_quorum(), parts_.zab, now_ms);
   writes_.set_hold_over(leaderless_ms && now_ms - *leaderless_ms > parts_.config.failover_hold_ms);
   if (!writes_.is_hold_over()) return;
   // Clients come back with their watches at once, and perhaps to this server again.

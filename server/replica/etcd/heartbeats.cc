@@ -2,6 +2,7 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
 #include <string>
 
 #include "proto/etcd.pb.h"
@@ -16,10 +17,18 @@ constexpr int64_t kProxyHeartbeatMs = 475;
 constexpr int64_t kProxyOutageHeartbeatMs = 175;
 // A move disconnects a proxy's etcd clients, so a brief lag must not cause one.
 constexpr int64_t kProxyLagMs = 2 * limits::kMemberLagMs;
+
+etcd::ProxyHeartbeat::Impairment impairment_of(const zab::Zab& zab) {
+  if (zab.is_fuller_than_others()) return etcd::ProxyHeartbeat::IS_FULL;
+  const zab::Follower* const follower = zab.following();
+  const bool lags = follower != nullptr && follower->lag_ms() > kProxyLagMs;
+  return lags ? etcd::ProxyHeartbeat::LAGS : etcd::ProxyHeartbeat::NONE;
+}
 }  // namespace
 
 bool ProxyHeartbeats::add(const EtcdStream& stream, int64_t now_ms) {
-  return subscribers_.emplace(stream.connection, Subscriber{stream.stream, now_ms}).second;
+  const Subscriber due{stream.stream, now_ms - kProxyHeartbeatMs};
+  return subscribers_.emplace(stream.connection, due).second;
 }
 
 void ProxyHeartbeats::remove(const EtcdStream& stream) {
@@ -34,7 +43,7 @@ void ProxyHeartbeats::applied(const state::Effects& effects) {
   }
 }
 
-void ProxyHeartbeats::tick(bool has_quorum, int64_t lag_ms, int64_t now_ms) {
+void ProxyHeartbeats::tick(bool has_quorum, const zab::Zab& zab, int64_t now_ms) {
   if (subscribers_.empty()) return;
   etcd::MemberListResponse deployment;
   add_deployment(state_, deployment);
@@ -42,7 +51,11 @@ void ProxyHeartbeats::tick(bool has_quorum, int64_t lag_ms, int64_t now_ms) {
   etcd::ProxyHeartbeat heartbeat;
   heartbeat.set_status(has_quorum ? etcd::ProxyHeartbeat::SERVING
                                   : etcd::ProxyHeartbeat::NOT_SERVING);
-  heartbeat.set_lags(lag_ms > kProxyLagMs);
+  heartbeat.set_impairment(impairment_of(zab));
+  if (!zab.membership().is_alone()) {
+    heartbeat.set_contact_age_ms(
+        static_cast<uint32_t>(std::clamp<int64_t>(now_ms - zab.contact_us() / 1000, 0, INT32_MAX)));
+  }
   heartbeat.set_view(XXH3_64bits_withSeed(view.data(), view.size(), cell_changes_));
   const std::string message = heartbeat.SerializeAsString();
   // A proxy that has heard of an outage hears of its end at once.

@@ -7,6 +7,7 @@
 
 #include "server/replica/etcd/answers.h"
 #include "server/state/evaluate.h"
+#include "server/zab/zab.h"
 
 namespace topod::replica {
 
@@ -22,7 +23,7 @@ class ProxyHeartbeats {
   void applied(const state::Effects& effects);
   void state_replaced() { ++cell_changes_; }
   // Sends the heartbeats that are due.
-  void tick(bool has_quorum, int64_t lag_ms, int64_t now_ms);
+  void tick(bool has_quorum, const zab::Zab& zab, int64_t now_ms);
 
  private:
   struct Subscriber {

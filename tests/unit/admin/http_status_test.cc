@@ -50,13 +50,24 @@ TEST_F(HttpStatusTest, ReadyIsWhoServesWithAQuorum) {
   EXPECT_EQ(status_.answer("/readyz").status, 503);
 }
 
-// Or nobody could come to delete anything.
-TEST_F(HttpStatusTest, OnAFullDiskReadyIsWhoTakesSessions) {
+TEST_F(HttpStatusTest, AMemberAtItsConnectionLimitIsNotReady) {
+  EXPECT_EQ(status_.answer("/readyz", "drain=404").status, 200);
+  source_.now.is_at_connection_limit = true;
+  EXPECT_EQ(status_.answer("/readyz").status, 503);
+  EXPECT_EQ(status_.answer("/readyz", "drain=404").status, 404);
+  source_.now.is_serving = false;
+  EXPECT_EQ(status_.answer("/readyz", "drain=404").status, 503);
+}
+
+// Otherwise nobody could connect to delete anything.
+TEST_F(HttpStatusTest, AFullMemberIsReadyUnlessAnotherOneAcceptsMore) {
   source_.now.disk_space = zab::DiskSpace::kReserve;
   EXPECT_EQ(status_.answer("/readyz").status, 200);
   EXPECT_EQ(status_.answer("/readyz").body,
             "ready, but no disk space: all writes except deletes are refused\n");
   source_.now.disk_space = zab::DiskSpace::kNone;
+  EXPECT_EQ(status_.answer("/readyz").status, 200);
+  source_.now.is_fuller_than_others = true;
   EXPECT_EQ(status_.answer("/readyz").status, 503);
 }
 

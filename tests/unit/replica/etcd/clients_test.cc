@@ -120,7 +120,9 @@ TEST_F(EtcdCalls, HeartbeatsTellAProxyOfOutagesAndOfNewCells) {
   ask<etcd::ProxyHeartbeat>(proxy, EtcdMethod::kHeartbeats, etcd::StatusRequest());
   EXPECT_EQ(ended_.value().code, etcd::kInvalidArgument) << "a connection gets only one stream";
   const auto idle = after(2'000);
-  ASSERT_EQ(idle.size(), 4U);
+  ASSERT_GE(idle.size(), 4U);
+  ASSERT_LE(idle.size(), 5U);
+  EXPECT_LT(idle.back().contact_age_ms(), 400U);
   EXPECT_EQ(idle.back().status(), etcd::ProxyHeartbeat::SERVING);
   EXPECT_FALSE(ensemble_.replica(follower_).etcd().keeps_history());
 
@@ -131,9 +133,30 @@ TEST_F(EtcdCalls, HeartbeatsTellAProxyOfOutagesAndOfNewCells) {
   EXPECT_NE(after(1'000).at(1).view(), idle.back().view());
 
   ensemble_.isolate(follower_);
-  EXPECT_EQ(after(1'000).at(1).status(), etcd::ProxyHeartbeat::NOT_SERVING);
+  const etcd::ProxyHeartbeat cut_off = after(1'000).back();
+  EXPECT_EQ(cut_off.status(), etcd::ProxyHeartbeat::NOT_SERVING);
+  EXPECT_GT(cut_off.contact_age_ms(), 400U);
   after(5'000);
   EXPECT_EQ(ended_, etcd::kNoLeader.status());
+}
+
+TEST_F(EtcdCalls, OnlyAMemberThatIsFullerThanOthersSendsItsClientsAway) {
+  Client& proxy = ensemble_.open_etcd(follower_);
+  const EtcdStream stream = ensemble_.call(proxy, EtcdMethod::kHeartbeats, "");
+  const auto is_left = [&](zab::DiskSpace own, zab::DiskSpace others) {
+    for (const int server : {1, 2, 3}) {
+      ensemble_.replica(server).set_disk_space(server == follower_ ? own : others);
+    }
+    ensemble_.advance(5'000);
+    return take<etcd::ProxyHeartbeat>(stream).back().impairment() == etcd::ProxyHeartbeat::IS_FULL;
+  };
+  using enum zab::DiskSpace;
+  EXPECT_FALSE(is_left(kReserve, kEnough)) << "it still forwards writes";
+  EXPECT_TRUE(is_left(kNone, kEnough));
+  EXPECT_FALSE(is_left(kReserve, kReserve));
+  EXPECT_TRUE(is_left(kNone, kReserve)) << "the others still accept deletes";
+  EXPECT_FALSE(is_left(kNone, kNone));
+  EXPECT_FALSE(is_left(kEnough, kEnough));
 }
 
 TEST_F(EtcdCalls, AProbeIsToldWhetherTheMemberServes) {
