@@ -88,7 +88,8 @@ Result<> Monitoring::serve_metrics(Credentials& credentials) {
 Result<> Monitoring::serve_status(Credentials& credentials) {
   if (config_.status_port < 0) return {};
   http::Service service{
-      .handler = [this](const auto& request) { return status_.answer(request.path, request.query); },
+      .handler =
+          [this](const auto& request) { return status_.answer(request.path, request.query); },
       .threads = kStatusThreads,
       .needs_tls = config_.status_needs_tls,
       .needs_certificate = config_.status_needs_certificate,

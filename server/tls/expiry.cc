@@ -40,15 +40,6 @@ int64_t first_end(const KeyStore& store) {
   return first;
 }
 
-// When the last CA ends: then nobody is trusted any more.
-int64_t end_of_trust(const TrustStore& trusted) {
-  int64_t last = 0;
-  for (const CertificatePtr& authority : trusted.certificates) {
-    last = std::max(last, end_of(authority));
-  }
-  return last;
-}
-
 bool is_replaced(const RevocationListPtr& list, const RevocationLists& revoked) {
   return std::any_of(
       revoked.lists.begin(), revoked.lists.end(), [&](const RevocationListPtr& other) {
@@ -60,6 +51,14 @@ bool is_replaced(const RevocationListPtr& list, const RevocationLists& revoked) 
 }
 
 }  // namespace
+
+int64_t end_of_trust(const TrustStore& trusted) {
+  int64_t last = 0;
+  for (const CertificatePtr& authority : trusted.certificates) {
+    last = std::max(last, end_of(authority));
+  }
+  return last;
+}
 
 Expiry expiry_of(const KeyStore& keys, const TrustStore* trusted, const RevocationLists& revoked) {
   Expiry expiry{.certificate_s = first_end(keys)};

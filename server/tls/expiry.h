@@ -44,6 +44,8 @@ struct Rotation {
 // So much should always be left.
 [[nodiscard]] constexpr int64_t list_reserve_s(int64_t lifetime_s) { return lifetime_s / 10; }
 
+// Returns when the last CA of the store expires. From then on, nobody is trusted.
+[[nodiscard]] int64_t end_of_trust(const TrustStore& trusted);
 // `trusted`: null if nobody is asked for a certificate.
 [[nodiscard]] Expiry expiry_of(const KeyStore& keys, const TrustStore* trusted,
                                const RevocationLists& revoked);

@@ -11,6 +11,8 @@
 
 #include "proto/base/encoding.h"
 #include "server/tls/context.h"
+#include "server/tls/expiry.h"
+#include "server/tls/secrets.h"
 #include "server/tls/stores.h"
 #include "tools/client/core/tls_end.h"
 
@@ -47,6 +49,7 @@ Text read_whole(const std::string& path) {
 // The key first: of a file that has one itself, the other one counts. Sets `files.key` if the key
 // is beside the certificate.
 Text read_own(TlsFiles& files) {
+  if (files.certificate.empty()) return {};
   auto certificate = read_whole(files.certificate);
   if (!certificate) return certificate;
   const bool is_named = !files.key.empty();
@@ -58,8 +61,18 @@ Text read_own(TlsFiles& files) {
                   : tl::unexpected(files.certificate + " has no private key, and " + key.error());
 }
 
-tl::expected<tls::ContextPtr, std::string> context_of(const TlsFiles& files, const Text& ca,
-                                                      const Text& bytes) {
+// What the files contained when they were last usable.
+struct Loaded {
+  tls::ContextPtr context;
+  std::string ca_hash;
+  std::string own_hash;
+  int64_t expires_s = 0;
+};
+
+std::string hash_of(const Text& bytes) { return tls::hmac_sha256("", bytes.value_or("")); }
+
+tl::expected<Loaded, std::string> loaded_from(const TlsFiles& files, const Text& ca,
+                                              const Text& bytes) {
   if (!ca) return tl::unexpected(ca.error());
   const auto trusted = tls::parse_trust_store(*ca, {});
   if (!trusted) return tl::unexpected(files.ca + " " + trusted.error());
@@ -76,13 +89,11 @@ tl::expected<tls::ContextPtr, std::string> context_of(const TlsFiles& files, con
     own = std::move(*parsed);
     options.keys = &own;
   }
-  return tls::make_context(options);
-}
-
-tl::expected<tls::ContextPtr, std::string> read_context(TlsFiles files) {
-  const Text ca = read_whole(files.ca);
-  const Text own = files.certificate.empty() ? Text() : read_own(files);
-  return context_of(files, ca, own);
+  auto context = tls::make_context(options);
+  if (!context) return tl::unexpected(std::move(context.error()));
+  return Loaded{
+      std::move(*context), hash_of(ca), hash_of(bytes),
+      own.key ? tls::expiry_of(own, &*trusted, {}).certificate_s : tls::end_of_trust(*trusted)};
 }
 
 bool can_be_read_again(const std::string& path) {
@@ -94,7 +105,8 @@ bool can_be_read_again(const std::string& path) {
 
 struct Tls::Keys {
   mutable std::mutex mutex;
-  tls::ContextPtr context;
+  Loaded loaded;
+  uint64_t renewals = 0;
   bool has_files = true;
 };
 
@@ -106,19 +118,22 @@ tl::expected<std::shared_ptr<Tls>, std::string> Tls::load(TlsFiles files) {
   if (files.certificate.empty() && !files.key.empty()) {
     return tl::unexpected("a key was given without its certificate: " + files.key);
   }
-  auto context = read_context(files);
-  if (!context) return tl::unexpected(std::move(context.error()));
-  std::shared_ptr<Tls> loaded(new Tls(std::move(files)));
-  loaded->keys_->context = std::move(*context);
-  return loaded;
+  TlsFiles found = files;
+  const Text ca = read_whole(files.ca);
+  const Text own = read_own(found);
+  auto loaded = loaded_from(found, ca, own);
+  if (!loaded) return tl::unexpected(std::move(loaded.error()));
+  std::shared_ptr<Tls> made(new Tls(std::move(files)));
+  made->keys_->loaded = std::move(*loaded);
+  return made;
 }
 
 tl::expected<std::shared_ptr<Tls>, std::string> Tls::of(TlsFiles files, const std::string& ca,
                                                         const std::string& key_and_certificate) {
-  auto context = context_of(files, ca, key_and_certificate);
-  if (!context) return tl::unexpected(std::move(context.error()));
+  auto loaded = loaded_from(files, ca, key_and_certificate);
+  if (!loaded) return tl::unexpected(std::move(loaded.error()));
   std::shared_ptr<Tls> made(new Tls(std::move(files)));
-  made->keys_->context = std::move(*context);
+  made->keys_->loaded = std::move(*loaded);
   made->keys_->has_files = false;
   return made;
 }
@@ -128,11 +143,27 @@ std::string Tls::refresh() {
   for (const std::string& path : {files_.ca, files_.certificate, files_.key}) {
     if (!can_be_read_again(path)) return path + " is missing, or is not a regular file";
   }
-  auto context = read_context(files_);
-  if (!context) return context.error();
+  TlsFiles found = files_;
+  const Text ca = read_whole(files_.ca);
+  const Text own = read_own(found);
   const std::scoped_lock lock(keys_->mutex);
-  keys_->context.swap(*context);
+  const bool is_renewed = hash_of(own) != keys_->loaded.own_hash;
+  if (!is_renewed && hash_of(ca) == keys_->loaded.ca_hash) return {};
+  auto loaded = loaded_from(found, ca, own);
+  if (!loaded) return loaded.error();
+  keys_->loaded = std::move(*loaded);
+  if (is_renewed) ++keys_->renewals;
   return {};
+}
+
+uint64_t Tls::renewals() const {
+  const std::scoped_lock lock(keys_->mutex);
+  return keys_->renewals;
+}
+
+int64_t Tls::expires_s() const {
+  const std::scoped_lock lock(keys_->mutex);
+  return keys_->loaded.expires_s;
 }
 
 // The session keeps a reference of its own to the context.
@@ -140,7 +171,7 @@ std::unique_ptr<TlsEnd> Tls::begin(const std::string& host) const {
   // "host.example.com." is a way to write a name; certificates and server names have no dot there.
   const std::string name = host.ends_with('.') ? host.substr(0, host.size() - 1) : host;
   const std::scoped_lock lock(keys_->mutex);
-  return std::make_unique<TlsEnd>(*keys_->context,
+  return std::make_unique<TlsEnd>(*keys_->loaded.context,
                                   TlsEnd::Facts{name, files_.ca, has_certificate()});
 }
 

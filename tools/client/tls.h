@@ -8,6 +8,7 @@
 // The certificate of a server must have the name or address by which it is asked for.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -37,6 +38,10 @@ class Tls {
   // Reads the files again, for a certificate that has been renewed. What cannot be read now, or
   // only once as a pipe, stays as it was. Returns why the files cannot be used; empty if they can.
   std::string refresh();
+  // Counts the times that `refresh` has found another certificate of ours.
+  [[nodiscard]] uint64_t renewals() const;
+  // When our certificate or the last trusted CA expires, in seconds since 1970.
+  [[nodiscard]] int64_t expires_s() const;
   [[nodiscard]] bool has_certificate() const { return !files_.certificate.empty(); }
 
   // For this library: begins a connection to this host.

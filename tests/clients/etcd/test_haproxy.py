@@ -1,10 +1,14 @@
 """The shipped HAProxy sample, between etcd's client and three TLS members of which one freezes."""
 
+import contextlib
 import grp
+import http.client
+import json
 import os
 import pwd
 import shutil
 import signal
+import ssl
 import subprocess
 import unittest
 
@@ -38,7 +42,7 @@ class Sample(MachinesCase):
             member.restart_with(f'admin.serverPort={status_port}', f'admin.serverAddress={host}')
             settings |= {f'{section}_{number}': self.routes[member] for section in SECTIONS}
         self.members[0].tool('status', '--wait')
-        files = self.files(self.members[0], 'vitess')
+        self.keys = files = self.files(self.members[0], 'vitess')
         self.tls = (f'--cacert={files}/ca.pem', f'--cert={files}/vitess.pem',
                     f'--key={files}/vitess.pem')
         self.start('haproxy', [HAPROXY, '-db', '-f', SAMPLE], settings)
@@ -65,6 +69,39 @@ class Sample(MachinesCase):
                 ['ss', '-Htn', 'state', 'established', 'dst', self.routes[member]])
         used = list(filter(is_connected, self.members))
         return used[0] if len(used) == 1 else None
+
+    def test_a_member_at_its_connection_limit_keeps_its_clients_and_gets_no_new_ones(self):
+        first = self.members[0]
+        first.restart_with('maxCnxns=8')
+        context = ssl.create_default_context(cafile=self.keys / 'ca.pem')
+        context.load_cert_chain(self.keys / 'vitess.pem')
+
+        def connect(port):
+            connection = http.client.HTTPSConnection('127.0.0.1', port, context=context)
+            self.addCleanup(connection.close)
+            return connection
+
+        def member_behind(connection):
+            connection.request('POST', '/v3/maintenance/status', '{}')
+            return json.load(connection.getresponse())['header']['member_id']
+
+        def reach_first():
+            connection = connect(self.ports[0])
+            with contextlib.suppress(OSError):
+                if member_behind(connection) == own_id:
+                    return connection
+            connection.close()
+            return None
+
+        def fill():
+            with contextlib.suppress(OSError):
+                member_behind(connect(first.port))
+            return 'global/member1 is stopping' in self.output('haproxy')
+        own_id = member_behind(connect(first.port))
+        old = await_that(reach_first, 'HAProxy prefers the first member')
+        await_that(fill, lambda: self.output('haproxy'))
+        self.assertNotEqual(member_behind(connect(self.ports[0])), own_id)
+        self.assertEqual(member_behind(old), own_id)
 
     def test_a_watch_and_writes_continue_while_the_member_in_use_is_frozen(self):
         for port in self.ports:

@@ -37,7 +37,8 @@ class Proxy(Server):
         with urllib.request.urlopen(f'http://{LOOPBACK}:{self.metrics_port}/metrics') as page:
             text = page.read().decode()
         pairs = ','.join(f'{key}="{value}"' for key, value in {'cell': cell, **labels}.items())
-        found = re.search(rf'^topod_proxy_{name}{{{pairs}}} (\S+)$', text, re.MULTILINE)
+        series = f'{name}{{{pairs}}}' if cell else name
+        found = re.search(rf'^topod_proxy_{series} (\S+)$', text, re.MULTILINE)
         return float(found[1]) if found else None
 
 

@@ -1,6 +1,6 @@
 """The proxy with ensembles that topoctl has set up: cells, new members, new certificates."""
 
-import contextlib
+import concurrent.futures
 import shutil
 import types
 
@@ -9,15 +9,18 @@ from harness.awaiting import await_log, await_that
 from harness.codes import Flags
 from harness.proxy import Proxy
 from harness.server import LOOPBACK, Topod, free_port
-from harness.wire import RawConnection, WireClient, connect_request
+from harness.wire import Closed, RawConnection, WireClient, connect_request
+from proxy.callers import PROTOCOLS, Caller
 
 
 class ProxyInDeployment(DeploymentCase):
 
-    def start_proxy(self):
+    def start_proxy(self, *options, port=None):
         self.keys = self.files(self.top, 'vitess')
-        return self.enterContext(Proxy(self.top.address, '--tls-ca', self.keys / 'ca.pem',
-                                       '--tls-cert', self.keys / 'vitess.pem'))
+        proxy = Proxy(self.top.address, '--tls-ca', self.keys / 'ca.pem',
+                      '--tls-cert', self.keys / 'vitess.pem', *options)
+        proxy.port = port or proxy.port
+        return self.enterContext(proxy)
 
     def proxied_cell(self, name):
         machine = self.cell(name)
@@ -42,7 +45,7 @@ class ProxyInDeployment(DeploymentCase):
         WireClient(proxy).close()
         self.assertEqual(self.name_at(first), 'zone1')
         _, second = self.proxied_cell('zone2')
-        await_that(lambda: proxy.metric('listening', 'zone2'), 'a new cell is served')
+        WireClient(proxy).close()  # as a vttablet that starts reads the global topology first
         self.assertEqual(self.name_at(second), 'zone2')
         self.await_cached(proxy, 'zone2')
         self.top.kill()
@@ -77,6 +80,47 @@ class ProxyInDeployment(DeploymentCase):
         await_that(lambda: proxy.metric('listening', 'zone2') == 2, 'the port is open again')
         self.assertEqual(self.name_at(front), 'zone2')
 
+    def test_a_wrong_root_is_reported_until_the_cell_is_deleted(self):
+        self.top.init('--deployment', 'prod')
+        self.proxied_cell('zone1')
+        proxy = self.start_proxy('--root', '/vitess/other')
+        await_log(proxy, 'but /vitess/other/cells/zone1/CellInfo does not exist')
+        await_that(lambda: proxy.metric('listening', 'zone1') == 0, 'the metric shows the cell')
+        self.top.tool('cell', 'delete', 'zone1', '--yes')
+        await_that(lambda: proxy.metric('listening', 'zone1') is None, 'no alert remains')
+
+    def test_the_global_ensemble_does_not_answer_at_the_port_of_a_cell(self):
+        self.top.init('--deployment', 'prod')
+        _, front = self.proxied_cell('zone1')
+        proxy = self.start_proxy(port=front.port)
+        self.assertRaises((Closed, ConnectionError), WireClient, front)
+        await_log(proxy, '--listen has the same port')
+        await_that(lambda: proxy.metric('listening') == proxy.metric('listening', 'zone1') == 0,
+                   'the metrics show both ensembles')
+        front.port = free_port()
+        self.top.tool('cell', 'update', 'zone1', '--proxy-port', front.port)
+        await_that(lambda: proxy.metric('listening'), 'the port is open again')
+        self.assertEqual(self.name_at(front), 'zone1')
+        WireClient(proxy).close()
+
+    def test_a_rotation_finishes_without_a_restart_a_failed_write_or_a_lost_lock(self):
+        self.top.init('--deployment', 'prod')
+        proxy = self.start_proxy()
+        callers = [self.enterContext(Caller(protocol, proxy.address, protocol))
+                   for protocol in PROTOCOLS]
+        self.top.tool('rekey')
+        self.top.tool('client', 'vitess', '--out', self.keys)
+
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            finish = pool.submit(
+                await_that, lambda: self.top.tool('rekey', '--finish', code=None).code == 0,
+                'no connection has the old certificate')
+            while not finish.done():
+                self.assertEqual([one.write() for one in callers], [True, True], proxy.log_text())
+            finish.result()
+        self.assertEqual([(one.write(), one.is_warned()) for one in callers], [(True, False)] * 2)
+        self.assertEqual(proxy.metric('sessions_disconnected_total'), 0)
+
     def test_a_new_global_ensemble_of_the_same_name_is_not_used(self):
         self.top.init('--deployment', 'prod')
         proxy = self.start_proxy()
@@ -109,13 +153,7 @@ class ProxyInDeployment(DeploymentCase):
         await_log(proxy, 'keeping the old certificates')
         WireClient(proxy).close()
         shutil.copy(revoked, self.keys / 'vitess.pem')
-
-        def is_reported():
-            with RawConnection(proxy) as new, contextlib.suppress(TimeoutError):
-                new.send_frame(connect_request())
-                new.receive_frame(1)
-            return 'it has been revoked' in proxy.log_text()
-        await_that(is_reported, 'a new connection shows the cause')
+        await_log(proxy, 'it has been revoked')
         self.assertEqual(proxy.metric('searching'), 1)
         client.ping()
 

@@ -79,3 +79,4 @@ class Guards(unittest.TestCase):
                 server.restart()
                 self.assertIn('own', client.get_children('/'))
             self.assertNotIn('password', proxy.log_text())
+            self.assertIn('name all members in --servers', proxy.log_text())

@@ -108,6 +108,27 @@ class Moving(ProxyCase):
         await_log(self.proxy, 'a session that has used addWatch cannot move')
 
 
+class ConnectionLimit(ProxyCase):
+
+    config = {'maxClientCnxns': 6}
+
+    def test_new_clients_overflow_to_other_members_and_the_old_ones_stay(self):
+        self.client.add_watch('/', 1)  # a move would close this connection
+        first = self.used()
+        clients = [self.connect() for _ in range(8)]
+        self.assertIsNot(self.used(), first)
+        self.assert_holds_lock()
+        for client in clients:
+            client.ping()
+
+    def test_the_clients_of_a_kept_member_move_when_it_fails(self):
+        first = self.used()
+        while self.used() is first:
+            self.connect()
+        first.pause()
+        self.assert_holds_lock()
+
+
 class OneMember(ProxyCase):
 
     voters = 1
@@ -118,6 +139,7 @@ class OneMember(ProxyCase):
         self.assertEqual(failure.exception.err, CONNECTION_LOSS)
         self.assert_holds_lock()
         self.assertEqual(self.proxy.metric('unanswered_writes_total', outcome='unknown'), 1)
+        await_log(self.proxy, "may exceed the member's jute.maxbuffer")
 
     def test_a_client_that_does_not_read_takes_little_memory_and_stalls_nobody(self):
         self.client.create('/large', bytes(500_000))

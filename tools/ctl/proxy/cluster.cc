@@ -22,6 +22,17 @@ constexpr auto kHandshakeSpacing = 100ms;
 constexpr auto kNoQuorum = 1500ms;
 // An ensemble whose members have all been silent for this long counts as gone.
 constexpr auto kEnsembleGone = 10s;
+// A member that has refused a connection counts as refusing for this long.
+constexpr auto kRefusalMemory = 2s;
+
+// One slow answer must not delay the next search for long.
+Clock::duration patience_with(const Probe& probe) {
+  return kProbeInterval + std::min<Clock::duration>(probe.round_trip(), kSilence) + kSilence;
+}
+
+Impairment known_impairment(const Probe& probe) {
+  return probe.impairment().value_or(etcd::ProxyHeartbeat::NONE);
+}
 
 }  // namespace
 
@@ -39,6 +50,7 @@ void Cluster::set_active(bool is_active) {
   if (is_active) return search();
   stop_searching();
   probes_.clear();
+  kept_.clear();
   is_healthy_ = lacks_quorum_ = false;
   metrics_.searching.Set(0);
 }
@@ -50,6 +62,7 @@ void Cluster::search() {
   search_began_ = any_heard_ = Clock::now();
   metrics_.searching.Set(1);
   try_all();
+  handlers_.changed();
 }
 
 void Cluster::try_all() {
@@ -111,7 +124,7 @@ std::string Cluster::objection_to(const View& view, bool is_seed) const {
 }
 
 Clock::time_point Cluster::handshake_time(const tcp::endpoint& endpoint) {
-  if (endpoint == member_.endpoint) return Clock::now();
+  if (is_current(endpoint)) return Clock::now();
   const Clock::time_point time = std::max(next_handshake_, Clock::now());
   next_handshake_ = time + kHandshakeSpacing;
   return time;
@@ -121,21 +134,29 @@ Clock::time_point Cluster::handshake_time(const tcp::endpoint& endpoint) {
 
 void Cluster::answered(const tcp::endpoint& endpoint, bool has_quorum,
                        const std::optional<View>& view) {
-  const bool is_current = endpoint == member_.endpoint;
-  if (is_current) heard_ = Clock::now();
+  const Probe& probe = *probes_.at(endpoint);
+  // The next probe shows whether the members accept the new certificate.
+  if (probe.has_old_certificate()) return failed(endpoint, "");
+  if (is_current(endpoint)) heard_ = Clock::now();
+  if (const auto kept = kept_.find(endpoint); kept != kept_.end() && has_quorum) {
+    const bool is_used = kept->second.member.use_count() > 1;
+    if (!is_used || known_impairment(probe) != etcd::ProxyHeartbeat::NONE) {
+      leave_kept(endpoint);
+    } else {
+      keep(kept->second.member);
+    }
+  }
   if (!has_quorum) {
     if (is_healthy_) return;
     any_heard_ = Clock::now();
-    complain(probes_.at(endpoint)->target().text(), "the member has no quorum");
-    if (is_current && heard_ - healthy_ > kNoQuorum && !std::exchange(lacks_quorum_, true)) {
+    complain(probe.target().text(), "the member has no quorum");
+    if (is_current(endpoint) && heard_ - healthy_ > kNoQuorum &&
+        !std::exchange(lacks_quorum_, true)) {
       handlers_.changed();
     }
-  } else if (is_healthy_ && !is_current) {
-    if (probes_.at(endpoint)->lags().value_or(true)) return;
-    complain(member_.text(), "the member is seconds behind its leader");
-    is_healthy_ = false;
-    choose(endpoint, view);
-  } else if (is_current || Clock::now() - heard_ > kSilence) {
+  } else if (is_healthy_ && !is_current(endpoint)) {
+    compare(endpoint, view);
+  } else if (is_current(endpoint) || Clock::now() - heard_ > kSilence) {
     choose(endpoint, view);
   } else if (!successor_) {
     successor_ = endpoint;
@@ -143,69 +164,143 @@ void Cluster::answered(const tcp::endpoint& endpoint, bool has_quorum,
   }
 }
 
+// Another member than the one in use has answered, and both have a quorum.
+void Cluster::compare(const tcp::endpoint& endpoint, const std::optional<View>& view) {
+  const Probe& other = *probes_.at(endpoint);
+  const Impairment own = known_impairment(*probes_.at(member_->target.endpoint));
+  if (refuses(endpoint)) return;
+  if (other.impairment().value_or(own) < own) {
+    complain(member_->target.text(), own == etcd::ProxyHeartbeat::LAGS
+                                         ? "the member is seconds behind its leader"
+                                         : "the member refuses writes that other members accept");
+  } else if (refuses(member_->target.endpoint) && known_impairment(other) <= own) {
+    keep(member_);
+  } else {
+    return;
+  }
+  is_healthy_ = false;
+  choose(endpoint, view);
+}
+
 void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& view) {
   stop_searching();
   const Probe& probe = *probes_.at(endpoint);
-  // A lagging member still keeps sessions and leases alive, so it serves until a better one
+  if (!is_current(endpoint)) replace_member(probe.target(), view);
+  // Members can swap their addresses, and the certificate must have the probe's name.
+  member_->target = probe.target();
+  member_->contact = probe.contact();
+  // An impaired member still keeps sessions and leases alive, so it serves until a better one
   // answers.
-  if (probe.lags().value_or(false)) {
+  if (known_impairment(probe) != etcd::ProxyHeartbeat::NONE || refuses(endpoint)) {
     probe_all();
   } else {
-    std::erase_if(probes_, [&](const auto& other) { return other.first != endpoint; });
+    std::erase_if(probes_, [&](const auto& other) {
+      return other.first != endpoint && !kept_.contains(other.first);
+    });
   }
   healthy_ = heard_ = Clock::now();
-  // One slow answer must not delay the next search for long.
-  const auto round_trip = std::min<Clock::duration>(probe.round_trip(), kSilence);
-  timer_.start(kProbeInterval + round_trip + kSilence, [this] {
-    complain(member_.text(), "the member has not confirmed its quorum in time");
+  timer_.start(patience_with(probe), [this] {
+    complain(member_->target.text(), "the member has not confirmed its quorum in time");
     search();
   });
-  if (endpoint != member_.endpoint) {
-    member_ = probe.target();
-    if (++generation_ > 1) metrics_.member_changes.Increment();
-    system::log_info("proxy", "using a member",
-                     {{"cell", route_.cell}, {"address", member_.text()}});
-    if (view && !view->knows_proxy_frame) {
-      system::log_warn("proxy",
-                       "the member is older than 0.3.0, so an etcd client that follows the member "
-                       "list would leave the proxy: set its AutoSyncInterval to 0, or upgrade",
-                       {{"cell", route_.cell}, {"address", member_.text()}});
-    }
-  }
-  if (view && !view->cluster_id.empty()) {
-    if (!route_.objection_to(*view).empty()) {
-      system::log_warn("proxy", "the known ensemble is gone; using the one at --servers");
-    }
-    route_.name = view->identity.full_name();
-    route_.id = view->identity.id;
-    route_.cluster_id = view->cluster_id;
-    route_.members = view->members;
-    handlers_.viewed(*view);
-  }
+  if (view && !view->cluster_id.empty()) follow(*view);
   if (std::exchange(is_healthy_, true)) return;
   lacks_quorum_ = false;
   metrics_.searching.Set(0);
   handlers_.changed();
 }
 
+void Cluster::replace_member(const Target& target, const std::optional<View>& view) {
+  if (member_) {
+    member_->is_left = !kept_.contains(member_->target.endpoint);
+    metrics_.member_changes.Increment();
+  }
+  const auto kept = kept_.extract(target.endpoint);
+  member_ = kept ? kept.mapped().member : std::make_shared<Choice>(Choice{target});
+  const auto log = [&](system::LogLevel level, std::string_view sentence) {
+    system::log(level, "proxy", sentence, {{"cell", route_.cell}, {"address", target.text()}});
+  };
+  log(system::LogLevel::kInfo, "using a member");
+  if (view && view->cluster_id.empty()) {
+    log(system::LogLevel::kWarn,
+        "the member requires a login, so the proxy learns neither the other members nor the "
+        "cells: name all members in --servers");
+  } else if (view && !view->knows_proxy_frame) {
+    log(system::LogLevel::kWarn,
+        "the member is older than 0.3.0, so an etcd client that follows the member list would "
+        "leave the proxy: set its AutoSyncInterval to 0, or upgrade");
+  }
+}
+
+void Cluster::follow(const View& view) {
+  if (!route_.objection_to(view).empty()) {
+    system::log_warn("proxy", "the known ensemble is gone; using the one at --servers");
+  }
+  route_.name = view.identity.full_name();
+  route_.id = view.identity.id;
+  route_.cluster_id = view.cluster_id;
+  route_.members = view.members;
+  handlers_.viewed(view);
+}
+
+// `why` is empty if the proxy has ended the probe itself.
 void Cluster::failed(const tcp::endpoint& endpoint, const std::string& why) {
-  if (!is_healthy_ || endpoint == member_.endpoint)
+  if (!why.empty() && (!is_healthy_ || is_current(endpoint))) {
     complain(probes_.at(endpoint)->target().text(), why);
+  }
   probes_.erase(endpoint);
   if (successor_ == endpoint) {
     successor_.reset();
     grace_.cancel();
   }
-  if (endpoint != member_.endpoint) return;
+  leave_kept(endpoint);
+  if (!is_current(endpoint)) return;
   heard_ = Clock::now();
   if (is_healthy_) search();
 }
 
-void Cluster::certificate_refused(const std::string& why) {
-  if (is_healthy_) failed(member_.endpoint, why);
+// ---- members that refuse connections -----------------------------------------------------------
+
+void Cluster::certificate_refused(const Choice& member, const std::string& why) {
+  if (is_healthy_ && &member == member_.get()) failed(tcp::endpoint(member.target.endpoint), why);
 }
 
+void Cluster::connection_refused(const Choice& member, const std::string& why) {
+  if (!is_healthy_ || &member != member_.get()) return;
+  if (!refuses(member.target.endpoint)) {
+    complain(member.target.text(), "the member refuses new connections; its log says why: " + why);
+  }
+  std::erase_if(refusals_, [this](const auto& refusal) { return !refuses(refusal.first); });
+  refusals_[member.target.endpoint] = Clock::now();
+  probe_all();
+}
+
+bool Cluster::refuses(const tcp::endpoint& endpoint) const {
+  const auto refusal = refusals_.find(endpoint);
+  return refusal != refusals_.end() && Clock::now() - refusal->second < kRefusalMemory;
+}
+
+// Each good answer of a kept member calls this again.
+void Cluster::keep(std::shared_ptr<Choice> member) {
+  const tcp::endpoint endpoint = member->target.endpoint;
+  const Probe& probe = *probes_.at(endpoint);
+  member->contact = probe.contact();
+  kept_.try_emplace(endpoint, Kept{std::move(member), Timer(dialer_.io)})
+      .first->second.silence.start(patience_with(probe),
+                                   [this, endpoint] { leave_kept(endpoint); });
+}
+
+void Cluster::leave_kept(const tcp::endpoint& endpoint) {
+  const auto kept = kept_.extract(endpoint);
+  if (!kept) return;
+  kept.mapped().member->is_left = true;
+  handlers_.changed();
+}
+
+// ---- the log -----------------------------------------------------------------------------------
+
 void Cluster::complain(const std::string& address, const std::string& why) {
+  objections_[address] = why;
   if (!complaints_.insert(address + why).second) return;
   system::log_warn("proxy", "a member cannot be used",
                    {{"cell", route_.cell}, {"address", address}, {"why", why}});
@@ -216,6 +311,7 @@ void Cluster::stop_searching() {
   grace_.cancel();
   successor_.reset();
   complaints_.clear();
+  objections_.clear();
 }
 
 }  // namespace topod::ctl::proxy

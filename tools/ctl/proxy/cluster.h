@@ -1,5 +1,8 @@
-// Chooses the member of one ensemble that all clients of the proxy use. A healthy member is never
+// Chooses the member of one ensemble that the clients of the proxy use. A healthy member is never
 // left. When it fails, the first other one with a quorum takes its place. One thread.
+//
+// A member that refuses new connections, as at its connection limit, is replaced too, but it is
+// *kept*: the connections that it has stay there for as long as it is healthy.
 #pragma once
 
 #include <cstdint>
@@ -18,10 +21,19 @@
 
 namespace topod::ctl::proxy {
 
+// A member that has been chosen. Each connection to that member holds a reference.
+struct Choice {
+  Target target;
+  // A leader knows of all session activity that the member saw before this time.
+  Clock::time_point contact = {};
+  // The connections to this member must be closed.
+  bool is_left = false;
+};
+
 class Cluster {
  public:
   struct Handlers {
-    // `member`, `generation` or `lacks_quorum` has changed.
+    // `member` or `lacks_quorum` has changed, or a member has been left.
     std::function<void()> changed;
     // The member in use has given this view, and `route` has followed it.
     std::function<void(const View&)> viewed;
@@ -31,8 +43,10 @@ class Cluster {
 
   // The cluster only probes while it is active.
   void set_active(bool is_active);
-  // Restarts the probe, because a new connection has failed on a certificate.
-  void certificate_refused(const std::string& why);
+  // A new connection to this member has failed on a certificate, so the probe starts again.
+  void certificate_refused(const Choice& member, const std::string& why);
+  // This member has closed a new connection without an answer, so another one is tried.
+  void connection_refused(const Choice& member, const std::string& why);
   void set_seeds(std::vector<client::Address> seeds) { route_.seeds = std::move(seeds); }
   // Reads the members and cells again, once the last reading has this age.
   void refresh_view(Clock::duration age = {}) {
@@ -40,19 +54,37 @@ class Cluster {
   }
 
   [[nodiscard]] const Route& route() const { return route_; }
-  // Null while no member is known to be healthy. Connections that exist may still recover.
-  [[nodiscard]] const Target* member() const { return is_healthy_ ? &member_ : nullptr; }
-  // Increases when another member is chosen. Older connections must then be closed.
-  [[nodiscard]] uint64_t generation() const { return generation_; }
+  // Returns the member for new connections, or null while none is known to be healthy. Connections
+  // that exist may still recover.
+  [[nodiscard]] std::shared_ptr<const Choice> member() const {
+    return is_healthy_ ? member_ : nullptr;
+  }
+  // Returns whether `member` has accepted the current contents of the certificate files.
+  [[nodiscard]] bool accepts_certificate() const {
+    return is_healthy_ && !probes_.at(member_->target.endpoint)->has_old_certificate();
+  }
   // The member has said for longer than an election takes that it has no quorum.
   [[nodiscard]] bool lacks_quorum() const { return lacks_quorum_; }
+  // Returns when the search for a member began, if there is one.
+  [[nodiscard]] std::optional<Clock::time_point> searching_since() const {
+    return is_active_ && !is_healthy_ ? std::optional(search_began_) : std::nullopt;
+  }
+  // Returns, by address, the latest reason for which each member cannot be used in this search.
+  [[nodiscard]] const std::map<std::string, std::string>& objections() const { return objections_; }
 
  private:
   struct Name {
     std::vector<tcp::endpoint> endpoints;  // the last answer of the resolver
     bool is_resolving = false;
   };
+  struct Kept {
+    std::shared_ptr<Choice> member;
+    Timer silence;
+  };
 
+  [[nodiscard]] bool is_current(const tcp::endpoint& endpoint) const {
+    return member_ && member_->target.endpoint == endpoint;
+  }
   void search();
   void try_all();
   void probe_all();
@@ -61,8 +93,14 @@ class Cluster {
   [[nodiscard]] std::string objection_to(const View& view, bool is_seed) const;
   [[nodiscard]] Clock::time_point handshake_time(const tcp::endpoint& endpoint);
   void answered(const tcp::endpoint& endpoint, bool has_quorum, const std::optional<View>& view);
+  void compare(const tcp::endpoint& endpoint, const std::optional<View>& view);
   void choose(const tcp::endpoint& endpoint, const std::optional<View>& view);
+  void replace_member(const Target& target, const std::optional<View>& view);
+  void follow(const View& view);
   void failed(const tcp::endpoint& endpoint, const std::string& why);
+  void keep(std::shared_ptr<Choice> member);
+  void leave_kept(const tcp::endpoint& endpoint);
+  [[nodiscard]] bool refuses(const tcp::endpoint& endpoint) const;
   void complain(const std::string& address, const std::string& why);
   void stop_searching();
 
@@ -75,15 +113,16 @@ class Cluster {
   bool is_active_ = false;
   bool is_healthy_ = false;
   bool lacks_quorum_ = false;
-  Target member_;  // the last one chosen
-  uint64_t generation_ = 0;
-  Clock::time_point healthy_;  // when that member last had a quorum
-  Clock::time_point heard_;    // when it last answered or closed the connection
-  Timer timer_;                // starts the search, and then each of its rounds
-  Timer grace_;                // chooses `successor_`
+  std::shared_ptr<Choice> member_;  // the last one chosen
+  Clock::time_point healthy_;       // when that member last had a quorum
+  Clock::time_point heard_;         // when it last answered or closed the connection
+  Timer timer_;                     // starts the search, and then each of its rounds
+  Timer grace_;                     // chooses `successor_`
   std::optional<tcp::endpoint> successor_;
+  std::map<tcp::endpoint, Kept> kept_;
+  std::map<tcp::endpoint, Clock::time_point> refusals_;  // the last one of each member
 
-  // The member in use, and during a search all others.
+  // The member in use and the kept ones have a probe. During a search, all others have one too.
   std::map<tcp::endpoint, std::unique_ptr<Probe>> probes_;
   Clock::time_point search_began_;
   Clock::time_point any_heard_;  // the last answer without a quorum in this search, or its start
@@ -93,6 +132,7 @@ class Cluster {
   const std::shared_ptr<std::map<std::string, Name>> names_ =
       std::make_shared<std::map<std::string, Name>>();
   std::set<std::string> complaints_;  // logged during this search
+  std::map<std::string, std::string> objections_;
 };
 
 }  // namespace topod::ctl::proxy

@@ -19,10 +19,18 @@ constexpr size_t kBufferedBytesMax = size_t{256} * 1024;
 constexpr auto kFirstBytesTimeout = std::chrono::milliseconds(limits::kSessionlessTimeoutMs);
 // A client waits for a member, because a refused one would back off. Most give up sooner.
 constexpr auto kMemberTimeout = 60s;
+// After a refusal, the cluster gets this long to choose another member.
+constexpr auto kRefusedPause = 500ms;
+// A session that no healthy member serves is checked for its deadline at this interval.
+constexpr auto kGuardInterval = 50ms;
+// After a GOAWAY frame, the calls of a gRPC client get this long to finish. Watches never do.
+constexpr auto kGoawayGrace = 2s;
 constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr size_t kCommandBytes = 4;
 // The highest length of an HTTP/2 frame until the server has allowed more.
 constexpr size_t kFirstFrameBytesMax = 16'384;
+
+int64_t ms_of(Clock::time_point time) { return time.time_since_epoch() / 1ms; }
 
 HostPort local_address_of(const tcp::socket& socket) {
   asio::error_code closed;
@@ -42,6 +50,8 @@ Connection::Connection(tcp::socket socket, const Parts& parts)
                            .ended = [this](const std::string& /*why*/) { client_ended(); }})),
       deadline_(parts.dialer.io),
       retry_(parts.dialer.io),
+      guard_(parts.dialer.io),
+      renewal_(parts.dialer.io),
       requests_(kRequestBytesMax),
       replies_(kReplyBytesMax) {
   deadline_.start(kFirstBytesTimeout, [this] { close("the client has sent no request"); });
@@ -56,8 +66,8 @@ void Connection::close(const std::string& reason) {
   client_->linger();
   client_.reset();
   member_.reset();
-  deadline_.cancel();
-  retry_.cancel();
+  choice_.reset();
+  for (Timer* timer : {&deadline_, &retry_, &guard_, &renewal_}) timer->cancel();
   handlers.closed();
 }
 
@@ -149,8 +159,40 @@ void Connection::await_member() {
   dial();
 }
 
+// Runs for as long as no healthy member serves the session.
+void Connection::guard_session() {
+  if (!client_ || !session_ || session_->timeout_ms() == 0) return;
+  if (is_established_ && parts_.cluster.member()) return;
+  if (choice_) session_deadline_.confirm(ms_of(choice_->contact));
+  if (session_deadline_.is_over(ms_of(Clock::now()), session_->timeout_ms())) {
+    return close("no member has answered for so long that the session may expire");
+  }
+  guard_.start(kGuardInterval, [this] { guard_session(); });
+}
+
+void Connection::renew_after(Clock::duration delay) {
+  renewal_.start(delay, [this] { renew(); });
+}
+
+// A certificate that the members refuse must not cost the connections that still work.
+void Connection::renew() {
+  if (!has_old_certificate() || !parts_.cluster.accepts_certificate()) return;
+  certificate_.reset();
+  if (is_four_letter_command()) return;
+  if (!is_established_) return drop_member("");
+  if (session_) {
+    session_->drain();
+  } else {
+    relay_.go_away();
+    client_->send(relay_.pass({}));
+    deadline_.start(kGoawayGrace, [this] { close(); });
+  }
+  flush();
+}
+
 void Connection::cluster_changed() {
-  if (member_ && generation_ != parts_.cluster.generation()) {
+  refused_by_.reset();
+  if (member_ && choice_->is_left) {
     drop_member("");
   } else if (!session_ && is_established_ && parts_.cluster.lacks_quorum()) {
     // Calls would fail at once. Without a connection, an etcd client waits for the quorum.
@@ -158,17 +200,19 @@ void Connection::cluster_changed() {
   } else {
     dial();
   }
+  guard_session();
 }
 
 void Connection::dial() {
-  const Target* const target = parts_.cluster.member();
-  if (!client_ || member_ || !may_dial_ || target == nullptr) return;
-  generation_ = parts_.cluster.generation();
+  const std::shared_ptr<const Choice> choice = parts_.cluster.member();
+  if (!client_ || member_ || !may_dial_ || !choice || choice == refused_by_.lock()) return;
+  choice_ = choice;
+  dialled_ = Clock::now();
   member_ = std::make_unique<Stream>(
-      parts_.dialer.io, target->endpoint,
+      parts_.dialer.io, choice->target.endpoint,
       Stream::Handlers{.connected =
-                           [this, dialled = *target] {
-                             parts_.dialer.secure(*member_, dialled);
+                           [this] {
+                             certificate_ = parts_.dialer.secure(*member_, choice_->target);
                              member_connected();
                            },
                        .received = [this](std::string_view bytes) { from_member(bytes); },
@@ -190,10 +234,14 @@ void Connection::from_member(std::string_view bytes) {
     take_frames(replies_, bytes, false);
     if (!client_) return;
   } else {
-    client_->send(bytes);
+    client_->send(is_four_letter_command() ? bytes : relay_.pass(bytes));
   }
-  if (!is_established_ && (!session_ || session_->is_serving())) {
-    is_established_ = true;
+  if (is_established_ && session_) {
+    session_deadline_.answered(ms_of(Clock::now()));
+    session_deadline_.confirm(ms_of(choice_->contact));
+  } else if (!is_established_ && (!session_ || session_->is_serving())) {
+    is_established_ = has_been_served_ = true;
+    session_deadline_.attached(ms_of(dialled_));
     deadline_.cancel();
     if (!session_) member_->send(std::string_view(held_).substr(greeting_bytes_));
     held_.resize(greeting_bytes_);
@@ -201,29 +249,50 @@ void Connection::from_member(std::string_view bytes) {
   flush();
 }
 
-// `why` is empty if another member has been chosen.
+// `why` is empty if the proxy has decided to close the connection to the member.
 void Connection::drop_member(const std::string& why) {
-  if (member_->is_refused()) parts_.cluster.certificate_refused(why);
+  const bool is_certificate_refused = member_->is_refused();
+  const bool is_refused = !is_established_ && !why.empty();
+  const std::shared_ptr<const Choice> choice = std::exchange(choice_, nullptr);
   member_.reset();
+  certificate_.reset();
   last_error_ = why;
-  if (has_client_ended_ || is_four_letter_command() || (!session_ && is_established_))
+  if (is_refused) {
+    refused_by_ = choice;
+    retry_.start(std::max<Clock::duration>(retry_pause(waiting_since_), kRefusedPause), [this] {
+      refused_by_.reset();
+      dial();
+    });
+  }
+  session_deadline_.confirm(ms_of(choice->contact));
+  reconnect(why);
+  // These calls may come back to `cluster_changed`.
+  if (is_certificate_refused) {
+    parts_.cluster.certificate_refused(*choice, why);
+  } else if (is_refused && !is_four_letter_command()) {
+    parts_.cluster.connection_refused(*choice, why);
+  }
+}
+
+void Connection::reconnect(const std::string& why) {
+  if (has_client_ended_ || is_four_letter_command() || (!session_ && is_established_)) {
     return close();
+  }
+  const bool was_established = std::exchange(is_established_, false);
+  if (was_established && !why.empty()) {
+    log(system::LogLevel::kInfo, "resuming a session",
+        has_large_request_ ? why + "; a large request may exceed the member's jute.maxbuffer"
+                           : why);
+  }
   if (session_) {
     replies_ = FrameReader(kReplyBytesMax);
     session_->disconnected();
+    session_deadline_.disconnected(ms_of(Clock::now()));
     flush();
+    guard_session();
     if (!client_) return;
   }
-  if (std::exchange(is_established_, false)) {
-    if (!why.empty()) log(system::LogLevel::kInfo, "resuming a session", why);
-    return await_member();
-  }
-  if (why.empty()) return dial();
-  may_dial_ = false;
-  retry_.start(retry_pause(waiting_since_), [this] {
-    may_dial_ = true;
-    dial();
-  });
+  was_established ? await_member() : dial();
 }
 
 // ---- both sides --------------------------------------------------------------------------------
@@ -233,6 +302,7 @@ void Connection::take_frames(FrameReader& reader, std::string_view bytes, bool i
   reader.filled(bytes.size());
   FrameReader::Next next = reader.next();
   for (; next.verdict == FrameReader::Verdict::kFrame; next = reader.next()) {
+    has_large_request_ |= is_client && std::ssize(next.frame) > limits::kMaxFrameBytes;
     is_client ? session_->from_client(next.frame) : session_->from_server(next.frame);
   }
   if (next.verdict == FrameReader::Verdict::kNeedMore) return;
@@ -247,6 +317,7 @@ void Connection::flush() {
   size_t upstream_bytes = held_.size();
   if (session_) {
     Session::Output& output = session_->output();
+    if (is_established_ && !output.to_server.empty()) session_deadline_.sent(ms_of(Clock::now()));
     if (member_) member_->send(std::exchange(output.to_server, {}));
     client_->send(std::exchange(output.to_client, {}));
     ClusterMetrics& metrics = parts_.metrics;
@@ -258,7 +329,9 @@ void Connection::flush() {
     }
     if (const auto& reason = session_->close_reason()) return close(*reason);
     upstream_bytes = session_->pending_bytes();
+    if (upstream_bytes == 0) has_large_request_ = false;
     if (has_client_ended_ && upstream_bytes == 0) return close();
+    if (session_->is_drained() && !has_client_ended_) return drop_member("");
   } else if (member_) {
     upstream_bytes += member_->unsent_bytes();
   }

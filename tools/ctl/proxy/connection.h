@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -13,7 +14,9 @@
 #include "proto/frame.h"
 #include "server/system/logging.h"
 #include "tools/ctl/proxy/cluster.h"
+#include "tools/ctl/proxy/core/http2_relay.h"
 #include "tools/ctl/proxy/core/session.h"
+#include "tools/ctl/proxy/core/session_deadline.h"
 
 namespace topod::ctl::proxy {
 
@@ -36,7 +39,17 @@ class Connection {
   // The caller then sets `handlers`.
   Connection(tcp::socket socket, const Parts& parts);
 
+  // Follows the cluster's choice of a member, and its loss of one.
   void cluster_changed();
+  // Replaces the connection to the member after this delay, for the sake of a new certificate.
+  // Requests that are in flight get their replies first.
+  void renew_after(Clock::duration delay);
+  // Returns whether the connection to the member was opened with an earlier certificate.
+  [[nodiscard]] bool has_old_certificate() const {
+    return member_ && certificate_ && *certificate_ != parts_.dialer.certificate();
+  }
+  // Returns whether any member has answered this client.
+  [[nodiscard]] bool has_been_served() const { return has_been_served_; }
   // Whether the client has this ZooKeeper session.
   [[nodiscard]] bool holds(int64_t session, std::string_view password) const {
     return session_ && session_->id() == session && session_->password() == password;
@@ -58,7 +71,10 @@ class Connection {
   void member_connected();
   void from_member(std::string_view bytes);
   void drop_member(const std::string& why);
+  void reconnect(const std::string& why);
   void await_member();
+  void guard_session();
+  void renew();
   void take_frames(FrameReader& reader, std::string_view bytes, bool is_client);
   void flush();
 
@@ -66,14 +82,21 @@ class Connection {
   const HostPort address_;          // at which the client has reached the proxy
   std::unique_ptr<Stream> client_;  // null once the connection is closed
   std::unique_ptr<Stream> member_;
-  uint64_t generation_ = 0;  // of the cluster, when `member_` was dialled
+  std::shared_ptr<const Choice> choice_;    // the member of `member_`
+  std::optional<uint64_t> certificate_;     // of the dialer, at the handshake of `member_`
+  std::weak_ptr<const Choice> refused_by_;  // is not dialled again at once
   Timer deadline_;
   Timer retry_;
+  Timer guard_;
+  Timer renewal_;
+  Clock::time_point dialled_;
   Clock::time_point waiting_since_;
   std::string last_error_;
   bool may_dial_ = false;
   bool is_established_ = false;  // the member has answered on this connection
+  bool has_been_served_ = false;
   bool has_client_ended_ = false;
+  bool has_large_request_ = false;  // an unanswered one exceeds the default of jute.maxbuffer
 
   // The client's bytes until its protocol is known, and those to pass through until a member has
   // answered.
@@ -83,6 +106,8 @@ class Connection {
   std::unique_ptr<Session> session_;  // only for ZooKeeper
   FrameReader requests_;
   FrameReader replies_;
+  SessionDeadline session_deadline_;
+  Http2Relay relay_;  // only for gRPC
 };
 
 }  // namespace topod::ctl::proxy

@@ -1,5 +1,7 @@
 #include "tools/ctl/proxy/metrics.h"
 
+#include <utility>
+
 namespace topod::ctl::proxy {
 
 namespace {
@@ -24,9 +26,7 @@ prometheus::Counter& writes(prometheus::Registry& registry, const std::string& c
 }  // namespace
 
 ClusterMetrics::ClusterMetrics(prometheus::Registry& registry, const std::string& cell)
-    : listening(gauge(registry, {{"cell", cell}}, "topod_proxy_listening",
-                      "Open ports of this ensemble.")),
-      searching(gauge(registry, {{"cell", cell}}, "topod_proxy_searching",
+    : searching(gauge(registry, {{"cell", cell}}, "topod_proxy_searching",
                       "1 while the proxy needs a member with a quorum and has none.")),
       connections(
           gauge(registry, {{"cell", cell}}, "topod_proxy_connections", "Open client connections.")),
@@ -43,5 +43,25 @@ ClusterMetrics::ClusterMetrics(prometheus::Registry& registry, const std::string
       writes_applied(writes(registry, cell, "applied")),
       writes_resent(writes(registry, cell, "resent")),
       writes_unknown(writes(registry, cell, "unknown")) {}
+
+void ProcessMetrics::set_listening(const std::map<std::string, int>& open_ports) {
+  auto& family = prometheus::BuildGauge()
+                     .Name("topod_proxy_listening")
+                     .Help("Open ports of this ensemble; 0 if the proxy cannot serve it.")
+                     .Register(registry_);
+  for (const auto& [cell, series] : std::exchange(listening_, {})) {
+    if (!open_ports.contains(cell)) family.Remove(series);
+  }
+  for (const auto& [cell, count] : open_ports) {
+    listening_[cell] = &family.Add({{"cell", cell}});
+    listening_[cell]->Set(count);
+  }
+}
+
+void ProcessMetrics::set_certificate_expiry(int64_t left_s) {
+  gauge(registry_, {}, "topod_proxy_certificate_expiry_seconds",
+        "Time until the proxy's certificate or its CA expires; negative once it has expired.")
+      .Set(static_cast<double>(left_s));
+}
 
 }  // namespace topod::ctl::proxy

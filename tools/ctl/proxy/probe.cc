@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "proto/base/address.h"
-#include "proto/etcd.pb.h"
 #include "server/system/logging.h"
 #include "tools/client/core/tls_end.h"
 #include "tools/ctl/cli/message.h"
@@ -17,7 +16,10 @@ namespace {
 constexpr auto kUnchangedViewInterval = 60s;
 // Long enough for a member with a queue of handshakes. The cluster leaves a silent one far sooner.
 constexpr auto kProbeTimeout = 10s;
-constexpr auto kCertificateReloadInterval = 1s;
+// A view that a heartbeat shows to have changed is read again at this age.
+constexpr auto kChangedViewInterval = 1s;
+// A member without heartbeats notices within this time that it has lost its leader.
+constexpr auto kAssumedContactAge = 1s;
 constexpr std::string_view kHealthServing("\x08\x01", 2);
 constexpr std::string_view kStatusDenied = "7";
 constexpr std::string_view kStatusUnavailable = "14";
@@ -48,17 +50,20 @@ void Timer::start(Clock::duration after, std::function<void()> function) {
 }
 
 void Dialer::reload() {
-  if (!tls_ || Clock::now() - reloaded_ < kCertificateReloadInterval) return;
+  if (!tls_) return;
+  const uint64_t before = certificate();
   const std::string error = tls_->refresh();
-  reloaded_ = Clock::now();
+  if (certificate() != before) {
+    system::log_info("proxy", "the certificate has changed; replacing the connections to members");
+  }
   if (std::exchange(reload_error_, error) == error || error.empty()) return;
   system::log_warn("proxy", "keeping the old certificates; fix the file before the next start",
                    {{"why", error}});
 }
 
-void Dialer::secure(Stream& stream, const Target& target) {
-  reload();
+uint64_t Dialer::secure(Stream& stream, const Target& target) {
   if (tls_) stream.start_tls(*tls_, target.host);
+  return certificate();
 }
 
 Probe::Probe(Dialer& dialer, Target target, Handlers handlers)
@@ -71,7 +76,7 @@ Probe::Probe(Dialer& dialer, Target target, Handlers handlers)
               {.connected =
                    [this] {
                      timer_.start(handlers_.connected() - Clock::now(), [this] {
-                       dialer_.secure(stream_, target_);
+                       certificate_ = dialer_.secure(stream_, target_);
                        check_health();
                      });
                    },
@@ -102,16 +107,23 @@ void Probe::received(std::string_view bytes) {
     return fail(client::why_unanswered(bytes));
   }
   has_answered_ = true;
-  if (!grpc_.receive(bytes)) return fail("the member is stopping, or does not speak gRPC");
+  if (!grpc_.receive(bytes)) {
+    return fail("the member is stopping, or does not serve the etcd API, which the proxy needs");
+  }
   stream_.send(grpc_.take_output());
   const auto response = grpc_.take_response();
   const auto update = grpc_.take_update();
   if (update && !update->message) heartbeats_ended(update->status);
-  // A heartbeat counts for nothing while the member owes a response.
+  const bool has_heartbeat = update && update->message;
+  if (has_heartbeat && !take_heartbeat(*update->message)) {
+    return fail("the member's heartbeat cannot be decoded");
+  }
+  // A heartbeat does not show that the member serves while it owes a response.
   if (next_ != nullptr) {
     if (response) (this->*std::exchange(next_, nullptr))(*response);
-  } else if (update && update->message) {
-    heartbeat_received(*update->message);
+  } else if (has_heartbeat) {
+    expect_answer();
+    take_health();
   }
 }
 
@@ -122,13 +134,16 @@ void Probe::check_health() {
 
 void Probe::health_checked(const GrpcClient::Response& response) {
   round_trip_ = Clock::now() - asked_;
-  // A member that requires a login denies the check, and then counts as healthy.
-  take_health(response.message == kHealthServing || response.status == kStatusDenied);
+  // Before 0.3.0, a member that requires a login denies the check. It then counts as healthy.
+  has_quorum_ = response.message == kHealthServing || response.status == kStatusDenied;
+  if (has_quorum_) contact_ = asked_ - kAssumedContactAge;
+  take_health();
 }
 
 // A member ends the heartbeats during a long outage. Before 0.3.0, it refuses them.
 void Probe::heartbeats_ended(std::string_view status) {
   offers_heartbeats_ = status == kStatusUnavailable;
+  impairment_.reset();
   refresh_view(kViewInterval);
   if (next_ != nullptr) return;
   timer_.start(
@@ -136,20 +151,32 @@ void Probe::heartbeats_ended(std::string_view status) {
       [this] { check_health(); });
 }
 
-void Probe::heartbeat_received(const std::string& message) {
+// Returns false if the message cannot be decoded.
+bool Probe::take_heartbeat(const std::string& message) {
   etcd::ProxyHeartbeat heartbeat;
-  if (!heartbeat.ParseFromString(message)) return fail("the member's heartbeat cannot be decoded");
-  expect_answer();
+  if (!heartbeat.ParseFromString(message)) return false;
   round_trip_ = {};
-  lags_ = heartbeat.lags();
-  if (std::exchange(view_hash_, heartbeat.view()) != heartbeat.view()) {
-    refresh_view(kViewInterval);
+  has_quorum_ = heartbeat.status() == etcd::ProxyHeartbeat::SERVING;
+  impairment_ = heartbeat.impairment();
+  contact_ = Clock::now() - std::chrono::milliseconds(heartbeat.contact_age_ms());
+  const std::optional<uint64_t> last_hash = std::exchange(view_hash_, heartbeat.view());
+  // The view may also have changed between its reading and the first heartbeat.
+  if (last_hash != view_hash_) {
+    view_due_ =
+        std::min(view_due_, view_read_ + (last_hash ? kChangedViewInterval : kViewInterval));
   }
-  take_health(heartbeat.status() == etcd::ProxyHeartbeat::SERVING);
+  return true;
 }
 
-void Probe::take_health(bool has_quorum) {
-  if (!has_quorum || Clock::now() < view_due_) return report(has_quorum);
+void Probe::refresh_view(Clock::duration age) {
+  view_due_ = std::min(view_due_, view_read_ + age);
+  const bool is_idle = next_ == nullptr && grpc_.is_subscribed();
+  if (is_idle && has_quorum_ && Clock::now() >= view_due_) read_view();
+}
+
+void Probe::take_health() { has_quorum_&& Clock::now() >= view_due_ ? read_view() : report(true); }
+
+void Probe::read_view() {
   view_read_ = Clock::now();
   view_due_ = view_read_ + (grpc_.is_subscribed() ? kUnchangedViewInterval : kViewInterval);
   etcd::MemberListRequest request;
@@ -161,8 +188,11 @@ void Probe::take_health(bool has_quorum) {
 void Probe::members_listed(const GrpcClient::Response& response) {
   etcd::MemberListResponse list;
   if (!response.message || !list.ParseFromString(*response.message)) {
-    view_due_ = {};
-    if (response.status == kStatusDenied) view_.emplace();
+    if (response.status == kStatusDenied) {
+      view_.emplace();
+    } else {
+      view_due_ = {};
+    }
     return report(view_.has_value());
   }
   View& view = view_.emplace();
@@ -190,7 +220,7 @@ void Probe::records_read(const GrpcClient::Response& response) {
     auto& records = view_->records.emplace();
     for (const etcd::KeyValue& entry : range.kvs()) {
       const std::string cell(name_in(parent_of(entry.key())));
-      if (entry.key() != join_path(dialer_.root, "cells/" + cell + "/CellInfo")) continue;
+      if (entry.key() != cell_record(dialer_.root, cell)) continue;
       const auto record = decode_record("CellInfo", entry.value());
       if (record) records[cell] = record->value("server_address", "");
     }
@@ -198,8 +228,13 @@ void Probe::records_read(const GrpcClient::Response& response) {
   report(true);
 }
 
-void Probe::report(bool has_quorum) {
+void Probe::report(bool is_served) {
+  // A heartbeat may have reported an outage while the view was being read.
+  const bool has_quorum = is_served && has_quorum_;
+  const std::optional<View> view = std::exchange(view_, {});
+  if (view && !has_quorum) view_due_ = {};
   if (has_quorum) healthy_ = Clock::now();
+  if (has_quorum && grpc_.is_subscribed() && Clock::now() >= view_due_) read_view();
   if (has_quorum && offers_heartbeats_ && !grpc_.is_subscribed()) {
     grpc_.subscribe("/topod.Proxy/Heartbeats");
     stream_.send(grpc_.take_output());
@@ -208,7 +243,7 @@ void Probe::report(bool has_quorum) {
     timer_.start(has_quorum ? kProbeInterval : retry_pause(healthy_), [this] { check_health(); });
   }
   const auto answered = handlers_.answered;
-  answered(has_quorum, std::exchange(view_, {}));
+  answered(has_quorum, view);
 }
 
 void Probe::fail(const std::string& why) const {

@@ -3,8 +3,8 @@
 // polled instead. One thread. Handlers may destroy the probe.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -13,6 +13,7 @@
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 
+#include "proto/etcd.pb.h"
 #include "tools/client/tls.h"
 #include "tools/ctl/proxy/grpc_client.h"
 #include "tools/ctl/proxy/route.h"
@@ -51,10 +52,15 @@ class Dialer {
   Dialer(asio::io_context& context, std::shared_ptr<client::Tls> tls, std::string global_root)
       : io(context), root(std::move(global_root)), tls_(std::move(tls)) {}
 
-  // Reads the certificate files again, at most once a second, and warns if they are unusable.
+  // Reads the certificate files again, and warns if they are unusable.
   void reload();
-  // Starts TLS, if it is used, with the current contents of the certificate files.
-  void secure(Stream& stream, const Target& target);
+  // Starts TLS, if it is used, with the current contents of the certificate files. Returns the
+  // value of `certificate` for them.
+  [[nodiscard]] uint64_t secure(Stream& stream, const Target& target);
+  // Returns a number that changes with the proxy's certificate.
+  [[nodiscard]] uint64_t certificate() const { return tls_ ? tls_->renewals() : 0; }
+  // Returns why the certificate files are unusable; empty if they are usable.
+  [[nodiscard]] const std::string& reload_error() const { return reload_error_; }
   [[nodiscard]] bool uses_tls() const { return tls_ != nullptr; }
 
   asio::io_context& io;
@@ -62,9 +68,10 @@ class Dialer {
 
  private:
   const std::shared_ptr<client::Tls> tls_;
-  Clock::time_point reloaded_ = Clock::now();
   std::string reload_error_;
 };
+
+using Impairment = etcd::ProxyHeartbeat::Impairment;
 
 class Probe {
  public:
@@ -81,10 +88,14 @@ class Probe {
   [[nodiscard]] const Target& target() const { return target_; }
   // The duration of the last health check. It is zero after a heartbeat, which needs no request.
   [[nodiscard]] Clock::duration round_trip() const { return round_trip_; }
-  // Returns whether the member is far behind its leader. Only a heartbeat tells that.
-  [[nodiscard]] std::optional<bool> lags() const { return lags_; }
-  // Reads the view again at the first good answer after the last reading has this age.
-  void refresh_view(Clock::duration age) { view_due_ = std::min(view_due_, view_read_ + age); }
+  // Returns why another member would serve better. Only a heartbeat tells that.
+  [[nodiscard]] std::optional<Impairment> impairment() const { return impairment_; }
+  // Returns the time up to which a leader knows of the session activity at this member.
+  [[nodiscard]] Clock::time_point contact() const { return contact_; }
+  // Returns whether the proxy's certificate has changed since this connection's handshake.
+  [[nodiscard]] bool has_old_certificate() const { return certificate_ != dialer_.certificate(); }
+  // Reads the view again, once the last reading has this age and the member has a quorum.
+  void refresh_view(Clock::duration age);
 
  private:
   using Step = void (Probe::*)(const GrpcClient::Response&);
@@ -95,11 +106,13 @@ class Probe {
   void check_health();
   void health_checked(const GrpcClient::Response& response);
   void heartbeats_ended(std::string_view status);
-  void heartbeat_received(const std::string& message);
-  void take_health(bool has_quorum);
+  [[nodiscard]] bool take_heartbeat(const std::string& message);
+  void take_health();
+  void read_view();
   void members_listed(const GrpcClient::Response& response);
   void records_read(const GrpcClient::Response& response);
-  void report(bool has_quorum);
+  // `is_served` is false if the member has failed to give its view.
+  void report(bool is_served);
   void fail(const std::string& why) const;
 
   Dialer& dialer_;
@@ -115,7 +128,10 @@ class Probe {
   Clock::time_point view_due_;
   Clock::time_point view_read_;
   std::optional<uint64_t> view_hash_;  // of the last heartbeat
-  std::optional<bool> lags_;
+  bool has_quorum_ = false;            // by the last health check or heartbeat
+  std::optional<Impairment> impairment_;
+  Clock::time_point contact_;
+  uint64_t certificate_ = 0;
   bool offers_heartbeats_ = true;
   Clock::time_point asked_;
   Clock::time_point healthy_ = Clock::now();  // when the member last had a quorum

@@ -3,169 +3,31 @@
 #include <prometheus/text_serializer.h>
 
 #include <csignal>
+#include <ctime>
 #include <filesystem>
-#include <list>
 #include <utility>
 
-#include <asio/post.hpp>
 #include <asio/signal_set.hpp>
 
 #include "proto/base/worker.h"
 #include "server/config/text_file.h"
 #include "server/http/server.h"
 #include "server/system/service_manager.h"
+#include "server/tls/expiry.h"
 #include "tools/client/connection.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/proxy/connection.h"
-#include "tools/ctl/proxy/peer_user.h"
+#include "tools/ctl/proxy/port.h"
+#include "tools/ctl/proxy/status_socket.h"
 
 namespace topod::ctl::proxy {
 
 namespace {
 
-// The limit for one port. Each connection may buffer one request and one reply of the largest size.
-constexpr size_t kConnectionsMax = 10'000;
-// After a failed accept, which usually means that the process is out of descriptors.
-constexpr auto kAcceptPause = 100ms;
-// For the summary of the log, and to notice a broken certificate file without a new connection.
-constexpr auto kTickInterval = 10s;
+// Each tick reads the certificate files, and writes the summary of the log.
+constexpr auto kTickInterval = 1s;
+constexpr int64_t kDayS = 86'400;
 
-Result<void> listen_at(tcp::acceptor& acceptor, const HostPort& address) {
-  asio::error_code error;
-  const tcp::endpoint place(asio::ip::make_address(address.host, error), address.port);
-  if (!error) acceptor.open(place.protocol(), error);
-  if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor.bind(place, error);
-  if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
-  if (!error) return {};
-  const std::string why = error.message();
-  acceptor.close(error);
-  return failure(ExitCode::kFailed, "cannot listen on " + to_string(address) + ": " + why);
-}
-
-// The objects that all ports share.
-struct Shared {
-  const Options& options;
-  asio::io_context io{1};
-  Dialer dialer{io, options.tls, options.root};
-  prometheus::Registry registry{};
-  system::RateLimitedLog log{"proxy"};
-};
-
-// The listener of one ensemble, and its clients. Its handlers only keep weak references, because a
-// port is replaced when it is given to another ensemble.
-class Port : public std::enable_shared_from_this<Port> {
- public:
-  Port(Shared& shared, Route route, std::function<void(const View&)> viewed)
-      : shared_(shared),
-        metrics_(shared.registry, route.cell),
-        cluster_(shared.dialer, std::move(route), metrics_,
-                 {[this] {
-                    for (Connection& connection : connections_) connection.cluster_changed();
-                  },
-                  std::move(viewed)}),
-        acceptor_(shared.io),
-        pause_(shared.io) {}
-  ~Port() {
-    metrics_.connections.Decrement(static_cast<double>(connections_.size()));
-    stop_listening();
-    cluster_.set_active(false);
-  }
-  Port(const Port&) = delete;
-  Port& operator=(const Port&) = delete;
-
-  // Does nothing if the port is open already.
-  Result<void> open(const std::string& host);
-  void stop_listening() {
-    if (acceptor_.is_open()) metrics_.listening.Decrement();
-    asio::error_code ignored;
-    acceptor_.close(ignored);
-  }
-  [[nodiscard]] bool has_clients() const { return !connections_.empty(); }
-  [[nodiscard]] Cluster& cluster() { return cluster_; }
-
- private:
-  void accept();
-  [[nodiscard]] bool admits(const tcp::socket& socket);
-  void add(tcp::socket socket);
-
-  Shared& shared_;
-  ClusterMetrics metrics_;
-  Cluster cluster_;
-  tcp::acceptor acceptor_;
-  Timer pause_;
-  std::list<Connection> connections_;
-};
-
-Result<void> Port::open(const std::string& host) {
-  if (acceptor_.is_open()) return {};
-  const Route& route = cluster_.route();
-  const HostPort address{host, route.port};
-  TRY(listen_at(acceptor_, address));
-  metrics_.listening.Increment();
-  system::log_info("proxy", "listening", {{"cell", route.cell}, {"address", to_string(address)}});
-  accept();
-  return {};
-}
-
-void Port::accept() {
-  acceptor_.async_accept(
-      [this, alive = weak_from_this()](asio::error_code error, tcp::socket socket) {
-        if (alive.expired() || !acceptor_.is_open()) return;
-        if (error) {
-          shared_.log.log(client::monotonic_ms(), system::LogLevel::kWarn,
-                          "cannot accept a connection", {{"why", error.message()}});
-          return pause_.start(kAcceptPause, [this] { accept(); });
-        }
-        if (admits(socket)) add(std::move(socket));
-        accept();
-      });
-}
-
-bool Port::admits(const tcp::socket& socket) {
-  const auto user = peer_user(socket);
-  std::string why;
-  if (!user) {
-    if (user.error().empty()) return false;
-    why = "the client's user cannot be determined: " + user.error();
-  } else if (!shared_.options.users.contains(*user)) {
-    why =
-        "the client's user is not allowed; to admit it, add --allow-user " + std::to_string(*user);
-  } else if (connections_.size() >= kConnectionsMax) {
-    why = "the port has " + std::to_string(kConnectionsMax) + " connections";
-  } else {
-    return true;
-  }
-  metrics_.refused_connections.Increment();
-  shared_.log.log(client::monotonic_ms(), system::LogLevel::kWarn, "refused a client",
-                  {{"cell", cluster_.route().cell}, {"why", why}});
-  return false;
-}
-
-void Port::add(tcp::socket socket) {
-  const auto added =
-      connections_.emplace(connections_.end(), std::move(socket),
-                           Connection::Parts{shared_.dialer, cluster_, metrics_, shared_.log});
-  added->handlers.closed = [this, added] {
-    asio::post(shared_.io, [this, added, alive = weak_from_this()] {
-      if (alive.expired()) return;
-      connections_.erase(added);
-      metrics_.connections.Decrement();
-      // The global ensemble tells of new cells, so it is probed without clients too.
-      if (connections_.empty() && !cluster_.route().is_global()) cluster_.set_active(false);
-    });
-  };
-  // An earlier connection of the session must not take it back.
-  added->handlers.claimed = [this, added](int64_t session, std::string_view password) {
-    for (Connection& other : connections_) {
-      if (&other != &*added && other.holds(session, password)) other.close();
-    }
-  };
-  metrics_.connections.Increment();
-  cluster_.set_active(true);
-  // A Vitess process that is starting connects to its cell next, whose port may be new.
-  if (cluster_.route().is_global()) cluster_.refresh_view();
-}
+int64_t wall_seconds() { return std::time(nullptr); }
 
 class Proxy {
  public:
@@ -173,18 +35,23 @@ class Proxy {
   Result<void> run();
 
  private:
+  [[nodiscard]] Port& global_port() const { return *ports_.at(shared_.options.listen.port); }
   Result<void> open(const Route& route);
-  void open_cell(const Route& route);
+  Result<void> open_cell(const Route& route);
+  void serve_cells(const std::vector<Route>& routes, std::vector<CellStatus> lost);
   void follow(const View& view);
   void save_routes();
   void tick();
+  void check_expiry();
+  [[nodiscard]] Status status() const;
 
   Shared shared_;
+  ProcessMetrics metrics_{shared_.registry};
   std::map<uint16_t, std::shared_ptr<Port>> ports_;
-  std::set<uint16_t> listed_;  // the ports of the current records; only they are cached
-  std::set<std::string> errors_;
-  bool has_closed_cell_ = false;  // the port of a cell could not be opened
+  std::set<uint16_t> listed_;     // the ports of the current records; only they are cached
+  std::vector<CellStatus> lost_;  // the registered cells that cannot be served
   std::string cached_;
+  int64_t expiry_warning_due_s_ = 0;
   Timer timer_{shared_.io};
   Worker cache_writer_{"cache-writer"};
 };
@@ -201,8 +68,13 @@ Result<void> Proxy::run() {
   global.port = options.listen.port;
   global.seeds = options.servers;
   TRY(open(global));
-  for (const Route& route : cached) open_cell(route);
-  ports_.at(global.port)->cluster().set_active(true);
+  serve_cells(cached, {});
+  global_port().cluster().set_active(true);
+  std::optional<StatusSocket> status_socket;
+  if (!options.cache_file.empty()) {
+    status_socket.emplace(shared_.io, options.cache_file + std::string(kStatusSocketSuffix),
+                          [this] { return status(); });
+  }
 
   std::optional<http::Server> http;
   if (options.metrics) {
@@ -228,7 +100,7 @@ Result<void> Proxy::open(const Route& route) {
   if (port && port->cluster().route().id != route.id) {
     const Route& old = port->cluster().route();
     // Its clients would reconnect, and write to the wrong cell.
-    if (old.name != route.name && port->has_clients()) {
+    if (old.name != route.name && port->connections() > 0) {
       port->stop_listening();
       listed_.erase(route.port);
       return failure(ExitCode::kConflict,
@@ -246,30 +118,76 @@ Result<void> Proxy::open(const Route& route) {
                                   });
   }
   port->cluster().set_seeds(route.seeds);
-  return port->open(route.is_global() ? shared_.options.listen.host : "127.0.0.1");
+  return port->open();
 }
 
 // Cells that share an ensemble may share a port.
-void Proxy::open_cell(const Route& route) {
-  if (route.is_global() || route.port == shared_.options.listen.port) return;
-  Result<void> opened;
-  if (listed_.insert(route.port).second) {
-    opened = open(route);
-  } else if (const Route& other = ports_.at(route.port)->cluster().route(); other.id != route.id) {
-    opened = failure(ExitCode::kConflict, "cell " + other.cell + " has the same port");
+Result<void> Proxy::open_cell(const Route& route) {
+  const bool is_listen = route.port == shared_.options.listen.port;
+  if (!is_listen && listed_.insert(route.port).second) return open(route);
+  const Route& other = ports_.at(route.port)->cluster().route();
+  if (other.id == route.id) return {};
+  return failure(ExitCode::kConflict,
+                 is_listen ? "--listen has the same port, so that port refuses all clients"
+                           : "cell " + other.cell + " has the same port");
+}
+
+// `lost` has the cells without a route.
+void Proxy::serve_cells(const std::vector<Route>& routes, std::vector<CellStatus> lost) {
+  listed_.clear();
+  bool is_listen_taken = false;
+  for (const Route& route : routes) {
+    const Result<void> opened = route.is_global() ? Result<void>() : open_cell(route);
+    if (opened) continue;
+    is_listen_taken |= route.port == shared_.options.listen.port;
+    lost.push_back({.cell = route.cell,
+                    .address = to_string(HostPort{"127.0.0.1", route.port}),
+                    .problem = Problem::kPortClosed,
+                    .why = opened.error().what});
   }
-  has_closed_cell_ |= !opened;
-  if (opened || !errors_.insert(route.cell + opened.error().what).second) return;
-  system::log_error("proxy", "a cell cannot be served; free its port, or give it another one",
-                    {{"cell", route.cell}, {"why", opened.error().what}});
+  // The clients of that cell would write its records into the global ensemble.
+  if (is_listen_taken) {
+    global_port().stop_listening();
+  } else if (const Result<void> opened = global_port().open(); !opened) {
+    lost.push_back({.cell = global_port().cluster().route().cell,
+                    .address = to_string(global_port().address()),
+                    .problem = Problem::kPortClosed,
+                    .why = opened.error().what});
+  }
+  std::map<std::string, int> open_ports;
+  for (const auto& [number, port] : ports_) {
+    open_ports[port->cluster().route().cell] += port->is_open() ? 1 : 0;
+  }
+  for (CellStatus& cell : lost) {
+    // An earlier port of the cell does not help clients that are told to use the closed one.
+    int& count = open_ports[cell.cell];
+    if (cell.problem == Problem::kPortClosed) count = 0;
+    const auto known = std::ranges::find(lost_, cell.cell, &CellStatus::cell);
+    const bool is_known = known != lost_.end() && known->why == cell.why;
+    cell.since_s = is_known ? known->since_s : wall_seconds();
+    if (is_known) continue;
+    system::log_error("proxy",
+                      cell.problem == Problem::kNoRecord
+                          ? "a cell cannot be served; correct --root, or add the cell's record"
+                          : "a cell cannot be served; free its port, or give it another one",
+                      {{"cell", cell.cell}, {"why", cell.why}});
+  }
+  lost_ = std::move(lost);
+  metrics_.set_listening(open_ports);
 }
 
 // A port whose record is gone stays open, because running clients may still use it.
 void Proxy::follow(const View& view) {
   if (!view.records) return;
-  listed_.clear();
-  has_closed_cell_ = false;
-  for (const Route& route : cell_routes(view)) open_cell(route);
+  std::vector<CellStatus> lost;
+  for (const auto& [cell, registered] : view.registry) {
+    if (cell == state::kGlobalName || view.records->contains(cell)) continue;
+    lost.push_back({.cell = cell,
+                    .problem = Problem::kNoRecord,
+                    .why = "the cell is registered, but " +
+                           cell_record(shared_.options.root, cell) + " does not exist"});
+  }
+  serve_cells(cell_routes(view), std::move(lost));
 }
 
 void Proxy::save_routes() {
@@ -294,10 +212,56 @@ void Proxy::save_routes() {
 void Proxy::tick() {
   shared_.log.tick(client::monotonic_ms());
   shared_.dialer.reload();
-  // The port is tried again with the next view.
-  if (has_closed_cell_)
-    ports_.at(shared_.options.listen.port)->cluster().refresh_view(kViewInterval);
+  check_expiry();
+  // A closed port is tried again with the next view.
+  if (std::ranges::count(lost_, Problem::kPortClosed, &CellStatus::problem) > 0) {
+    global_port().cluster().refresh_view(kViewInterval);
+  }
   timer_.start(kTickInterval, [this] { tick(); });
+}
+
+// The warning is repeated daily, and once more at the expiry.
+void Proxy::check_expiry() {
+  if (!shared_.options.tls) return;
+  const int64_t expires_s = shared_.options.tls->expires_s();
+  const int64_t now_s = wall_seconds();
+  const int64_t left_s = expires_s - now_s;
+  metrics_.set_certificate_expiry(left_s);
+  if (left_s > kCertificateWarningS) expiry_warning_due_s_ = 0;
+  if (left_s > kCertificateWarningS || now_s < expiry_warning_due_s_) return;
+  expiry_warning_due_s_ = now_s + (left_s > 0 ? std::min(left_s, kDayS) : kDayS);
+  system::log(left_s > 0 ? system::LogLevel::kWarn : system::LogLevel::kError, "proxy",
+              std::string("the certificate or its CA ") +
+                  (left_s > 0 ? "expires soon" : "has expired") +
+                  "; renew it with topoctl client, and replace the proxy's files",
+              {{"expires", tls::date_of(expires_s)}});
+}
+
+Status Proxy::status() const {
+  const Options& options = shared_.options;
+  Status status{.listen = to_string(options.listen),
+                .servers = addresses_text(options.servers),
+                .certificate_expires_s = options.tls ? options.tls->expires_s() : 0,
+                .certificate_error = shared_.dialer.reload_error(),
+                .cells = lost_};
+  for (const auto& [number, port] : ports_) {
+    const Cluster& cluster = port->cluster();
+    if (!port->is_open()) continue;
+    CellStatus cell{.cell = cluster.route().cell,
+                    .address = to_string(port->address()),
+                    .connections = port->connections()};
+    if (const auto member = cluster.member()) cell.member = member->target.text();
+    if (const auto since = cluster.searching_since()) {
+      cell.problem = Problem::kNoMember;
+      cell.since_s = wall_seconds() - (Clock::now() - *since) / 1s;
+      for (const auto& [address, why] : cluster.objections()) {
+        cell.why.append(cell.why.empty() ? "" : "; ").append(address).append(": ").append(why);
+      }
+      if (cell.why.empty()) cell.why = "no member has answered";
+    }
+    status.cells.push_back(std::move(cell));
+  }
+  return status;
 }
 
 }  // namespace

@@ -33,6 +33,10 @@ std::string Route::objection_to(const View& view) const {
          (is_global() ? ". If that was set up anew, delete the proxy's cache and restart it" : "");
 }
 
+std::string cell_record(const std::string& root, const std::string& cell) {
+  return join_path(root, "cells/" + cell + "/CellInfo");
+}
+
 std::vector<Route> cell_routes(const View& global) {
   std::vector<Route> routes;
   if (!global.records) return routes;

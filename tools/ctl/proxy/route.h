@@ -47,6 +47,8 @@ struct Route {
   bool operator==(const Route&) const = default;
 };
 
+// The path of a cell's CellInfo record, below the root of the global topology.
+[[nodiscard]] std::string cell_record(const std::string& root, const std::string& cell);
 // One route for each registered cell whose record names a port of the proxy.
 [[nodiscard]] std::vector<Route> cell_routes(const View& global);
 

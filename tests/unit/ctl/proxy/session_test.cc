@@ -454,6 +454,23 @@ TEST_F(ProxySessionCase, AWriteWaitsUntilTheMemberHasAnswered) {
   EXPECT_EQ(replies[0].error, ErrorCode::kOk);
 }
 
+TEST_F(ProxySessionCase, ADrainedConnectionIsReplacedWithoutALostWrite) {
+  const std::string write = encode(SetDataRequest{"/a", "x"});
+  rig.session.from_client(request_frame(1, OpCode::kSetData, write));
+  while (rig.driver.unflushed() == 0) ASSERT_TRUE(rig.deliver_request() || rig.deliver_reply());
+  rig.session.drain();
+  rig.session.from_client(request_frame(2, OpCode::kSetData, write));
+  EXPECT_FALSE(rig.session.is_drained());
+  rig.settle();
+  ASSERT_TRUE(rig.session.is_drained());
+  EXPECT_EQ(rig.take_replies().size(), 1);
+  rig.cut();
+  rig.settle();
+  const std::vector<Reply> replies = rig.take_replies();
+  ASSERT_EQ(replies.size(), 1);
+  EXPECT_EQ(replies[0].error, ErrorCode::kOk);
+}
+
 TEST_F(ProxySessionCase, ALockThatWasBrokenDuringTheMoveIsNotCreatedAgain) {
   lose_reply(OpCode::kCreate, create_body("/locks/only", CreateMode::kEphemeral));
   rig.by_other(OpCode::kDelete, encode(PathVersionRequest{"/locks/only"}));

@@ -141,6 +141,7 @@ void Session::from_server(std::string_view frame) {
 
 void Session::disconnected() {
   phase_ = Phase::kDisconnected;
+  is_draining_ = false;
   output_.to_server.clear();
   if (pin_reason_) return close(*pin_reason_);
   if (!is_open_ && connect_sends_ >= kSendsMax) {
@@ -273,7 +274,8 @@ void Session::remember(const Request& request, ErrorCode error) {
 // ---- sending -----------------------------------------------------------------------------------
 
 void Session::advance() {
-  while (is_serving() && !close_reason_ && !waiting_.empty() && prepare(waiting_.front())) {
+  while (is_serving() && !is_draining_ && !close_reason_ && !waiting_.empty() &&
+         prepare(waiting_.front())) {
     Request next = std::move(waiting_.front());
     waiting_.pop_front();
     if (next.kind == RequestKind::kCreateEphemeral) next.zxid = zxid_;

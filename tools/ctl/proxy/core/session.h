@@ -51,6 +51,8 @@ class Session {
   void connected();
   void from_server(std::string_view frame);
   void disconnected();
+  // Sends no further requests on this connection, so that it can be closed without a loss.
+  void drain() { is_draining_ = true; }
 
   [[nodiscard]] Output& output() { return output_; }
   // Once this is set, the caller sends `to_client` and closes both connections. The text is empty
@@ -58,6 +60,9 @@ class Session {
   [[nodiscard]] const std::optional<std::string>& close_reason() const { return close_reason_; }
   [[nodiscard]] bool has_connect_request() const { return !connect_request_.empty(); }
   [[nodiscard]] bool is_serving() const { return phase_ == Phase::kServing; }
+  [[nodiscard]] bool is_drained() const { return is_draining_ && sent_.empty(); }
+  // 0 until the client has its connect response.
+  [[nodiscard]] int32_t timeout_ms() const { return timeout_ms_; }
   // The memory of unanswered requests. The caller stops reading from the client when it is large.
   [[nodiscard]] size_t pending_bytes() const;
   // 0 while the client waits for a new session.
@@ -122,6 +127,7 @@ class Session {
   std::deque<Request> sent_;     // unanswered; the server answers in this order
   std::deque<bool> pings_;       // unanswered, and true if the client's; they overtake requests
   bool has_own_ping_ = false;
+  bool is_draining_ = false;
   size_t request_bytes_ = 0;
   uint64_t last_number_ = 0;
   uint64_t heard_number_ = 0;  // `last_number_` when the server last answered
