@@ -118,6 +118,8 @@ config::TlsOptions metrics_tls(const config::Config& config) {
 
 config::TlsOptions status_tls(const config::Config& config) {
   config::TlsOptions tls = config.peer_tls;
+  // The port has stores of its own, so the built-in CA adds only its revocations and restrictions.
+  if (config.status_needs_certificate) tls.authority_file = config.client_tls.authority_file;
   tls.peer_certificate = config.status_needs_certificate ? config::PeerCertificate::kWanted
                                                          : config::PeerCertificate::kNone;
   return tls;

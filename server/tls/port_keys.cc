@@ -137,6 +137,7 @@ Result<> PortKeys::read(std::time_t now_s) {
   const int64_t authority_from_s = signs ? authority->valid_from_s() : 0;
 
   TrustStore trusted;
+  std::shared_ptr<const ListedAuthority> listed;
   if (!options_.trusted.path.empty()) {
     const auto bytes = TRY(read_store(options_.trusted, kTrustStore));
     const auto password = TRY(password_of(options_.trusted, "trustStore.passwordPath"));
@@ -145,6 +146,8 @@ Result<> PortKeys::read(std::time_t now_s) {
       return tl::unexpected(error_of(kTrustStore, options_.trusted.path, parsed.error()));
     trusted = std::move(*parsed);
     options.trusted = &trusted;
+    if (authority) listed = ListedAuthority::find(std::move(*authority), trusted);
+    options.enforces_access = listed != nullptr;
     authority.reset();
   } else if (authority) {
     trusted = authority->trusted();
@@ -181,11 +184,12 @@ Result<> PortKeys::read(std::time_t now_s) {
   Expiry expiry = expiry_of(keys, asks_others ? &trusted : nullptr, revoked);
   expiry.valid_from_s = std::max(expiry.valid_from_s, authority_from_s);
   if (authority) expiry.authority_s = authority->expiry_s(authority->name()).value_or(0);
-  if (authority) SSL_CTX_set_cert_verify_callback(context->get(), verify, this);
+  if (authority || listed) SSL_CTX_set_cert_verify_callback(context->get(), verify, this);
   if (signs) signed_s_ = now_s;
   const std::lock_guard lock(mutex_);
   context_ = std::move(*context);
   expiry_ = expiry;
+  listed_authority_ = std::move(listed);
   trusted_authority_ = authority ? std::make_shared<Authority>(std::move(*authority)) : nullptr;
   return {};
 }
@@ -204,7 +208,10 @@ int PortKeys::objection(X509& certificate, const STACK_OF(X509) * chain) const {
   std::unique_lock lock(mutex_);
   const auto authority = trusted_authority_;
   const auto withdrawn = withdrawn_;
+  const auto listed = listed_authority_;
   lock.unlock();
+  if (listed)
+    return listed->objection(certificate, *withdrawn, is_in_deployment_ ? chain : nullptr);
   if (!authority) return X509_V_OK;
   return authority->objection(certificate, *withdrawn, is_in_deployment_ ? chain : nullptr);
 }

@@ -16,6 +16,7 @@
 #include "server/config/tls_options.h"
 #include "server/tls/authority.h"
 #include "server/tls/expiry.h"
+#include "server/tls/listed_authority.h"
 #include "server/tls/openssl.h"
 
 namespace topod::tls {
@@ -74,6 +75,7 @@ class PortKeys {
   Expiry expiry_;
   // Shared, so that signatures are verified without holding the mutex.
   std::shared_ptr<const Authority> trusted_authority_;
+  std::shared_ptr<const ListedAuthority> listed_authority_;
   std::shared_ptr<const Withdrawn> withdrawn_ = std::make_shared<Withdrawn>();
   // By the name of the issuer. Each connection holds one reference.
   mutable std::map<std::string, std::shared_ptr<const void>> connections_;
