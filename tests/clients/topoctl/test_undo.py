@@ -1,6 +1,7 @@
 """topoctl undo, and the options with which history selects changes."""
 
 import fcntl
+import json
 import os
 import pty
 import random
@@ -328,3 +329,26 @@ class Undoing(HistoryCase):
             os.write(ours, b'y\n')
             self.assertEqual(tool.wait(DEADLINE), 6)
         self.assertEqual(self.value(''), b'theirs')
+
+    def test_json_output_shows_the_plan_before_the_question_and_stays_json(self):
+        queue = self.root + '/queue'
+        self.zk.create(queue)
+        for _ in range(3):
+            self.zk.delete(self.zk.create(queue + '/job-', flags=Flags.SEQUENTIAL))
+        last = self.zk.create(queue + '/job-', flags=Flags.SEQUENTIAL)
+        self.zk.multi(records.delete(last), records.delete(queue))
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        errors = self.folder / 'json-errors'
+        with open(errors, 'wb') as err, subprocess.Popen(
+                [topoctl_binary(), *PATIENT, '--servers', self.server.address, '-o', 'json', 'undo',
+                 self.last_zxid(queue)], stdin=theirs, stdout=subprocess.PIPE, stderr=err) as tool:
+            os.close(theirs)
+            self.addCleanup(tool.kill)
+            await_that(lambda: '[y/N]' in errors.read_text(), errors.read_text)
+            shown = errors.read_text()
+            os.write(ours, b'y\n')
+            writes = json.loads(tool.communicate(timeout=DEADLINE)[0])['writes']
+        steps = [('create', queue), ('create', last), ('count', queue)]
+        self.assertEqual(re.findall(r'^(\w+) +(/\S+)$', shown, re.MULTILINE), steps)
+        self.assertEqual([(one['step'], one['path']) for one in writes if one['done']], steps)

@@ -1,13 +1,13 @@
 #include "tools/ctl/history/rollback.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <iterator>
 #include <set>
 
 #include "server/state/path.h"
-#include "tools/ctl/cli/consent.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/reports/gateway.h"
@@ -153,7 +153,7 @@ void print_plan_table(Context& context, const Table& table, bool asks) {
   if (table.empty()) return;
   if (!context.out().is_json()) {
     context.out().print(table, {});
-  } else if (asks && is_interactive()) {
+  } else if (asks && isatty(STDIN_FILENO) == 1) {
     Output(Format::kTable, false, stderr).print(table, {});
   }
   context.out().flush();
