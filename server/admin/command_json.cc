@@ -102,9 +102,9 @@ void add_leader(const AdminSource& source, Json& json) {
   }
 }
 
-void add_monitor(const AdminSource& source, Json& json) {
+void add_monitor(const AdminSource& source, const Reader& reader, Json& json) {
   for (const MntrMetric& metric : mntr_stats(config::protocol_version(), source.stats(),
-                                             source.machine_stats(), source.quotas())) {
+                                             source.machine_stats(), quotas_for(reader, source))) {
     std::visit([&](const auto& value) { json[metric.name] = value; }, metric.value);
   }
 }
@@ -234,7 +234,7 @@ constexpr Command kCommands[] = {
     {"is_read_only", "isro", Word::kIsro, true, add_read_only},
     {"last_snapshot", "lsnp", std::nullopt, true, add_last_snapshot},
     {"leader", "lead", std::nullopt, true, add_leader},
-    {"monitor", "mntr", Word::kMntr, true, add_monitor},
+    {"monitor", "mntr", Word::kMntr, true, add_nothing},
     {"observers", "obsr", std::nullopt, true, add_observers},
     {"ruok", "", std::nullopt, true, add_nothing},
     {"server_stats", "srvr", Word::kSrvr, true, add_server_stats},
@@ -278,15 +278,27 @@ const Command* find_command(std::string_view name) {
   return found == std::end(kCommands) ? nullptr : found;
 }
 
-bool is_allowed(const Command& command, const Whitelist& words) {
-  return !command.word || words.allows(*command.word);
+std::optional<std::string> refused_command(const Command& command, const Whitelist& words,
+                                           const Reader& reader) {
+  std::string why;
+  if (command.word) {
+    why = words.refusal(*command.word, reader);
+  } else if (const std::optional<Word> reset = parse_word(command.short_name)) {
+    why = words.refusal_of_reader(*reset, reader);
+  } else if (reader.scope == Reader::Scope::kConfined && command.name != "ruok") {
+    why = "this command is not executed because the certificate is confined to a prefix.";
+  }
+  if (why.empty()) return std::nullopt;
+  return finished(Json::object(), command.name, why.c_str());
 }
 
-LongText run(const Command& command, const AdminSource& source) {
+LongText run(const Command& command, const AdminSource& source, Reader reader) {
   Json json = Json::object();
   const char* error = nullptr;
   if (command.needs_serving && !serves_clients(source.stats())) {
     error = "This ZooKeeper instance is not currently serving requests";
+  } else if (command.word == Word::kMntr) {
+    add_monitor(source, reader, json);
   } else {
     command.add(source, json);
   }
@@ -316,16 +328,10 @@ std::string unknown_command(std::string_view name) {
   return finished(Json::object(), name, error.c_str());
 }
 
-std::string disallowed_command(const Command& command) {
-  const std::string error =
-      std::string(name_of(*command.word)) + " is not executed because it is not in the whitelist.";
-  return finished(Json::object(), command.name, error.c_str());
-}
-
-std::string command_links(const Whitelist& words) {
+std::string command_links(const Whitelist& words, const Reader& reader) {
   std::string page;
   for (const Command& command : kCommands) {
-    if (!is_allowed(command, words)) continue;
+    if (refused_command(command, words, reader)) continue;
     const std::string name(command.name);
     page += "<a href=\"/commands/" + name + "\">" + name + "</a>\n<br/>\n";
   }

@@ -17,9 +17,12 @@ struct Command;
 
 // By any of its names; null: there is no such command.
 [[nodiscard]] const Command* find_command(std::string_view name);
-// A command with a four-letter word is allowed if the word is.
-[[nodiscard]] bool is_allowed(const Command& command, const Whitelist& words);
-[[nodiscard]] LongText run(const Command& command, const AdminSource& source);
+// Returns the JSON of the error if the reader may not run the command. A command with a four-letter
+// equivalent follows the rules for that.
+[[nodiscard]] std::optional<std::string> refused_command(const Command& command,
+                                                         const Whitelist& words,
+                                                         const Reader& reader);
+[[nodiscard]] LongText run(const Command& command, const AdminSource& source, Reader reader);
 
 // ZooKeeper takes a restore by POST, which is refused before any command is looked up.
 inline constexpr std::string_view kRestoreHint =
@@ -27,8 +30,7 @@ inline constexpr std::string_view kRestoreHint =
 // The error for `snapshot` and `restore`, which says what to use instead; nothing for other names.
 [[nodiscard]] std::optional<std::string> unsupported_command(std::string_view name);
 [[nodiscard]] std::string unknown_command(std::string_view name);
-[[nodiscard]] std::string disallowed_command(const Command& command);
 // A page with a link to each that is allowed.
-[[nodiscard]] std::string command_links(const Whitelist& words);
+[[nodiscard]] std::string command_links(const Whitelist& words, const Reader& reader);
 
 }  // namespace topod::admin

@@ -1,5 +1,7 @@
 #include "server/admin/four_letter.h"
 
+#include <algorithm>
+#include <array>
 #include <charconv>
 
 #include "proto/base/text.h"
@@ -16,6 +18,19 @@ static_assert(config::kFourLetterWords.size() == kWordCount);
 constexpr int64_t kPastMs = 15 * 60'000;  // without a time
 constexpr std::string_view kNotServing =
     "This ZooKeeper instance is not currently serving requests\n";
+
+// The default list, as the sample configurations show it and as `topoctl init` writes it. Releases
+// differ in whether they have the last two entries.
+constexpr std::array<std::string_view, 13> kGeneratedList = {"srvr", "stat", "ruok", "isro", "envi",
+                                                             "mntr", "conf", "wchs", "dirs", "cons",
+                                                             "hash", "past", "wchc"};
+constexpr ptrdiff_t kGeneratedListMin = 11;
+
+// Returns the entries that the operator has chosen, which are those after a generated list.
+std::span<const std::string> chosen_names(std::span<const std::string> names) {
+  const ptrdiff_t generated = std::ranges::mismatch(names, kGeneratedList).in1 - names.begin();
+  return generated < kGeneratedListMin ? names : names.subspan(static_cast<size_t>(generated));
+}
 
 // Words that the process can answer whether or not it serves clients.
 bool needs_serving(Word word) {
@@ -54,7 +69,7 @@ std::string identity_text(const Stats& stats) {
 }
 
 // Of a listing this returns the first piece, and sets `rest`.
-std::string text_of(Word word, const Stats& stats, const AdminSource& source, bool is_operator,
+std::string text_of(Word word, const Stats& stats, const AdminSource& source, const Reader& reader,
                     MoreText& rest) {
   const std::string_view version = config::protocol_version();
   const auto start = [&rest](LongText listing) {
@@ -76,7 +91,8 @@ std::string text_of(Word word, const Stats& stats, const AdminSource& source, bo
     case Word::kLcks: return start(source.etcd_locks());
     case Word::kMntr:
       return mntr_text(lines_for_reader(
-          mntr_stats(version, stats, source.machine_stats(), source.quotas()), stats, is_operator));
+          mntr_stats(version, stats, source.machine_stats(), quotas_for(reader, source)), stats,
+          reader.is_operator));
     case Word::kRuok: return "imok";
     case Word::kSrst: return "Server stats reset.\n";
     case Word::kSrvr: return srvr_text(version, stats) + status_text(stats);
@@ -126,29 +142,62 @@ std::string_view name_of(Word word) { return config::kFourLetterWords[static_cas
 
 size_t argument_bytes(Word word) { return word == Word::kStmk ? sizeof(int64_t) : 0; }
 
-void Whitelist::set(std::span<const std::string> names) {
-  uint32_t allowed = 0;
+uint32_t Whitelist::bits_of(std::span<const std::string> names) {
+  uint32_t bits = 0;
   for (const std::string& name : names) {
-    if (name == "*") allowed = ~0U;
-    if (const std::optional<Word> word = parse_word(name)) allowed |= bit_of(*word);
+    if (const std::optional<Word> word = parse_word(name)) bits |= bit_of(*word);
   }
   // These two show for etcd clients what cons and wchc show for ZooKeeper clients.
-  if ((allowed & bit_of(Word::kCons)) != 0) allowed |= bit_of(Word::kLcks);
-  if ((allowed & bit_of(Word::kWchc)) != 0) allowed |= bit_of(Word::kWche);
-  allowed_ = allowed;
+  if ((bits & bit_of(Word::kCons)) != 0) bits |= bit_of(Word::kLcks);
+  if ((bits & bit_of(Word::kWchc)) != 0) bits |= bit_of(Word::kWche);
+  return bits;
+}
+
+void Whitelist::set(std::span<const std::string> names) {
+  allowed_ = std::ranges::count(names, config::kEveryWord) > 0 ? ~0U : bits_of(names);
+  named_ = bits_of(chosen_names(names));
+}
+
+std::string Whitelist::refusal(Word word, const Reader& reader) const {
+  if (allows(word)) return refusal_of_reader(word, reader);
+  return std::string(name_of(word)) + " is not executed because it is not in the whitelist.";
+}
+
+// Tools, including released versions of topoctl, recognize a refusal by ZooKeeper's first words.
+std::string Whitelist::refusal_of_reader(Word word, const Reader& reader) const {
+  if (word == Word::kRuok || word == Word::kIsro || word == Word::kSrvr) return "";
+  const std::string name(name_of(word));
+  if (reader.scope == Reader::Scope::kConfined) {
+    return name +
+           " is not executed because it is not in the whitelist for certificates that are confined "
+           "to a prefix. Use another certificate.";
+  }
+  if (reader.is_read_only && (word == Word::kStmk || request_of(word) != Request::kNothing)) {
+    return "this command is not executed because the certificate is read-only.";
+  }
+  if (reader.scope == Reader::Scope::kAll || word == Word::kMntr || (named_ & bit_of(word)) != 0) {
+    return "";
+  }
+  return name +
+         " is not executed because it is not in the whitelist for clients without a login. Use a "
+         "client certificate that counts as a login (over HTTP, also a token from httpTokenFile), "
+         "or run topoctl as root on the server's machine, or append " +
+         name + " to 4lw.commands.whitelist, which opens it to everyone.";
+}
+
+std::vector<NamespaceQuota> quotas_for(const Reader& reader, const AdminSource& source) {
+  return reader.scope == Reader::Scope::kAll ? source.quotas() : std::vector<NamespaceQuota>();
 }
 
 Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
-              const AdminSource& source, bool is_operator) {
-  if (!whitelist.allows(word)) {
-    return {std::string(name_of(word)) + " is not executed because it is not in the whitelist.\n"};
-  }
+              const AdminSource& source, const Reader& reader) {
+  if (const std::string why = whitelist.refusal(word, reader); !why.empty()) return {why + "\n"};
   if (word == Word::kStmk) return set_trace_mask(argument);
   if (word == Word::kPast) return {past_text(argument, source)};
   const Stats stats = source.stats();
   if (needs_serving(word) && !serves_clients(stats)) return {not_serving_text(word, stats)};
   Answer result{{}, request_of(word)};
-  result.text = text_of(word, stats, source, is_operator, result.rest);
+  result.text = text_of(word, stats, source, reader, result.rest);
   return result;
 }
 

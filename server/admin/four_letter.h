@@ -13,8 +13,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/admin/long_text.h"
+#include "server/admin/reader.h"
 #include "server/admin/view.h"
 
 namespace topod::admin {
@@ -54,22 +56,34 @@ inline constexpr size_t kWordBytes = 4;
 // is allowed.
 [[nodiscard]] size_t argument_bytes(Word word);
 
-// Which words are answered.
+// Decides which commands are answered, and for whom. Other threads may ask while `set` runs.
 class Whitelist {
  public:
-  // Names of words; "*" stands for all, unknown names are ignored.
+  // `names` are those of 4lw.commands.whitelist. "*" stands for all commands, and unknown names are
+  // ignored.
   explicit Whitelist(std::span<const std::string> names) { set(names); }
-  Whitelist(const Whitelist& other) : allowed_(other.allowed_.load()) {}
-  // Others may ask meanwhile.
+  Whitelist(const Whitelist& other)
+      : allowed_(other.allowed_.load()), named_(other.named_.load()) {}
   void set(std::span<const std::string> names);
+
   [[nodiscard]] bool allows(Word word) const { return (allowed_ & bit_of(word)) != 0; }
+  // Returns why the reader gets no answer, without a line end, or an empty text if it gets one.
+  [[nodiscard]] std::string refusal(Word word, const Reader& reader) const;
+  // The same for a command that needs no entry in the list, such as /commands/stat_reset.
+  [[nodiscard]] std::string refusal_of_reader(Word word, const Reader& reader) const;
 
  private:
   [[nodiscard]] static uint32_t bit_of(Word word) { return 1U << static_cast<uint32_t>(word); }
+  [[nodiscard]] static uint32_t bits_of(std::span<const std::string> names);
   static_assert(kWordCount <= 32);
 
   std::atomic<uint32_t> allowed_ = 0;
+  std::atomic<uint32_t> named_ = 0;  // The operator has opened these to readers without a login.
 };
+
+// Quotas are named after znodes, so a reader without a login gets none.
+[[nodiscard]] std::vector<NamespaceQuota> quotas_for(const Reader& reader,
+                                                     const AdminSource& source);
 
 // What the caller has to do besides sending the answer.
 enum class Request {
@@ -88,8 +102,7 @@ struct Answer {
 
 // `argument` is what has come with the word: at least argument_bytes(word) bytes, or the answer is
 // empty. That of `past` is the rest of its line, and is not waited for: many send a word alone.
-// `is_operator` selects the lines of mntr: see `lines_for_reader`.
 [[nodiscard]] Answer answer(Word word, std::string_view argument, const Whitelist& whitelist,
-                            const AdminSource& source, bool is_operator = false);
+                            const AdminSource& source, const Reader& reader = {});
 
 }  // namespace topod::admin

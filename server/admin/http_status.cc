@@ -56,15 +56,16 @@ http::Answer readiness(const AdminSource& source, bool drains) {
 
 }  // namespace
 
-http::Answer HttpStatus::answer(std::string_view path, std::string_view query) const {
+http::Answer HttpStatus::answer(std::string_view path, std::string_view query,
+                                const Reader& reader) const {
   if (path == "/healthz" || path == "/livez") return healthz();
   if (path == "/readyz") return readyz(query == "drain=404");
-  if (path == "/record") return record();
+  if (path == "/record") return record(reader);
   if (path == kCommandsPath || path == "/commands/") {
-    return {.type = "text/html; charset=utf-8", .body = command_links(words_)};
+    return {.type = "text/html; charset=utf-8", .body = command_links(words_, reader)};
   }
   if (path.starts_with(kCommandsPath) && path[kCommandsPath.size()] == '/') {
-    return command(path.substr(kCommandsPath.size() + 1));
+    return command(path.substr(kCommandsPath.size() + 1), reader);
   }
   return {.status = 404, .body = "not found: try /healthz, /readyz, /commands or /record\n"};
 }
@@ -84,9 +85,12 @@ http::Answer HttpStatus::readyz(bool drains) const {
 }
 
 // The loop is not asked: that of a server which hangs is wanted most.
-http::Answer HttpStatus::record() const {
+http::Answer HttpStatus::record(const Reader& reader) const {
   if (!words_.allows(Word::kPast)) {
     return {.status = 403, .body = "past is not in 4lw.commands.whitelist\n"};
+  }
+  if (const std::string why = words_.refusal(Word::kPast, reader); !why.empty()) {
+    return {.status = 403, .body = why + "\n"};
   }
   // All are opened now, for one may get the name of the other meanwhile.
   auto files = std::make_shared<std::deque<std::ifstream>>();
@@ -102,7 +106,7 @@ http::Answer HttpStatus::record() const {
   return {.type = "application/x-ndjson", .more = more};
 }
 
-http::Answer HttpStatus::command(std::string_view name) const {
+http::Answer HttpStatus::command(std::string_view name, const Reader& reader) const {
   // With status 200, a backup job would keep the error text as its backup.
   if (auto error = unsupported_command(name)) {
     return {.status = 501, .type = kJson, .body = std::move(*error)};
@@ -110,10 +114,12 @@ http::Answer HttpStatus::command(std::string_view name) const {
   const Command* known = find_command(name);
   // As ZooKeeper: what went wrong stands in the answer.
   if (known == nullptr) return {.type = kJson, .body = unknown_command(name)};
-  if (!is_allowed(*known, words_)) return {.type = kJson, .body = disallowed_command(*known)};
-  auto answer = loop_([this, known](const AdminSource& source) {
+  if (auto error = refused_command(*known, words_, reader)) {
+    return {.type = kJson, .body = std::move(*error)};
+  }
+  auto answer = loop_([this, known, reader](const AdminSource& source) {
     http::Answer first{.type = kJson};
-    if (MoreText rest = run(*known, source).start(first.body)) {
+    if (MoreText rest = run(*known, source, reader).start(first.body)) {
       first.more = pieces_of(std::move(rest));
     }
     return first;

@@ -35,14 +35,15 @@ class HttpStatus {
   HttpStatus(const Whitelist& words, Loop loop, std::vector<std::string> record_files = {})
       : words_(words), loop_(std::move(loop)), record_files_(std::move(record_files)) {}
 
-  [[nodiscard]] http::Answer answer(std::string_view path, std::string_view query = {}) const;
+  [[nodiscard]] http::Answer answer(std::string_view path, std::string_view query = {},
+                                    const Reader& reader = {}) const;
   void set_words(std::span<const std::string> names) { words_.set(names); }
 
  private:
   [[nodiscard]] http::Answer healthz() const;
   [[nodiscard]] http::Answer readyz(bool drains) const;
-  [[nodiscard]] http::Answer command(std::string_view name) const;
-  [[nodiscard]] http::Answer record() const;
+  [[nodiscard]] http::Answer command(std::string_view name, const Reader& reader) const;
+  [[nodiscard]] http::Answer record(const Reader& reader) const;
   [[nodiscard]] std::function<std::optional<std::string>()> pieces_of(MoreText rest) const;
 
   Whitelist words_;

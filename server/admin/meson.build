@@ -15,6 +15,7 @@ admin_sources = files(
   'metrics_page.cc',
   'mntr_stats.cc',
   'process_metrics.cc',
+  'reader.cc',
   'server_text.cc',
   'session_text.cc',
   'tls_metrics.cc',

@@ -3,6 +3,7 @@
 #include <prometheus/text_serializer.h>
 #include <zlib.h>
 
+#include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <string>
@@ -38,6 +39,19 @@ std::string gzip(std::string_view bytes) {
 
 constexpr std::string_view kPath = "/metrics";
 
+constexpr std::string_view kOmissionNote =
+    "# Series that name clients or paths are omitted, because this server requires a login. To get "
+    "them, scrape with a token from httpTokenFile, or with a certificate that counts as a login.\n";
+
+bool names_clients_or_paths(const prometheus::MetricFamily& family) {
+  return std::ranges::any_of(family.metric, [](const prometheus::ClientMetric& series) {
+    return std::ranges::any_of(series.label, [](const prometheus::ClientMetric::Label& label) {
+      return label.name == "address" || label.name == "client" || label.name == "path" ||
+             label.name == "key";
+    });
+  });
+}
+
 Metrics::Names names_for(const std::string& query) {
   const bool is_declined = ("&" + query + "&").find("&zookeeper=false&") != std::string::npos;
   return is_declined ? Metrics::Names::kWithoutZooKeepers : Metrics::Names::kAll;
@@ -64,17 +78,23 @@ MetricsPage::MetricsPage(Metrics::Ask ask)
               .Register(scrapes_)
               .Add({}, prometheus::Summary::Quantiles{{0.5, 0.05}, {0.9, 0.01}, {0.99, 0.001}})) {}
 
-http::Answer MetricsPage::answer(const http::Request& request) {
+http::Answer MetricsPage::answer(const http::Request& request, const Reader& reader) {
   // As ever, with whatever follows it.
   const std::string_view path = request.path;
   if (path != kPath && !(path.starts_with(kPath) && path[kPath.size()] == '/')) {
     return {.status = 404, .body = "not found: try /metrics\n"};
   }
+  if (reader.scope == Reader::Scope::kConfined) {
+    return {.status = 403, .body = std::string(kNoMetricsIfConfined) + "\n"};
+  }
+  const bool lacks_login = reader.scope == Reader::Scope::kWithoutLogin;
   const auto began = std::chrono::steady_clock::now();
   std::vector<prometheus::MetricFamily> families = scrapes_.Collect();
   std::vector<prometheus::MetricFamily> ours = metrics_.collect(names_for(request.query));
+  if (lacks_login) std::erase_if(ours, names_clients_or_paths);
   std::move(ours.begin(), ours.end(), std::back_inserter(families));
   http::Answer answer{.body = prometheus::TextSerializer().Serialize(families)};
+  if (lacks_login) answer.body.insert(0, kOmissionNote);
   if (request.accepts_gzip) {
     answer.body = gzip(answer.body);
     answer.headers = "Content-Encoding: gzip\r\n";

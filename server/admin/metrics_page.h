@@ -8,16 +8,22 @@
 #include <prometheus/summary.h>
 
 #include "server/admin/metrics.h"
+#include "server/admin/reader.h"
 #include "server/http/answer.h"
 #include "server/http/request.h"
 
 namespace topod::admin {
 
+inline constexpr const char* kNoMetricsIfConfined =
+    "a certificate that is confined to a prefix gets no metrics: use one from `topoctl client NAME "
+    "--read-only`";
+
 class MetricsPage {
  public:
   explicit MetricsPage(Metrics::Ask ask);
 
-  [[nodiscard]] http::Answer answer(const http::Request& request);
+  // A reader without a login gets no series that names a client or a path.
+  [[nodiscard]] http::Answer answer(const http::Request& request, const Reader& reader = {});
 
  private:
   Metrics metrics_;

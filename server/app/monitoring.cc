@@ -5,6 +5,7 @@
 
 #include "server/admin/command_json.h"
 #include "server/app/options.h"
+#include "server/net/client/identities.h"
 #include "server/net/listening_socket.h"
 #include "server/record/record_file.h"
 #include "server/system/logging.h"
@@ -51,6 +52,11 @@ Monitoring::~Monitoring() { stop(); }
 Result<> Monitoring::listen(Credentials& credentials) {
   if (!has_metrics(config_) && config_.status_port < 0) return {};
   auto tokens = TRY(credentials.load_http_tokens());
+  if (tokens == nullptr && admin::reader_of(config_, {}).scope != admin::Reader::Scope::kAll) {
+    system::log_info("monitoring",
+                     "a login is required, so the HTTP ports show clients and paths only to "
+                     "requests with a certificate, or with a token from httpTokenFile");
+  }
   http_ = std::make_unique<http::Server>(std::move(tokens));
   if (auto served = serve_metrics(credentials); !served)
     return failure("metrics: " + served.error().what);
@@ -62,7 +68,9 @@ Result<> Monitoring::listen(Credentials& credentials) {
 }
 
 Result<> Monitoring::serve_metrics(Credentials& credentials) {
-  const auto answer = [this](const auto& request) { return metrics_.answer(request); };
+  const auto answer = [this](const auto& request) {
+    return metrics_.answer(request, reader_of(request));
+  };
   if (config_.metrics_port >= 0) {
     metrics_port_ =
         TRY(serve_http(config_.metrics_address, config_.metrics_port, {.handler = answer}));
@@ -87,13 +95,15 @@ Result<> Monitoring::serve_metrics(Credentials& credentials) {
 
 Result<> Monitoring::serve_status(Credentials& credentials) {
   if (config_.status_port < 0) return {};
-  http::Service service{
-      .handler =
-          [this](const auto& request) { return status_.answer(request.path, request.query); },
-      .threads = kStatusThreads,
-      .needs_tls = config_.status_needs_tls,
-      .needs_certificate = config_.status_needs_certificate,
-      .method_hint = admin::kRestoreHint};
+  http::Service service{.handler =
+                            [this](const auto& request) {
+                              return status_.answer(request.path, request.query,
+                                                    reader_of(request));
+                            },
+                        .threads = kStatusThreads,
+                        .needs_tls = config_.status_needs_tls,
+                        .needs_certificate = config_.status_needs_certificate,
+                        .method_hint = admin::kRestoreHint};
   if (config_.status_needs_tls || config_.status_takes_tls) {
     service.keys = TRY(credentials.load_keys("status", status_tls(config_), "ssl.quorum."));
   }
@@ -118,13 +128,22 @@ void Monitoring::serve(const monitor::MetricsSource& source) {
 }
 
 void Monitoring::serve_metrics_on(net::EtcdPort& port) {
-  port.serve_metrics([this](const std::string& query, bool with_gzip, auto done) {
+  port.serve_metrics([this](const std::vector<state::AuthId>& ids, const std::string& query,
+                            bool with_gzip, auto done) -> std::string {
+    const admin::Reader reader = admin::reader_of(config_, ids);
+    if (reader.scope == admin::Reader::Scope::kConfined) return admin::kNoMetricsIfConfined;
     if (!renderer_) renderer_.emplace("metrics");
     http::Request request{.path = "/metrics", .query = query, .accepts_gzip = with_gzip};
-    renderer_->post([this, scrape = std::move(request), deliver = std::move(done)] {
-      deliver(metrics_.answer(scrape).body);
+    renderer_->post([this, reader, scrape = std::move(request), deliver = std::move(done)] {
+      deliver(metrics_.answer(scrape, reader).body);
     });
+    return "";
   });
+}
+
+admin::Reader Monitoring::reader_of(const http::Request& request) const {
+  if (request.certificate == nullptr) return admin::reader_of(config_, {}, request.has_token);
+  return admin::reader_of(config_, net::identities_of(*request.certificate, {}), request.has_token);
 }
 
 void Monitoring::stop() {

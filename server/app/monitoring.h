@@ -51,6 +51,7 @@ class Monitoring {
   // Returns the port as bound.
   [[nodiscard]] Result<uint16_t> serve_http(const std::string& host, int32_t port,
                                             http::Service service);
+  [[nodiscard]] admin::Reader reader_of(const http::Request& request) const;
   [[nodiscard]] std::optional<admin::MetricsView> ask_metrics();
   [[nodiscard]] tl::expected<http::Answer, admin::LoopSilence> ask_status(
       admin::HttpStatus::Question question);

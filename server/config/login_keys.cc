@@ -39,4 +39,9 @@ std::vector<Fault> find_login_faults(const Config& config) {
   return faults;
 }
 
+std::vector<std::string> required_schemes(const Config& config) {
+  if (config.requires_sasl) return {"sasl"};
+  return config.enforce_auth ? config.enforce_auth_schemes : std::vector<std::string>();
+}
+
 }  // namespace topod::config

@@ -59,12 +59,6 @@ void Connection::decrypt(std::string_view bytes) {
   write();
 }
 
-bool Connection::has_certificate() const {
-  if (!session_ || session_->peer_certificate() == nullptr) return false;
-  // Whom to trust may have changed since the handshake.
-  return port_.trusts(*session_);
-}
-
 void Connection::take_request() {
   Request request;
   const auto length = parse_request(input_, request, port_.body_bytes_max());

@@ -49,9 +49,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     return state_ != State::kAsking && state_ != State::kSending;
   }
   [[nodiscard]] const std::string& peer() const { return peer_; }
-  // Whether the client has shown a certificate that the port's trust store vouches for.
-  [[nodiscard]] bool has_certificate() const;
-  [[nodiscard]] bool is_encrypted() const { return session_.has_value(); }
+  // The result is null if the connection is in plain text.
+  [[nodiscard]] const tls::Session* session() const { return session_ ? &*session_ : nullptr; }
 
  private:
   enum class State {

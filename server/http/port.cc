@@ -105,13 +105,25 @@ bool Port::trusts(const tls::Session& session) const {
          session.distrust(*tls_context()).empty();
 }
 
-std::optional<Answer> Port::refusal_of(const Connection& who, const Request& request) {
-  if (service_.needs_tls && !who.is_encrypted()) {
+std::optional<Answer> Port::authenticate(const Connection& who, Request& request) {
+  const tls::Session* session = who.session();
+  if (service_.needs_tls && session == nullptr) {
     return Answer{.status = 400, .body = "only HTTPS is served here\n"};
   }
+  if (is_probe(request.path)) return std::nullopt;
+  request.has_token = tokens_ != nullptr && tokens_->accept(request.authorization);
+  if (session != nullptr) request.certificate = session->peer_certificate();
+  // A connection that is kept alive can outlast the trust in its certificate.
+  if (request.certificate != nullptr && !trusts(*session)) {
+    log_.log(system::coarse_ms(), system::LogLevel::kInfo, "refused a request",
+             {{"peer", who.peer()}, {"why", "the certificate is revoked or no longer trusted"}});
+    return Answer{.status = 401,
+                  .body =
+                      "the client certificate is revoked or no longer trusted: connect again "
+                      "with a valid one\n"};
+  }
   const bool is_open = tokens_ == nullptr && !service_.needs_certificate;
-  if (is_open || is_probe(request.path) || who.has_certificate()) return std::nullopt;
-  if (tokens_ != nullptr && tokens_->accept(request.authorization)) return std::nullopt;
+  if (is_open || request.has_token || request.certificate != nullptr) return std::nullopt;
   log_.log(system::coarse_ms(), system::LogLevel::kInfo, "refused a request",
            {{"peer", who.peer()},
             {"path", request.path},
@@ -125,7 +137,7 @@ std::optional<Answer> Port::refusal_of(const Connection& who, const Request& req
 }
 
 void Port::ask(std::shared_ptr<Connection> who, Request request) {
-  if (const auto refusal = refusal_of(*who, request)) return who->answer(*refusal);
+  if (const auto refusal = authenticate(*who, request)) return who->answer(*refusal);
   workers_.post([this, who = std::move(who), request = std::move(request)]() mutable {
     // Connections live and die on the server's thread.
     asio::post(acceptor_.get_executor(),

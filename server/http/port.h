@@ -63,8 +63,6 @@ class Port {
   [[nodiscard]] size_t body_bytes_max() const { return service_.body_bytes_max; }
   // For one more session; null: the port does not speak TLS.
   [[nodiscard]] tls::ContextPtr tls_context() const;
-  // Whether the certificate of this session is still trusted, and not revoked.
-  [[nodiscard]] bool trusts(const tls::Session& session) const;
   void note_failed_tls(const std::string& peer, const std::string& why);
 
  private:
@@ -73,7 +71,10 @@ class Port {
   void accept_later();
   void schedule_log_summary();
   [[nodiscard]] bool has_room();
-  [[nodiscard]] std::optional<Answer> refusal_of(const Connection& who, const Request& request);
+  // Whether the certificate of this session is still trusted, and not revoked.
+  [[nodiscard]] bool trusts(const tls::Session& session) const;
+  // Adds the client's credentials to the request. Returns the refusal if they are not enough.
+  [[nodiscard]] std::optional<Answer> authenticate(const Connection& who, Request& request);
 
   asio::ip::tcp::acceptor acceptor_;
   asio::ip::tcp::endpoint peer_;  // of the connection that is being accepted

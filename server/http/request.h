@@ -3,11 +3,14 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include <tl/expected.hpp>
+
+struct x509_st;
 
 namespace topod::http {
 
@@ -36,6 +39,9 @@ struct Request {
   size_t body_bytes = 0;
   bool is_chunked = false;
   bool expects_continue = false;  // the client waits for status 100 before it sends the body
+  // The port sets these two from what the client has proved, before it calls the handler.
+  std::shared_ptr<const x509_st> certificate = nullptr;
+  bool has_token = false;
 };
 
 // %2F and the like; nothing if a percent sign is followed by anything else, or stands for a NUL.

@@ -152,9 +152,8 @@ void EventLoop::connection_rejected(std::string_view address, uint16_t port,
 }
 
 WordAnswer EventLoop::four_letter_word(std::string_view word, std::string_view argument,
-                                       bool is_operator) {
-  return administrator_ == nullptr ? WordAnswer{}
-                                   : administrator_->answer(word, argument, is_operator);
+                                       const std::vector<state::AuthId>& ids) {
+  return administrator_ == nullptr ? WordAnswer{} : administrator_->answer(word, argument, ids);
 }
 
 // ---- etcd's clients ----------------------------------------------------------------------------

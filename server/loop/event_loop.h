@@ -38,7 +38,8 @@ struct LoopLimits {
 class Administrator {
  public:
   virtual ~Administrator() = default;
-  virtual WordAnswer answer(std::string_view word, std::string_view argument, bool is_operator) = 0;
+  virtual WordAnswer answer(std::string_view word, std::string_view argument,
+                            const std::vector<state::AuthId>& ids) = 0;
 };
 
 class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHandler {
@@ -79,7 +80,7 @@ class EventLoop final : public ClientHandler, public EtcdHandler, public PeerHan
     if (observer_ != nullptr) observer_->note_failure(failure);
   }
   WordAnswer four_letter_word(std::string_view word, std::string_view argument,
-                              bool is_operator) override;
+                              const std::vector<state::AuthId>& ids) override;
   void etcd_opened(ConnectionId id, std::string_view address, uint16_t port,
                    std::string url) override;
   void etcd_proved(ConnectionId id, std::vector<state::AuthId> ids) override;

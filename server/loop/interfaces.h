@@ -57,10 +57,10 @@ class ClientHandler {
                                    std::string_view limit) = 0;
   // For monitoring only. A connection that it names is still open.
   virtual void note_failure(const Failure&) {}
-  // `argument` is what has followed the word so far. `is_operator`: the client has credentials that
-  // are meant for topoctl, and not for an application or a monitoring agent.
+  // `argument` is what has followed the word so far. `ids` are those of the client's
+  // certificate, or of the operator's socket.
   virtual WordAnswer four_letter_word(std::string_view word, std::string_view argument,
-                                      bool is_operator) = 0;
+                                      const std::vector<state::AuthId>& ids) = 0;
 };
 
 // A socket of the client port, for the administrator's words.

@@ -59,12 +59,14 @@ Administration::Administration(const config::Config& config, Facts facts, replic
       trace_mask_(kTraceMaskDefault) {}
 
 loop::WordAnswer Administration::answer(std::string_view word, std::string_view argument,
-                                        bool is_operator) {
+                                        const std::vector<state::AuthId>& ids) {
   const std::optional<admin::Word> known = admin::parse_word(word);
   if (!known) return {};
-  const size_t needed = whitelist_.allows(*known) ? admin::argument_bytes(*known) : 0;
+  const admin::Reader reader = admin::reader_of(config_, ids);
+  const size_t needed =
+      whitelist_.refusal(*known, reader).empty() ? admin::argument_bytes(*known) : 0;
   if (argument.size() < needed) return {loop::WordAnswer::Kind::kNeedsArgument, {}};
-  admin::Answer answer = admin::answer(*known, argument, whitelist_, *this, is_operator);
+  admin::Answer answer = admin::answer(*known, argument, whitelist_, *this, reader);
   switch (answer.request) {
     case admin::Request::kNothing: break;
     case admin::Request::kResetConnectionStats: reset_connection_stats(); break;

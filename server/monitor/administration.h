@@ -64,7 +64,7 @@ class Administration final : public loop::Administrator, public admin::AdminSour
   }
 
   loop::WordAnswer answer(std::string_view word, std::string_view argument,
-                          bool is_operator) override;
+                          const std::vector<state::AuthId>& ids) override;
 
   // The configuration has other ones.
   void words_changed() { whitelist_.set(config_.four_letter_words); }

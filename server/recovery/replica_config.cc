@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/config/config_node.h"
+#include "server/config/login_keys.h"
 #include "server/config/memory_cap.h"
 #include "server/config/operator_key.h"
 
@@ -68,8 +69,7 @@ replica::ReplicaConfig replica_config(const config::Config& config,
   replica.enforce_quota = config.enforce_quota;
   replica.max_txn_ops = config.max_txn_ops;
   replica.ttl_nodes_enabled = config.extended_types;
-  if (config.enforce_auth) replica.required_schemes = config.enforce_auth_schemes;
-  if (config.requires_sasl) replica.required_schemes = {std::string(state::kSchemeSasl)};
+  replica.required_schemes = config::required_schemes(config);
   replica.serves_sasl = config::serves_sasl(config);
   replica.keeps_failed_sasl_clients = config.keeps_failed_sasl_clients;
   replica.audits = config.audits;

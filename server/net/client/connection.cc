@@ -12,7 +12,6 @@
 #include "server/net/client/identities.h"
 #include "server/net/client/listener.h"
 #include "server/system/clock.h"
-#include "server/tls/access.h"
 
 namespace topod::net {
 
@@ -33,18 +32,12 @@ constexpr std::string_view kTelnetInterrupt = "\xff\xf4\xff\xfd";
 // and is the one that speaks TLS and leaves out the last byte of a connect request.
 constexpr int32_t kGoConnectBytes = 44;
 
-bool is_forbidden_word(std::string_view word, const ClientWire& wire) {
-  if (word != "srst" && word != "crst" && word != "stmk") return false;
-  const tls::CertificatePtr certificate = wire.certificate();
-  return certificate != nullptr && tls::is_restricted(tls::access_of(*certificate));
-}
-
-bool is_operator(ClientWire& wire, const ClientTls& tls) {
-  const tls::CertificatePtr certificate = wire.certificate();
-  if (certificate == nullptr) return wire.is_local_socket();
-  const std::vector<state::AuthId> ids = identities_of(*certificate, tls);
-  return may_download(replica::EtcdMethod::kSnapshot, ids) ||
-         std::ranges::count(ids, "CN=" + std::string(tls::kMemberToolName), &state::AuthId::id) > 0;
+std::vector<state::AuthId> identities_on(ClientWire& wire, const ClientTls& tls) {
+  if (const tls::CertificatePtr certificate = wire.certificate()) {
+    return identities_of(*certificate, tls);
+  }
+  if (wire.is_local_socket()) return {{std::string(state::kSchemeSuper), ""}};
+  return {};
 }
 }  // namespace
 
@@ -225,12 +218,8 @@ bool ClientConnection::process_word() {
     return true;
   }
   four_letter_ = true;  // the answer may tell of this connection
-  loop::WordAnswer answer{loop::WordAnswer::Kind::kAnswer,
-                          "this command is not executed because the certificate is read-only.\n"};
-  if (!is_forbidden_word(word, wire_)) {
-    answer = listener_.handler().four_letter_word(word, pending.substr(kWordBytes),
-                                                  is_operator(wire_, listener_.options().tls));
-  }
+  loop::WordAnswer answer = listener_.handler().four_letter_word(
+      word, pending.substr(kWordBytes), identities_on(wire_, listener_.options().tls));
   four_letter_ = answer.kind != loop::WordAnswer::Kind::kNoWord;
   switch (answer.kind) {
     case loop::WordAnswer::Kind::kNoWord: return false;

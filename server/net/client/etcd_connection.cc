@@ -180,7 +180,7 @@ void EtcdConnection::request_too_large() {
 bool EtcdConnection::scrape(int32_t stream, const std::string& query, bool with_gzip) {
   if (ids_.empty() && wire_.certificate() == nullptr) return false;
   is_tool_ = true;
-  return listener_.etcd().scrape({id_, stream}, query, with_gzip);
+  return listener_.etcd().scrape({id_, stream}, ids_, query, with_gzip);
 }
 
 std::optional<replica::EtcdStatus> EtcdConnection::begin_download(

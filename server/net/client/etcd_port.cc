@@ -37,19 +37,24 @@ void EtcdPort::resume_etcd(ConnectionId id) {
   if (connection != nullptr) connection->resume();
 }
 
-bool EtcdPort::scrape(const replica::EtcdStream& stream, const std::string& query, bool with_gzip) {
+bool EtcdPort::scrape(const replica::EtcdStream& stream, const std::vector<state::AuthId>& ids,
+                      const std::string& query, bool with_gzip) {
   if (!render_metrics_) return false;
   if (scrapes_ == kWaitingScrapesMax) {
     refuse_later(stream, {etcd::kUnavailable, "too many scrapes are waiting; try again later"});
     return true;
   }
-  ++scrapes_;
-  render_metrics_(query, with_gzip, [this, stream](std::string page) {
+  std::string refusal = render_metrics_(ids, query, with_gzip, [this, stream](std::string page) {
     asio::post(io_, [this, stream, text = std::move(page)]() mutable {
       --scrapes_;
       answer_etcd({stream, replica::ClientBytes(std::move(text)), replica::EtcdStatus{}});
     });
   });
+  if (refusal.empty()) {
+    ++scrapes_;
+  } else {
+    refuse_later(stream, {etcd::kPermissionDenied, std::move(refusal)});
+  }
   return true;
 }
 

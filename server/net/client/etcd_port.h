@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <asio/io_context.hpp>
 
@@ -24,9 +25,11 @@ class EtcdConnection;
 
 class EtcdPort final : public loop::EtcdNet {
  public:
-  // Renders the page of metrics on another thread, and calls `done` on that thread.
-  using RenderMetrics = std::function<void(const std::string& query, bool with_gzip,
-                                           std::function<void(std::string page)> done)>;
+  // Renders the page of metrics for a client with these ids on another thread, and calls `done` on
+  // that thread. The result is why this client gets no page, or an empty text.
+  using RenderMetrics =
+      std::function<std::string(const std::vector<state::AuthId>& ids, const std::string& query,
+                                bool with_gzip, std::function<void(std::string page)> done)>;
 
   EtcdPort(asio::io_context& io, ClientListener& listener);
 
@@ -46,7 +49,8 @@ class EtcdPort final : public loop::EtcdNet {
   void resume_etcd(ConnectionId id) override;
 
   // For its connections. False: no metrics are served.
-  [[nodiscard]] bool scrape(const replica::EtcdStream& stream, const std::string& query,
+  [[nodiscard]] bool scrape(const replica::EtcdStream& stream,
+                            const std::vector<state::AuthId>& ids, const std::string& query,
                             bool with_gzip);
   [[nodiscard]] BackupDownloads& downloads() { return downloads_; }
   // Ends the call after the session has returned, which cannot take an answer before.

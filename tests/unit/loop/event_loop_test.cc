@@ -668,7 +668,7 @@ TEST_F(EventLoopTest, ASessionlessConnectionIsKnownAsSuch) {
 }
 
 TEST_F(EventLoopTest, AWordWithoutAdministratorIsNone) {
-  EXPECT_EQ(loop_.four_letter_word("ruok", {}, false).kind, WordAnswer::Kind::kNoWord);
+  EXPECT_EQ(loop_.four_letter_word("ruok", {}, {}).kind, WordAnswer::Kind::kNoWord);
 }
 
 TEST_F(EventLoopTest, ConfTellsWhereTheTreeLiesAfterItWasReplaced) {
@@ -678,7 +678,7 @@ TEST_F(EventLoopTest, ConfTellsWhereTheTreeLiesAfterItWasReplaced) {
   loop_.set_administrator(administration);
   for (const char* place : {"data/tree.1", "data/tree.2"}) {
     tree_.place = place;
-    EXPECT_THAT(loop_.four_letter_word("conf", {}, false).text, HasSubstr(place));
+    EXPECT_THAT(loop_.four_letter_word("conf", {}, {}).text, HasSubstr(place));
   }
 }
 

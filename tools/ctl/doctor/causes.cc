@@ -262,6 +262,15 @@ constexpr Cause kCauses[] = {
      "reach it, or correct its address with `topoctl member move`"},
     {"server.unasked/mntr", kWarning, "health unknown, the server does not answer mntr",
      "add mntr to 4lw.commands.whitelist"},
+    {"server.unasked/confined", kWarning, "health unknown: {why}",
+     "run `topoctl doctor` on a member, or with a certificate from `topoctl client NAME "
+     "--read-only`"},
+    {"server.unasked/members", kWarning,
+     "the members and the fault tolerance are unknown, so only the given servers were checked: "
+     "{why}",
+     "run `topoctl doctor` as root on a member"},
+    {"server.unasked/login", kNote,
+     "the server's settings, backups, quotas and clients were not checked: {why}"},
 
     // ---- clients
     {"client.znodes/filling", kWarning,

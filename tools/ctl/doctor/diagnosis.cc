@@ -94,7 +94,8 @@ class Diagnosis : doctor::Findings {
     return std::any_of(reports_.begin(), reports_.end(), holds);
   }
   [[nodiscard]] bool knows_all() const {
-    return !any([](const auto& report) { return report.is_unknown(); });
+    return why_members_unknown(reports_).empty() &&
+           !any([](const auto& report) { return report.is_unknown(); });
   }
   // As far as anybody can tell. Who could not be asked is not held against the ensemble.
   [[nodiscard]] std::set<uint32_t> who_is_up() const {
@@ -237,6 +238,10 @@ class Diagnosis : doctor::Findings {
   }
 
   void judge_quorum() {
+    if (const std::string why = why_members_unknown(reports_); !why.empty()) {
+      add("server.unasked/members", kEnsemble, {{"why", why}});
+      return;
+    }
     if (is_alone()) {
       add("server.alone", kEnsemble);
       return;
@@ -369,10 +374,13 @@ class Diagnosis : doctor::Findings {
     } else if (report.is_stalled()) {
       add("server.waits", report, {{"why", "its leader does not respond"}});
     }
-    if (report.mntr.empty()) {
+    if (!report.withheld.empty()) {
+      add(report.mntr.empty() ? "server.unasked/confined" : "server.unasked/login", report,
+          {{"why", report.withheld}});
+    } else if (report.mntr.empty()) {
       add("server.unasked/mntr", report);
-      return;
     }
+    if (report.mntr.empty()) return;
     judge_vote(report);
     if (has_lost_data_dir(report)) {
       judge_lost_data_dir(report);

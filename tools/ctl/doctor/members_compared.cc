@@ -135,7 +135,7 @@ class Comparison : doctor::Findings {
   void judge_configurations() {
     for (const MemberReport& report : reports_) {
       // What was agreed on reaches all of them, if not in the same moment.
-      if (!report.answers() || report.has_agreed()) continue;
+      if (!report.answers() || report.has_agreed() || report.conf.empty()) continue;
       if (has_same_members(report.configured, configured_)) continue;
       add("file.other_members", report);
     }
@@ -199,7 +199,7 @@ class Comparison : doctor::Findings {
     std::vector<const MemberReport*> members;
     std::set<std::string> keys;
     for (const MemberReport& report : reports_) {
-      if (!report.id || report.text("ensemble_id").empty()) continue;
+      if (!report.id || report.conf.empty() || report.text("ensemble_id").empty()) continue;
       if (!members.empty() && report.text("ensemble_id") != members.front()->text("ensemble_id"))
         continue;
       members.push_back(&report);
@@ -243,8 +243,9 @@ class Comparison : doctor::Findings {
   // All have the same tree.
   void judge_quotas() {
     constexpr std::string_view kKey = "_quota_fullest_percent";
-    const auto first = std::find_if(reports_.begin(), reports_.end(),
-                                    [](const MemberReport& one) { return !one.mntr.empty(); });
+    const auto first = std::find_if(reports_.begin(), reports_.end(), [](const MemberReport& one) {
+      return !one.mntr.empty() && one.withheld.empty();
+    });
     if (first == reports_.end()) return;
     for (const auto& [key, value] : first->mntr) {
       const int64_t percent = parse_number(value).value_or(0);

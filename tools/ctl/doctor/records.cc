@@ -205,6 +205,7 @@ Record record_of(Lines lines) {
   record.address = word_in(lines.asked, "address");
   record.silent = word_in(lines.asked, "silent");
   record.untold = word_in(lines.asked, "untold");
+  record.is_withheld = lines.asked.contains("withheld");
   record.is_told = !lines.head.is_null() || !lines.timed.empty();
   record.runs = !lines.head.is_null();
   record.server = count_in(lines.head.is_null() ? lines.asked : lines.head, "server");
@@ -241,6 +242,7 @@ std::string line_of(const Asked& asked) {
   if (asked.server != 0) line["server"] = asked.server;
   if (!asked.silent.empty()) line["silent"] = asked.silent;
   if (!asked.untold.empty()) line["untold"] = asked.untold;
+  if (asked.is_withheld) line["withheld"] = true;
   return line.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 

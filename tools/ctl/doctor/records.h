@@ -127,7 +127,8 @@ struct Record {
   std::string untold;   // why one that answers has told no record, if there is more to say
   // It has told one: ZooKeeper and older servers do not.
   bool is_told = false;
-  bool runs = false;  // it has told it itself, at `until_ms`; of a file that is not known
+  bool is_withheld = false;  // `untold` names the credentials that topoctl lacks
+  bool runs = false;         // it has told it itself, at `until_ms`; of a file that is not known
   std::string version;
   std::string cell;
   std::string file;      // where it keeps what is older than `since_ms`
@@ -147,6 +148,7 @@ struct Asked {
   int64_t received_ms = 0;
   std::string silent = {};
   std::string untold = {};
+  bool is_withheld = false;
 };
 [[nodiscard]] std::string line_of(const Asked& asked);
 

@@ -57,7 +57,8 @@ std::string ask_one(const MemberReport& member, int64_t since_ms, const Asking& 
   }
   // Who does not know the word ends the connection, in one way or another, and at once.
   if (answer && is_whitelist_refusal(*answer)) {
-    asked.untold = "past is not in its 4lw.commands.whitelist";
+    asked.untold = why_not_executed(*answer);
+    asked.is_withheld = !why_withheld(*answer).empty();
   } else if (asked.received_ms - asked.sent_ms >= asking.timeout_ms) {
     asked.untold = "timed out";
   }

@@ -206,7 +206,21 @@ int judge_status(Context& context, const StatusOptions& options, const std::stri
   const auto leaders = std::ranges::count_if(reports, [](const MemberReport& report) {
     return report.mode == "leader" || report.mode == "standalone";
   });
-  return std::ranges::all_of(reports, &MemberReport::answers) && leaders == 1 ? kDone : kFound;
+  const bool all_answer = std::ranges::all_of(reports, &MemberReport::answers);
+  const std::string unknown = why_members_unknown(reports);
+  if (unknown.empty()) return all_answer && leaders == 1 ? kDone : kFound;
+  context.warn(prefix + "only the given servers are shown, because " + unknown);
+  // The leader, or a member that is down, may be among those that were not asked.
+  const auto is_well = [](const MemberReport& report) {
+    return report.has_leader() && std::ranges::all_of(report.peers, &PeerReport::is_linked);
+  };
+  if (all_answer && leaders <= 1 && std::ranges::all_of(reports, is_well)) return kDone;
+  for (const MemberReport& report : reports) {
+    for (const PeerReport& peer : report.peers) {
+      if (!peer.is_linked) context.warn(prefix + report.address + ": " + peer.line);
+    }
+  }
+  return kFound;
 }
 
 Result<int> run_status_of_cells(Context& context, const StatusOptions& options) {
@@ -263,9 +277,7 @@ using Inquiry = std::function<tl::expected<std::string, std::string>(const std::
 // Why this is no answer to the word; empty: it is one. Servers close the connection at a word that
 // they do not know, and at all words where they speak TLS. To `hash` a new one has no answer yet.
 std::string why_refused(const std::string& word, const std::string& answer, const Inquiry& ask) {
-  if (is_whitelist_refusal(answer)) {
-    return word + " is not in its 4lw.commands.whitelist";
-  }
+  if (is_whitelist_refusal(answer)) return why_not_executed(answer);
   if (!answer.empty()) return "";
   const auto known = ask("srvr");  // which all know
   if (!known || known->empty()) return client::why_unanswered({});

@@ -21,9 +21,11 @@ bool is_standalone(const std::vector<MemberReport>& reports) {
 }
 
 std::string why_no_members(const std::vector<MemberReport>& reports) {
-  return std::ranges::any_of(reports, &MemberReport::has_leader)
-             ? "the servers do not list their members: add conf and mntr to 4lw.commands.whitelist"
-             : "no member that responds has a leader";
+  const auto serving = std::ranges::find_if(reports, &MemberReport::has_leader);
+  if (serving == reports.end()) return "no member that responds has a leader";
+  return "the servers do not list their members: " +
+         (serving->withheld.empty() ? "add conf and mntr to 4lw.commands.whitelist"
+                                    : serving->withheld);
 }
 
 // Waits until the member has applied `committed`, which was committed before `since`, or lags.

@@ -46,7 +46,8 @@ std::set<uint32_t> servers_to_stop(const CanStopOptions& options, const Servers&
 }
 
 // The client address of each ZooKeeper session on these members, as far as they answer `cons`.
-std::map<int64_t, std::string> sessions_on(const std::set<uint32_t>& ids, const Servers& servers,
+std::map<int64_t, std::string> sessions_on(const Context& context, const std::set<uint32_t>& ids,
+                                           const Servers& servers,
                                            const std::vector<MemberReport>& reports) {
   std::map<int64_t, std::string> sessions;
   for (const MemberReport& report : reports) {
@@ -55,6 +56,9 @@ std::map<int64_t, std::string> sessions_on(const std::set<uint32_t>& ids, const 
     const auto text = client::four_letter_word(address->front(), "cons",
                                                std::chrono::milliseconds(servers.asking.timeout_ms),
                                                servers.asking.tls);
+    if (const std::string why = why_withheld(text.value_or("")); !why.empty()) {
+      context.warn("the locks of Vitess were not checked on " + name_of(report) + ": " + why);
+    }
     for (const Connection& one : connections_in(text.value_or(""))) {
       if (const auto session = parse_number(one.session)) sessions[*session] = one.peer;
     }
@@ -145,7 +149,7 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
                   : fmt::format("server{} {}", ids.size() > 1 ? "s" : "", fmt::join(ids, ", "));
   Json json = {{"servers", ids}, {"canStop", why.empty()}};
   if (!why.empty()) json["why"] = why;
-  if (why.empty()) warn_of_locks(context, sessions_on(ids, servers, reports), json);
+  if (why.empty()) warn_of_locks(context, sessions_on(context, ids, servers, reports), json);
   context.out().print_done(why.empty() ? name + " can be stopped: the others keep a quorum"
                                        : name + " must not be stopped now: " + why,
                            json);

@@ -114,7 +114,9 @@ Result<ClusterIdentity> probe_server(Context& context, const GatewayServer& serv
   if (!read_mntr(ask("mntr").value_or(""), report)) return {};
   // Only an operator finds the identity of a deployment's ensemble in mntr.
   if (!report.text("version").empty() && report.text("ensemble_id").empty()) {
-    read_conf(ask("conf").value_or(""), report);
+    const std::string conf = ask("conf").value_or("");
+    if (is_whitelist_refusal(conf)) return {};
+    read_conf(conf, report);
   }
   const ClusterIdentity expected = context.expected_identity();
   const ClusterIdentity found = report.cluster();

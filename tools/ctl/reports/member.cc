@@ -182,7 +182,9 @@ MemberReport ask(const client::Address& server, const Asking& asking) {
   const auto mntr = client::four_letter_word(server, "mntr", timeout, asking.tls);
   if (mntr) ask_clock(*mntr, sent_us, wall_us(), report);
   const auto conf = client::four_letter_word(server, "conf", timeout, asking.tls);
-  if (conf) read_conf(*conf, report);
+  if (!conf) return report;
+  report.withheld = why_withheld(*conf);
+  read_conf(*conf, report);
   return report;
 }
 
@@ -406,6 +408,14 @@ bool changes_members(const MemberReport& report) {
   return report.number("members_changing").value_or(0) != 0;
 }
 
+std::string why_members_unknown(const std::vector<MemberReport>& reports) {
+  const auto hiding = std::ranges::find_if(reports, &MemberReport::hides_members);
+  const auto lists_none = [](const MemberReport& one) { return one.configured.empty(); };
+  if (hiding == reports.end() || !std::ranges::all_of(reports, lists_none)) return "";
+  return hiding->withheld.empty() ? "conf was not answered. Add it to 4lw.commands.whitelist"
+                                  : hiding->withheld;
+}
+
 bool is_short_of_space(const MemberReport& report) {
   return std::min(report.number("data_disk_free_bytes").value_or(kFreeProblemBytes),
                   report.number("log_disk_free_bytes").value_or(kFreeProblemBytes)) <
@@ -420,6 +430,29 @@ std::string name_of(const MemberReport& report) {
 bool is_whitelist_refusal(std::string_view answer) {
   return answer.substr(0, answer.find('\n'))
              .find(" is not executed because it is not in the whitelist") != answer.npos;
+}
+
+std::string why_withheld(std::string_view answer) {
+  if (!is_whitelist_refusal(answer)) return "";
+  const std::string_view word = answer.substr(0, answer.find(' '));
+  if (answer.find("confined to a prefix") != answer.npos) {
+    return fmt::format(
+        "{} is not answered for a certificate that is confined to a prefix. Use another "
+        "certificate",
+        word);
+  }
+  if (answer.find("without a login") == answer.npos) return "";
+  return fmt::format(
+      "{0} needs a login, and a four-letter command cannot carry a password. Use a client "
+      "certificate that counts as a login, or run topoctl as root on that server's machine, or "
+      "append {0} to its 4lw.commands.whitelist",
+      word);
+}
+
+std::string why_not_executed(std::string_view answer) {
+  std::string why = why_withheld(answer);
+  if (!why.empty() || !is_whitelist_refusal(answer)) return why;
+  return std::string(answer.substr(0, answer.find(' '))) + " is not in its 4lw.commands.whitelist";
 }
 
 bool is_not_serving(std::string_view answer) {

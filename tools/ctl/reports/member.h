@@ -88,6 +88,9 @@ struct MemberReport {
   bool voters_differ = false;  // only released versions report this
   // Set while it has data from running alone and waits for the other voters of its file.
   std::optional<int64_t> own_znodes;
+  // Why the server keeps its configuration, clients and paths from this topoctl, which has no login
+  // or a confined certificate, and what to do. It is empty if the server does not.
+  std::string withheld;
   std::map<std::string, std::string> mntr;   // without "zk_"
   std::map<std::string, std::string> conf;   // "key=value" lines
   std::vector<ConfiguredMember> configured;  // as this member has it; of a single server none
@@ -124,6 +127,8 @@ struct MemberReport {
   [[nodiscard]] bool has_leader() const;
   // It could not be asked, and may serve all the same.
   [[nodiscard]] bool is_unknown() const;
+  // It serves in an ensemble, but has not listed the members.
+  [[nodiscard]] bool hides_members() const { return answers() && conf.empty() && !peers.empty(); }
   // `configured` is what the ensemble has agreed on, whatever its files say.
   [[nodiscard]] bool has_agreed() const;
   // The server knows lcks and wche. Any other server would count them as malformed requests.
@@ -145,6 +150,10 @@ struct MemberReport {
 // It knows of a change of the members that is not finished.
 [[nodiscard]] bool changes_members(const MemberReport& report);
 
+// Returns why no server has listed the members of their ensemble, or an empty text if one has, or
+// if none was in a state to do so.
+[[nodiscard]] std::string why_members_unknown(const std::vector<MemberReport>& reports);
+
 [[nodiscard]] bool is_short_of_space(const MemberReport& report);
 
 // Parse the output of a four-letter command. No other code reads that text. They return false for
@@ -154,6 +163,10 @@ bool read_mntr(std::string_view text, MemberReport& report);
 bool read_conf(std::string_view text, MemberReport& report);
 // These recognize ZooKeeper's fixed answers.
 [[nodiscard]] bool is_whitelist_refusal(std::string_view answer);
+// If the answer is a refusal for lack of credentials, returns the reason and what to do.
+[[nodiscard]] std::string why_withheld(std::string_view answer);
+// The same for any refusal of a four-letter command.
+[[nodiscard]] std::string why_not_executed(std::string_view answer);
 [[nodiscard]] bool is_not_serving(std::string_view answer);
 [[nodiscard]] bool srvr_lacks_quorum(std::string_view answer);
 

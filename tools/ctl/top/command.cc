@@ -96,7 +96,8 @@ class Ensemble {
                                                std::chrono::milliseconds(timeout_ms_), tls_.get());
     if (!text) return failure(ExitCode::kUnreachable, text.error());
     if (is_whitelist_refusal(*text)) {
-      return failure(ExitCode::kFailed, "cons is not in its 4lw.commands.whitelist");
+      return failure(why_withheld(*text).empty() ? ExitCode::kFailed : ExitCode::kForbidden,
+                     why_not_executed(*text));
     }
     return connections_in(*text);
   }
@@ -117,8 +118,14 @@ class Ensemble {
       } else if (!report.runs) {
         server.why = report.is_unknown() ? "unknown" : "silent";
       } else {
+        const auto listed = connections(report);
+        if (!listed && listed.error().code == ExitCode::kForbidden) {
+          server.withheld = listed.error().what;
+        }
+        server.why = "refused";
+        if (report.mntr.empty() && !server.withheld.empty()) continue;
         const Sample& sample = samples_[report.address] = {
-            wall_ms(), report, connections(report).value_or(std::vector<Connection>())};
+            wall_ms(), report, listed.value_or(std::vector<Connection>())};
         const auto last = before.find(report.address);
         if (last != before.end()) server.time = estimate(last->second, sample);
         server.why = "asking";
@@ -180,6 +187,10 @@ Result<int> code_of(const View& view, const TopOptions& options) {
   const auto& all = view.servers;
   if (std::ranges::any_of(all, [](const Server& one) { return one.time.has_value(); }))
     return kDone;
+  for (const Server& one : all) {
+    if (one.withheld.empty()) continue;
+    return failure(ExitCode::kForbidden, one.address + ": " + one.withheld);
+  }
   if (std::ranges::any_of(all, &Server::is_unrecorded)) {
     return failure(ExitCode::kNotFound,
                    "nothing is recorded for that time. Servers return the last few days; use "
@@ -287,6 +298,9 @@ Result<int> show_rounds(Context& context, Output& out, const TopOptions& options
   ask();
   if (std::ranges::any_of(view.servers, &Server::is_estimated)) step();
   TRY(code_of(view, options));
+  if (out.format() != Format::kTable) {
+    for (const std::string& note : omissions(view)) context.warn(note);
+  }
   for (int64_t round = 1;; ++round, step()) {
     print(out, view);
     out.flush();

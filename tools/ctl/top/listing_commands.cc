@@ -20,6 +20,9 @@ Result<std::string> listing_of(const MemberReport& member, const std::string& wo
   auto text = client::four_letter_word(address->front(), word,
                                        std::chrono::milliseconds(asking.timeout_ms), asking.tls);
   if (!text) return failure(ExitCode::kUnreachable, text.error());
+  if (const std::string why = why_withheld(*text); !why.empty()) {
+    return failure(ExitCode::kForbidden, why);
+  }
   if (is_whitelist_refusal(*text)) {
     return failure(ExitCode::kFailed, word + " is disabled. Add it to 4lw.commands.whitelist in " +
                                           "that server's configuration, and reload the server");

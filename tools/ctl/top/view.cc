@@ -272,6 +272,15 @@ Json json_of(const Server& server) {
 
 }  // namespace
 
+std::vector<std::string> omissions(const View& view) {
+  std::vector<std::string> notes;
+  for (const Server& server : view.servers) {
+    if (server.withheld.empty()) continue;
+    notes.push_back("The clients of " + server.address + " are not shown: " + server.withheld);
+  }
+  return notes;
+}
+
 std::optional<size_t> measure_named(std::string_view word) {
   for (size_t at = 0; at < kMeasures.size(); ++at) {
     if (word == kMeasures[at].name || word == std::string_view(&kMeasures[at].key, 1)) return at;
@@ -290,6 +299,10 @@ std::vector<Server> servers_at(const std::string& cell, const std::vector<doctor
     Server& server = all.emplace_back(Server{cell, record.server, record.address});
     server.is_unrecorded = record.is_told || record.silent.empty();
     server.why = server.is_unrecorded ? "no record" : "silent";
+    if (record.is_withheld) {
+      server.why = "refused";
+      server.withheld = record.untold;
+    }
     for (const doctor::Minute& minute : record.minutes) {
       const int64_t end_ms = minute.to_ms + (&minute == &record.minutes.back() ? kUntoldMs : 0);
       if (minute.from_ms - kLateMs <= at_ms && at_ms <= end_ms) server.time = minute;
@@ -343,7 +356,13 @@ void print(Output& out, const View& view) {
     out.print_line("");
     out.print_line(fmt::format("{}other {} %", paths, std::max<int64_t>(rest, 0)));
   }
-  if (std::ranges::any_of(view.servers, &Server::is_estimated)) {
+  for (const std::string& note : omissions(view)) {
+    out.print_line("");
+    out.print_coloured_line({Cell(note, Colour::kWarning)});
+  }
+  if (std::ranges::any_of(view.servers, [](const Server& one) {
+        return one.is_estimated && one.withheld.empty();
+      })) {
     out.print_line("");
     out.print_coloured_line(
         {Cell("Servers with an empty BUSY have no flight recorder: their rows show means, requests "

@@ -44,6 +44,7 @@ struct Server {
   std::string why = {};  // there is none, in a word or two
   bool is_estimated = false;
   bool is_unrecorded = false;  // it was not silent, so a missing `time` is a gap in its record
+  std::string withheld = {};   // why it does not list its clients to this topoctl
 };
 
 // Each with its minute of that moment.
@@ -62,6 +63,8 @@ struct View {
 
 // Also gives the page of `topoctl ui` the clients of a minute.
 [[nodiscard]] Json to_json(const View& view);
+// Returns a sentence for each server whose clients are missing for lack of credentials.
+[[nodiscard]] std::vector<std::string> omissions(const View& view);
 // As text only the clients.
 void print(Output& out, const View& view);
 

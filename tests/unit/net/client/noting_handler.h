@@ -33,7 +33,8 @@ class NotingHandler final : public loop::ClientHandler {
   void connection_rejected(std::string_view, uint16_t, std::string_view limit) override {
     rejected.emplace_back(limit);
   }
-  loop::WordAnswer four_letter_word(std::string_view, std::string_view, bool) override {
+  loop::WordAnswer four_letter_word(std::string_view, std::string_view,
+                                    const std::vector<state::AuthId>&) override {
     return {word.empty() ? loop::WordAnswer::Kind::kNoWord : loop::WordAnswer::Kind::kAnswer, word};
   }
 
