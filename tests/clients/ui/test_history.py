@@ -267,6 +267,23 @@ class Guards(HistoryCase):
         self.await_in(page, 'document.querySelector("dialog .conflicts")', 'onerror')
         self.assertEqual(page.ask('document.querySelectorAll("img, body script").length'), 0)
 
+    def test_the_plan_lists_the_step_that_restores_the_count_of_a_queue(self):
+        queue = f'{KEYSPACES}/queue'
+        self.vtctld.create(queue)
+        for _ in range(3):
+            self.vtctld.delete(self.vtctld.create(f'{queue}/job-', sequence=True))
+        transaction = self.client('cleaner').transaction()
+        transaction.delete(self.vtctld.create(f'{queue}/job-', sequence=True))
+        transaction.delete(queue)
+        transaction.commit()
+        page = self.page(self.site('--write'), f'history/global{queue}')
+        self.await_in(page, NEWEST, 'cleaner')
+        self.click(page, 'Undo', NEWEST)
+        self.await_plan(page, '3 steps')
+        self.assertEqual(
+            page.ask('[...document.querySelectorAll("dialog .steps b")].map(b => b.textContent)'),
+            ['create', 'create', 'count'])
+
     def post(self, page, request):
         return page.ask(f'''fetch("/api/undo", {{method: "POST", body: {json.dumps(request)}}})
             .then(async answer => [answer.status, await answer.text()])''')
