@@ -6,6 +6,23 @@
 
 namespace topod::join {
 
+namespace {
+
+constexpr std::string_view kPrefixMark = "prefix=";
+
+// Returns nothing unless `suffix`, which follows the slash in a listed name, states a right.
+std::optional<tls::Rights> with_suffix(tls::Rights rights, const std::string& suffix) {
+  if (const auto access = tls::parse_access(suffix)) {
+    rights.access = *access;
+    return rights;
+  }
+  if (!suffix.starts_with(kPrefixMark)) return std::nullopt;
+  rights.prefix = "/" + suffix.substr(kPrefixMark.size());
+  return rights;
+}
+
+}  // namespace
+
 ClientList ClientList::parse(std::string_view text) {
   ClientList list;
   std::istringstream lines{std::string(text)};
@@ -14,22 +31,24 @@ ClientList ClientList::parse(std::string_view text) {
     std::string kind;
     words >> kind >> std::ws;
     if (kind == "authority") std::getline(words, list.sole_authority);
+    if (kind == "global") words >> list.global_servers;
     std::string name;
+    words >> name;
+    if (kind == "restore" && list.clients.contains(name)) words >> list.clients[name].restore;
     ListedClient client;
-    words >> name >> client.made_s >> client.until_s >> client.revoked_s >> client.digest;
+    words >> client.made_s >> client.until_s >> client.revoked_s >> client.digest;
     if (kind != "client" || !words) continue;
     if (client.digest == "-") client.digest.clear();
     std::getline(words >> std::ws, client.authority);
     const size_t slash = name.rfind('/');
-    const auto access =
-        slash == std::string::npos ? std::nullopt : tls::parse_access(name.substr(slash + 1));
-    if (!access) {
+    const std::string suffix = slash == std::string::npos ? "" : name.substr(slash + 1);
+    if (!with_suffix({}, suffix)) {
       list.clients[name] = std::move(client);
       continue;
     }
     const auto restricted = list.clients.find(name.substr(0, slash));
     if (restricted != list.clients.end() && restricted->second.made_s == client.made_s) {
-      restricted->second.access = *access;
+      restricted->second.rights = *with_suffix(restricted->second.rights, suffix);
     }
   }
   return list;
@@ -41,10 +60,18 @@ std::string ClientList::text() const {
     lines += fmt::format("client {} {} {} {} {} {}\n", name, client.made_s, client.until_s,
                          client.revoked_s, client.digest.empty() ? "-" : client.digest,
                          client.authority);
-    if (client.access == tls::Access::kReadWrite) continue;
-    lines += fmt::format("client {}/{} {} 0 0 -\n", name, tls::access_name(client.access),
-                         client.made_s);
+    const auto& [access, prefix] = client.rights;
+    if (access != tls::Access::kReadWrite) {
+      lines +=
+          fmt::format("client {}/{} {} 0 0 -\n", name, tls::access_name(access), client.made_s);
+    }
+    if (!prefix.empty()) {
+      lines += fmt::format("client {}/{}{} {} 0 0 -\n", name, kPrefixMark, prefix.substr(1),
+                           client.made_s);
+    }
+    if (client.restore != 0) lines += fmt::format("restore {} {}\n", name, client.restore);
   }
+  if (!global_servers.empty()) lines += "global " + global_servers + "\n";
   return sole_authority.empty() ? lines : lines + "authority " + sole_authority + "\n";
 }
 
@@ -58,6 +85,19 @@ void ClientList::merge_revocations(const ClientList& other) {
     if (client.made_s > client.revoked_s) continue;
     client.until_s = 0;
     client.authority.clear();
+  }
+}
+
+void ClientList::merge_restrictions(const ClientList& cell) {
+  for (const auto& [name, theirs] : cell.clients) {
+    if (!tls::is_restricted(theirs.rights.access) && theirs.rights.prefix.empty()) continue;
+    ListedClient& client = clients[name];
+    if (client.has_credentials() || client.made_s >= theirs.made_s) continue;
+    client.made_s = theirs.made_s;
+    client.rights = theirs.rights;
+    if (theirs.made_s <= client.revoked_s) continue;
+    client.until_s = theirs.until_s;
+    client.authority = theirs.authority;
   }
 }
 

@@ -3,6 +3,7 @@
 #include <openssl/objects.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -24,19 +25,27 @@ const ASN1_OBJECT* access_oid() {
   return kObject;
 }
 
-// The name as a UTF8String in DER.
-std::string extension_value(Access access) {
-  const std::string_view name = access_name(access);
-  return std::string{char{V_ASN1_UTF8STRING}, static_cast<char>(name.size())}.append(name);
+// A UTF8String in DER. The text is shorter than 128 bytes, so its length takes one byte.
+std::string extension_value(const Rights& rights) {
+  const std::string text = rights.text();
+  return std::string{char{V_ASN1_UTF8STRING}, static_cast<char>(text.size())}.append(text);
 }
 
-std::optional<Access> restriction_in(X509_EXTENSION* extension) {
+std::optional<Rights> restriction_in(X509_EXTENSION* extension) {
   if (OBJ_cmp(X509_EXTENSION_get_object(extension), access_oid()) != 0) return std::nullopt;
   const ASN1_OCTET_STRING* data = X509_EXTENSION_get_data(extension);
   const std::string_view value(reinterpret_cast<const char*>(ASN1_STRING_get0_data(data)),
                                static_cast<size_t>(ASN1_STRING_length(data)));
   for (const Access access : {Access::kReadOnly, Access::kBackup, Access::kAdmin}) {
-    if (value == extension_value(access)) return access;
+    if (value == extension_value({access})) return Rights{access};
+  }
+  // The search skips the length byte, which can have the value of a slash.
+  const size_t slash = value.find('/', 2);
+  if (slash == std::string_view::npos || !trouble_with_prefix(value.substr(slash)).empty())
+    return std::nullopt;
+  for (const Access access : {Access::kReadWrite, Access::kReadOnly}) {
+    Rights confined{access, std::string(value.substr(slash))};
+    if (value == extension_value(confined)) return confined;
   }
   return std::nullopt;
 }
@@ -61,15 +70,36 @@ std::optional<Access> parse_access(std::string_view name) {
   return std::nullopt;
 }
 
-Access access_of(const X509& certificate) {
-  const int index = X509_get_ext_by_OBJ(&certificate, access_oid(), -1);
-  if (index < 0) return Access::kReadWrite;
-  return restriction_in(X509_get_ext(&certificate, index)).value_or(Access::kReadOnly);
+std::string Rights::text() const {
+  return std::string(access_name(access)) + (prefix.empty() ? "" : " ") + prefix;
 }
 
-void set_access(X509& certificate, Access access) {
-  if (access == Access::kReadWrite) return;
-  const std::string value = extension_value(access);
+std::string trouble_with_prefix(std::string_view prefix) {
+  constexpr size_t kNameLengthMax = 64;
+  const std::string_view name = prefix.substr(std::min<size_t>(prefix.size(), 1));
+  const bool is_plain = std::ranges::all_of(name, [](char one) {
+    return (one >= 'a' && one <= 'z') || (one >= 'A' && one <= 'Z') || (one >= '0' && one <= '9') ||
+           one == '.' || one == '-' || one == '_' || one == '@';
+  });
+  if (!prefix.starts_with('/') || !is_plain || name.empty() || name.size() > kNameLengthMax ||
+      name == "." || name == "..") {
+    return "a prefix is one top-level name, such as /billing, of up to 64 letters, digits, dots, "
+           "@, - and _";
+  }
+  return name == "zookeeper" ? "/zookeeper belongs to the servers: choose another prefix" : "";
+}
+
+Rights rights_of(const X509& certificate) {
+  const int index = X509_get_ext_by_OBJ(&certificate, access_oid(), -1);
+  if (index < 0) return {};
+  return restriction_in(X509_get_ext(&certificate, index)).value_or(Rights{Access::kReadOnly});
+}
+
+Access access_of(const X509& certificate) { return rights_of(certificate).access; }
+
+void set_rights(X509& certificate, const Rights& rights) {
+  if (rights == Rights{}) return;
+  const std::string value = extension_value(rights);
   const std::unique_ptr<ASN1_OCTET_STRING, Free<ASN1_OCTET_STRING_free>> data(
       ASN1_OCTET_STRING_new());
   CHECK(data != nullptr &&

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 struct x509_st;
@@ -17,6 +18,17 @@ enum class Access : uint8_t {
   kAdmin,      // the superuser in an ensemble of a deployment, and kReadWrite in any other
 };
 
+struct Rights {
+  Access access = Access::kReadWrite;
+  // The top-level znode to which the client is confined, such as "/billing", or an empty text.
+  // Only kReadWrite and kReadOnly can have a prefix.
+  std::string prefix = {};
+
+  // The value of the extension, such as "backup" or "read-only /billing".
+  [[nodiscard]] std::string text() const;
+  bool operator==(const Rights&) const = default;
+};
+
 // The name in the certificate that topoctl signs for itself on a member's machine. No client of
 // `topoctl client` can have it.
 inline constexpr std::string_view kMemberToolName = "topoctl of a member";
@@ -25,14 +37,17 @@ inline constexpr std::string_view kMemberToolName = "topoctl of a member";
   return access == Access::kReadOnly || access == Access::kBackup;
 }
 
-// "read-only" and so on: the option of `topoctl client`, and the extension's value.
+// The name of an access, such as "read-only", is also its option of `topoctl client`.
 [[nodiscard]] std::string_view access_name(Access access);
 [[nodiscard]] std::optional<Access> parse_access(std::string_view name);
+// Returns why a certificate cannot be confined to this prefix, or an empty text if it can.
+[[nodiscard]] std::string trouble_with_prefix(std::string_view prefix);
 
 // An extension with an unknown value gives kReadOnly.
+[[nodiscard]] Rights rights_of(const x509_st& certificate);
 [[nodiscard]] Access access_of(const x509_st& certificate);
 // Adds the extension to a certificate that is not signed yet.
-void set_access(x509_st& certificate, Access access);
+void set_rights(x509_st& certificate, const Rights& rights);
 // Whether this version enforces every critical extension of the certificate.
 [[nodiscard]] bool has_only_known_restrictions(const x509_st& certificate);
 

@@ -273,7 +273,7 @@ KeyStore Authority::sign_server(const std::vector<std::string>& names, int days,
 
 tl::expected<KeyStore, std::string> Authority::sign_client(const std::string& name, int days,
                                                            std::time_t made_s,
-                                                           Access access) const {
+                                                           const Rights& rights) const {
   KeyStore made;
   made.key.reset(EVP_EC_gen("P-256"));
   made.certificate = begin_certificate(made.key, days, made_s);
@@ -283,7 +283,7 @@ tl::expected<KeyStore, std::string> Authority::sign_client(const std::string& na
   }
   extend(made.certificate.get(), nullptr, NID_basic_constraints, "critical,CA:FALSE");
   extend(made.certificate.get(), nullptr, NID_ext_key_usage, "clientAuth");
-  set_access(*made.certificate, access);
+  set_rights(*made.certificate, rights);
   expire_with(made.certificate.get(), own_.certificate);
   sign(made.certificate.get(), own_.certificate.get(), own_.key);
   made.chain = bridges();
@@ -372,6 +372,10 @@ Authority Authority::without_predecessors() const {
 
 std::string issuer_name(const X509& certificate) {
   return name_of_authority(X509_get_issuer_name(&certificate));
+}
+
+int64_t issued_s(const X509& certificate) {
+  return seconds_of(X509_get0_notBefore(&certificate)) + int64_t{kDaysBefore} * 86'400;
 }
 
 std::string to_pem(const KeyStore& store) {

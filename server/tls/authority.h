@@ -43,7 +43,7 @@ class Authority {
   // characters or with characters that cannot be seen. `made_s`: since 1970.
   [[nodiscard]] tl::expected<KeyStore, std::string> sign_client(
       const std::string& name, int days, std::time_t made_s = std::time(nullptr),
-      Access access = Access::kReadWrite) const;
+      const Rights& rights = {}) const;
   // Why a certificate that `trusted` lets pass does not count, as OpenSSL's number; or X509_V_OK.
   // `chain` is what the client sent with it. If given, a CA in it that an unretired CA has signed
   // counts as unretired, too.
@@ -77,6 +77,9 @@ class Authority {
 
 // The name of the CA that has signed it, as `Authority::name` gives it.
 [[nodiscard]] std::string issuer_name(const X509& certificate);
+
+// The `made_s` with which a built-in CA has signed this certificate.
+[[nodiscard]] int64_t issued_s(const X509& certificate);
 
 // The key, its certificate and what leads to a CA: one file, as every kind of client takes it.
 [[nodiscard]] std::string to_pem(const KeyStore& store);

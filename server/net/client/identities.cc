@@ -41,12 +41,12 @@ void add_san_ids(const X509& certificate, std::vector<state::AuthId>& ids) {
 
 std::vector<state::AuthId> identities_of(const X509& certificate, const ClientTls& tls) {
   std::vector<state::AuthId> ids;
-  const tls::Access access = tls::access_of(certificate);
+  const auto [access, prefix] = tls::rights_of(certificate);
   if (const auto subject = tls::subject_id(X509_get_subject_name(&certificate))) {
     ids.push_back({std::string(kScheme), *subject});
     const std::vector<std::string>& supers = tls.super_subjects;
     const bool is_admin = access == tls::Access::kAdmin && tls.keys && tls.keys->honours_admins();
-    if (is_admin || std::find(supers.begin(), supers.end(), *subject) != supers.end()) {
+    if (is_admin || (prefix.empty() && std::ranges::find(supers, *subject) != supers.end())) {
       ids.push_back({std::string(state::kSchemeSuper), ""});
     }
   }
@@ -54,10 +54,12 @@ std::vector<state::AuthId> identities_of(const X509& certificate, const ClientTl
   if (tls::is_restricted(access)) {
     ids.push_back({std::string(state::kSchemeRestricted), std::string(tls::access_name(access))});
   }
+  if (!prefix.empty()) ids.push_back({std::string(state::kSchemeConfined), prefix});
   return ids;
 }
 
 bool may_download(replica::EtcdMethod method, const std::vector<state::AuthId>& ids) {
+  if (std::ranges::count(ids, state::kSchemeConfined, &state::AuthId::scheme) > 0) return false;
   const auto restricted = std::ranges::find(ids, state::kSchemeRestricted, &state::AuthId::scheme);
   if (restricted != ids.end()) {
     return method == replica::EtcdMethod::kSnapshot &&

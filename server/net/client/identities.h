@@ -14,7 +14,8 @@ namespace topod::net {
 
 // The certificate's ids of the scheme x509, and `super` for a configured subject or an admin
 // certificate that the ensemble honours. An empty or invalid subject gives none of these. A
-// read-only or backup certificate adds a `restricted` id.
+// read-only or backup certificate adds a `restricted` id. A certificate with a prefix adds a
+// `confined` id, and never gives `super`.
 [[nodiscard]] std::vector<state::AuthId> identities_of(const X509& certificate,
                                                        const ClientTls& tls);
 

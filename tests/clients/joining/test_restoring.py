@@ -126,14 +126,33 @@ class Restoring(MachinesCase):
             for renewed in (files, self.files(self.first, name)):
                 self.as_client(self.first, renewed, 'put', '/kept', 'x', code=5)
 
-    def test_a_new_name_gets_write_access_with_one_warning(self):
+    def test_a_name_needs_its_file_or_an_access_option_once_after_each_restore(self):
+        for _ in range(2):
+            self.back_up()
+            self.lose()
+            self.restore()
+            for name in ('new', 'app'):
+                self.assertIn('may have forgotten a restriction',
+                              self.first.tool('client', name, '--out', self.folder, code=6).err)
+                self.assertFalse((self.folder / f'{name}.pem').exists())
+            self.first.tool('client', 'app', '--out', self.app)
+            self.files(self.first, 'new', '--read-write')
+            for name in ('new', 'app'):
+                self.as_client(self.first, self.files(self.first, name), 'put', '/kept', 'x')
+            shutil.rmtree(self.old)
+            self.backup.unlink()
+
+    def test_a_renewal_keeps_a_prefix_that_the_backup_lacks(self):
         self.back_up()
+        out = ('--out', self.files(self.first, 'billing', '--prefix', '/billing', '--read-only'))
         self.lose()
         self.restore()
-        for files, warns in ((self.folder / 'issued', True), (self.folder / 'renewed', False)):
-            result = self.first.tool('client', 'new', '--out', files)
-            self.assertEqual('was restored and does not know new' in result.err, warns)
-            self.as_client(self.first, files, 'put', '/kept', 'x')
+        for options in ((), ('--ensure',), ('--read-write',), ('--prefix', '/other')):
+            self.assertIn('is confined to /billing',
+                          self.first.tool('client', 'billing', *out, *options, code=6).err)
+        renew = ('client', 'billing', '--prefix', '/billing', '-o', 'json')
+        self.first.tool(*renew, '--out', self.folder, code=6)
+        self.assertEqual(self.first.tool(*renew, *out).json['access'], 'read-only')
 
     def test_revocations_of_an_older_source_are_refused(self):
         self.back_up()

@@ -115,18 +115,43 @@ TEST(ClientList, SaysWhatIsWithdrawnAndWhoHasAPassword) {
 }
 
 TEST(ClientList, KeepsRestrictedAccessWhenAnEarlierVersionRewritesIt) {
-  const ClientList list{{{"a", {1, 2, 0, "", "topod 1", tls::Access::kBackup}}}, ""};
+  const ClientList list{{{"a", {1, 2, 0, "", "topod 1", {tls::Access::kBackup}}}}, ""};
   EXPECT_EQ(list.text(), "client a 1 2 0 - topod 1\nclient a/backup 1 0 0 -\n");
   const auto access_of = [](std::string_view text) {
     const ClientList parsed = ClientList::parse(text);
     EXPECT_EQ(parsed.clients.size(), 1U);
-    return parsed.clients.at("a").access;
+    return parsed.clients.at("a").rights.access;
   };
   EXPECT_EQ(access_of(list.text()), tls::Access::kBackup);
   // As 6e325094 writes it after a revocation, and after it has issued a certificate itself.
   EXPECT_EQ(access_of("client a 1 0 5 - \nclient a/backup 1 0 0 - \n"), tls::Access::kBackup);
   EXPECT_EQ(access_of("client a 7 9 0 - topod 1\nclient a/backup 1 0 0 - \n"),
             tls::Access::kReadWrite);
+}
+
+TEST(ClientList, StoresAPrefixAsALineThatEarlierVersionsKeep) {
+  const tls::Rights rights{tls::Access::kReadOnly, "/backup"};
+  const ClientList list{{{"a", {1, 2, 0, "", "topod 1", rights, 77}}}, "", "g1:2181"};
+  EXPECT_EQ(list.text(),
+            "client a 1 2 0 - topod 1\nclient a/read-only 1 0 0 -\nclient a/prefix=backup 1 0 0 -\n"
+            "restore a 77\nglobal g1:2181\n");
+  EXPECT_EQ(ClientList::parse(list.text()).text(), list.text());
+  // An earlier version sorts the lines, and issues certificates without a prefix.
+  const std::string lines = "client a/prefix=backup 1 0 0 - \nclient a/read-only 1 0 0 - \n";
+  EXPECT_EQ(ClientList::parse("client a 1 0 5 - \n" + lines).clients.at("a").rights, rights);
+  EXPECT_EQ(ClientList::parse("client a 7 9 0 - \n" + lines).clients.at("a").rights, tls::Rights{});
+}
+
+TEST(ClientList, TakesRestrictionsOfACellOnlyForNamesWithoutCredentials) {
+  const ListedClient reader{5, 9, 0, "", "topod 1", {tls::Access::kReadOnly}};
+  const ListedClient admin{5, 9, 0, "", "topod 1", {tls::Access::kAdmin}};
+  ClientList global{{{"revoked", {1, 0, 6, "", ""}}, {"writer", {1, 9, 0, "", "topod 1"}}}, ""};
+  global.merge_restrictions(
+      {{{"admin", admin}, {"new", reader}, {"revoked", reader}, {"writer", reader}}, ""});
+  EXPECT_EQ(global.text(),
+            "client new 5 9 0 - topod 1\nclient new/read-only 5 0 0 -\n"
+            "client revoked 5 0 6 - \nclient revoked/read-only 5 0 0 -\n"
+            "client writer 1 9 0 - topod 1\n");
 }
 
 }  // namespace

@@ -16,8 +16,8 @@ namespace {
 
 class AccessTest : public testing::Test {
  protected:
-  [[nodiscard]] KeyStore issue(Access access) const {
-    return authority_.sign_client("app", 1, std::time(nullptr), access).value();
+  [[nodiscard]] KeyStore issue(Access access, const std::string& prefix = "") const {
+    return authority_.sign_client("app", 1, std::time(nullptr), {access, prefix}).value();
   }
 
   // Why the server refuses the client, at the handshake or at a later check; empty: it does not.
@@ -58,6 +58,30 @@ TEST_F(AccessTest, SurvivesTheFileAndLeavesTheIdentity) {
   }
 }
 
+TEST_F(AccessTest, APrefixOfAnyLengthSurvivesTheFile) {
+  for (size_t length = 1; length <= 64; ++length) {
+    const Rights rights{length % 4 < 2 ? Access::kReadOnly : Access::kReadWrite,
+                        "/" + std::string(length, 'p')};
+    const KeyStore keys = parse_key_store(to_pem(issue(rights.access, rights.prefix)), "").value();
+    EXPECT_EQ(rights_of(*keys.certificate), rights);
+    EXPECT_EQ(server_error(keys, true), "");
+    EXPECT_EQ(server_error(keys, false), "unhandled critical extension");
+  }
+}
+
+TEST_F(AccessTest, AnInvalidPrefixIsRefused) {
+  for (const std::string& prefix :
+       std::vector<std::string>{"/", "a", "/a/", "/a/b", "/..", "/a b", "/zookeeper", "/%%etcd",
+                                "/" + std::string(65, 'p')}) {
+    EXPECT_NE(trouble_with_prefix(prefix), "") << prefix;
+    EXPECT_EQ(server_error(issue(Access::kReadWrite, prefix), true),
+              "unhandled critical extension");
+  }
+  for (const Access access : {Access::kBackup, Access::kAdmin}) {
+    EXPECT_EQ(server_error(issue(access, "/a"), true), "unhandled critical extension");
+  }
+}
+
 TEST_F(AccessTest, APortThatDoesNotEnforceItRefusesTheCertificate) {
   EXPECT_EQ(server_error(issue(Access::kReadWrite), false), "");
   EXPECT_EQ(server_error(issue(Access::kReadOnly), false), "unhandled critical extension");
@@ -86,7 +110,7 @@ TEST_F(AccessTest, AnotherCriticalExtensionIsStillRefused) {
 
 TEST_F(AccessTest, ARestrictedCertificateOfAnotherCaIsRefused) {
   const KeyStore keys =
-      Authority::make().sign_client("app", 1, std::time(nullptr), Access::kReadOnly).value();
+      Authority::make().sign_client("app", 1, std::time(nullptr), {Access::kReadOnly}).value();
   EXPECT_EQ(server_error(keys, true), "unable to get local issuer certificate");
 }
 

@@ -169,7 +169,7 @@ std::shared_ptr<client::Tls> tls_signed_by(const tls::Authority& authority, cons
   // `topoctl ui` may run for long.
   constexpr int kDays = 365;
   const auto own =
-      authority.sign_client(std::string(tls::kMemberToolName), kDays, std::time(nullptr), access);
+      authority.sign_client(std::string(tls::kMemberToolName), kDays, std::time(nullptr), {access});
   return client::Tls::of({file, file}, tls::to_pem(authority.trusted()), tls::to_pem(*own))
       .value_or(nullptr);
 }

@@ -10,8 +10,6 @@
 
 #include "proto/base/codecs.h"
 #include "server/join/client_list.h"
-#include "server/join/invitations.h"
-#include "server/state/rewind_mark.h"
 #include "server/tls/authority.h"
 #include "server/tls/expiry.h"
 #include "server/tls/secrets.h"
@@ -22,6 +20,7 @@
 #include "tools/ctl/setup/cell_rotation.h"
 #include "tools/ctl/setup/client_flags.h"
 #include "tools/ctl/setup/client_list_commands.h"
+#include "tools/ctl/setup/client_rights.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
@@ -36,7 +35,7 @@ constexpr std::array<std::pair<tls::Access, const char*>, 4> kAccessOptions = {{
     {tls::Access::kReadOnly, "the client can read and watch, but not write"},
     {tls::Access::kBackup, "like --read-only, and the client can download a backup of all data"},
     {tls::Access::kAdmin, "the client is the superuser in all ensembles of the deployment"},
-    {tls::Access::kReadWrite, "let a client write that was restricted before"},
+    {tls::Access::kReadWrite, "the client can write, even if it was restricted before"},
 }};
 
 struct ClientOptions {
@@ -51,6 +50,7 @@ struct ClientOptions {
   bool ensures = false;
   bool yes = false;
   std::optional<tls::Access> access;  // nothing: as before, and read-write for a new client
+  std::string prefix;
 };
 
 // It is a file's name, a word in a shell and a user of ACLs.
@@ -94,7 +94,14 @@ void declare_client(CLI::App& app, ClientOptions& options) {
                    "issue only if NAME.pem is missing, expiring or from an old CA")
           ->excludes(password, revoke);
   app.add_flag("-y,--yes", options.yes, "issue even if some cells do not have the new CA yet");
-  for (CLI::Option* option : {days, out, password, context, revoke, ensure}) option->needs(name);
+  CLI::Option* prefix =
+      app.add_option("--prefix", options.prefix,
+                     "confine the client to this top-level name; repeat it at every renewal")
+          ->type_name("/NAME")
+          ->check([](const std::string& text) { return tls::trouble_with_prefix(text); })
+          ->excludes(password, revoke);
+  for (CLI::Option* option : {days, out, password, context, revoke, ensure, prefix})
+    option->needs(name);
   std::vector<CLI::Option*> others = {revoke};
   for (const auto& [access, help] : kAccessOptions) {
     CLI::Option* flag = app.add_flag_callback(
@@ -102,16 +109,17 @@ void declare_client(CLI::App& app, ClientOptions& options) {
         [&options, chosen = access] { options.access = chosen; }, help);
     flag->needs(name);
     if (access != tls::Access::kReadWrite) flag->excludes(password);
+    if (access == tls::Access::kBackup || access == tls::Access::kAdmin) flag->excludes(prefix);
     for (CLI::Option* other : others) flag->excludes(other);
     others.push_back(flag);
   }
   declare_where(app, options.where);
 }
 
-Result<void> change_client(const RunningServer& server, const std::string& name,
-                           const std::function<void(join::ListedClient&)>& change) {
-  return change_clients(server.znodes(),
-                        [&](join::ClientList& list) { change(list.clients[name]); });
+// The global root in the printed Vitess flags. A confined client needs one inside its prefix.
+std::string vitess_root(const Context& context, const ClientOptions& options) {
+  if (!context.options().root.empty()) return context.options().root;
+  return options.prefix.empty() ? kDefaultRoot : options.prefix + "/global";
 }
 
 // The members of each cell, or else the addresses by which the cell is known.
@@ -148,7 +156,6 @@ Result<ClientTarget> client_target(Context& context, const RunningServer& server
   if (identity.is_global()) target.scraped = TRY(scrape_targets_of_cells(context, settings));
   target.scraped.insert(target.scraped.begin(),
                         {identity.empty() ? target.job : identity.full_name(), target.addresses});
-  target.root = context.options().root.empty() ? kDefaultRoot : context.options().root;
   return target;
 }
 
@@ -178,34 +185,35 @@ Result<void> write_ca(const config::Config& settings, const tls::Authority& auth
   return write_owned(path, ca, of_who_typed(0644));
 }
 
-Result<std::string> new_password(const RunningServer& server, const std::string& name) {
+Result<std::string> new_password(const RunningServer& server, ClientRecords& records,
+                                 const std::string& name) {
   constexpr size_t kPasswordBytes = 16;
   const std::string pair = name + ":" + to_hex(tls::random_bytes(kPasswordBytes));
   const std::string digest = state::digest_id(pair, server.settings().digest_algorithm);
-  TRY(change_client(server, name, [&](join::ListedClient& client) {
+  TRY(records.update(/*is_shared=*/false, [&](join::ListedClient& client) {
     client.digest = digest;
-    client.access = tls::Access::kReadWrite;
+    client.rights = {};
   }));
   return "digest:" + pair + "\n";
 }
 
-Result<std::string> new_certificate(Context& context, const RunningServer& server,
+Result<std::string> new_certificate(Context& context, ClientRecords& records,
                                     const tls::Authority& authority, const ClientOptions& options,
-                                    tls::Access access) {
+                                    const tls::Rights& rights) {
   const int64_t ca_until_s = *authority.expiry_s(authority.name());
-  int64_t made_s = 0;
-  TRY(change_client(server, options.name, [&](join::ListedClient& client) {
-    made_s = std::max(wall_ms() / 1'000, client.revoked_s + 1);
+  int64_t made_s = std::max(wall_ms() / 1'000, records.revoked_s() + 1);
+  TRY(records.update(/*is_shared=*/true, [&](join::ListedClient& client) {
+    made_s = std::max(made_s, client.revoked_s + 1);
     client.made_s = std::max(client.made_s, made_s);
     client.until_s = std::min(made_s + options.days * kSecondsPerDay, ca_until_s);
     client.authority = authority.name();
-    client.access = access;
+    client.rights = rights;
   }));
   if (made_s + options.days * kSecondsPerDay > ca_until_s) {
     context.warn("the certificate expires with its CA, at " + time_text(ca_until_s) +
                  ": run topoctl rekey to create a new CA");
   }
-  const auto keys = *authority.sign_client(options.name, options.days, made_s, access);
+  const auto keys = *authority.sign_client(options.name, options.days, made_s, rights);
   const int64_t from_s = tls::seconds_of(X509_get0_notBefore(keys.certificate.get()));
   if (from_s > wall_ms() / 1'000) {
     context.warn("the certificate is not valid before " + time_text(from_s) +
@@ -215,73 +223,18 @@ Result<std::string> new_certificate(Context& context, const RunningServer& serve
   return tls::to_pem(keys);
 }
 
-// The list must not show less access than an earlier certificate of the same name still has.
-Result<tls::Access> access_to_issue(const join::ClientList& list, const ClientOptions& options) {
-  const auto known = list.clients.find(options.name);
-  if (known == list.clients.end()) return options.access.value_or(tls::Access::kReadWrite);
-  const tls::Access before = known->second.access;
-  const tls::Access wanted = options.access.value_or(before);
-  if (options.has_password && wanted != tls::Access::kReadWrite) {
-    return failure(ExitCode::kConflict,
-                   fmt::format("{} has {} access, and a password cannot be restricted: use another "
-                               "name, or add --read-write",
-                               options.name, tls::access_name(before)));
-  }
-  const bool is_wider = before == tls::Access::kReadOnly || wanted == tls::Access::kAdmin;
-  if (wanted != before && !is_wider && known->second.has_credentials()) {
-    return failure(ExitCode::kConflict,
-                   fmt::format("{0} has credentials with {1} access, which would stay valid: use "
-                               "another name, or first run topoctl client {0} --revoke",
-                               options.name, tls::access_name(before)));
-  }
-  return wanted;
-}
-
-// Whether the cluster could issue certificates before its data was last restored or salvaged.
-Result<bool> may_have_forgotten_clients(Znodes& znodes) {
-  const auto mark = TRY(znodes.exists(std::string(state::kRestoredPath)));
-  if (!mark) return false;
-  for (const std::string_view path : {join::kInvitationsPath, join::kClientsPath}) {
-    const auto stat = TRY(znodes.exists(std::string(path)));
-    if (stat && stat->czxid <= mark->czxid) return true;
-  }
-  return false;
-}
-
-// A restored list lacks the restrictions that were made after the backup. The certificate that is
-// about to be replaced still shows them. Without that file, a renewal looks like a new name.
-Result<std::optional<tls::Access>> forgotten_access(Context& context, const RunningServer& server,
-                                                    const join::ClientList& list,
-                                                    const ClientOptions& options) {
-  const auto known = list.clients.find(options.name);
-  const auto listed = known == list.clients.end() ? join::ListedClient{} : known->second;
-  if (listed.access != tls::Access::kReadWrite) return std::nullopt;
-  if (!TRY(may_have_forgotten_clients(server.znodes()))) return std::nullopt;
-  const std::string path = std::filesystem::path(options.out) / (options.name + ".pem");
-  if (const auto replaced = tls::parse_key_store(read_file(path).value_or(""), "")) {
-    // The file is not verified, so it can only take rights away.
-    const tls::Access access = tls::access_of(*replaced->certificate);
-    return tls::is_restricted(access) ? access : tls::Access::kReadWrite;
-  }
-  // Revoking an unknown name lists it, but tells nothing about its access.
-  if (listed.made_s == 0) {
-    context.warn(fmt::format(
-        "this cluster was restored and does not know {0}, so the certificate can write. If {0} was "
-        "restricted, run topoctl client {0} --revoke, and repeat with --read-only or --backup",
-        options.name));
-  }
-  return std::nullopt;
-}
-
-int print_client(Context& context, const ClientOptions& options, tls::Access access,
+int print_client(Context& context, const ClientOptions& options, const tls::Rights& rights,
                  const ClientTarget& target, const ClientFiles& files) {
+  const tls::Access access = rights.access;
   Json json = {{"name", options.name},
                {"servers", target.addresses},
                {"ca", files.ca},
                {options.has_password ? "authFile" : "certificate", files.own},
                {"access", std::string(tls::access_name(access))}};
   std::string text = connection_flags(target, files);
-  if (!options.has_password) {
+  if (!rights.prefix.empty()) {
+    json["prefix"] = rights.prefix;
+  } else if (!options.has_password) {
     const std::string scrape = scrape_configuration(target, files);
     json["prometheus"] = scrape;
     text += "\nPrometheus needs read access to both files, and this in prometheus.yml:\n" + scrape;
@@ -297,12 +250,19 @@ int print_client(Context& context, const ClientOptions& options, tls::Access acc
     context.out().note(
         fmt::format("{} has {} access, and cannot write.", options.name, tls::access_name(access)));
   }
+  if (!rights.prefix.empty()) {
+    context.out().note(fmt::format(
+        "{0} is confined to {1}. A ZooKeeper client can append {1} to its servers as a chroot, and "
+        "etcd keys must begin with {1}/. Repeat --prefix at every renewal.",
+        options.name, rights.prefix));
+  }
   return done_with(context, json);
 }
 
 // Whether the files that --ensure would write can stay as they are.
 bool are_files_current(const ClientFiles& files, const tls::Authority& authority,
-                       const join::ClientList& list, const std::string& name, tls::Access access) {
+                       const join::ClientList& list, const std::string& name,
+                       const tls::Rights& rights) {
   const auto keys = tls::parse_key_store(read_file(files.own).value_or(""), "");
   const tls::Authority ca = authority.without_predecessors();
   if (!keys || read_file(files.ca).value_or("") != tls::to_pem(ca.trusted())) return false;
@@ -313,7 +273,7 @@ bool are_files_current(const ClientFiles& files, const tls::Authority& authority
       until_s - join::kClientWarningS <= wall_ms() / 1'000 && until_s != ca.expiry_s(ca.name());
   tls::Withdrawn withdrawn = list.withdrawn();
   withdrawn.sole_authority = ca.name();
-  return !is_expiring && tls::access_of(certificate) == access &&
+  return !is_expiring && tls::rights_of(certificate) == rights &&
          tls::subject_id(X509_get_subject_name(&certificate)) == "CN=" + name &&
          ca.objection(certificate, withdrawn) == X509_V_OK;
 }
@@ -353,7 +313,7 @@ Result<void> save_client_context(const Context& context, const ClientOptions& op
   const std::string path = config_file_of(context.options());
   auto saved = save_context(path, {options.name,
                                    fmt::to_string(fmt::join(addresses, ",")),
-                                   "",
+                                   options.prefix.empty() ? "" : vitess_root(context, options),
                                    files.has_password ? files.own : "",
                                    {files.ca, files.has_password ? "" : files.own}});
   if (saved && !*saved && !options.ensures) {
@@ -364,8 +324,16 @@ Result<void> save_client_context(const Context& context, const ClientOptions& op
 }
 
 Result<int> let_client_in(Context& context, const RunningServer& server, const Installation& place,
-                          const join::ClientList& list, const ClientOptions& options,
-                          tls::Access access) {
+                          const join::ClientList& list, const ClientOptions& options) {
+  const std::string folder = options.out == "." ? "" : without_slash(options.out) + "/";
+  auto records = TRY(ClientRecords::read(context, server, list,
+                                         {options.name, options.access, options.prefix,
+                                          options.has_password, folder + options.name + ".pem"}));
+  if (options.ensures && records.is_revoked()) {
+    return failure(ExitCode::kConflict,
+                   options.name + " is revoked. To readmit it, run this without --ensure");
+  }
+  const tls::Rights rights = TRY(records.rights());
   const config::Config& settings = server.settings();
   const std::string& path = settings.client_tls.authority_file;
   const auto authority = TRY(authority_of(settings));
@@ -375,7 +343,6 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
         ExitCode::kFailed,
         path + " " + invalid + ": check the clock, or create a new CA with topoctl rekey");
   }
-  const std::string folder = options.out == "." ? "" : without_slash(options.out) + "/";
   const ClientFiles files{folder + "ca.pem",
                           folder + options.name + (options.has_password ? ".auth" : ".pem"),
                           options.has_password};
@@ -384,7 +351,7 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
     return failure(ExitCode::kConflict,
                    files.own + " is the CA: choose another directory with --out");
   }
-  if (options.ensures && are_files_current(files, authority, list, options.name, access)) {
+  if (options.ensures && are_files_current(files, authority, list, options.name, rights)) {
     const auto members = TRY(read_client_addresses(server.znodes()));
     TRY(save_client_context(context, options, client_addresses(settings, members), files));
     say(context, files.own + " is valid, and nothing was changed.");
@@ -392,19 +359,22 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
         context,
         {{"name", options.name}, {"ca", files.ca}, {"certificate", files.own}, {"changed", false}});
   }
-  TRY(must_fit_deployment(context, server, authority, list, options, access));
-  const auto target = TRY(client_target(context, server, place));
+  TRY(must_fit_deployment(context, server, authority, list, options, rights.access));
+  TRY(records.must_be_certain());
+  if (!rights.prefix.empty()) TRY(check_ports_for_prefix(context, server));
+  auto target = TRY(client_target(context, server, place));
+  target.root = vitess_root(context, options);
   if (std::filesystem::create_directories(options.out, ignored)) {
     const FileOwner owner = of_who_typed(0);
     [[maybe_unused]] const int stays_ours = lchown(options.out.c_str(), owner.user, owner.group);
   }
   TRY(write_ca(settings, authority, files.ca));
   const auto own =
-      TRY(options.has_password ? new_password(server, options.name)
-                               : new_certificate(context, server, authority, options, access));
+      TRY(options.has_password ? new_password(server, records, options.name)
+                               : new_certificate(context, records, authority, options, rights));
   TRY(write_owned(files.own, own, of_who_typed(0600)));
   TRY(save_client_context(context, options, target.addresses, files));
-  return print_client(context, options, access, target, files);
+  return print_client(context, options, rights, target, files);
 }
 
 Result<void> must_be_possible(const config::Config& settings, const ClientOptions& options) {
@@ -484,18 +454,7 @@ Result<int> run_client(Context& context, const ClientOptions& options) {
   }
   if (options.revokes)
     return run_revoke(context, server.znodes(), options, wall_ms(), has_built_in_ca(settings));
-  const auto known = list.clients.find(options.name);
-  if (options.ensures && known != list.clients.end() && known->second.revoked_s > 0 &&
-      known->second.revoked_s >= known->second.made_s) {
-    return failure(ExitCode::kConflict,
-                   options.name + " is revoked. To readmit it, run this without --ensure");
-  }
-  ClientOptions wanted = options;
-  if (!options.access && !options.has_password) {
-    wanted.access = TRY(forgotten_access(context, server, list, options));
-  }
-  const tls::Access access = TRY(access_to_issue(list, wanted));
-  return let_client_in(context, server, place, list, options, access);
+  return let_client_in(context, server, place, list, options);
 }
 
 }  // namespace
@@ -508,11 +467,12 @@ Command client_command() {
       "Writes NAME.pem and ca.pem, and prints the connection flags for each kind of client. In\n"
       "ACLs the client is x509:CN=NAME. Run it again to renew; earlier certificates stay valid\n"
       "until they expire. A renewal keeps --read-only, --backup and --admin, also after a\n"
-      "revocation.\n\n"
+      "revocation, and must repeat --prefix. Only an explicit option widens the access.\n\n"
       "Issue on a member, as root or as the server's user. Listing and revoking also work with an\n"
       "admin certificate. In a deployment, a revocation is copied to every cell.",
       "topoctl client vtctld\n"
       "topoctl client prometheus --read-only\n"
+      "topoctl client billing --prefix /billing\n"
       "topoctl client alice --admin --ensure\n"
       "topoctl client vtctld --revoke --cells\n"
       "topoctl client",

@@ -44,18 +44,18 @@ void list_clients(Context& context, const join::ClientList& list, const std::str
     const std::string until = until_s == 0 ? "" : time_text(until_s);
     const std::string revoked = client.revoked_s == 0 ? "" : time_text(client.revoked_s);
     const bool is_old = !ca.empty() && !client.authority.empty() && client.authority != ca;
-    const std::string access(tls::access_name(client.access));
     const char* state = client_state(client, until_s);
     const char* mark = !is_old ? "" : until_s == 0 ? " (retired)" : " (old)";
     table.add({name, until, client.digest.empty() ? "" : "yes", revoked, client.authority + mark,
-               access, state});
+               client.rights.text(), state});
     json.push_back({{"name", name},
                     {"until", until},
                     {"password", !client.digest.empty()},
                     {"revoked", revoked},
                     {"ca", client.authority},
                     {"oldCa", is_old},
-                    {"access", access},
+                    {"access", std::string(tls::access_name(client.rights.access))},
+                    {"prefix", client.rights.prefix},
                     {"state", state}});
   }
   context.out().print(table, json);

@@ -143,6 +143,7 @@ Result<join::ClientList> NewCell::claim(const Context& context, const Installati
   authority_ = tls::Authority::parse(authority_)->without_retired(clients.sole_authority).pem();
   join::ClientList revocations;
   revocations.merge_revocations(clients);
+  revocations.global_servers = global_servers_;
   return revocations;
 }
 

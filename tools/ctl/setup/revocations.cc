@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/super_znode.h"
 
 namespace topod::ctl {
@@ -13,17 +14,46 @@ struct Exchanged {
   bool is_updated = false;
 };
 
-// Gives one ensemble the known revocations. It is not written to if it has them all.
+// Gives one ensemble the known revocations, and the global addresses if `known` has any. It is not
+// written to if it has them all.
 Result<Exchanged> exchange_revocations(Context& context, const join::ClientList& known) {
   Znodes& znodes = *TRY(context.znodes());
   Exchanged result{TRY(read_clients(znodes))};
   const int64_t before = result.list.revocation_sum();
   result.list.merge_revocations(known);
   result.is_updated = result.list.revocation_sum() != before;
-  if (result.is_updated) {
-    TRY(change_clients(znodes, [&](join::ClientList& list) { list.merge_revocations(known); }));
+  const std::string& servers = known.global_servers;
+  if (result.is_updated || (!servers.empty() && servers != result.list.global_servers)) {
+    TRY(change_clients(znodes, [&](join::ClientList& list) {
+      list.merge_revocations(known);
+      if (!servers.empty()) list.global_servers = servers;
+    }));
   }
   return result;
+}
+
+Result<std::string> secure_addresses(Context& context) {
+  std::string servers;
+  Znodes& znodes = *TRY(context.znodes());
+  for (const auto& member : TRY(read_client_addresses(znodes)).members) {
+    if (member.secure_client)
+      servers += (servers.empty() ? "" : ",") + to_string(*member.secure_client);
+  }
+  return servers;
+}
+
+// A cell may have issued certificates before its adoption, or while it was cut off.
+Result<void> collect_restrictions(Context& context, join::ClientList global,
+                                  const std::vector<Result<Exchanged>>& ensembles) {
+  const auto merge = [&](join::ClientList& list) {
+    for (const auto& one : ensembles) {
+      if (one) list.merge_restrictions(one->list);
+    }
+  };
+  const std::string before = global.text();
+  merge(global);
+  if (global.text() == before) return {};
+  return change_clients(*TRY(context.znodes()), merge);
 }
 
 }  // namespace
@@ -54,7 +84,8 @@ Result<void> revoke_client(Znodes& znodes, const Revocation& revocation) {
               .revoked_s = std::max({revocation.now_s, client.made_s, client.revoked_s}),
               .digest = "",
               .authority = "",
-              .access = client.access};
+              .rights = client.rights,
+              .restore = client.restore};
   });
 }
 
@@ -77,7 +108,10 @@ Result<SyncReport> sync_revocations(Context& context, const std::optional<Revoca
   Result<Exchanged> global = failure(ExitCode::kUnreachable, "no server is available");
   if (!TRY(context.deployment())->is_cached) global = exchange_revocations(context, known);
   if (!global && global.error().code == ExitCode::kForbidden) return tl::unexpected(global.error());
-  if (global) known.merge_revocations(global->list);
+  if (global) {
+    known.merge_revocations(global->list);
+    known.global_servers = secure_addresses(context).value_or("");
+  }
   auto results = for_each_cluster(clusters, [&](Cluster& one) -> Result<Exchanged> {
     if (one.is_unregistered) return Exchanged();
     return &one == &clusters.front() ? global : exchange_revocations(one.context, known);
@@ -88,6 +122,11 @@ Result<SyncReport> sync_revocations(Context& context, const std::optional<Revoca
     if (!added || !result->list.clients.contains(added->name)) continue;
     int64_t& revoked_s = known.clients[added->name].revoked_s;
     revoked_s = std::max(revoked_s, result->list.clients.at(added->name).made_s);
+  }
+  known.global_servers.clear();
+  if (global) {
+    const auto collected = collect_restrictions(context, global->list, results);
+    if (!collected) results.front() = tl::unexpected(collected.error());
   }
   SyncReport report;
   std::vector<int> codes;

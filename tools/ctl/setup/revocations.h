@@ -1,5 +1,7 @@
 // Revokes clients, and copies revocations between the ensembles of a deployment. Each ensemble gets
-// the latest revocation of every name, so a copy is idempotent and also repairs a restore.
+// the latest revocation of every name, so a copy is idempotent and also repairs a restore. The
+// same exchange tells each cell the global addresses, and the global ensemble the restricted
+// certificates of the cells (client_rights.h).
 #pragma once
 
 #include <functional>

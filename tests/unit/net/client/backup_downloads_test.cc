@@ -141,9 +141,24 @@ TEST(BackupRight, BelongsToABackupCertificateAndToAnUnrestrictedSuperuser) {
       may_download(replica::EtcdMethod::kSnapshot, {{"super", ""}, {"restricted", "read-only"}}));
   EXPECT_FALSE(may_download(replica::EtcdMethod::kSnapshot, {{"x509", "CN=a"}}));
   EXPECT_FALSE(may_download(replica::EtcdMethod::kSnapshot, {}));
+  EXPECT_FALSE(may_download(replica::EtcdMethod::kSnapshot, {{"super", ""}, {"confined", "/a"}}));
   EXPECT_TRUE(may_download(replica::EtcdMethod::kHistory, {{"super", ""}}));
   EXPECT_FALSE(
       may_download(replica::EtcdMethod::kHistory, {{"super", ""}, {"restricted", "backup"}}));
+}
+
+TEST(Identities, AConfinedCertificateIsNeverTheSuperuser) {
+  ClientTls options;
+  options.super_subjects = {"CN=app"};
+  const auto ids_of = [&](const tls::Rights& rights) {
+    const auto keys = tls::Authority::make().sign_client("app", 1, std::time(nullptr), rights);
+    return identities_of(*keys->certificate, options);
+  };
+  using Ids = std::vector<state::AuthId>;
+  EXPECT_EQ(ids_of({}), (Ids{{"x509", "CN=app"}, {"super", ""}}));
+  EXPECT_EQ(ids_of({tls::Access::kReadWrite, "/a"}), (Ids{{"x509", "CN=app"}, {"confined", "/a"}}));
+  EXPECT_EQ(ids_of({tls::Access::kReadOnly, "/a"}),
+            (Ids{{"x509", "CN=app"}, {"restricted", "read-only"}, {"confined", "/a"}}));
 }
 
 }  // namespace
