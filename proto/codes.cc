@@ -1,45 +1,77 @@
 #include "proto/codes.h"
 
+#include <optional>
+
 namespace topod {
 
-std::string_view name_of(OpCode op) {
+namespace {
+
+enum class OpKind : uint8_t {
+  kRead,
+  kWrite,
+  kControl,   // concerns the connection, not the tree
+  kInternal,  // is never a request by itself
+};
+enum class FirstField : uint8_t { kPath, kOther };
+
+struct OpTraits {
+  std::string_view name;
+  OpKind kind;
+  FirstField first_field;
+  std::optional<OpCode> part_of = std::nullopt;
+};
+
+// The table of opcodes. Inlining reduces it to the one column that a caller reads.
+[[gnu::always_inline]] inline OpTraits traits_of(OpCode op) {
+  using enum OpCode;
+  using enum OpKind;
+  using enum FirstField;
   switch (op) {
-    case OpCode::kNotification: return "notification";
-    case OpCode::kCreate: return "create";
-    case OpCode::kDelete: return "delete";
-    case OpCode::kExists: return "exists";
-    case OpCode::kGetData: return "getData";
-    case OpCode::kSetData: return "setData";
-    case OpCode::kGetAcl: return "getACL";
-    case OpCode::kSetAcl: return "setACL";
-    case OpCode::kGetChildren: return "getChildren";
-    case OpCode::kSync: return "sync";
-    case OpCode::kPing: return "ping";
-    case OpCode::kGetChildren2: return "getChildren2";
-    case OpCode::kCheck: return "check";
-    case OpCode::kMulti: return "multi";
-    case OpCode::kCreate2: return "create2";
-    case OpCode::kReconfig: return "reconfig";
-    case OpCode::kCheckWatches: return "checkWatches";
-    case OpCode::kRemoveWatches: return "removeWatches";
-    case OpCode::kCreateContainer: return "createContainer";
-    case OpCode::kDeleteContainer: return "deleteContainer";
-    case OpCode::kCreateTtl: return "createTTL";
-    case OpCode::kMultiRead: return "multiRead";
-    case OpCode::kAuth: return "auth";
-    case OpCode::kSetWatches: return "setWatches";
-    case OpCode::kSasl: return "sasl";
-    case OpCode::kGetEphemerals: return "getEphemerals";
-    case OpCode::kGetAllChildrenNumber: return "getAllChildrenNumber";
-    case OpCode::kSetWatches2: return "setWatches2";
-    case OpCode::kAddWatch: return "addWatch";
-    case OpCode::kWhoAmI: return "whoAmI";
-    case OpCode::kCreateSession: return "createSession";
-    case OpCode::kCloseSession: return "closeSession";
-    case OpCode::kError: return "error";
+    case kNotification: return {"notification", kInternal, kOther};
+    case kCreate: return {"create", kWrite, kPath, kMulti};
+    case kDelete: return {"delete", kWrite, kPath, kMulti};
+    case kExists: return {"exists", kRead, kPath};
+    case kGetData: return {"getData", kRead, kPath, kMultiRead};
+    case kSetData: return {"setData", kWrite, kPath, kMulti};
+    case kGetAcl: return {"getACL", kRead, kPath};
+    case kSetAcl: return {"setACL", kWrite, kPath};
+    case kGetChildren: return {"getChildren", kRead, kPath, kMultiRead};
+    case kSync: return {"sync", kControl, kPath};
+    case kPing: return {"ping", kControl, kOther};
+    case kGetChildren2: return {"getChildren2", kRead, kPath};
+    case kCheck: return {"check", kInternal, kPath, kMulti};
+    case kMulti: return {"multi", kWrite, kOther};
+    case kCreate2: return {"create2", kWrite, kPath, kMulti};
+    case kReconfig: return {"reconfig", kWrite, kOther};
+    case kCheckWatches: return {"checkWatches", kRead, kPath};
+    case kRemoveWatches: return {"removeWatches", kRead, kPath};
+    case kCreateContainer: return {"createContainer", kWrite, kPath, kMulti};
+    case kDeleteContainer: return {"deleteContainer", kInternal, kPath};
+    case kCreateTtl: return {"createTTL", kWrite, kPath, kMulti};
+    case kMultiRead: return {"multiRead", kRead, kOther};
+    case kAuth: return {"auth", kControl, kOther};
+    case kSetWatches: return {"setWatches", kRead, kOther};
+    case kSasl: return {"sasl", kControl, kOther};
+    case kGetEphemerals: return {"getEphemerals", kRead, kPath};
+    case kGetAllChildrenNumber: return {"getAllChildrenNumber", kRead, kPath};
+    case kSetWatches2: return {"setWatches2", kRead, kOther};
+    case kAddWatch: return {"addWatch", kRead, kPath};
+    case kWhoAmI: return {"whoAmI", kRead, kOther};
+    case kCreateSession: return {"createSession", kInternal, kOther};
+    case kCloseSession: return {"closeSession", kWrite, kOther};
+    case kError: return {"error", kInternal, kOther};
   }
-  return "unknown";
+  return {"unknown", kInternal, kOther};
 }
+
+}  // namespace
+
+std::string_view name_of(OpCode op) { return traits_of(op).name; }
+bool is_client_request(OpCode op) { return traits_of(op).kind != OpKind::kInternal; }
+bool is_read(OpCode op) { return traits_of(op).kind == OpKind::kRead; }
+bool is_write(OpCode op) { return traits_of(op).kind == OpKind::kWrite; }
+bool begins_with_path(OpCode op) { return traits_of(op).first_field == FirstField::kPath; }
+bool may_contain(OpCode whole, OpCode part) { return traits_of(part).part_of == whole; }
 
 std::string_view name_of(ErrorCode error) {
   switch (error) {
@@ -81,33 +113,6 @@ std::string_view name_of(ErrorCode error) {
     case ErrorCode::kThrottledOp: return "ThrottledOp";
   }
   return "unknown";
-}
-
-bool is_client_request(OpCode op) {
-  switch (op) {
-    case OpCode::kNotification:
-    case OpCode::kCheck:            // only inside a multi
-    case OpCode::kDeleteContainer:  // the reaper's own
-    case OpCode::kCreateSession:
-    case OpCode::kError: return false;
-    default: return name_of(op) != "unknown";
-  }
-}
-
-bool is_write(OpCode op) {
-  switch (op) {
-    case OpCode::kCreate:
-    case OpCode::kCreate2:
-    case OpCode::kCreateContainer:
-    case OpCode::kCreateTtl:
-    case OpCode::kDelete:
-    case OpCode::kSetData:
-    case OpCode::kSetAcl:
-    case OpCode::kMulti:
-    case OpCode::kReconfig:
-    case OpCode::kCloseSession: return true;
-    default: return false;
-  }
 }
 
 }  // namespace topod

@@ -129,6 +129,14 @@ enum class CreateMode : int32_t {
   kPersistentSequentialTtl = 6,
 };
 
+[[nodiscard]] constexpr bool is_ephemeral(CreateMode mode) {
+  return mode == CreateMode::kEphemeral || mode == CreateMode::kEphemeralSequential;
+}
+[[nodiscard]] constexpr bool is_sequential(CreateMode mode) {
+  return mode == CreateMode::kPersistentSequential || mode == CreateMode::kEphemeralSequential ||
+         mode == CreateMode::kPersistentSequentialTtl;
+}
+
 inline constexpr int32_t kPermRead = 1;
 inline constexpr int32_t kPermWrite = 2;
 inline constexpr int32_t kPermCreate = 4;
@@ -155,7 +163,13 @@ inline constexpr int32_t kPasswordBytes = 16;
 
 // Whether a client may send this opcode by itself (not only inside a multi).
 [[nodiscard]] bool is_client_request(OpCode op);
-// Whether it goes through the log.
+// Whether the client's server answers the request from its tree or from the client's watches.
+[[nodiscard]] bool is_read(OpCode op);
+// Whether the request goes through the log.
 [[nodiscard]] bool is_write(OpCode op);
+// Whether the first field of the opcode's record is a path.
+[[nodiscard]] bool begins_with_path(OpCode op);
+// Whether `whole` is a multi or a multiRead that may have `part` among its operations.
+[[nodiscard]] bool may_contain(OpCode whole, OpCode part);
 
 }  // namespace topod

@@ -5,7 +5,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/state/read.h"
 #include "server/system/logging.h"
 
 namespace topod::monitor {
@@ -108,7 +107,7 @@ void put_requests(Json& line, const Stats& before, const ClientUsage& client_usa
                   const Stats& now) {
   put(line, "requests", client_usage.total(ClientUsage::kRequests));
   put(line, "errors", errors_of(now) - errors_of(before));
-  put(line, "read", latencies_us(now, state::is_read), latencies_us(before, state::is_read));
+  put(line, "read", latencies_us(now, is_read), latencies_us(before, is_read));
   put(line, "write", writes_us(now), writes_us(before));
   put(line, "watchEvents", watch_events_of(now) - watch_events_of(before));
   put(line, "bytesIn", now.port.bytes_received - before.port.bytes_received);

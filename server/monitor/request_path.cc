@@ -3,9 +3,8 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
-#include "proto/codes.h"
 #include "proto/etcd.pb.h"
-#include "proto/jute.h"
+#include "proto/requests.h"
 #include "server/replica/client_stats.h"
 #include "server/replica/etcd/calls.h"
 #include "server/replica/zk/long_requests.h"
@@ -13,30 +12,6 @@
 namespace topod::monitor {
 
 namespace {
-
-constexpr size_t kMultiHeaderBytes = 9;  // of each part: operation, end mark, error
-
-std::string_view zookeeper_path(OpCode op, std::string_view body) {
-  size_t place = 0;
-  switch (op) {
-    case OpCode::kPing:
-    case OpCode::kAuth:
-    case OpCode::kSasl:
-    case OpCode::kSetWatches:
-    case OpCode::kSetWatches2:
-    case OpCode::kReconfig:
-    case OpCode::kWhoAmI:
-    case OpCode::kCloseSession: return {};
-    case OpCode::kMulti:
-    case OpCode::kMultiRead: place = kMultiHeaderBytes; break;
-    default: break;
-  }
-  if (body.size() < place + sizeof(int32_t)) return {};
-  const int32_t length = JuteReader(body.substr(place)).read_int();
-  place += sizeof(int32_t);
-  if (length <= 0 || static_cast<size_t>(length) > body.size() - place) return {};
-  return body.substr(place, static_cast<size_t>(length));
-}
 
 enum class Truncated { kAccepted, kIgnored };
 
@@ -93,7 +68,7 @@ std::string_view etcd_path(replica::EtcdMethod method, std::string_view body) {
 std::string_view path_in_body(int32_t op, std::string_view body) {
   constexpr int32_t kEtcdOps = replica::Usage::kEtcdOps;
   const std::string_view path =
-      op < kEtcdOps ? zookeeper_path(static_cast<OpCode>(op), body)
+      op < kEtcdOps ? first_path(static_cast<OpCode>(op), body)
                     : etcd_path(static_cast<replica::EtcdMethod>(op - kEtcdOps), body);
   return path.starts_with('/') ? path : std::string_view();
 }

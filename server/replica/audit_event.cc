@@ -5,7 +5,7 @@
 #include "proto/etcd.pb.h"
 #include "proto/jute.h"
 #include "proto/leader_move.h"
-#include "proto/records.h"
+#include "proto/requests.h"
 #include "server/replica/connection.h"
 #include "server/state/etcd/names.h"
 #include "server/state/path.h"
@@ -32,51 +32,29 @@ bool is_create(OpCode op) {
          op == OpCode::kCreateTtl;
 }
 
-// What the request asks to change; of a check nothing.
-void add_item(OpCode op, JuteReader& in, std::vector<AuditEvent::Item>& items) {
-  switch (op) {
-    case OpCode::kCreate:
-    case OpCode::kCreate2:
-    case OpCode::kCreateContainer:
-    case OpCode::kCreateTtl: {
-      CreateRequest request;
-      request.read(in, op == OpCode::kCreateTtl);
-      items.push_back({op, text_of(request.path), static_cast<CreateMode>(request.flags), {}});
-      break;
-    }
-    case OpCode::kSetData: {
-      SetDataRequest request;
-      request.read(in);
-      items.push_back({op, text_of(request.path), {}, {}});
-      break;
-    }
-    case OpCode::kSetAcl: {
-      SetAclRequest request;
-      request.read(in);
-      items.push_back({op, text_of(request.path), {}, copy_of(request.acl)});
-      break;
-    }
-    case OpCode::kReconfig: items.push_back({op, std::string(state::kConfigPath), {}, {}}); break;
-    default: {
-      PathVersionRequest request;
-      request.read(in);
-      if (op != OpCode::kCheck) items.push_back({op, text_of(request.path), {}, {}});
-      break;
-    }
-  }
-}
-
+// Returns what the request asks to change. Every request but a multi has an item, even if it is
+// malformed.
 std::vector<AuditEvent::Item> items_of(OpCode op, std::string_view body) {
+  if (op == OpCode::kReconfig) return {{op, std::string(state::kConfigPath), {}, {}}};
   std::vector<AuditEvent::Item> items;
-  JuteReader in(body);
-  if (op != OpCode::kMulti) {
-    add_item(op, in, items);
-    return items;
-  }
-  MultiHeader header;
-  for (header.read(in); in.ok() && !header.done; header.read(in)) {
-    add_item(static_cast<OpCode>(header.type), in, items);
-  }
+  const auto add = [&](Operation part, NullableBytes path) -> AuditEvent::Item& {
+    return items.emplace_back(AuditEvent::Item{part.op, text_of(path), {}, {}});
+  };
+  const Visitor add_item{
+      [&](Operation part, const CreateRequest& request) {
+        add(part, request.path).mode = static_cast<CreateMode>(request.flags);
+      },
+      [&](Operation part, const SetAclRequest& request) {
+        add(part, request.path).acl = copy_of(request.acl);
+      },
+      [&](Operation part, const SetDataRequest& request) { add(part, request.path); },
+      [&](Operation part, const DeleteRequest& request) { add(part, request.path); },
+      [](Operation, const CheckRequest&) {},
+      [](Operation, const ReconfigRequest&) {},
+      [](Operation, const ChangesNoZnode auto&) {},
+  };
+  for_each_operation(op, body, add_item);
+  if (items.empty() && op != OpCode::kMulti) add({op}, first_path(op, body));
   return items;
 }
 

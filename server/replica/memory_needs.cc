@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "proto/jute.h"
-#include "proto/records.h"
+#include "proto/requests.h"
 #include "server/replica/memory_reserve.h"
 #include "server/state/etcd/keys.h"
 
@@ -32,45 +31,25 @@ class RequestNeed {
     return added_bytes_ > kReserveRequestBytes ? MemoryNeed::kRoom : need_;
   }
 
-  // Reads one operation, unless it needs room anyway.
-  void add_operation(const state::Tree& tree, OpCode op, JuteReader& in) {
-    const size_t before = in.rest().size();
-    switch (op) {
-      case OpCode::kDelete:
-      case OpCode::kCheck: PathVersionRequest().read(in); return;
-      case OpCode::kSetData: {
-        SetDataRequest request;
-        request.read(in);
-        if (!in.ok() || !request.path) break;
-        const size_t bytes = growth(tree, tree.find(*request.path), request.data.value_or(""));
-        // The operator must always be able to revoke a client.
-        if (is_administration(request.path)) return add(MemoryNeed::kNothing, bytes);
-        return add_update(bytes);
-      }
-      case OpCode::kSetAcl:
-        SetAclRequest().read(in);
-        if (!in.ok()) break;
-        return add(is_super_ ? MemoryNeed::kUpdate : MemoryNeed::kReserve,
-                   before - in.rest().size());
-      case OpCode::kCreate:
-      case OpCode::kCreate2:
-      case OpCode::kCreateContainer:
-      case OpCode::kCreateTtl: {
-        CreateRequest request;
-        request.read(in, op == OpCode::kCreateTtl);
-        if (!in.ok()) break;
-        const auto mode = static_cast<CreateMode>(request.flags);
-        const size_t bytes = request.data.value_or("").size();
-        const size_t other_bytes = before - in.rest().size() - bytes;
-        if (is_administration(request.path)) return add(MemoryNeed::kUpdate, bytes, other_bytes);
-        // Lock recipes first create an empty directory.
-        return add_create(bytes == 0 || mode == CreateMode::kEphemeral ||
-                              mode == CreateMode::kEphemeralSequential,
-                          bytes, other_bytes);
-      }
-      default: break;
-    }
-    need_ = MemoryNeed::kRoom;
+  void add_set_data(const state::Tree& tree, const SetDataRequest& request) {
+    if (!request.path) return add(MemoryNeed::kRoom, 0);
+    const size_t bytes = growth(tree, tree.find(*request.path), request.data.value_or(""));
+    // The operator must always be able to revoke a client.
+    if (is_administration(request.path)) return add(MemoryNeed::kNothing, bytes);
+    add_update(bytes);
+  }
+
+  void add_znode(const CreateRequest& request, size_t encoded_bytes) {
+    const size_t bytes = request.data.value_or("").size();
+    const size_t other_bytes = encoded_bytes - bytes;
+    if (is_administration(request.path)) return add(MemoryNeed::kUpdate, bytes, other_bytes);
+    // Lock recipes first create an empty directory.
+    add_create(bytes == 0 || is_ephemeral(static_cast<CreateMode>(request.flags)), bytes,
+               other_bytes);
+  }
+
+  void add_set_acl(size_t bytes) {
+    add(is_super_ ? MemoryNeed::kUpdate : MemoryNeed::kReserve, bytes);
   }
 
   void add_put(const state::State& state, const etcd::PutRequest& request) {
@@ -124,20 +103,21 @@ MemoryNeed memory_need(const state::Tree& tree, OpCode write, std::string_view b
                        bool is_super) {
   // An operator must be able to remove the member that has too little memory.
   if (write == OpCode::kCloseSession || write == OpCode::kReconfig) return MemoryNeed::kNothing;
-  JuteReader in(body);
   RequestNeed need(is_super);
-  if (write != OpCode::kMulti) {
-    need.add_operation(tree, write, in);
-    return need.total();
-  }
-  while (need.total() != MemoryNeed::kRoom) {
-    MultiHeader header;
-    header.read(in);
-    if (!in.ok()) return MemoryNeed::kRoom;
-    if (header.done) break;
-    need.add_operation(tree, static_cast<OpCode>(header.type), in);
-  }
-  return need.total();
+  const Visitor add{
+      [&](Operation part, const CreateRequest& request) { need.add_znode(request, part.bytes); },
+      [&](Operation, const SetDataRequest& request) { need.add_set_data(tree, request); },
+      [&](Operation part, const SetAclRequest&) { need.add_set_acl(part.bytes); },
+      [](Operation, const DeleteRequest&) {},
+      [](Operation, const CheckRequest&) {},
+      [](Operation, const ReconfigRequest&) {},
+      [](Operation, const ChangesNoZnode auto&) {},
+  };
+  const bool needs_less = all_operations(write, body, [&](Operation part, const auto& record) {
+    add(part, record);
+    return need.total() != MemoryNeed::kRoom;
+  });
+  return needs_less && is_write(write) ? need.total() : MemoryNeed::kRoom;
 }
 
 MemoryNeed memory_need(const state::State& state, state::EtcdWrite write, std::string_view message,

@@ -8,11 +8,6 @@ namespace topod::state {
 
 namespace {
 
-bool is_sequential(CreateMode mode) {
-  return mode == CreateMode::kPersistentSequential || mode == CreateMode::kEphemeralSequential ||
-         mode == CreateMode::kPersistentSequentialTtl;
-}
-
 bool has_ttl(CreateMode mode) {
   return mode == CreateMode::kPersistentTtl || mode == CreateMode::kPersistentSequentialTtl;
 }

@@ -3,60 +3,37 @@
 
 #include <algorithm>
 
+#include "proto/requests.h"
 #include "server/state/etcd/keys.h"
 
 namespace topod::state {
-
-namespace {
-
-template <class Request, class... Options>
-bool read(JuteReader& in, Request& request, Options... options) {
-  request.read(in, options...);
-  return in.ok();
-}
-
-}  // namespace
 
 ErrorCode Evaluation::write(const entry::ClientWrite& write) {
   write_ = &write;
   owner_ = write.session();
   const auto op = static_cast<OpCode>(write.op());
   if (op == OpCode::kMulti) return multi(write.body());
+  if (!is_write(op)) return ErrorCode::kUnimplemented;
   JuteReader in(write.body());
   return operation(op, in, effects_.body);
 }
 
 ErrorCode Evaluation::operation(OpCode op, JuteReader& in, std::string& out) {
-  constexpr ErrorCode kUndecodable = ErrorCode::kMarshallingError;
-  switch (op) {
-    case OpCode::kCreate:
-    case OpCode::kCreate2:
-    case OpCode::kCreateContainer:
-    case OpCode::kCreateTtl: {
-      CreateRequest request;
-      return read(in, request, op == OpCode::kCreateTtl) ? create(op, request, out) : kUndecodable;
-    }
-    case OpCode::kDelete: {
-      PathVersionRequest request;
-      return read(in, request) ? remove(request) : kUndecodable;
-    }
-    case OpCode::kSetData: {
-      SetDataRequest request;
-      return read(in, request) ? set_data(request, out) : kUndecodable;
-    }
-    case OpCode::kSetAcl: {
-      SetAclRequest request;
-      return read(in, request) ? set_acl(request, out) : kUndecodable;
-    }
-    case OpCode::kCheck: {
-      // Only inside a multi.
-      if (!in_multi_) return ErrorCode::kUnimplemented;
-      PathVersionRequest request;
-      return read(in, request) ? check(request) : kUndecodable;
-    }
-    case OpCode::kReconfig: return ErrorCode::kReconfigDisabled;
-    default: return ErrorCode::kUnimplemented;
-  }
+  const Visitor execute{
+      [&](const CreateRequest& request) { return create(op, request, out); },
+      [&](const DeleteRequest& request) { return remove(request); },
+      [&](const SetDataRequest& request) { return set_data(request, out); },
+      [&](const SetAclRequest& request) { return set_acl(request, out); },
+      [&](const CheckRequest& request) { return check(request); },
+      [](const ReconfigRequest&) { return ErrorCode::kReconfigDisabled; },
+      [](const ChangesNoZnode auto&) { return ErrorCode::kUnimplemented; },
+  };
+  ErrorCode error = ErrorCode::kMarshallingError;
+  read_operation(op, in, [&](Operation, const auto& record) {
+    error = execute(record);
+    return true;
+  });
+  return error;
 }
 
 bool Evaluation::allowed(NodeSlot slot, int32_t wanted) {

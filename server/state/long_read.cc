@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "proto/limits.h"
+#include "proto/requests.h"
 #include "server/state/path.h"
 #include "server/state/read_operations.h"
 
@@ -29,14 +30,11 @@ bool LongRead::is_needed(const State& state, SessionId session, OpCode op, std::
     return owner != nullptr && owner->ephemerals.size() * kZnodeWorkBytes > work_bytes;
   }
   if (op != OpCode::kMultiRead) return false;
-  JuteReader in(body);
-  MultiHeader header;
   size_t work = 0;
-  for (header.read(in); in.ok() && !header.done && work <= work_bytes; header.read(in)) {
-    PathWatchRequest request;
-    request.read(in);
-    work += work_of(state.tree, static_cast<OpCode>(header.type), request.path);
-  }
+  all_operations(op, body, [&](Operation part, const auto& record) {
+    work += work_of(state.tree, part.op, path_in(record));
+    return work <= work_bytes;
+  });
   return work > work_bytes;
 }
 

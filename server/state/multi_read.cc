@@ -1,5 +1,6 @@
 // multiRead: several reads answered from one state, each with its own result.
 #include "proto/limits.h"
+#include "proto/requests.h"
 #include "server/state/child_index.h"
 #include "server/state/read_operations.h"
 
@@ -7,16 +8,11 @@ namespace topod::state {
 
 tl::expected<std::optional<MultiReadOperation>, ErrorCode> read_multi_read_operation(
     JuteReader& in) {
-  MultiHeader header;
-  header.read(in);
-  if (in.ok() && header.done) return std::optional<MultiReadOperation>();
-  const auto op = static_cast<OpCode>(header.type);
+  const std::optional<OpCode> op = next_part(OpCode::kMultiRead, in);
   PathWatchRequest request;  // no watches are left, whatever it asks
-  request.read(in);
-  if (!in.ok() || (op != OpCode::kGetData && op != OpCode::kGetChildren)) {
-    return tl::unexpected(ErrorCode::kMarshallingError);
-  }
-  return std::optional(MultiReadOperation{op, request.path});
+  if (op) request.read(in);
+  if (!in.ok()) return tl::unexpected(ErrorCode::kMarshallingError);
+  return op ? std::optional(MultiReadOperation{*op, request.path}) : std::nullopt;
 }
 
 bool write_multi_read_result(const ReadContext& context, const MultiReadOperation& operation,

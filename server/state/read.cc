@@ -282,26 +282,6 @@ void write_children(const Tree& tree, NodeSlot slot, std::string& out) {
   names.clear();
 }
 
-bool is_read(OpCode op) {
-  switch (op) {
-    case OpCode::kExists:
-    case OpCode::kGetData:
-    case OpCode::kGetAcl:
-    case OpCode::kGetChildren:
-    case OpCode::kGetChildren2:
-    case OpCode::kGetAllChildrenNumber:
-    case OpCode::kGetEphemerals:
-    case OpCode::kWhoAmI:
-    case OpCode::kMultiRead:
-    case OpCode::kAddWatch:
-    case OpCode::kCheckWatches:
-    case OpCode::kRemoveWatches:
-    case OpCode::kSetWatches:
-    case OpCode::kSetWatches2: return true;
-    default: return false;
-  }
-}
-
 ErrorCode read(const State& state, Watches& watches, const Reader& reader, OpCode op,
                std::string_view body, std::string& out, std::string& events,
                LongAnswer* long_answer) {

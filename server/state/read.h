@@ -37,8 +37,6 @@ struct LongAnswer {
   SharedBody body;
 };
 
-[[nodiscard]] bool is_read(OpCode op);
-
 // Answers one of: exists, getData, getACL, getChildren, getChildren2, getEphemerals,
 // getAllChildrenNumber, whoAmI, multiRead, checkWatches, removeWatches, addWatch, setWatches,
 // setWatches2. Appends the reply body to `out` if the result is Ok (nothing otherwise). `body`

@@ -10,7 +10,7 @@
 #include "proto/base/check.h"
 #include "proto/entry.pb.h"
 #include "proto/frame.h"
-#include "proto/records.h"
+#include "proto/requests.h"
 #include "server/state/evaluate.h"
 #include "server/state/read.h"
 #include "tests/fuzz/target.h"
@@ -227,6 +227,20 @@ void World::write_request(OpCode op, std::string_view body) {
   if (effects_.error == ErrorCode::kOk) check_reply(op, effects_.error, effects_.body);
 }
 
+// The first path of a request that can be decoded is the path of its first operation.
+void check_decoder(OpCode op, std::string_view body) {
+  std::optional<std::string_view> first;
+  size_t bytes = 0;
+  const bool is_decoded = for_each_operation(op, body, [&](Operation part, const auto& record) {
+    CHECK(has_parts(op) ? may_contain(op, part.op) : part.op == op);
+    bytes += part.bytes;
+    if (!first) first = begins_with_path(part.op) ? path_in(record).value_or("") : "";
+  });
+  CHECK(bytes <= body.size());
+  const std::string_view path = first_path(op, body);
+  if (is_decoded) CHECK(path == first.value_or(""));
+}
+
 void World::frame(std::string_view bytes) {
   decode_as_everything(bytes);
   JuteReader in(bytes);
@@ -235,6 +249,7 @@ void World::frame(std::string_view bytes) {
   if (!in.ok()) return;
   const auto op = static_cast<OpCode>(header.op);
   CHECK(!name_of(op).empty());
+  check_decoder(op, in.rest());
   if (is_read(op)) {
     read_request(op, in.rest());
   } else if (is_write(op) && op != OpCode::kCloseSession && op != OpCode::kReconfig) {

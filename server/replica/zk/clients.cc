@@ -24,7 +24,7 @@ constexpr size_t kQueuedEventsPerUnit = 16;
 // Requests that may change what those behind them are allowed to do, or end the connection. A
 // `reconfig` is answered some time after its evaluation, and answers keep their order.
 bool is_barrier(OpCode op) {
-  return op == OpCode::kReconfig || (!is_write(op) && !state::is_read(op) && op != OpCode::kSync);
+  return op == OpCode::kReconfig || (!is_write(op) && !is_read(op) && op != OpCode::kSync);
 }
 
 void fill(entry::ClientWrite& write, const Connection& connection, OpCode op, std::string_view body,
@@ -397,7 +397,7 @@ void Clients::request(Connection& connection, std::string_view bytes, Moment now
     return;
   }
   if (route == Route::kAnswer &&
-      (connection.pending.empty() || (MUTANT(ReadsOvertakeWrites) && state::is_read(op)))) {
+      (connection.pending.empty() || (MUTANT(ReadsOvertakeWrites) && is_read(op)))) {
     answer(connection, header, reader.rest(), now.monotonic_us);
     return;
   }

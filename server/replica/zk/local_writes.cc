@@ -2,52 +2,34 @@
 
 #include <cstddef>
 #include <optional>
+#include <type_traits>
 
-#include "proto/jute.h"
-#include "proto/records.h"
+#include "proto/requests.h"
 
 namespace topod::replica {
 
 namespace {
 
-// The operations of a multi up to the first that creates an ephemeral znode, and behind it.
+// The numbers of operations before and after the first that creates an ephemeral znode.
 struct Operations {
   size_t before = 0;
-  size_t behind = 0;
+  size_t after = 0;
 };
 
-bool reads_ephemeral(OpCode op, JuteReader& in) {
-  CreateRequest request;
-  request.read(in, op == OpCode::kCreateTtl);
-  const auto mode = static_cast<CreateMode>(request.flags);
-  return (op == OpCode::kCreate || op == OpCode::kCreate2) &&
-         (mode == CreateMode::kEphemeral || mode == CreateMode::kEphemeralSequential);
-}
-
-// One operation; true: it creates an ephemeral znode.
-bool read_operation(OpCode op, JuteReader& in) {
-  switch (op) {
-    case OpCode::kDelete:
-    case OpCode::kCheck: PathVersionRequest().read(in); return false;
-    case OpCode::kSetData: SetDataRequest().read(in); return false;
-    default: return reads_ephemeral(op, in);
-  }
-}
-
-// Nullopt: there is no such operation, or the request cannot be decoded.
-std::optional<Operations> find_ephemeral(std::string_view body) {
-  JuteReader in(body);
-  Operations operations;
-  bool is_found = false;
-  MultiHeader header;
-  for (header.read(in); in.ok() && !header.done; header.read(in)) {
-    if (is_found) ++operations.behind;
-    const bool is_it = read_operation(static_cast<OpCode>(header.type), in);
-    if (is_found) continue;
-    is_found = is_it;
-    if (!is_found) ++operations.before;
-  }
-  return in.ok() && is_found ? std::optional(operations) : std::nullopt;
+// Returns nothing if there is no such operation, or if the request cannot be decoded.
+std::optional<Operations> find_ephemeral(OpCode op, std::string_view body) {
+  size_t count = 0;
+  std::optional<size_t> first;
+  const bool is_decoded = for_each_operation(op, body, [&](Operation part, const auto& record) {
+    if constexpr (std::is_same_v<decltype(record), const CreateRequest&>) {
+      // Evaluation refuses an ephemeral mode in the other kinds of create.
+      const bool is_plain = part.op == OpCode::kCreate || part.op == OpCode::kCreate2;
+      if (!first && is_plain && is_ephemeral(static_cast<CreateMode>(record.flags))) first = count;
+    }
+    ++count;
+  });
+  if (!is_decoded || !first) return std::nullopt;
+  return Operations{*first, count - *first - 1};
 }
 
 // The Stat that stands next in `in`, which reads the end of `result`.
@@ -66,18 +48,16 @@ void show_owner_in_stat(SessionId session, SessionId shown, JuteReader& in, std:
 }  // namespace
 
 bool makes_ephemeral(OpCode op, std::string_view body) {
-  if (op == OpCode::kMulti) return find_ephemeral(body).has_value();
-  JuteReader in(body);
-  return (op == OpCode::kCreate || op == OpCode::kCreate2) && reads_ephemeral(op, in) && in.ok();
+  return find_ephemeral(op, body).has_value();
 }
 
 ErrorCode refuse_ephemeral(OpCode op, std::string_view body, std::string& out) {
   if (op != OpCode::kMulti) return ErrorCode::kEphemeralOnLocalSession;
-  const Operations operations = find_ephemeral(body).value_or(Operations{});
+  const Operations operations = find_ephemeral(op, body).value_or(Operations{});
   JuteWriter writer(out);
   for (size_t i = 0; i < operations.before; ++i) write_failed_result(writer, ErrorCode::kOk);
   write_failed_result(writer, ErrorCode::kEphemeralOnLocalSession);
-  for (size_t i = 0; i < operations.behind; ++i) {
+  for (size_t i = 0; i < operations.after; ++i) {
     write_failed_result(writer, ErrorCode::kRuntimeInconsistency);
   }
   MultiHeader::end().write(writer);

@@ -1,7 +1,6 @@
 #include "server/replica/zk/long_requests.h"
 
-#include "proto/jute.h"
-#include "proto/records.h"
+#include "proto/requests.h"
 
 namespace topod::replica {
 
@@ -18,26 +17,22 @@ size_t length_of(const state::Tree& tree, OpCode op, NullableBytes path) {
 }  // namespace
 
 bool is_long(const state::Tree& tree, OpCode op, std::string_view body, size_t bytes) {
-  JuteReader reader(body);
   switch (op) {
     case OpCode::kGetEphemerals: return true;
     case OpCode::kSetWatches:
     case OpCode::kSetWatches2: return is_long_set_watches(op, body);
     case OpCode::kGetData:
     case OpCode::kGetChildren:
-    case OpCode::kGetChildren2: return length_of(tree, op, reader.read_string()) > bytes;
+    case OpCode::kGetChildren2: return length_of(tree, op, JuteReader(body).read_string()) > bytes;
     case OpCode::kMultiRead: break;
     default: return false;
   }
   size_t length = 0;
-  MultiHeader header;
-  for (header.read(reader); reader.ok() && !header.done; header.read(reader)) {
-    PathWatchRequest request;
-    request.read(reader);
-    length += length_of(tree, static_cast<OpCode>(header.type), request.path);
-    if (length > bytes) return true;
-  }
-  return false;
+  all_operations(op, body, [&](Operation part, const auto& record) {
+    length += length_of(tree, part.op, path_in(record));
+    return length <= bytes;
+  });
+  return length > bytes;
 }
 
 }  // namespace topod::replica

@@ -6,6 +6,7 @@
 #include "proto/frame.h"
 #include "proto/jute.h"
 #include "proto/limits.h"
+#include "proto/requests.h"
 #include "server/replica/memory_needs.h"
 #include "server/replica/zk/local_writes.h"
 #include "server/replica/zk/long_requests.h"
@@ -19,17 +20,9 @@ constexpr size_t kWatchWorkBytes = 512;
 // Whether it cannot make the data larger: such writes have the reserve of a full disk.
 bool makes_space(OpCode op, std::string_view body) {
   if (op == OpCode::kDelete || op == OpCode::kCloseSession) return true;
-  if (op != OpCode::kMulti) return false;
-  JuteReader in(body);
-  MultiHeader header;
-  while (true) {
-    header.read(in);
-    if (!in.ok()) return false;
-    if (header.done) return true;
-    const auto part = static_cast<OpCode>(header.type);
-    if (part != OpCode::kDelete && part != OpCode::kCheck) return false;
-    PathVersionRequest().read(in);
-  }
+  return op == OpCode::kMulti && all_operations(op, body, [](Operation part, const auto&) {
+           return part.op == OpCode::kDelete || part.op == OpCode::kCheck;
+         });
 }
 
 }  // namespace
@@ -162,7 +155,7 @@ ErrorCode RequestHandler::refuse(const Connection& connection, OpCode write, std
 
 bool RequestHandler::is_held_by(const Connection& connection, OpCode read,
                                 std::string_view body) const {
-  if (!state::is_read(read)) return false;
+  if (!is_read(read)) return false;
   // What a multiRead shows may have grown much when it is answered.
   return connection.waiting >= limits::kMaxOvertakenReads || read == OpCode::kMultiRead ||
          is_long(state_.tree, read, body,

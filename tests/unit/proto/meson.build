@@ -5,6 +5,7 @@ proto_tests = files(
   'jute_test.cc',
   'records_property_test.cc',
   'records_test.cc',
+  'requests_test.cc',
   'base/address_test.cc',
   'base/encoding_test.cc',
   'base/escape_test.cc',

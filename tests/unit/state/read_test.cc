@@ -101,6 +101,7 @@ TEST_F(ReadTest, OnlyReadsAreReads) {
       EXPECT_EQ(ask(op, "").error, ErrorCode::kUnimplemented) << number;
       continue;
     }
+    EXPECT_NE(ask(op, "").error, ErrorCode::kUnimplemented) << number;
     EXPECT_TRUE(is_client_request(op)) << number;
     EXPECT_FALSE(is_write(op)) << number;
   }

@@ -1,23 +1,18 @@
 #include "tools/ctl/proxy/core/request.h"
 
-#include "proto/records.h"
+#include "proto/requests.h"
 #include "server/replica/zk/local_writes.h"
 
 namespace topod::ctl::proxy {
 
 namespace {
 
-bool multi_deletes(JuteReader in) {
-  MultiHeader header;
-  for (header.read(in); in.ok() && !header.done; header.read(in)) {
-    switch (const auto op = static_cast<OpCode>(header.type)) {
-      case OpCode::kDelete: return true;
-      case OpCode::kCheck: PathVersionRequest().read(in); break;
-      case OpCode::kSetData: SetDataRequest().read(in); break;
-      default: CreateRequest().read(in, op == OpCode::kCreateTtl); break;
-    }
-  }
-  return false;
+bool deletes(std::string_view multi) {
+  bool has_delete = false;
+  for_each_operation(OpCode::kMulti, multi, [&](Operation part, const auto&) {
+    has_delete |= part.op == OpCode::kDelete;
+  });
+  return has_delete;
 }
 
 }  // namespace
@@ -51,15 +46,25 @@ RequestKind classify(OpCode op, std::string_view body, bool has_ephemerals) {
     case OpCode::kDelete: return has_ephemerals ? RequestKind::kDelete : RequestKind::kWrite;
     case OpCode::kMulti: {
       const bool may_touch_lock =
-          replica::makes_ephemeral(op, body) || (has_ephemerals && multi_deletes(JuteReader(body)));
+          replica::makes_ephemeral(op, body) || (has_ephemerals && deletes(body));
       return may_touch_lock ? RequestKind::kUnsettleable : RequestKind::kWrite;
     }
     // Some of its watches may have fired already.
     case OpCode::kSetWatches: return RequestKind::kUnsettleable;
     // A SASL login cannot be replayed. A persistent watch misses the changes during a move, and
     // only a disconnect tells its client to read again.
-    default: return RequestKind::kPinning;
+    case OpCode::kSasl:
+    case OpCode::kAddWatch:
+    case OpCode::kSetWatches2:
+    // A ping is never queued, and the others are not valid requests.
+    case OpCode::kPing:
+    case OpCode::kNotification:
+    case OpCode::kCheck:
+    case OpCode::kDeleteContainer:
+    case OpCode::kCreateSession:
+    case OpCode::kError: break;
   }
+  return RequestKind::kPinning;
 }
 
 }  // namespace topod::ctl::proxy
