@@ -118,8 +118,11 @@ class ApacheLine {
 std::string users_of(const replica::AuditEvent& record) {
   std::string users;
   for (const state::AuthId& id : record.ids) {
-    // These two name no user.
-    if (id.scheme == state::kSchemeSuper || id.scheme == state::kSchemeRestricted) continue;
+    // These name no user.
+    if (id.scheme == state::kSchemeSuper || id.scheme == state::kSchemeRestricted ||
+        id.scheme == state::kSchemeConfined) {
+      continue;
+    }
     if (!users.empty()) users += ',';
     users += shown(id.scheme, id.id);
   }

@@ -16,6 +16,18 @@ int64_t growth_by(const state::Effects& effects) {
   return znodes;
 }
 
+// The prefix stays out of the log. Evaluation does not need it, and every version would store it in
+// an ACL that names the scheme "auth", which would then grant access to other clients of the
+// prefix.
+void Connection::copy_ids_to(entry::ClientWrite& write) const {
+  for (const state::AuthId& one : ids) {
+    if (one.scheme == state::kSchemeConfined) continue;
+    entry::AuthId* const copy = write.add_auth_ids();
+    copy->set_scheme(one.scheme);
+    copy->set_id(one.id);
+  }
+}
+
 PendingRequest& Connection::enqueue(int32_t xid, OpCode op, size_t request_bytes, Moment now,
                                     Outstanding& total) {
   PendingRequest& request = pending.emplace_back();
@@ -44,7 +56,9 @@ bool Connection::add_ids(std::vector<state::AuthId> proved,
   size_t bytes = id_bytes;
   for (const state::AuthId& one : proved) {
     bytes += one.scheme.size() + one.id.size();
-    is_restricted |= one.scheme == state::kSchemeRestricted;  // even if the identities are refused
+    // These limits hold even if the identities are refused.
+    is_restricted |= one.scheme == state::kSchemeRestricted;
+    if (one.scheme == state::kSchemeConfined) confinement.emplace(one.id);
   }
   if (bytes > limits::kMaxAuthIdBytes) return false;
   for (state::AuthId& one : proved) {

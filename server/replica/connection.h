@@ -13,6 +13,7 @@
 #include "proto/codes.h"
 #include "proto/ids.h"
 #include "server/replica/client_stats.h"
+#include "server/replica/confinement.h"
 #include "server/replica/output.h"
 #include "server/state/acl.h"
 #include "server/state/evaluate.h"
@@ -32,6 +33,7 @@ struct PendingRequest {
   uint64_t sync_number = 0;
   bool sync_confirmed = false;
   bool is_login_step = false;  // with who checks logins
+  bool is_outside = false;     // the confinement of its connection denies it
   size_t bytes = 0;            // as counted against the limits of outstanding requests
   // Of a waiting request: the writes behind it wait for its answer, too.
   bool is_barrier = false;
@@ -110,6 +112,8 @@ struct Connection {
   bool is_secure = false;  // the client itself speaks TLS
   // The client's certificate forbids every write, whatever other identities it has.
   bool is_restricted = false;
+  // The client's certificate confines it to a prefix, whatever other identities it has.
+  std::optional<Confinement> confinement;
   bool is_authenticated_enough = true;  // as `required_schemes` asks
   bool has_failed_to_log_in = false;    // by SASL, and was kept all the same
 
@@ -149,6 +153,17 @@ struct Connection {
     return is_authenticated_enough || op == OpCode::kAuth || op == OpCode::kSasl ||
            op == OpCode::kPing || op == OpCode::kCloseSession;
   }
+  // Whether the client may know that this lease exists.
+  [[nodiscard]] bool may_see(SessionId lease) const {
+    return !confinement || confinement->owns(lease);
+  }
+  // Whether the client's certificate would allow it to delete the ephemeral znodes of the session.
+  [[nodiscard]] bool may_end(const state::Tree& tree, const state::Session& owner) const {
+    if (is_restricted) return owner.ephemerals.empty();
+    return !confinement || confinement->contains(tree, owner);
+  }
+  // Adds the identities by which evaluation judges a write of this client.
+  void copy_ids_to(entry::ClientWrite& write) const;
   PendingRequest& enqueue(int32_t xid, OpCode op, size_t request_bytes, Moment now,
                           Outstanding& total);
   // The first of `pending` is answered.

@@ -7,11 +7,7 @@ namespace topod::replica {
 bool LeaderMoves::authorize(const Connection& connection) {
   entry::ClientWrite caller;
   caller.set_skip_acl(config_.skip_acl || connection.is_super);
-  for (const state::AuthId& id : connection.ids) {
-    entry::AuthId* const copy = caller.add_auth_ids();
-    copy->set_scheme(id.scheme);
-    copy->set_id(id.id);
-  }
+  connection.copy_ids_to(caller);
   if (state::may_reconfigure(state_, caller)) return true;
   audit(connection, ErrorCode::kNoAuth);
   return false;

@@ -1,6 +1,7 @@
 replica_sources = files(
   'audit_event.cc',
   'client_bytes.cc',
+  'confinement.cc',
   'connection.cc',
   'forwarding.cc',
   'heaviest_entry.cc',

@@ -39,8 +39,9 @@ void EtcdCallTable::end(const EtcdStream& stream, EtcdStatus status) {
 void EtcdCallTable::refuse_and_audit(const EtcdStream& stream, const etcd::Refusal& why,
                                      std::string_view bytes) {
   if (config_.audits) {
-    const ErrorCode error =
-        why.code == etcd::kPermissionDenied ? ErrorCode::kNoAuth : ErrorCode::kSystemError;
+    // A lease that is not found here is one that the client may not see.
+    const bool is_denied = why.code == etcd::kPermissionDenied || why.code == etcd::kNotFound;
+    const ErrorCode error = is_denied ? ErrorCode::kNoAuth : ErrorCode::kSystemError;
     refusals_.push_back(audited_refusal(*connections.find(stream.connection),
                                         calls_.at(stream).method, bytes, error));
   }

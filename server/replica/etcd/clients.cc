@@ -102,12 +102,18 @@ void EtcdClients::message(const EtcdStream& stream, EtcdMethod method, std::stri
   const bool is_health_check = method == EtcdMethod::kHealth ||
                                method == EtcdMethod::kHealthWatch ||
                                method == EtcdMethod::kHeartbeats;
+  std::optional<etcd::Refusal> why;
   if ((!connection->is_authenticated_enough && !is_health_check) ||
       (connection->is_restricted && always_changes(method))) {
-    const bool is_audited =
-        always_changes(method) || method == EtcdMethod::kTxn || is_download(method);
-    return is_audited ? calls_.refuse_and_audit(stream, etcd::kDenied, bytes)
-                      : calls_.refuse(stream, etcd::kDenied);
+    why = etcd::kDenied;
+  } else if (connection->confinement) {
+    why = connection->confinement->objection_to(method, bytes);
+  }
+  if (why) {
+    const bool is_audited = always_changes(method) || method == EtcdMethod::kTxn ||
+                            is_download(method) ||
+                            (method == EtcdMethod::kAlarm && connection->is_authenticated_enough);
+    return is_audited ? calls_.refuse_and_audit(stream, *why, bytes) : calls_.refuse(stream, *why);
   }
   const bool is_probe = is_health_check || method == EtcdMethod::kStatus;
   // `topoctl proxy` reads the members and cells for ZooKeeper clients too, who need no history.

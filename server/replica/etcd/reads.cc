@@ -19,7 +19,9 @@ constexpr int64_t kRenewalWaitMs = 250;
 
 void EtcdReads::wait(const EtcdStream& stream, EtcdMethod method, std::string_view bytes,
                      SessionId lease) {
-  gathered_.push_back({stream, method, std::string(bytes), lease});
+  const bool is_hidden =
+      lease != SessionId{} && !calls_.connections.find(stream.connection)->may_see(lease);
+  gathered_.push_back({stream, method, std::string(bytes), is_hidden ? SessionId{} : lease, lease});
 }
 
 void EtcdReads::range(const EtcdStream& stream, EtcdMethod method, std::string_view bytes) {
@@ -246,7 +248,7 @@ void EtcdReads::execute(const Read& read) {
       }
       break;
     case EtcdMethod::kCompact: compact(read.stream, read.message, true); break;
-    case EtcdMethod::kLeaseKeepAlive: keep_alive(read.stream, read.lease); break;
+    case EtcdMethod::kLeaseKeepAlive: keep_alive(read); break;
     case EtcdMethod::kLeaseTimeToLive: show_lease(read); break;
     case EtcdMethod::kLeaseLeases: list_leases(read.stream); break;
     case EtcdMethod::kMemberList: list_members(read.stream, false); break;
@@ -352,16 +354,16 @@ bool EtcdReads::answer_observers() {
 }
 
 // The leader has renewed it, unless its end was under way: that is applied here by now.
-void EtcdReads::keep_alive(const EtcdStream& stream, SessionId lease) {
-  const state::Session* const session = parts_.state.sessions.find(lease);
+void EtcdReads::keep_alive(const Read& read) {
+  const state::Session* const session = parts_.state.sessions.find(read.lease);
   etcd::LeaseKeepAliveResponse response;
-  response.set_id(lease.value());
+  response.set_id(read.asked_lease.value());
   if (session != nullptr && state::is_lease(*session)) {
     response.set_ttl(state::lifetime_ms(*session) / 1000);
-    renewals_[lease] = {stream.connection, now_.monotonic_ms()};
+    renewals_[read.lease] = {read.stream.connection, now_.monotonic_ms()};
   }
-  answers_.tell(stream, std::move(response));
-  calls_.answered(stream);
+  answers_.tell(read.stream, std::move(response));
+  calls_.answered(read.stream);
 }
 
 void EtcdReads::show_lease(const Read& read) {
@@ -378,19 +380,26 @@ void EtcdReads::show_lease(const Read& read) {
         read.left_ms >= 0 ? read.left_ms : parts_.tracker.left_ms(read.lease, now_);
     response.set_ttl(std::min(left_ms, state::lifetime_ms(*session)) / 1000);
     response.set_granted_ttl(state::lifetime_ms(*session) / 1000);
+    const auto& confinement = calls_.connections.find(read.stream.connection)->confinement;
+    const state::EtcdReader reader = reader_of(read.stream);
     for (const NodeId id : session->ephemerals) {
       if (!request->keys()) break;
       const state::NodeSlot slot = state.tree.by_id(id);
-      response.add_keys(state::key_of(state, slot, state.tree.path(slot)));
+      std::string key = state::key_of(state, slot, state.tree.path(slot));
+      if (state::may_read(state, reader, slot) && (!confinement || confinement->contains(key))) {
+        response.add_keys(std::move(key));
+      }
     }
   }
   calls_.answer(read.stream, std::move(response));
 }
 
 void EtcdReads::list_leases(const EtcdStream& stream) {
+  const Connection& connection = *calls_.connections.find(stream.connection);
   etcd::LeaseLeasesResponse response;
   for (const auto& [id, session] : parts_.state.sessions) {
-    if (state::is_lease(session)) response.add_leases()->set_id(id.value());
+    if (state::is_lease(session) && connection.may_see(id))
+      response.add_leases()->set_id(id.value());
   }
   calls_.answer(stream, std::move(response));
 }

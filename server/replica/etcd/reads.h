@@ -95,6 +95,7 @@ class EtcdReads {
     EtcdMethod method = EtcdMethod::kRange;
     std::string message;
     SessionId lease = {};                    // the lease to renew or to show
+    SessionId asked_lease = {};              // differs from `lease` if the client may not see it
     int64_t left_ms = -1;                    // the lease's remaining time, or -1 if unknown
     std::optional<int64_t> renewed_ms = {};  // when the leader confirmed the renewal
   };
@@ -110,7 +111,7 @@ class EtcdReads {
   // Discards the partial response, and queues the range to start again.
   void postpone(const EtcdRange& range);
   void answer_leader(const EtcdStream& stream, const state::EtcdBody& range, Zxid revision);
-  void keep_alive(const EtcdStream& stream, SessionId lease);
+  void keep_alive(const Read& read);
   void show_lease(const Read& read);
   void list_leases(const EtcdStream& stream);
   [[nodiscard]] state::EtcdReader reader_of(const EtcdStream& stream) const;

@@ -92,6 +92,11 @@ void EtcdWatches::create(const EtcdStream& stream, const etcd::WatchCreateReques
       request.key().empty() ? std::string_view("\0", 1) : std::string_view(request.key());
   WatchSubject subject{.range = state::KeyRange(key, request.range_end())};
   // The texts are etcd's, and a refused watch takes no id.
+  const Connection* const connection = connections_.find(stream.connection);
+  if (connection != nullptr && connection->confinement &&
+      !connection->confinement->contains(key, request.range_end())) {
+    return refuse(stream, etcd::kDenied.status().text);
+  }
   if (request.start_revision() < 0) return refuse(stream, etcd::kCompacted.status().text);
   if (subject.range.is_empty()) return refuse(stream, "mvcc: watcher range is empty");
   if (request.watch_id() < 0) return refuse(stream, "etcdserver: a watch id cannot be negative");

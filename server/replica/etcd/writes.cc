@@ -83,6 +83,12 @@ void EtcdWrites::txn(const EtcdStream& stream, std::string_view bytes) {
 void EtcdWrites::grant(const EtcdStream& stream, std::string_view bytes) {
   auto request = calls_.parse<etcd::LeaseGrantRequest>(stream, bytes);
   if (!request) return;
+  if (const auto& confinement = calls_.connections.find(stream.connection)->confinement) {
+    const std::string seed = std::to_string(parts_.config.self.value()) + ' ' +
+                             std::to_string(now_.wall_ms) + ' ' +
+                             std::to_string(++confined_grants_);
+    request->set_id(confinement->new_lease(seed).value());
+  }
   if (const auto objection = state::objection_to(*request, parts_.state.feature_level)) {
     calls_.refuse(stream, *objection);
   } else {
@@ -211,11 +217,7 @@ void EtcdWrites::write(const EtcdStream& stream, state::EtcdWrite op, std::strin
   write.set_connection(stream.connection.value());
   write.set_op(static_cast<int32_t>(op));
   write.mutable_body()->assign(bytes);
-  for (const state::AuthId& id : connection.ids) {
-    entry::AuthId* const copy = write.add_auth_ids();
-    copy->set_scheme(id.scheme);
-    copy->set_id(id.id);
-  }
+  connection.copy_ids_to(write);
   write.set_skip_acl(parts_.config.skip_acl || connection.is_super);
   write.set_enforce_quota(parts_.config.enforce_quota);
   writes_[number] = {stream, bytes.size() + deep_bytes, now_.monotonic_us};
@@ -278,12 +280,18 @@ void EtcdWrites::answer_write(const entry::Entry& entry, const state::Effects& e
   forget_write(found->first);
   EtcdCall& call = calls_.at(stream);
   call.write = 0;
+  Connection& connection = *calls_.connections.find(stream.connection);
+  // The id that this server chose for the lease was taken.
+  if (connection.confinement && op == state::EtcdWrite::kLeaseGrant &&
+      effects.etcd_code == etcd::kLeaseExists.code) {
+    return grant(stream, entry.etcd_write().body());
+  }
   writes_us_.add(took_us);
   if (effects.session != SessionId{}) {
     reads_.renewals()[effects.session] = {stream.connection, now_.monotonic_ms()};
   }
   reserve_.charge(stream.connection);
-  Usage& usage = calls_.connections.find(stream.connection)->usage;
+  Usage& usage = connection.usage;
   usage.slowest_us.note(usage_op_of(call.method), took_us);
   usage.znodes += growth_by(effects);
   if (effects.etcd_code == etcd::kPermissionDenied) {

@@ -120,7 +120,8 @@ class EtcdWrites {
   size_t write_bytes_ = 0;            // includes `deep_key_bytes`
   Histogram writes_us_;
   bool is_hold_over_ = false;
-  entry::Entry entry_;  // reused to keep its memory
+  uint64_t confined_grants_ = 0;  // makes the ids of their leases differ
+  entry::Entry entry_;            // reused to keep its memory
 };
 
 }  // namespace topod::replica

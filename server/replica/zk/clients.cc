@@ -33,11 +33,7 @@ void fill(entry::ClientWrite& write, const Connection& connection, OpCode op, st
   write.set_connection(connection.id.value());
   write.set_op(static_cast<int32_t>(op));
   write.mutable_body()->assign(body);  // `set_body` would allocate a copy first
-  for (const state::AuthId& id : connection.ids) {
-    entry::AuthId* copy = write.add_auth_ids();
-    copy->set_scheme(id.scheme);
-    copy->set_id(id.id);
-  }
+  connection.copy_ids_to(write);
   write.set_skip_acl(config.skip_acl || connection.is_super);
   write.set_enforce_quota(config.enforce_quota);
   write.set_ttl_enabled(config.ttl_nodes_enabled);
@@ -376,13 +372,16 @@ void Clients::request(Connection& connection, std::string_view bytes, Moment now
     replies_.close(connection, CloseReason::kMalformedRequest);
     return;
   }
+  const auto op = static_cast<OpCode>(header.op);
+  if (connection.confinement && !connection.confinement->allows(op, reader.rest())) [[unlikely]] {
+    return deny(connection, header, bytes, now);
+  }
   if (connection.phase != Connection::Phase::kLive) {
     wait(connection, header, bytes, now);
     connection.has_barrier = true;
     return;
   }
   activity_.touch(connection, now_);
-  const auto op = static_cast<OpCode>(header.op);
   // Clients give up on a server that does not answer a ping, so it must not wait behind a write for
   // the disk.
   if (op == OpCode::kPing) {
@@ -413,6 +412,17 @@ void Clients::request(Connection& connection, std::string_view bytes, Moment now
   // not be overtaken by a later one that can.
   connection.has_barrier |= request.is_barrier || is_write(op) ||
                             (route == Route::kLeader && !confirm_sync(connection, request));
+}
+
+// The request is a barrier, so that `release_barrier` never forwards it.
+void Clients::deny(Connection& connection, const RequestHeader& header, std::string_view bytes,
+                   Moment now) {
+  wait(connection, header, bytes, now);
+  PendingRequest& request = connection.pending.back();
+  request.is_outside = request.is_barrier = connection.has_barrier = true;
+  if (connection.phase != Connection::Phase::kLive) return;
+  activity_.touch(connection, now_);
+  if (connection.pending.size() == 1) advance(connection);
 }
 
 // What answers a request once its turn has come.
@@ -511,6 +521,11 @@ void Clients::advance(Connection& connection) {
       return;
     }
     const std::string_view body = std::string_view(front.frame).substr(kRequestHeaderBytes);
+    if (front.is_outside) {
+      handler_.deny(connection, front, body);
+      connection.pop_pending(outstanding_);
+      continue;
+    }
     const Route route = route_of(connection, front.op, body, front.arrived_us);
     if (route == Route::kLog) {
       --connection.waiting;

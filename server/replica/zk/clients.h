@@ -146,6 +146,9 @@ class Clients {
   void queue_events(Zxid zxid, const state::Effects& effects);
 
   void request(Connection& connection, std::string_view bytes, Moment now);
+  // Queues a request that the confinement of its connection denies.
+  void deny(Connection& connection, const RequestHeader& header, std::string_view bytes,
+            Moment now);
   // How a request is served when it reaches the front of its connection's queue.
   enum class Route {
     kAnswer,   // at once

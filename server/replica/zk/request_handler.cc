@@ -92,6 +92,13 @@ void RequestHandler::execute(Connection& connection, const RequestHeader& header
   if (!events_.empty()) connection.out.own.insert(place, events_);
 }
 
+void RequestHandler::deny(Connection& connection, const PendingRequest& request,
+                          std::string_view body) {
+  if (is_write(request.op)) refuse(connection, request.op, body, ErrorCode::kNoAuth);
+  connection.usage.deny(static_cast<int32_t>(request.op), body);
+  replies_.answer(connection, request, ErrorCode::kNoAuth, {});
+}
+
 // Appends the reply's body to `out`, or puts it into `long_answer_`.
 ErrorCode RequestHandler::answer(Connection& connection, OpCode op, std::string_view body,
                                  std::string& out) {

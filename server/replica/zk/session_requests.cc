@@ -82,7 +82,7 @@ bool SessionRequests::ask_to_attach(Connection& connection, SessionId id,
       return false;
     }
     // A backup contains the passwords of sessions, and must not let its reader release their locks.
-    if (connection.is_restricted && !session->ephemerals.empty()) return false;
+    if (!connection.may_end(state_.tree, *session)) return false;
     // It must not expire while the log entry is on its way.
     tracker_.touch(id, connection.timeout_ms, now_);
     activity_.resuming(connection, id);
@@ -276,8 +276,10 @@ Connection* SessionRequests::attached(const entry::Entry& entry, const state::Ef
   leave(effects.session, effects.previous, entry);
   if (!waits) return nullptr;
   // The attachment is later than all that the client has seen, unless that has been lost: then
-  // nothing that it knows can be relied on.
-  if (connection->last_zxid_seen > state_.applied.value()) {
+  // nothing that it knows can be relied on. The session may also have got ephemeral znodes that
+  // `ask_to_attach` could not see yet.
+  if (connection->last_zxid_seen > state_.applied.value() ||
+      !connection->may_end(state_.tree, *state_.sessions.find(effects.session))) {
     refuse_session(*connection);
     return nullptr;
   }

@@ -68,3 +68,24 @@ class BehindProxy(Tests, case.BehindProxy):
         client.await_result('true', 'isSettled')
         self.assertEqual((client.ask('connectString'), client.ask('session')),
                          (self.hosts, session))
+
+
+class Confined(Tests, case.Directly):
+    """The tracker may not read /zookeeper/config, which Curator must tolerate."""
+
+    client_options = ('--prefix', '/app')
+
+    def setUp(self):
+        super().setUp()
+        self.members[0].tool('put', '/app', '')
+        self.hosts += '/app'
+
+
+class ConfinedBehindProxy(Tests, case.BehindProxy):
+
+    client_options = ('--prefix', '/app')
+
+    def setUp(self):
+        super().setUp()
+        self.members[0].tool('put', '/app', '')
+        self.hosts += '/app'

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import select
 import subprocess
 import tempfile
 import unittest
@@ -165,3 +166,49 @@ class BehindProxy(Tests, case.BehindProxy):
         await_that(lambda: client.ask('endpoints') != self.hosts, 'the client has synchronized')
         self.assertEqual(set(client.ask('endpoints').split(',')), {f'http://{self.hosts}'})
         self.assert_survives_the_loss_of(self.member_at(self.proxy.member()), client)
+
+
+class ConfinedTests:
+
+    client_options = ('--prefix', '/app')
+
+    def command(self, *words):
+        return [installed(ETCD) / 'bin/etcdctl', *self.etcd_flags, *PATIENCE, *words]
+
+    def start_lock(self):
+        process = self.enterContext(subprocess.Popen(
+            self.command('lock', '/app/lock'), env=ENVIRONMENT, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(process.kill)
+        return process
+
+    def etcdctl(self, *words):
+        return subprocess.run(self.command(*words), env=ENVIRONMENT, capture_output=True, text=True,
+                              timeout=DEADLINE, check=False)
+
+    def await_queue(self, length):
+        def queue():
+            keys = self.etcdctl('get', '--prefix', '--keys-only', '--sort-by=CREATE', '/app/lock/')
+            return len(keys.stdout.split()) == length and keys.stdout.split()
+        return await_that(queue, f'the queue has {length} keys')
+
+    def key_of(self, holder):
+        self.assertTrue(select.select([holder.stdout], [], [], DEADLINE)[0], 'it gets no lock')
+        return holder.stdout.readline().strip()
+
+    def test_a_lock_inside_passes_to_its_waiter_and_one_outside_is_denied(self):
+        first = self.start_lock()
+        held = self.key_of(first)
+        second = self.start_lock()
+        queue = self.await_queue(2)
+        self.assertEqual(queue[0], held)
+        first.terminate()
+        self.assertEqual(self.key_of(second), queue[1])
+        self.assertIn('permission denied', self.etcdctl('lock', '/other', 'true').stderr)
+
+
+class Confined(ConfinedTests, case.Directly):
+    pass
+
+
+class ConfinedBehindProxy(ConfinedTests, case.BehindProxy):
+    pass

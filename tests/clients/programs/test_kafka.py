@@ -52,3 +52,7 @@ class Directly(Tests, case.Directly):
 
 class BehindProxy(Tests, case.BehindProxy):
     pass
+
+
+class Confined(Tests, case.Directly):
+    client_options = ('--prefix', '/kafka')

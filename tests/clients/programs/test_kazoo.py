@@ -30,3 +30,11 @@ class Directly(Tests, case.Directly):
 
 class BehindProxy(Tests, case.BehindProxy):
     pass
+
+
+class Confined(Tests, case.Directly):
+    client_options = ('--prefix', '/app')
+
+
+class ConfinedBehindProxy(Tests, case.BehindProxy):
+    client_options = ('--prefix', '/app')
