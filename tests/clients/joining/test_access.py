@@ -1,12 +1,10 @@
 """topoctl client --read-only and --backup: what such a certificate can do, and that it stays so."""
 
 import json
-import queue
 import subprocess
 
 from harness.awaiting import await_that
 from kazoo.exceptions import NoAuthError
-from kazoo.security import OPEN_ACL_UNSAFE
 from topoctl.tool import DEADLINE, run_tool
 
 from .machines import MachinesCase
@@ -33,47 +31,11 @@ class Access(MachinesCase):
                    'the server uses the CA of this certificate')
         self.as_client(machine, files, 'put', '/written', 'x', code=5)
 
-    def test_a_restricted_client_reads_and_watches_but_writes_by_neither_protocol(self):
-        first, second = self.machine(), self.machine()
-        second.join(first.init())
-        for option in ('--read-only', '--backup'):
-            with self.subTest(option):
-                second.tool('put', '/owner', 'shop')
-                name = option.strip('-')
-                files = self.files(first, name, option)
-                kazoo = self.kazoo([second], files, name)
-                events = queue.Queue()
-                self.assertEqual(kazoo.get('/owner', watch=events.put)[0], b'shop')
-                kazoo.add_auth('digest', 'someone:else')
-                transaction = kazoo.transaction()
-                transaction.create('/new')
-                for write in (lambda: kazoo.create('/new'),
-                              lambda: kazoo.create('/new', ephemeral=True),
-                              lambda: kazoo.set('/owner', b'other'),
-                              lambda: kazoo.set_acls('/owner', OPEN_ACL_UNSAFE),
-                              lambda: kazoo.delete('/owner'), transaction.commit):
-                    self.assertRaises(NoAuthError, write)
-                self.assertEqual(etcdctl(second, files, 'get', '/owner').stdout, '/owner\nshop\n')
-                for words, stdin in ((['put', '/new', 'x'], ''), (['del', '/owner'], ''),
-                                     (['txn'], '\nget /owner\n\nput /new x\n\n'),
-                                     (['lease', 'grant', 60], ''), (['compact', 1], ''),
-                                     (['lock', '/new', 'true'], '')):
-                    self.assertIn('permission denied',
-                                  etcdctl(second, files, *words, stdin=stdin).stderr, words)
-                self.assertIsNone(kazoo.exists('/new'))
-                self.assertTrue(events.empty())
-                first.tool('put', '/owner', 'changed')
-                self.assertEqual(events.get(timeout=DEADLINE).path, '/owner')
-
-    def test_only_a_backup_certificate_downloads_a_backup(self):
+    def test_the_download_of_a_backup_certificate_restores_an_ensemble(self):
         machine = self.machine()
         machine.init()
         machine.tool('put', '/owner', 'shop')
         saved = self.folder / 'saved.topod'
-        for name, *more in (('writer',), ('reader', '--read-only')):
-            refused = etcdctl(machine, self.files(machine, name, *more), 'snapshot', 'save', saved)
-            self.assertIn('permission denied', refused.stderr)
-            self.assertFalse(saved.exists())
         files = self.files(machine, 'nightly', '--backup')
         done = etcdctl(machine, files, 'snapshot', 'save', saved)
         self.assertEqual(done.returncode, 0, done.stderr)

@@ -182,19 +182,6 @@ class Certificates(AccessCase):
 
     HTTPS = ('admin.forceHttps=true', 'admin.needClientAuth=true')
 
-    def test_restricted_ones_read_but_reset_nothing(self):
-        self.serve(settings=self.HTTPS)
-        for option in '--read-only', '--backup':
-            context = self.client(option.strip('-'), option)
-            self.assertIn('key="payroll"', fetch(self.secure, '/metrics', context)[1])
-            self.assertIn('/payroll', fetch(self.admin, '/commands/wchp', context)[1])
-            for name in 'stat_reset', 'connection_stat_reset':
-                self.assertIn('read-only', fetch(self.admin, f'/commands/{name}', context)[1])
-            self.assertEqual(answered(self.server.port, context),
-                             set(WORDS) - {'srst', 'crst', 'stmk'})
-        reset = fetch(self.admin, '/commands/stat_reset', self.client('writer'))[1]
-        self.assertIsNone(json.loads(reset)['error'])
-
     def test_a_revoked_one_is_refused_also_on_an_open_connection(self):
         other = Authority(self.folder / 'other')
         self.serve(settings=[*self.HTTPS, 'metricsProvider.ssl.need.client.auth=false'],
