@@ -204,6 +204,26 @@ class Certificates(AccessCase):
             self.assertRaisesRegex(ssl.SSLError, 'REVOKED', fetch, port, path, context)
             self.assertEqual(fetch(port, path, namesake)[0], 200)
 
+    def test_a_confined_one_learns_only_whether_the_server_serves(self):
+        self.serve(settings=self.HTTPS)
+        files = self.files(self.server, 'billing', '--prefix', '/billing')
+        context = context_of(self.ca, files / 'billing.pem')
+        context.load_verify_locations(self.https_ca.certificate)
+        self.assertEqual(answered(self.server.port, context), {'ruok', 'isro', 'srvr'})
+        for port, path in ((self.server.port, '/metrics'), (self.secure, '/metrics'),
+                           (self.admin, '/record')):
+            status, text = fetch(port, path, context)
+            self.assertEqual(status, 403)
+            self.assertIn('confined to a prefix', text)
+        self.assertCountEqual(
+            re.findall(r'/commands/(\w+)', fetch(self.admin, '/commands', context)[1]),
+            ['ruok', 'is_read_only', 'server_stats'])
+        self.assertIn('confined', fetch(self.admin, '/commands/monitor', context)[1])
+        for words in ['sessions'], ['top'], ['doctor']:
+            said = self.as_client(self.server, files, *words, code=None)
+            self.assertNotEqual(said.code, 0)
+            self.assertIn('confined to a prefix', said.out + said.err)
+
 
 class Topoctl(MachinesCase):
 
