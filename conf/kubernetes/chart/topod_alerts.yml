@@ -378,3 +378,55 @@ groups:
           summary: '{{ $labels.ensemble }} still accepts a client that its deployment has revoked.'
           action: Run topoctl cells sync in a global pod.
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodrevocationmissing
+
+      # The alerts of `topoctl proxy` have the label `cell` in place of `ensemble`.
+      - alert: TopodProxyDown
+        expr: up{job="topod-proxy"} == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: The proxy on {{ $labels.instance }} is down or cannot be scraped.
+          action: Its clients cannot reach any ensemble. Run topoctl doctor and kubectl logs -c topo-proxy for that pod.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodproxydown
+
+      - alert: TopodProxyNoMember
+        expr: topod_proxy_searching == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: The proxy on {{ $labels.instance }} has no usable member of {{ $labels.cell }}.
+          action: Its clients of that ensemble wait. Run topoctl doctor in that container for the reason.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodproxynomember
+
+      - alert: TopodProxyCellNotServed
+        expr: topod_proxy_listening == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: The proxy on {{ $labels.instance }} has no open port for {{ $labels.cell }}.
+          action: Run topoctl doctor in that container. Usually the port is taken, or --root is wrong.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodproxycellnotserved
+
+      - alert: TopodProxySessionsDisconnected
+        expr: increase(topod_proxy_sessions_disconnected_total[10m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: The proxy on {{ $labels.instance }} disconnected ZooKeeper clients of {{ $labels.cell }}, which may have given up their locks.
+          action: Run kubectl logs -c topo-proxy for that pod for the reason of each disconnect.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodproxysessionsdisconnected
+
+      - alert: TopodProxyRefusesClients
+        expr: increase(topod_proxy_refused_connections_total[10m]) > 10
+        labels: {severity: ticket}
+        annotations:
+          summary: The proxy on {{ $labels.instance }} refuses clients of {{ $labels.cell }}.
+          action: Run kubectl logs -c topo-proxy for that pod for the reason. Usually a user is missing from --allow-user.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodproxyrefusesclients
+
+      - alert: TopodProxyCertificateExpires
+        expr: topod_proxy_certificate_expiry_seconds < 30 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: The certificate or CA of the proxy on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
+          action: Issue a new one with topoctl client NAME, and replace the files of the proxy. It needs no restart.
+          runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodproxycertificateexpires

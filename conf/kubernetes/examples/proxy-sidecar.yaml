@@ -1,6 +1,6 @@
 # A vtgate with `topoctl proxy` as its sidecar, for the releases topod-global and topod-zone1 in the
 # namespace topo. Every other Vitess pod needs the same sidecar. conf/docs/kubernetes.md shows how
-# to give each cell its port.
+# to give each cell its port. proxy-monitor.yaml has Prometheus scrape the sidecars.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -216,7 +216,7 @@ class Spread(unittest.TestCase):
         text = (PROMETHEUS / 'prometheus.yml').read_text()
         # What is commented out, and no prose.
         text = re.sub(r'^    #(?! \S)', '    ', text, flags=re.MULTILINE)
-        (job,) = yaml.safe_load(text)['scrape_configs']
+        job, proxies = yaml.safe_load(text)['scrape_configs']
         self.assertEqual(job['kubernetes_sd_configs'], [{'role': 'pod'}])
         # Debian's promtool is built without Kubernetes; the rest it can judge.
         with tempfile.TemporaryDirectory(prefix='prometheus-') as folder:
@@ -235,6 +235,15 @@ class Spread(unittest.TestCase):
             self.assertEqual(ensemble['target_label'], 'ensemble')
             self.assertEqual([found[each] for each in ensemble['source_labels']],
                              [manifest.stateful_set['metadata']['name']])
+        examples = PROMETHEUS.parent / 'kubernetes/examples'
+        pod = yaml.safe_load((examples / 'proxy-sidecar.yaml').read_text())['spec']['template']
+        (port,) = pod['spec']['initContainers'][0]['ports']
+        self.assertEqual(proxies['relabel_configs'][0]['regex'], f'{port["name"]};Running')
+        monitor = yaml.safe_load((examples / 'proxy-monitor.yaml').read_text())
+        (endpoint,) = monitor['spec']['podMetricsEndpoints']
+        self.assertEqual(endpoint['port'], port['name'])
+        self.assertIn({'targetLabel': 'job', 'replacement': proxies['job_name']},
+                      endpoint['relabelings'])
 
 
 class Rendered(unittest.TestCase):

@@ -30,7 +30,10 @@ CAUSES = {
     'TopodDuplicateServer': 'server.cloned', 'TopodClientCertificateExpires': 'certificate.ends',
     'TopodCaExpires': 'certificate.ends', 'TopodHandshakesRefused': 'connections.refused/tls',
     'TopodRequestsDenied': 'requests.denied', 'TopodRequestsTooLarge': 'requests.too_large',
-    'TopodForeignServer': 'ensemble.differs', 'TopodRevocationMissing': 'revocations.differ'}
+    'TopodForeignServer': 'ensemble.differs', 'TopodRevocationMissing': 'revocations.differ',
+    'TopodProxyDown': 'proxy.down', 'TopodProxyNoMember': 'proxy.unserved',
+    'TopodProxyCellNotServed': 'proxy.unserved', 'TopodProxySessionsDisconnected': None,
+    'TopodProxyRefusesClients': None, 'TopodProxyCertificateExpires': 'certificate.ends/proxy'}
 
 
 def table():

@@ -46,7 +46,8 @@ def at_test_speed(rules):
 class Prometheus:
     """A Prometheus of its own on loopback, with the repository's configuration at test speed."""
 
-    def __init__(self, targets, rules=None):
+    def __init__(self, targets, rules=None, proxies=()):
+        self.proxies = list(proxies)
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix='prometheus-'))
         self.port = free_port()
         (self.folder / 'prometheus.yml').write_text(self.configuration(targets))
@@ -59,7 +60,8 @@ class Prometheus:
 
     def configuration(self, targets):
         text = (CONF / 'prometheus/prometheus.yml').read_text()
-        text = re.sub(r'targets: \[.*\]', f'targets: {json.dumps(targets)}', text)
+        jobs = iter([targets, self.proxies])
+        text = re.sub(r'targets: \[.*\]', lambda _: f'targets: {json.dumps(next(jobs))}', text)
         return re.sub(r'_interval: \w+', '_interval: 500ms', text)
 
     def close(self):
@@ -144,13 +146,14 @@ def promtool(*arguments, cwd=None, told=''):
         raise AssertionError(f'promtool {arguments}: {done.stdout}{done.stderr}')
 
 
-def dashboard_queries():
-    """Each query of the dashboard, its variables filled in, by the title of its panel."""
+def dashboard_queries(of_proxies=False):
+    """Each query about the servers or the proxies, its variables filled in, by its panel's title."""
     dashboard = json.loads((CONF / 'grafana/topod.json').read_text())
     for panel in dashboard['panels']:
         for target in panel.get('targets', []):
             expression = target['expr'].replace('$__rate_interval', '5s')
-            yield panel['title'], re.sub(r'\$(ensemble|instance)', '.*', expression)
+            if ('proxy' in expression) == of_proxies:
+                yield panel['title'], re.sub(r'\$(ensemble|instance)', '.*', expression)
 
 
 class PrometheusTest(unittest.TestCase):
@@ -227,14 +230,16 @@ class RulesTest(unittest.TestCase):
     def test_each_alert_fires_for_its_cause_at_its_time(self):
         with tempfile.TemporaryDirectory() as folder:
             shutil.copy(CONF / 'prometheus/topod_alerts.yml', folder)
-            for name in 'alerts_test.yml', 'backup_alert_test.yml':
+            for name in 'alerts_test.yml', 'backup_alert_test.yml', 'proxy_alerts_test.yml':
                 shutil.copy(pathlib.Path(__file__).with_name(name), folder)
                 promtool('test', 'rules', name, cwd=folder)
 
     def test_the_rules_ask_for_metrics_that_the_dashboard_or_topod_knows(self):
         source = ''.join(path.read_text()
                          for path in (REPOSITORY / 'server/admin').glob('*metrics.cc'))
-        shown = ''.join(expression for _, expression in dashboard_queries())
+        source += (REPOSITORY / 'tools/ctl/proxy/metrics.cc').read_text()
+        shown = ' '.join(expression for of_proxies in (False, True)
+                         for _, expression in dashboard_queries(of_proxies))
         for name in set(re.findall(r'\b(?:topod|process)_[a-z_]+', RULES + shown)):
             stem = re.sub(r'_(bucket|sum|count)$', '', name)
             known = f'"{name}"' in source or f'"{stem}"' in source

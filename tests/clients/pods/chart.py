@@ -20,7 +20,9 @@ MANIFESTS = REPOSITORY / 'conf/kubernetes'
 CHART = MANIFESTS / 'chart'
 NAMESPACE = 'topo'
 GENERATED = '# This file is generated from {}. Change your copy as you like.\n'
-POD_ADVICE = {'systemctl status topod': 'kubectl describe pod',
+POD_ADVICE = {'journalctl -u topod-proxy there': 'kubectl logs -c topo-proxy for that pod',
+              'on that machine': 'in that container',
+              'systemctl status topod': 'kubectl describe pod',
               'journalctl -u topod there': 'kubectl logs for that pod',
               'journalctl -u topod': 'kubectl logs',
               ', or enable topod-backup@.timer on one member': '',

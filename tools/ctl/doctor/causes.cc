@@ -26,6 +26,9 @@ constexpr std::string_view kAskTheOthers =
     "doctor` on their machines. If they have a leader, fix the network; if they are down, start "
     "them. Only if their machines are lost for good, follow "
     "/usr/share/doc/topod/conf/docs/backup-restore.md#quorum-loss";
+constexpr std::string_view kNewProxyCertificate =
+    "issue a new certificate with `topoctl client NAME` on a member, and replace the proxy's "
+    "files. It needs no restart";
 constexpr std::string_view kRestoreAll =
     "if the data of the other members is permanently lost, restore the ensemble: stop it, run "
     "`topoctl backup` on every member that has data, then `topoctl restore` the backup with the "
@@ -271,6 +274,34 @@ constexpr Cause kCauses[] = {
      "run `topoctl doctor` as root on a member"},
     {"server.unasked/login", kNote,
      "the server's settings, backups, quotas and clients were not checked: {why}"},
+
+    // ---- the proxy of this machine
+    {"proxy.down", kProblem, "the proxy has crashed or was killed",
+     "read its log (`journalctl -u topod-proxy -n 50`), and start it again. If it is no longer "
+     "needed: rm {$socket}"},
+    {"proxy.down/frozen", kProblem, "the proxy is running, but does not respond at {socket}",
+     "check whether the process is suspended or the machine is swapping. Otherwise restart it "
+     "(`systemctl restart topod-proxy`)"},
+    {"proxy.down/stopped", kProblem,
+     "the unit is enabled, but its proxy is not running, or is of a version that doctor cannot ask",
+     "run `systemctl status topod-proxy` and `journalctl -u topod-proxy -n 50`"},
+    {"proxy.unserved", kProblem, "the proxy has no usable member of {cell}: {why}",
+     "run `topoctl doctor` on a member of that ensemble. If it is healthy, check the network from "
+     "this machine, and the proxy's certificate"},
+    {"proxy.unserved/port", kProblem, "the proxy does not serve {cell} at {address}: {why}",
+     "free that port, or choose another one with `topoctl cell update --proxy-port` or with the "
+     "proxy's --listen"},
+    {"proxy.unserved/record", kProblem, "the proxy does not serve {cell}: {why}",
+     "correct the proxy's --root, or add the record with `topoctl cell add`"},
+    {"server.unasked/proxy", kWarning, "status unknown, the proxy could not be queried: {why}",
+     "run `topoctl doctor` as root or as the proxy's user"},
+    {"start.at_risk/proxy", kWarning,
+     "the proxy is running, but would not survive a restart: {why}",
+     "correct that file. The proxy reads it again by itself"},
+    {"certificate.ended/proxy", kProblem, "the proxy's certificate or its CA expired at {until}",
+     kNewProxyCertificate},
+    {"certificate.ends/proxy", kWarning, "the proxy's certificate or its CA expires at {until}",
+     kNewProxyCertificate},
 
     // ---- clients
     {"client.znodes/filling", kWarning,
@@ -564,6 +595,9 @@ constexpr Cause kCauses[] = {
     // ---- what is well
     {"good.past", kGood, "nothing was wrong in that time, according to the recorded data"},
     {"good.ensemble", kGood, "nothing is wrong with its {members} members"},
+    {"good.ensemble/proxy", kGood,
+     "{cell} is served at {address} through {member}; client connections: {connections}"},
+    {"good.ensemble/idle", kGood, "{cell} is served at {address}, and has had no client yet"},
     {"good.leader", kGood, "there is a leader"},
     {"good.quorum", kGood, "any {losses} of the {voters} voters may fail now"},
     {"good.cells", kGood, "the ensemble survives the loss of any {losses} of its {cells} cells"},
@@ -582,97 +616,6 @@ constexpr Cause kCauses[] = {
     {"good.clocks", kGood, "the members' clocks agree"},
     {"good.disks", kGood, "at least {freeBytes} is free"},
     {"good.latency", kGood, "a round trip to a quorum takes at most {agreementMs}"},
-};
-
-// One row per finding id that can be a problem or a warning. All wordings of an id share it.
-constexpr std::pair<std::string_view, std::string_view> kImpacts[] = {
-    {"ensemble.differs", "clients that reach this server may see another tree, or an empty one"},
-    {"requests.limited", "those requests fail or are slow"},
-    {"settings.differ", "clients are treated differently, depending on the member that they reach"},
-    {"cell.unasked", "doctor cannot detect problems in this ensemble"},
-    {"cell.unregistered", "revocations do not reach this cell, and it refuses administrators"},
-    {"ca.differs", "new client files do not work in this ensemble"},
-    {"ca.old", "certificates from the old CA, including stolen ones, still work in this ensemble"},
-    {"revocations.differ", "a revoked client can still use this ensemble"},
-    {"topology.invalid", "Vitess may fail, or route queries wrongly"},
-    {"server.given_up", "this server serves no clients"},
-    {"data.own", "this server serves no clients until it is clear whose data the ensemble uses"},
-    {"data.lost", "the ensemble is down and will not recover by itself"},
-    {"voters.differ", "this server does not count toward the quorum"},
-    {"data.removed", "this server's copy of the data exists only in memory"},
-    {"data.damaged", "this server's copy of the data is at risk, and its disk may be failing"},
-    {"diverged", "clients of this server may have read data that the other members do not have"},
-    {"cell.silent", "clients here can neither read nor write"},
-    {"certificate.ended",
-     "clients and members that verify the certificate cannot connect to that port"},
-    {"revocations.ended",
-     "clients and members with certificates from that CA cannot connect to that port"},
-    {"server.cloned", "if the copy takes the original's place, acknowledged writes can be lost"},
-    {"server.moved", "clients cannot connect to this server, and it cannot restart"},
-    {"members.refuse", "these two servers cannot replicate from or vote for each other"},
-    {"quorum.unseen", "clients of these servers cannot write"},
-    {"start.failed", "this server serves no clients and does not vote"},
-    {"start.at_risk", "the next restart or reboot takes this server out of service"},
-    {"server.died", "its clients must reconnect, and it does not vote while it is down"},
-    {"server.stopped", "its clients must use other members, and it does not vote"},
-    {"server.silent", "its clients must use other members, and it does not vote"},
-    {"server.paused",
-     "requests to this server wait, and a long stall causes an election or expires sessions"},
-    {"server.busy", "all other requests to this server wait in the meantime"},
-    {"server.unasked", "doctor cannot detect problems on this server"},
-    {"client.znodes", "every member needs memory and disk space for these znodes"},
-    {"client.left", "abandoned sessions keep their memory and locks until they expire"},
-    {"client.sessions", "each session uses memory on every member, and a connection"},
-    {"client.new", "each new session costs a replicated write"},
-    {"client.watches", "watches use memory, and each change must notify all its watchers"},
-    {"client.requests", "other clients of that server see higher latency"},
-    {"memory.full", "writes that add data fail on all members; reads and deletes continue"},
-    {"memory.high", "writes that add data are refused at the limit"},
-    {"disk.full", "writes fail until there is free space; reads continue"},
-    {"disk.slow", "writes are slow whenever the quorum depends on this server"},
-    {"writes.refused", "writes fail until there is free space; reads continue"},
-    {"disk.low", "writes are refused once the disk is full"},
-    {"members.changing", "writes need a majority of both the old and the new voters"},
-    {"quorum.lost", "writes wait or fail until a leader is elected"},
-    {"leaders.several", "clients may see different data, depending on the server that they reach"},
-    {"link.unstable", "neither of these two servers can reliably follow the other"},
-    {"server.cut_off", "its clients must use other members, and it does not vote"},
-    {"server.waits", "clients of this server cannot write, and must use other members"},
-    {"server.no_vote", "the ensemble has one voter fewer in the meantime"},
-    {"link.lost", "neither of these two servers can follow the other if it is the leader"},
-    {"leader.changed", "writes pause during each election"},
-    {"quorum.thin", "the next voter failure or restart stops all writes"},
-    {"cell.at_risk", "an outage of this cell would stop all writes"},
-    {"server.lags", "its data are stale, and writes stop if a quorum needs this server"},
-    {"members.far", "every write through this server takes at least that long"},
-    {"requests.slow", "clients may hit their timeouts"},
-    {"sessions.left", "the ephemeral znodes and locks of those sessions were released"},
-    {"connections.refused", "those clients could not use this server"},
-    {"requests.denied", "this client cannot do its work"},
-    {"requests.too_large", "those requests fail; ZooKeeper clients see only ConnectionLoss"},
-    {"lock.abandoned", "Vitess commands that need this lock time out"},
-    {"lock.wait", "operations that need this lock wait or time out"},
-    {"secret.differs", "the members refuse each other as soon as a connection breaks"},
-    {"rekey.unfinished", "the old peer secret and the old CA are still accepted"},
-    {"history.failed", "`topoctl history` and `revert` do not work on this server"},
-    {"clocks.apart", "timestamps in locks, znodes and logs are misleading"},
-    {"clocks.here", "ages and times that topoctl shows on this machine are off by that much"},
-    {"clock.jumped", "timestamps in locks, znodes and logs are misleading"},
-    {"certificate.ends", "TLS connections that use this certificate fail once it expires"},
-    {"revocations.end", "once the list expires, all certificates from its CA are refused"},
-    {"quota.near", "a hard quota refuses further growth at its limit; a soft quota logs warnings"},
-    {"backup.old", "a restore would lose all writes since that backup"},
-    {"files.short", "new connections are refused at the limit"},
-    {"file.begins_empty", "after a disk loss, clients could be served an empty tree"},
-    {"file.other_members", "the members may disagree about what a quorum is"},
-    {"file.other_voters", "the edit of the file has no effect"},
-    {"server.guest", "this server does not add to the fault tolerance of the ensemble"},
-    {"server.alone", "if this server fails, the service is down"},
-    {"voters.even", "the extra voter enlarges the quorum without adding fault tolerance"},
-    {"cell.vital", "an outage of this cell would stop all writes"},
-    {"cells.unnamed", "a cell that holds too many voters may go unnoticed"},
-    {"versions.differ", "features of the newer version may be unavailable"},
-    {"sessions.short", "sessions and their locks expire sooner than Vitess expects"},
 };
 
 std::string value_text(std::string_view name, const Json& value) {
@@ -707,6 +650,8 @@ constexpr std::pair<std::string_view, std::string_view> kPodPhrases[] = {
     {"on that machine, ", ""},
     {"on each server, ", "for each server, "},
     {", and check its timer on the global members: `systemctl status 'topod-sync@*'`", ""},
+    {"journalctl -u topod-proxy -n 50", "kubectl logs --previous -c topo-proxy POD"},
+    {"systemctl restart topod-proxy", "kubectl delete pod POD"},
     {"systemctl status topod", "kubectl describe pod POD"},
     {"systemctl start topod", "kubectl delete pod POD"},
     {"systemctl restart topod", "kubectl delete pod POD"},
@@ -731,13 +676,6 @@ std::string advice_for_here(std::string advice) {
 }
 
 }  // namespace
-
-std::string_view impact_of_id(std::string_view id) {
-  for (const auto& [known, impact] : kImpacts) {
-    if (known == id) return impact;
-  }
-  return {};
-}
 
 std::span<const Cause> all_causes() { return kCauses; }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tools/ctl/cli/finding.h"
+#include "tools/ctl/doctor/impacts.h"
 
 namespace topod::ctl {
 struct MemberReport;
@@ -30,7 +31,6 @@ struct Cause {
 [[nodiscard]] std::span<const Cause> all_causes();
 // There must be one.
 [[nodiscard]] const Cause& cause_of(std::string_view key);
-[[nodiscard]] std::string_view impact_of_id(std::string_view id);
 [[nodiscard]] bool explains(const Cause& cause, std::string_view id);
 
 // With the severity, sentence and advice of that row.

@@ -16,6 +16,7 @@
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/judgement.h"
 #include "tools/ctl/doctor/machine.h"
+#include "tools/ctl/doctor/proxies.h"
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/members/maintenance.h"
@@ -34,6 +35,11 @@ struct DoctorOptions {
   SpanOptions when;
   std::vector<std::string> records;
   double wait_s = -1;  // negative: not given
+
+  // A proxy has no record of the past, and must not hold up a rolling restart of the servers.
+  [[nodiscard]] bool covers_proxies() const {
+    return wait_s < 0 && when.at.empty() && when.between.empty();
+  }
 };
 
 void declare_doctor(CLI::App& app, DoctorOptions& options) {
@@ -280,6 +286,10 @@ Result<Examination> examine(Context& context, const DoctorOptions& options) {
 
 // Prints the findings, and returns the exit code.
 int conclude(Context& context, const DoctorOptions& options, Examination all) {
+  if (options.covers_proxies()) {
+    std::ranges::move(doctor::examine_proxies(context, all.reports),
+                      std::back_inserter(all.findings));
+  }
   const bool has_problem =
       std::ranges::count(all.findings, Finding::Severity::kProblem, &Finding::severity) > 0;
   int code = tell(context, options, std::move(all.findings));
@@ -354,6 +364,7 @@ Result<int> examine_all(Context& context, const DoctorOptions& options) {
     }
     if (!one) continue;
     all.is_unreachable &= one->is_unreachable;
+    all.reports.insert(all.reports.end(), one->reports.begin(), one->reports.end());
     if (!one->missing.empty())
       all.missing += (all.missing.empty() ? "" : "; ") + cluster.name + ": " + one->missing;
     if (!cluster.identity.empty()) registered.push_back({cluster.name, one->reports});
@@ -374,9 +385,14 @@ Result<int> examine_all(Context& context, const DoctorOptions& options) {
 
 Result<int> run_doctor(Context& context, const DoctorOptions& options) {
   if (!options.records.empty()) return judge_files(context, options);
+  TRY(parse_span(options.when, wall_ms()));
+  context.hide_config_error();
+  if (options.covers_proxies()) {
+    if (auto findings = doctor::examine_proxies_alone(context)) {
+      return tell(context, options, std::move(*findings));
+    }
+  }
   if (options.cells) {
-    TRY(parse_span(options.when, wall_ms()));
-    context.hide_config_error();
     auto code = examine_all(context, options);
     if (code || code.error().code != ExitCode::kUnreachable) return code;
     context.warn("the cells cannot be listed, so only the global servers are examined: " +
@@ -437,7 +453,7 @@ Command doctor_command() {
       "As root on a member, also finds out why its server does not start. With --cell, checks "
       "that\n"
       "cell's own ensemble. With --cells, checks all ensembles, compares their CAs and\n"
-      "revocations, and runs validate.\n\n"
+      "revocations, and runs validate. On the machine of a proxy, also checks that proxy.\n\n"
       "The exit code is 7 if there is a problem or a warning. An incident of the last 15 minutes\n"
       "that is over is only a note. With a TIME, the exit code is 7 if anything was wrong then.\n"
       "TIME is 03:00, 03:00:15Z for UTC, '2026-12-24 03:00' or -2h.\n\n"

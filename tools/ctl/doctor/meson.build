@@ -6,9 +6,11 @@ ctl_sources += files(
   'clusters_compared.cc',
   'diagnosis.cc',
   'failures.cc',
+  'impacts.cc',
   'judgement.cc',
   'machine.cc',
   'members_compared.cc',
+  'proxies.cc',
   'records.cc',
   'sources.cc',
 )
