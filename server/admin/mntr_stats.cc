@@ -1,6 +1,7 @@
 #include "server/admin/mntr_stats.h"
 
 #include <algorithm>
+#include <set>
 #include <type_traits>
 
 #include "server/admin/text.h"
@@ -30,6 +31,31 @@ class MntrList {
 
   std::vector<MntrMetric> list_;
 };
+
+size_t old_ca_connections(const CertificateStats& port) {
+  size_t count = 0;
+  if (port.presented == nullptr) return count;
+  for (const tls::Presented& one : *port.presented) count += one.has_old_ca ? one.connections : 0;
+  return count;
+}
+
+// Lists the certificates that expire first, and the first of those from an old CA. A line has the
+// expiry, 1 for an old CA, the number of connections, the address and the client's name.
+void add_presented(const CertificateStats& port, std::vector<MntrMetric>& list) {
+  constexpr size_t kLinesOfEachKindMax = 20;
+  if (port.presented == nullptr) return;
+  list.push_back({"tls_presented", static_cast<int64_t>(port.presented->size())});
+  size_t lines = 0;
+  size_t old_lines = 0;
+  std::set<std::string_view> clients;
+  for (const tls::Presented& one : *port.presented) {
+    const bool is_early = clients.size() < kLinesOfEachKindMax && clients.insert(one.client).second;
+    if ((!one.has_old_ca || ++old_lines > kLinesOfEachKindMax) && !is_early) continue;
+    list.push_back({"tls_presented_" + std::to_string(++lines),
+                    std::to_string(one.until_s) + (one.has_old_ca ? " 1 " : " 0 ") +
+                        std::to_string(one.connections) + " " + one.address + " " + one.client});
+  }
+}
 
 void add_leader(const LeaderStats& leader, uint64_t pending_syncs, MntrList& list) {
   const auto count = [&](auto is_counted) {
@@ -174,7 +200,7 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
     if (one.rotation) {
       list.ours("tls_old_cas", one.rotation->old_cas);
       list.ours("tls_retired_cas", one.rotation->retired_cas);
-      list.ours("tls_old_ca_connections", one.rotation->old_ca_connections);
+      list.ours("tls_old_ca_connections", old_ca_connections(one));
       list.ours("tls_revocations_checksum", one.revocation_sum);
     }
     if (one.expiry.list_s == 0) continue;
@@ -344,6 +370,9 @@ std::vector<MntrMetric> lines_for_reader(std::vector<MntrMetric> list, const Sta
     if (line.name == "ensemble_id") return !stats.cluster.empty();
     return line.name == "cluster_name" || line.name == "cluster_id" || line.name == "tls_ca";
   });
+  for (const CertificateStats& port : stats.certificates) {
+    if (is_operator) add_presented(port, list);
+  }
   // topoctl 0.2.0 compares the members' ids as text, and an older member's is hexadecimal.
   const auto id = std::ranges::find(list, "ensemble_id", &MntrMetric::name);
   if (id != list.end() && !stats.has_older_member) {

@@ -66,6 +66,8 @@ struct CertificateStats {
   // When the certificates from `topoctl client` expire, by client, in seconds since 1970. Shared,
   // because stats are copied often. Null on other ports than the client port.
   std::shared_ptr<const std::map<std::string, int64_t>> client_expiry_s = {};
+  // The certificates of the connected clients, ordered by expiry. Null on other ports.
+  std::shared_ptr<const std::vector<tls::Presented>> presented = {};
   int64_t revocation_sum = 0;  // see join::ClientList
 };
 

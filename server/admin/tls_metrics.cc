@@ -1,9 +1,11 @@
 // What monitoring shows of TLS, on servers that serve it.
 #include <algorithm>
 #include <cstdlib>
+#include <set>
 #include <utility>
 
 #include "server/admin/metrics.h"
+#include "server/tls/access.h"
 
 namespace topod::admin {
 
@@ -37,6 +39,21 @@ void add_client_certificates(const Stats& stats, int64_t now_s, MetricFamilies& 
                   "expires; negative once it has expired.");
   for (const auto& [left_s, name] : clients) {
     families.add(static_cast<double>(left_s), {{"client", std::string(name)}});
+  }
+}
+
+void add_presented_certificates(const Stats& stats, int64_t now_s, MetricFamilies& families) {
+  families.family("topod_tls_presented_certificate_expiry_seconds", MetricType::Gauge,
+                  "Time until the earliest certificate expires that a client's open connections "
+                  "have presented; negative once it has expired.");
+  std::set<std::string_view> clients;
+  for (const CertificateStats& port : stats.certificates) {
+    if (port.presented == nullptr) continue;
+    for (const tls::Presented& one : *port.presented) {
+      if (clients.size() == kClientCertificatesMax) return;
+      if (one.client == tls::kMemberToolName || !clients.insert(one.client).second) continue;
+      families.add(static_cast<double>(one.until_s - now_s), {{"client", one.client}});
+    }
   }
 }
 
@@ -84,6 +101,7 @@ void add_tls_metrics(const Stats& stats, MetricFamilies& families) {
   }
   add_authorities(stats, now_s, families);
   add_client_certificates(stats, now_s, families);
+  add_presented_certificates(stats, now_s, families);
   add_revocation_sum(stats, families);
   add_revocation_lists(stats, families);
   families.family("topod_tls_files_unusable", MetricType::Gauge,

@@ -108,4 +108,29 @@ void CertificateExpiry::set_clients(const join::ClientList& list) {
   port->revocation_sum = list.revocation_sum();
 }
 
+void CertificateExpiry::set_presented(std::vector<tls::Presented> presented) {
+  const auto port = find("client");
+  if (port == stats_.end()) return;
+  std::ranges::sort(presented, {}, &tls::Presented::until_s);
+  port->presented = std::make_shared<std::vector<tls::Presented>>(std::move(presented));
+}
+
+void CertificateExpiry::warn_of_presented(int64_t now_s) {
+  constexpr size_t kWarningsPerDayMax = 100;
+  const auto port = find("client");
+  if (port == stats_.end() || port->presented == nullptr) return;
+  if (std::exchange(checked_clients_s_, now_s) == now_s) return;
+  if (std::exchange(warned_day_, now_s / kDayS) != now_s / kDayS) warned_clients_.clear();
+  for (const tls::Presented& one : *port->presented) {
+    if (one.until_s - join::kClientWarningS > now_s || warned_clients_.size() == kWarningsPerDayMax)
+      break;
+    if (one.client == tls::kMemberToolName || !warned_clients_.insert(one.client).second) continue;
+    system::log_warn(
+        "tls",
+        "a connected client's certificate expires soon or has expired: install a "
+        "renewed one there, and let the client reconnect",
+        {{"client", one.client}, {"address", one.address}, {"ends", date_of(one.until_s)}});
+  }
+}
+
 }  // namespace topod::server

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -22,6 +24,9 @@ class CertificateExpiry {
   void set_rotation(std::string_view port, std::optional<tls::Rotation> rotation);
   // Ignored if the client port has no TLS.
   void set_clients(const join::ClientList& list);
+  void set_presented(std::vector<tls::Presented> presented);
+  // Warns once a day of each connected client whose certificate expires within 30 days.
+  void warn_of_presented(int64_t now_s);
 
   [[nodiscard]] const std::vector<admin::CertificateStats>& stats() const { return stats_; }
 
@@ -41,7 +46,10 @@ class CertificateExpiry {
                            ListAge& warned);
 
   std::vector<admin::CertificateStats> stats_;
-  std::vector<Warned> warned_;  // in the same order
+  std::vector<Warned> warned_;            // in the same order
+  std::set<std::string> warned_clients_;  // on the day `warned_day_`
+  int64_t warned_day_ = 0;
+  int64_t checked_clients_s_ = 0;
 };
 
 }  // namespace topod::server

@@ -8,17 +8,20 @@
 
 namespace topod::server {
 
-bool ClientAccess::follow(const state::State& state) {
-  if (config_.client_tls.authority_file.empty()) return false;
-  if (std::exchange(applied_, state.applied) == state.applied) return false;
+ClientAccess::Change ClientAccess::follow(const state::State& state) {
+  if (config_.client_tls.authority_file.empty()) return Change::kNone;
+  if (std::exchange(applied_, state.applied) == state.applied) return Change::kNone;
   const state::NodeSlot slot = state.tree.find(join::kClientsPath);
   const bool is_there = slot != state::kNoNode;
   const Zxid written = is_there ? state.tree.fields(slot).mzxid : Zxid();
   const bool is_named = state.tree.find(state::kClusterPath) != state::kNoNode;
   const bool has_opted = std::exchange(is_in_deployment_, is_named) != is_named;
-  if (std::exchange(written_, written) == written) return has_opted;
+  if (std::exchange(written_, written) == written)
+    return has_opted ? Change::kAuthorities : Change::kNone;
+  const std::string sole_authority = list_.sole_authority;
   list_ = join::ClientList::parse(is_there ? state.tree.data(slot).value_or("") : "");
-  return true;
+  return has_opted || list_.sole_authority != sole_authority ? Change::kAuthorities
+                                                             : Change::kClients;
 }
 
 void ClientAccess::tick(int64_t now_s) {

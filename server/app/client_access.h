@@ -16,8 +16,14 @@ class ClientAccess {
  public:
   explicit ClientAccess(const config::Config& config) : config_(config) {}
 
-  // Returns whether the list or `is_in_deployment` has changed since the last call.
-  [[nodiscard]] bool follow(const state::State& state);
+  enum class Change : uint8_t {
+    kNone,
+    kClients,
+    kAuthorities,  // A CA was retired, or `is_in_deployment` has changed. The clients may have,
+                   // too.
+  };
+  // Returns what has changed since the last call.
+  [[nodiscard]] Change follow(const state::State& state);
   // Of the file that `digestUsersFile` names.
   void set_users_of_file(state::DigestUsers users) { users_of_file_ = std::move(users); }
   // Warns, once a day, of certificates that end soon.

@@ -39,7 +39,7 @@ Result<Credentials::Keys> Credentials::load_keys(const std::string& port,
 Result<Credentials::Keys> Credentials::load_client_keys() {
   config::TlsOptions tls = config_.client_tls;
   tls.with_http2 = true;
-  return load_keys(kClientPortName, tls, "ssl.", [this] { follow_client_keys(); });
+  return load_keys(kClientPortName, tls, "ssl.", [this] { follow_client_keys(true); });
 }
 
 void Credentials::watch_keys(const std::string& port, const Keys& keys,
@@ -144,22 +144,33 @@ void Credentials::use_peer_secrets(net::PeerMesh& mesh, const net::PeerSecrets& 
 }
 
 void Credentials::follow_client_list() {
-  if (!access_.follow(users_.replica->state())) return;
+  const ClientAccess::Change change = access_.follow(users_.replica->state());
+  if (change == ClientAccess::Change::kNone) return;
   if (auto users = access_.digest_users()) users_.replica->set_digest_users(std::move(*users));
   for (const auto& [name, port] : ports_) {
     port.keys->withdraw(access_.withdrawn());
     port.keys->set_in_deployment(access_.is_in_deployment());
   }
   expiry_.set_clients(access_.list());
-  follow_client_keys();
+  follow_client_keys(change == ClientAccess::Change::kAuthorities);
 }
 
 // topoctl reads the state of a rotation right after it has changed the CA or the client list.
-void Credentials::follow_client_keys() {
-  if (const auto port = ports_.find(kClientPortName); port != ports_.end()) {
-    expiry_.set_rotation(kClientPortName, port->second.keys->rotation());
-  }
-  users_.listener->check_certificates();
+void Credentials::follow_client_keys(bool has_trust_changed) {
+  const auto port = ports_.find(kClientPortName);
+  if (port == ports_.end()) return;
+  const auto rotation = port->second.keys->rotation();
+  client_ca_ = rotation ? rotation->ca : "";
+  expiry_.set_rotation(kClientPortName, rotation);
+  users_.listener->close_withdrawn();
+  if (has_trust_changed) users_.listener->verify_certificates();
+  summarize_presented();
+}
+
+void Credentials::summarize_presented() {
+  const net::PresentedCertificates& presented = users_.listener->presented();
+  presented_version_ = presented.version();
+  expiry_.set_presented(presented.summary(client_ca_));
 }
 
 void Credentials::tick(int64_t wall_ms) {
@@ -170,8 +181,13 @@ void Credentials::tick(int64_t wall_ms) {
     expiry_.note(name, port.keys->expiry(), now_s);
     expiry_.set_outdated(name,
                          port.is_outdated || (name == kPeerPortName && are_secrets_outdated_));
-    if (name == kClientPortName) expiry_.set_rotation(name, port.keys->rotation());
   }
+  // A long summary is made at most once a second.
+  constexpr size_t kCheapSummaryConnections = 256;
+  const bool is_due = std::exchange(ticked_s_, now_s) != now_s ||
+                      users_.listener->socket_count() <= kCheapSummaryConnections;
+  if (is_due && presented_version_ != users_.listener->presented().version()) summarize_presented();
+  expiry_.warn_of_presented(now_s);
 }
 
 void Credentials::set_users_of_file(const state::DigestUsers& users) {

@@ -68,7 +68,8 @@ class Credentials {
   };
 
   void watch_keys(const std::string& port, const Keys& keys, const std::function<void()>& renewed);
-  void follow_client_keys();
+  void follow_client_keys(bool has_trust_changed);
+  void summarize_presented();
   void use_peer_secrets(net::PeerMesh& mesh, const net::PeerSecrets& secrets, bool is_rekeying);
 
   const config::Config& config_;
@@ -76,6 +77,9 @@ class Credentials {
   CertificateExpiry expiry_;
   std::map<std::string, Port> ports_;  // those with TLS keys, by name
   bool are_secrets_outdated_ = false;
+  std::string client_ca_;  // the name of the built-in CA, if the client port trusts it
+  uint64_t presented_version_ = 0;
+  int64_t ticked_s_ = 0;
   ClientAccess access_{config_};
   loop::Reloader reloader_;
 };

@@ -13,6 +13,7 @@ net_sources = files(
   'client/identities.cc',
   'client/listener.cc',
   'client/operator_socket.cc',
+  'client/presented_certificates.cc',
   'client/refusal_log.cc',
   'client/request_rates.cc',
   'client/socket.cc',

@@ -226,6 +226,12 @@ TrustStore Authority::trusted() const {
   return store;
 }
 
+std::vector<std::string> Authority::names() const {
+  std::vector<std::string> all;
+  for (const CertificatePtr& one : trusted().certificates) all.push_back(name_of_authority(one));
+  return all;
+}
+
 std::optional<int64_t> Authority::expiry_s(const std::string& name) const {
   for (const CertificatePtr& one : trusted().certificates) {
     if (name_of_authority(one) == name) return seconds_of(X509_get0_notAfter(one.get()));
@@ -308,12 +314,9 @@ int Authority::objection(X509& certificate, const Withdrawn& withdrawn,
     }
     if (!is_accepted) return X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
   }
-  const auto revoked =
-      withdrawn.made_until_s.find(common_name(X509_get_subject_name(&certificate)));
-  if (revoked == withdrawn.made_until_s.end()) return X509_V_OK;
-  const std::time_t begin_s = std::max<int64_t>(revoked->second, 0) - kDaysBefore * 86'400;
-  const bool is_later = ASN1_TIME_cmp_time_t(X509_get0_notBefore(&certificate), begin_s) > 0;
-  return is_later ? X509_V_OK : X509_V_ERR_CERT_REVOKED;
+  return withdrawn.revokes(common_name_of(certificate), issued_s(certificate))
+             ? X509_V_ERR_CERT_REVOKED
+             : X509_V_OK;
 }
 
 Authority Authority::successor() const {
@@ -372,6 +375,10 @@ Authority Authority::without_predecessors() const {
 
 std::string issuer_name(const X509& certificate) {
   return name_of_authority(X509_get_issuer_name(&certificate));
+}
+
+std::string common_name_of(const X509& certificate) {
+  return common_name(X509_get_subject_name(&certificate));
 }
 
 int64_t issued_s(const X509& certificate) {

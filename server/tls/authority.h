@@ -29,6 +29,8 @@ class Authority {
   [[nodiscard]] std::string name() const;
   // This CA, followed by its predecessors from the newest to the oldest.
   [[nodiscard]] TrustStore trusted() const;
+  // The names of the CAs in `trusted`.
+  [[nodiscard]] std::vector<std::string> names() const;
   // When the CA of this name expires, in seconds since 1970. Nothing: the file has no such CA.
   [[nodiscard]] std::optional<int64_t> expiry_s(const std::string& name) const;
   [[nodiscard]] int64_t valid_from_s() const;
@@ -78,6 +80,8 @@ class Authority {
 // The name of the CA that has signed it, as `Authority::name` gives it.
 [[nodiscard]] std::string issuer_name(const X509& certificate);
 
+// The name by which a client is revoked. It is empty if the subject has no common name.
+[[nodiscard]] std::string common_name_of(const X509& certificate);
 // The `made_s` with which a built-in CA has signed this certificate.
 [[nodiscard]] int64_t issued_s(const X509& certificate);
 

@@ -29,10 +29,18 @@ struct Expiry {
 
 // What `topoctl rekey` has left to do at a port that trusts the ensemble's own CA.
 struct Rotation {
-  std::string ca;                 // the name of the current CA
-  size_t old_cas = 0;             // still trusted
-  size_t retired_cas = 0;         // refused since `--finish`, but still in the file
-  size_t old_ca_connections = 0;  // open, with a certificate of an earlier CA
+  std::string ca;          // the name of the current CA
+  size_t old_cas = 0;      // still trusted
+  size_t retired_cas = 0;  // refused since `--finish`, but still in the file
+};
+
+// The open connections from one address that present the same client certificate.
+struct Presented {
+  std::string client;  // the common name or else the subject, escaped for display
+  std::string address;
+  int64_t until_s = 0;
+  size_t connections = 0;
+  bool has_old_ca = false;  // The issuer is not the current built-in CA.
 };
 
 // Seconds since 1970, or 0 for a time that cannot be read.

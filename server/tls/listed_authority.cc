@@ -16,8 +16,7 @@ std::shared_ptr<const ListedAuthority> ListedAuthority::find(Authority authority
 
 int ListedAuthority::objection(X509& certificate, const Withdrawn& withdrawn,
                                const STACK_OF(X509) * chain) const {
-  const std::string issuer = issuer_name(certificate);
-  if (!listed.contains(issuer) && !authority.expiry_s(issuer)) return X509_V_OK;
+  if (!covers(issuer_name(certificate))) return X509_V_OK;
   return authority.objection(certificate, withdrawn, chain);
 }
 

@@ -14,6 +14,10 @@ struct ListedAuthority {
   // Returns null if the store has neither this CA nor one of its predecessors.
   [[nodiscard]] static std::shared_ptr<const ListedAuthority> find(Authority authority,
                                                                    const TrustStore& store);
+  // Whether an issuer of this name is the built-in CA or one of its predecessors.
+  [[nodiscard]] bool covers(const std::string& issuer) const {
+    return listed.contains(issuer) || authority.expiry_s(issuer);
+  }
   // This is Authority::objection for a certificate of the built-in CA, and X509_V_OK for any other.
   [[nodiscard]] int objection(X509& certificate, const Withdrawn& withdrawn,
                               const STACK_OF(X509) * chain) const;

@@ -191,12 +191,14 @@ Result<> PortKeys::read(std::time_t now_s) {
   expiry_ = expiry;
   listed_authority_ = std::move(listed);
   trusted_authority_ = authority ? std::make_shared<Authority>(std::move(*authority)) : nullptr;
+  find_retired_names();
   return {};
 }
 
 void PortKeys::withdraw(Withdrawn withdrawn) {
   const std::lock_guard lock(mutex_);
   withdrawn_ = std::make_shared<Withdrawn>(std::move(withdrawn));
+  find_retired_names();
 }
 
 bool PortKeys::honours_admins() const {
@@ -216,12 +218,24 @@ int PortKeys::objection(X509& certificate, const STACK_OF(X509) * chain) const {
   return authority->objection(certificate, *withdrawn, is_in_deployment_ ? chain : nullptr);
 }
 
-std::shared_ptr<const void> PortKeys::count_connection(const X509& certificate) const {
-  const std::string issuer = issuer_name(certificate);
+int PortKeys::objection_by_name(const std::string& client, const std::string& issuer,
+                                int64_t issued_s) const {
   const std::lock_guard lock(mutex_);
-  if (!trusted_authority_) return nullptr;
-  std::erase_if(connections_, [](const auto& one) { return one.second.use_count() == 1; });
-  return connections_.try_emplace(issuer, std::make_shared<char>()).first->second;
+  if (!trusted_authority_ && !(listed_authority_ && listed_authority_->covers(issuer)))
+    return X509_V_OK;
+  if (std::ranges::count(retired_names_, issuer) > 0)
+    return X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
+  return withdrawn_->revokes(client, issued_s) ? X509_V_ERR_CERT_REVOKED : X509_V_OK;
+}
+
+void PortKeys::find_retired_names() {
+  retired_names_.clear();
+  if (!trusted_authority_) return;
+  retired_names_ = trusted_authority_->names();
+  for (const std::string& name :
+       trusted_authority_->without_retired(withdrawn_->sole_authority).names()) {
+    std::erase(retired_names_, name);
+  }
 }
 
 std::optional<Rotation> PortKeys::rotation() const {
@@ -229,12 +243,7 @@ std::optional<Rotation> PortKeys::rotation() const {
   if (!trusted_authority_) return std::nullopt;
   const Authority& authority = *trusted_authority_;
   const size_t old_cas = authority.without_retired(withdrawn_->sole_authority).predecessors();
-  Rotation rotation{authority.name(), old_cas, authority.predecessors() - old_cas};
-  for (const auto& [issuer, references] : connections_) {
-    if (issuer == authority.name()) continue;
-    rotation.old_ca_connections += static_cast<size_t>(references.use_count() - 1);
-  }
-  return rotation;
+  return Rotation{authority.name(), old_cas, authority.predecessors() - old_cas};
 }
 
 // Within the handshake, so that the client is told why. Revocations change without a reload, so

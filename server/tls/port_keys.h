@@ -4,7 +4,6 @@
 
 #include <atomic>
 #include <ctime>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -45,8 +44,10 @@ class PortKeys {
   [[nodiscard]] bool honours_admins() const;
   // As Authority::objection.
   [[nodiscard]] int objection(X509& certificate, const STACK_OF(X509) * chain) const;
-  // A connection with this certificate counts in `rotation` as long as the result is kept.
-  [[nodiscard]] std::shared_ptr<const void> count_connection(const X509& certificate) const;
+  // The same by names and the date alone, which costs no signature check. A certificate that passes
+  // may still come from a retired CA, through an intermediate one.
+  [[nodiscard]] int objection_by_name(const std::string& client, const std::string& issuer,
+                                      int64_t issued_s) const;
   // Nothing: the port does not trust the ensemble's own CA.
   [[nodiscard]] std::optional<Rotation> rotation() const;
 
@@ -57,6 +58,7 @@ class PortKeys {
   [[nodiscard]] Result<std::optional<Authority>> read_authority(
       std::vector<CertificatePtr>& intermediates) const;
   [[nodiscard]] Result<KeyStore> read_keys() const;
+  void find_retired_names();  // The caller holds the mutex.
   static int verify(X509_STORE_CTX* check, void* self);
   [[nodiscard]] Result<std::string> read_store(const config::StoreFile& file,
                                                const std::string& key) const;
@@ -77,8 +79,7 @@ class PortKeys {
   std::shared_ptr<const Authority> trusted_authority_;
   std::shared_ptr<const ListedAuthority> listed_authority_;
   std::shared_ptr<const Withdrawn> withdrawn_ = std::make_shared<Withdrawn>();
-  // By the name of the issuer. Each connection holds one reference.
-  mutable std::map<std::string, std::shared_ptr<const void>> connections_;
+  std::vector<std::string> retired_names_;
 };
 
 }  // namespace topod::tls

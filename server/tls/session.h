@@ -47,8 +47,6 @@ class Session {
   void close();
   // Keeps OpenSSL's 33 KiB of buffers between records, for a connection that is always busy.
   void keep_buffers() { SSL_clear_mode(ssl_.get(), SSL_MODE_RELEASE_BUFFERS); }
-  // Keeps this alive as long as the session lives.
-  void keep(std::shared_ptr<const void> kept) { kept_ = std::move(kept); }
 
   // What is to be sent over the network; the caller takes or clears it.
   [[nodiscard]] std::string& output() { return output_; }
@@ -103,7 +101,6 @@ class Session {
   std::string error_;
   int ssl_reason_ = 0;  // the SSL_R_ code of `error_`, if it has one
   CertificatePtr refused_;
-  std::shared_ptr<const void> kept_;
   bool is_established_ = false;
   int64_t handshake_cpu_us_ = 0;
   int key_updates_ = 0;  // of the other end since its last data

@@ -57,6 +57,7 @@ ClientHandshake::ClientHandshake(tcp::socket socket, NewClient client, const Cli
       first_bytes_(std::move(client.first_bytes)) {
   result_.address = std::move(client.address);
   result_.port = client.port;
+  result_.accepted_ms = client.accepted_ms;
 }
 
 void ClientHandshake::start(int64_t delay_ms) {
@@ -188,7 +189,6 @@ void ClientHandshake::succeed() {
       return;
     }
     result_.ids = identities_of(*certificate, tls_);
-    session_->keep(tls_.keys->count_connection(*certificate));
   }
   result_.session = std::move(session_);
   result_.socket = move_to(loop_, std::move(socket_));

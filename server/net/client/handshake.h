@@ -37,6 +37,7 @@ struct NewClient {
 struct HandshakeResult {
   std::string address;
   uint16_t port = 0;
+  int64_t accepted_ms = 0;
 
   // Of one that is through.
   std::optional<asio::ip::tcp::socket> socket;

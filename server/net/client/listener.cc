@@ -24,10 +24,9 @@ constexpr size_t kSendCostBytes = size_t{1} * 1024;
 // When more than so many sockets have long outputs, a turn writes only so much of those.
 constexpr size_t kFanOutSockets = 16;
 constexpr size_t kFanOutTurnBytes = size_t{128} * 1024;
-// Certificates are looked at again so many at a time, about a millisecond's work, until one does
-// not hold: clients that are closed come back, and not all at once.
-constexpr auto kCheckPeriod = std::chrono::milliseconds(100);
-constexpr size_t kChecksMax = 8;
+// So many certificates are verified again in each period, which takes about a millisecond.
+constexpr auto kCheckPeriod = std::chrono::milliseconds(10);
+constexpr size_t kChecksMax = 4;
 // Requests that come too fast are looked at again so often.
 constexpr auto kRatePeriod = std::chrono::milliseconds(10);
 
@@ -107,20 +106,25 @@ void ClientListener::accepted(tcp::socket socket, const tcp::endpoint& peer, boo
 }
 
 void ClientListener::open(ClientWire wire, const std::string& address, uint16_t port,
-                          std::vector<state::AuthId> ids, std::string_view plaintext) {
+                          std::vector<state::AuthId> ids, std::string_view plaintext,
+                          bool is_unverified) {
   const ConnectionId id(++last_id_);
   auto connection = std::make_shared<ClientConnection>(*this, id, std::move(wire), address, port,
                                                        system::coarse_ms());
-  add(connection);
+  add(connection, is_unverified);
   handler_->client_opened(id, address, port);
   if (!ids.empty()) handler_->client_proved(id, std::move(ids));
   if (connection->wire().is_secure()) handler_->client_secured(id);
   connection->start(plaintext);
 }
 
-void ClientListener::add(std::shared_ptr<ClientSocket> socket) {
-  if (socket->wire().is_secure()) ++stats_.secure_connections;
+void ClientListener::add(std::shared_ptr<ClientSocket> socket, bool is_unverified) {
   const ConnectionId id = socket->id();
+  if (const tls::Session* session = socket->wire().session()) {
+    ++stats_.secure_connections;
+    const auto* group = presented_.add(id, socket->address(), *session);
+    if (group != nullptr && is_unverified) verify_later(group->first);
+  }
   sockets_.emplace(id, std::move(socket));
 }
 
@@ -148,6 +152,8 @@ void ClientListener::begin_etcd(ClientConnection& connection, ClientWire wire,
     ids.push_back({std::string(state::kSchemeSuper), ""});
   }
   ++per_address_[address];
+  // The old connection no longer has the wire, so `failed` takes it for a plain one.
+  if (wire.is_secure()) --stats_.secure_connections;
   failed(connection, {});
   const ConnectionId id(++last_id_);
   const auto etcd = std::make_shared<EtcdConnection>(*this, id, std::move(wire), address, port,
@@ -157,6 +163,13 @@ void ClientListener::begin_etcd(ClientConnection& connection, ClientWire wire,
 }
 
 void ClientListener::handshake_ended(HandshakeResult result) {
+  // A revocation may have been applied since the handshake's thread accepted the certificate.
+  if (std::string why = result.session ? why_withdrawn(*result.session) : ""; !why.empty()) {
+    result.subject = name_for_log(X509_get_subject_name(result.session->peer_certificate().get()));
+    result.failure = loop::HandshakeFailure::kCertificate;
+    result.why = std::move(why);
+    result.session.reset();
+  }
   // Load balancers and probes connect and send nothing.
   if (result.failure && *result.failure != loop::HandshakeFailure::kSilent) {
     handler_->note_failure(
@@ -171,7 +184,7 @@ void ClientListener::handshake_ended(HandshakeResult result) {
     return;
   }
   open({std::move(*result.socket), std::move(result.session)}, result.address, result.port,
-       std::move(result.ids), result.plaintext);
+       std::move(result.ids), result.plaintext, result.accepted_ms <= trust_changed_ms_);
 }
 
 void ClientListener::forget(const std::string& address) {
@@ -228,31 +241,58 @@ void ClientListener::slow_down(std::shared_ptr<ClientSocket> socket) {
   });
 }
 
-void ClientListener::check_certificates() {
-  const bool is_under_way = !unchecked_.empty();
-  unchecked_.clear();
-  for (const auto& [id, socket] : sockets_) {
-    if (socket->wire().is_secure()) unchecked_.push_back(id);
-  }
-  if (!is_under_way) check_some_certificates();
+std::string ClientListener::why_withdrawn(const tls::Session& session) const {
+  const tls::CertificatePtr shown = session.peer_certificate();
+  if (shown == nullptr) return {};
+  const int why = options_.tls.keys->objection_by_name(
+      tls::common_name_of(*shown), tls::issuer_name(*shown), tls::issued_s(*shown));
+  return why == X509_V_OK ? "" : X509_verify_cert_error_string(why);
 }
 
-void ClientListener::check_some_certificates() {
-  for (size_t checks = 0; checks < kChecksMax && !unchecked_.empty(); ++checks) {
-    const ConnectionId id = unchecked_.back();
-    unchecked_.pop_back();
-    const auto found = sockets_.find(id);
-    if (found == sockets_.end()) continue;
-    const std::string why = found->second->wire().distrust(*options_.tls.keys);
-    if (why.empty()) continue;
-    failed(*found->second, "the client's certificate is no longer valid: " + why);
-    break;
+void ClientListener::close_withdrawn() {
+  std::vector<std::pair<std::set<ConnectionId>, int>> withdrawn;
+  for (const auto& [key, group] : presented_.groups()) {
+    const int why = options_.tls.keys->objection_by_name(group.name, group.issuer, group.issued_s);
+    if (why != X509_V_OK) withdrawn.emplace_back(group.connections, why);
   }
-  if (unchecked_.empty()) return;
+  for (const auto& [ids, why] : withdrawn)
+    close_distrusted(ids, X509_verify_cert_error_string(why));
+}
+
+void ClientListener::close_distrusted(const std::set<ConnectionId>& ids, const std::string& why) {
+  const std::string reason = "the client's certificate is no longer valid: " + why;
+  for (const ConnectionId id : ids) {
+    if (const auto socket = find<ClientSocket>(id)) failed(*socket, reason);
+  }
+}
+
+void ClientListener::verify_certificates() {
+  trust_changed_ms_ = system::coarse_ms();
+  for (const auto& [key, group] : presented_.groups()) verify_later(key);
+}
+
+void ClientListener::verify_later(const std::string& group) {
+  const bool is_idle = unverified_.empty();
+  unverified_.insert(group);
+  if (is_idle) schedule_verification();
+}
+
+void ClientListener::schedule_verification() {
   check_timer_.expires_after(kCheckPeriod);
   check_timer_.async_wait([this](const asio::error_code& error) {
-    if (!error) check_some_certificates();
+    if (!error) verify_some_certificates();
   });
+}
+
+void ClientListener::verify_some_certificates() {
+  for (size_t checks = 0; checks < kChecksMax && !unverified_.empty(); ++checks) {
+    const auto found = presented_.groups().find(unverified_.extract(unverified_.begin()).value());
+    if (found == presented_.groups().end()) continue;
+    const auto socket = find<ClientSocket>(*found->second.connections.begin());
+    const std::string why = socket->wire().distrust(*options_.tls.keys);
+    if (!why.empty()) close_distrusted(std::set(found->second.connections), why);
+  }
+  if (!unverified_.empty()) schedule_verification();
 }
 
 void ClientListener::set_limits(const ClientOptions& options) {
@@ -322,6 +362,7 @@ void ClientListener::failed(ClientSocket& socket, std::string_view reason) {
   alive->drop();
   if (sockets_.erase(alive->id()) == 0) return;
   if (alive->wire().is_secure()) --stats_.secure_connections;
+  presented_.remove(alive->id(), alive->address());
   forget(alive->address());
   alive->tell_closed(reason);
 }

@@ -7,6 +7,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -24,6 +25,7 @@
 #include "server/net/client/handshakes.h"
 #include "server/net/client/operator_socket.h"
 #include "server/net/client/options.h"
+#include "server/net/client/presented_certificates.h"
 #include "server/net/client/request_rates.h"
 #include "server/net/client/socket.h"
 
@@ -44,9 +46,13 @@ class ClientListener final : public loop::ClientNet {
   [[nodiscard]] Result<> serve_operator(const std::string& path);
   // Takes over the limits alone; who is connected stays.
   void set_limits(const ClientOptions& options);
-  // Whom to trust may have changed: closes, one after the other, connections whose certificates no
-  // longer hold.
-  void check_certificates();
+  // Closes at once every connection whose certificate is revoked or names a retired CA as its
+  // issuer. This verifies no signature.
+  void close_withdrawn();
+  // Verifies all presented certificates again, a few at a time, after a change of the trusted CAs
+  // or revocation lists. All connections of a certificate that fails are closed at once.
+  void verify_certificates();
+  [[nodiscard]] const PresentedCertificates& presented() const { return presented_; }
   // Takes no more connections and reads nothing more from those there are.
   void stop_reading();
   // Clients see the end of their stream; what they still send is read and dropped.
@@ -117,14 +123,21 @@ class ClientListener final : public loop::ClientNet {
   using Sockets = std::vector<std::shared_ptr<ClientSocket>>;
 
   void open(ClientWire wire, const std::string& address, uint16_t port,
-            std::vector<state::AuthId> ids, std::string_view plaintext);
-  void add(std::shared_ptr<ClientSocket> socket);
+            std::vector<state::AuthId> ids, std::string_view plaintext, bool is_unverified = false);
+  // With `is_unverified`, the handshake may have used CAs that are no longer trusted.
+  void add(std::shared_ptr<ClientSocket> socket, bool is_unverified = false);
   [[nodiscard]] Sockets all() const;
   void handshake_ended(HandshakeResult result);
   void forget(const std::string& address);
   [[nodiscard]] std::string_view limit_reached(const std::string& address) const;
   void sweep();
-  void check_some_certificates();
+  // Returns why a certificate that was accepted in this handshake is withdrawn by now, if it is.
+  [[nodiscard]] std::string why_withdrawn(const tls::Session& session) const;
+  void verify_later(const std::string& group);
+  void schedule_verification();
+  void verify_some_certificates();
+  // `ids` must be a copy, because a group is destroyed with its last connection.
+  void close_distrusted(const std::set<ConnectionId>& ids, const std::string& why);
   // The memory that clients take by not reading.
   [[nodiscard]] size_t held_bytes() const;
   void close_slowest_readers();
@@ -147,7 +160,9 @@ class ClientListener final : public loop::ClientNet {
   std::deque<std::shared_ptr<ClientSocket>> with_long_output_;  // moved here from `in_turn_`
   RequestRates rates_;
   Sockets slowed_down_;
-  std::vector<ConnectionId> unchecked_;  // certificates
+  PresentedCertificates presented_;
+  std::set<std::string> unverified_;  // keys of the groups in `presented_`
+  int64_t trust_changed_ms_ = -1;
   size_t large_frame_bytes_ = 0;
   size_t written_sockets_ = 0;  // in this turn
   size_t left_in_turn_ = 0;     // sockets that the last turn did not get to

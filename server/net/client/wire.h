@@ -26,6 +26,8 @@ class ClientWire {
 
   [[nodiscard]] asio::ip::tcp::socket& socket() { return socket_; }
   [[nodiscard]] bool is_secure() const { return session_ != nullptr; }
+  // Null: the connection is plain.
+  [[nodiscard]] const tls::Session* session() const { return session_.get(); }
   // It has come by the operator's socket, and not by TCP.
   [[nodiscard]] bool is_local_socket();
   // The client's; null: it has shown none.

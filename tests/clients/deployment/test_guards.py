@@ -181,6 +181,19 @@ class Administering(DeploymentCase):
                       '--cell-root', '/vitess/zone1')
         self.assertIn('zone1', self.as_admin('get', REGISTRY).out)
 
+    def test_administrators_can_revoke_their_own_name(self):
+        revoked = self.as_admin('client', 'alice', '--revoke', '--cells')
+        self.assertEqual(revoked.out,
+                         'alice is revoked: its certificates and password no longer work.\n')
+        self.assertIn('your own certificate', revoked.err)
+        for machine in (self.top, self.zone1, self.zone2):
+            self.assertIn('revoked', self.as_client(machine, self.admin, 'ls', '/', code=5).err)
+
+    def test_a_second_deployment_with_the_same_ca_gets_a_warning(self):
+        made = run_tool('init', '--address', LOOPBACK, *self.machine().place,
+                        '--deployment', 'test', '--authority', self.top.folder / 'authority.pem')
+        self.assertIn('become the superuser of test/global', made.err)
+
     def test_the_cells_are_reached_while_the_global_ensemble_is_down(self):
         self.as_admin('status', '--cells')
         files = self.files(self.top, 'billing')

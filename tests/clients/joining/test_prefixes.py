@@ -44,6 +44,7 @@ class Prefixes(MachinesCase):
 
     def test_only_a_revocation_and_an_option_change_the_prefix(self):
         self.issue(*PREFIX)
+        (self.folder / 'contexts').touch()
         implicit = ((), ('--read-only',), ('--password',),
                     ('--save-context', '--config', self.folder / 'contexts'))
         for out in ('files', 'empty'):
@@ -64,11 +65,10 @@ class Prefixes(MachinesCase):
 
     def test_ports_that_need_no_certificate_are_named(self):
         metrics, plain = free_ports(2)
-        self.server.restart_with(f'metricsProvider.httpPort={metrics}')
-        self.assertIn(f'HTTP port {metrics} needs no certificate', self.issue(*PREFIX).err)
         other = self.machine()
         other.join(self.line)
-        self.issue(*PREFIX)
+        self.server.restart_with(f'metricsProvider.httpPort={metrics}')
+        self.assertIn(f'HTTP port {metrics} needs no certificate', self.issue(*PREFIX).err)
         other.restart_with(f'clientPort={plain}')
         self.assertIn('has a plain-text port',
                       other.tool('client', 'billing', '--out', self.folder, *PREFIX, code=6).err)

@@ -81,7 +81,9 @@ class Rekey(MachinesCase):
         self.assertRegex(machine.tool('client').out, r'app .* topod \w+ \(old\)')
         saved = (machine.folder / 'authority.pem').read_text()
         self.assertEqual(machine.tool('rekey', '--finish', '--dry-run', '-o', 'json').json,
-                         {'shutOut': ['app'], 'oldCaConnections': 1, 'dryRun': True})
+                         {'shutOut': ['app'], 'oldCaConnections': 1, 'dryRun': True,
+                          'oldCaClients': [{'name': 'renewed', 'address': LOOPBACK,
+                                            'member': 'server 1', 'connections': 1}]})
         terminal = Terminal(topoctl_binary(), *PATIENT, '--topod-config', machine.config,
                             'rekey', '--finish')
         self.addCleanup(terminal.close)

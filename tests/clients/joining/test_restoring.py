@@ -140,7 +140,7 @@ class Restoring(MachinesCase):
             for name in ('new', 'app'):
                 self.as_client(self.first, self.files(self.first, name), 'put', '/kept', 'x')
             shutil.rmtree(self.old)
-            self.backup.unlink()
+            shutil.rmtree(self.backup)
 
     def test_a_renewal_keeps_a_prefix_that_the_backup_lacks(self):
         self.back_up()

@@ -59,6 +59,10 @@ class Refusals(SecureCase):
         self.assert_refused(self.context(thief.certificate, thief.key), 'certificate revoked',
                             'CN=thief')
 
+    def test_a_presented_certificate_that_expires_soon_is_logged(self):
+        self.kazoo(self.certificates.authority.issue('brief', '/O=Shop/CN=brief', days=2))
+        self.wait_for_log("a connected client's certificate expires soon", 'client=brief')
+
     def test_who_was_signed_by_a_revoked_authority(self):
         with self.new_lists():
             below = self.certificates.authority_below('below')

@@ -66,6 +66,9 @@ MetricsView sample_view() {
   stats.certificates[0].expiry.authority_s = 9'000;
   stats.certificates[0].client_expiry_s = std::make_shared<std::map<std::string, int64_t>>(
       std::map<std::string, int64_t>{{"vtgate", 1'200}, {"old", 400}});
+  stats.certificates[0].presented =
+      std::make_shared<std::vector<tls::Presented>>(std::vector<tls::Presented>{
+          {"vtgate", "10.0.0.1", 1'100, 2}, {"vtgate", "10.0.0.2", 1'200, 1}});
   return view;
 }
 
@@ -95,6 +98,7 @@ TEST_F(MetricsTest, ShowWhatRunsOutOrExpires) {
         "topod_history_start_time_seconds 500\n",
         "topod_tls_ca_expiry_seconds{port=\"client\"} 8000\n",
         "topod_tls_client_certificate_expiry_seconds{client=\"vtgate\"} 200\n",
+        "topod_tls_presented_certificate_expiry_seconds{client=\"vtgate\"} 100\n",
         "topod_tls_client_certificate_expiry_seconds{client=\"old\"} -600\n",
         "topod_lock_long_wait_seconds{path=\"/l/commerce/locks\"} 64\n",
         "topod_request_errors_by_code_total{code=\"NoNode\"} 1\n",

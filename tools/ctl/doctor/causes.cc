@@ -493,6 +493,10 @@ constexpr Cause kCauses[] = {
      kNewCertificate},
     {"certificate.ends/client", kWarning, "the client's certificate expires at {until}",
      "if the client is retired, use --revoke; else renew it: topoctl client {$name}"},
+    {"certificate.ends/presented", kWarning,
+     "the client's certificate expires at {until}, and is still in use at {address}",
+     "install a renewed certificate there, and let the client reconnect. With the built-in CA, "
+     "this renews it: topoctl client {$name}"},
     {"ca.retired", kNote,
      "authority.pem still contains a retired CA, which would be trusted again if an older backup "
      "were restored",

@@ -187,14 +187,13 @@ void explain_by_config(const Context& context, const DoctorOptions& options,
   }
 }
 
-// The findings that need the superuser's session, on the machine of a member.
+// The findings that need an operator's credentials.
 std::vector<Finding> ask_as_superuser(Context& context, const LocalServer* local,
                                       const std::vector<MemberReport>& reports) {
   const auto own = std::ranges::find_if(
       reports, [](const MemberReport& one) { return !one.socket.empty() && one.has_leader(); });
-  if (own == reports.end()) return {};
-  std::vector<Finding> findings = ending_clients(context);
-  if (local == nullptr) return findings;
+  std::vector<Finding> findings = ending_clients(context, reports);
+  if (own == reports.end() || local == nullptr) return findings;
   for (Finding& finding : unfinished_rekey(context, *local, *own)) {
     findings.push_back(std::move(finding));
   }

@@ -21,6 +21,7 @@
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/causes.h"
+#include "tools/ctl/reports/presented.h"
 #include "tools/ctl/setup/rekeying.h"
 
 namespace topod::ctl {
@@ -173,8 +174,28 @@ std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local
   return {finding};
 }
 
-std::vector<Finding> ending_clients(Context& context) {
+std::vector<Finding> ending_clients(Context& context, const std::vector<MemberReport>& reports) {
+  std::map<std::string, tls::Presented> earliest;
+  for (const MemberReport& report : reports) {
+    for (const tls::Presented& one : presented_at(report)) {
+      if (one.until_s - join::kClientWarningS > wall_ms() / 1'000 ||
+          one.client == tls::kMemberToolName)
+        continue;
+      tls::Presented& known = earliest.try_emplace(one.client, one).first->second;
+      if (one.until_s < known.until_s) known = one;
+    }
+  }
   std::vector<Finding> findings;
+  findings.reserve(earliest.size());
+  for (const auto& [name, one] : earliest) {
+    findings.push_back(doctor::finding_of(
+        "certificate.ends/presented", "client " + name,
+        {{"until", time_text(one.until_s)}, {"name", name}, {"address", one.address}}));
+  }
+  const auto is_own = [](const MemberReport& one) {
+    return !one.socket.empty() && one.has_leader();
+  };
+  if (std::ranges::none_of(reports, is_own)) return findings;
   auto options = context.session_options();
   if (!options) return findings;
   // A server without a quorum has been told of already.
@@ -182,7 +203,7 @@ std::vector<Finding> ending_clients(Context& context) {
   const auto node = client::Client::connect(*options).and_then(
       [](const auto& session) { return session->get(join::kClientsPath); });
   for (const auto& [name, client] : join::ClientList::parse(node ? node->bytes() : "").clients) {
-    if (!client.ends_soon(wall_ms() / 1'000)) continue;
+    if (!client.ends_soon(wall_ms() / 1'000) || earliest.contains(name)) continue;
     findings.push_back(doctor::finding_of("certificate.ends/client", "client " + name,
                                           {{"until", time_text(client.until_s)}, {"name", name}}));
   }

@@ -18,7 +18,9 @@ void examine_machine(const LocalServer& local, const Asking& asking, MemberRepor
 [[nodiscard]] std::vector<Finding> unfinished_rekey(Context& context, const LocalServer& local,
                                                     const MemberReport& report);
 
-// Reports the clients whose certificates expire soon.
-[[nodiscard]] std::vector<Finding> ending_clients(Context& context);
+// Reports the clients whose certificates expire soon: those that connected clients present, and on
+// a member's machine also the newest ones in the client list.
+[[nodiscard]] std::vector<Finding> ending_clients(Context& context,
+                                                  const std::vector<MemberReport>& reports);
 
 }  // namespace topod::ctl

@@ -2,4 +2,5 @@ ctl_sources += files(
   'gateway.cc',
   'member.cc',
   'no_session.cc',
+  'presented.cc',
 )

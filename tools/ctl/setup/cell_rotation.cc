@@ -5,7 +5,9 @@
 
 #include <algorithm>
 
+#include "tools/ctl/reports/presented.h"
 #include "tools/ctl/reports/servers.h"
+#include "tools/ctl/setup/enforcement.h"
 #include "tools/ctl/setup/revocations.h"
 
 namespace topod::ctl {
@@ -31,6 +33,15 @@ Result<join::ClientList> clients_of(Context& context) {
 }
 
 }  // namespace
+
+void Retirement::add_connections(const MemberReport& report, const std::string& ensemble) {
+  connections += report.number("tls_old_ca_connections").value_or(0);
+  const std::string member =
+      fmt::format("server {}{}", report.id.value_or(0), ensemble.empty() ? "" : " of " + ensemble);
+  for (const tls::Presented& one : presented_at(report)) {
+    if (one.has_old_ca) connected.push_back({one.client, one.address, member, one.connections});
+  }
+}
 
 Result<std::string> why_cells_lag(Context& context, const std::string& ca) {
   auto clusters = TRY(find_clusters(context));
@@ -58,7 +69,7 @@ Result<void> add_retirement_in_cells(Context& context, const std::string& ca,
     Retirement found;
     if (one.cells.empty()) return found;
     for (const MemberReport& report : TRY(members_with_ca(one, ca))) {
-      found.connections += report.number("tls_old_ca_connections").value_or(0);
+      found.add_connections(report, one.name);
     }
     found.clients = clients_of_old_cas(TRY(clients_of(one.context)), ca);
     return found;
@@ -66,6 +77,8 @@ Result<void> add_retirement_in_cells(Context& context, const std::string& ca,
   for (const auto& found : for_each_cluster(clusters, examine)) {
     if (!found) continue;
     retirement.connections += found->connections;
+    retirement.connected.insert(retirement.connected.end(), found->connected.begin(),
+                                found->connected.end());
     for (const std::string& name : found->clients) {
       const auto renewed = global.clients.find(name);
       if (renewed != global.clients.end() && renewed->second.authority == ca) continue;
@@ -96,6 +109,7 @@ Result<std::vector<std::string>> retire_in_cells(Context& context, const std::st
     TRY(members_with_ca(one, ca));
     Znodes& znodes = *TRY(one.context.znodes());
     TRY(retire_predecessors(znodes, ca));
+    static_cast<void>(await_enforcement(one.context, one.name));  // It warns of missing members.
     return {};
   });
   std::vector<std::string> missed;

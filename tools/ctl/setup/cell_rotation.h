@@ -13,6 +13,7 @@
 
 #include "server/join/client_list.h"
 #include "tools/ctl/cli/clusters.h"
+#include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
 
@@ -23,6 +24,17 @@ namespace topod::ctl {
 struct Retirement {
   std::vector<std::string> clients;  // without a certificate from the new CA
   int64_t connections = 0;           // open, with a certificate from an old CA
+  // Those connections, as far as the members list them.
+  struct Connected {
+    std::string client;
+    std::string address;
+    std::string member;
+    size_t connections = 0;
+  };
+  std::vector<Connected> connected = {};
+
+  // `ensemble` may be empty.
+  void add_connections(const MemberReport& report, const std::string& ensemble);
 };
 [[nodiscard]] std::vector<std::string> clients_of_old_cas(const join::ClientList& list,
                                                           const std::string& ca);

@@ -87,7 +87,7 @@ void declare_client(CLI::App& app, ClientOptions& options) {
       app.add_flag("--revoke", options.revokes, "revoke all certificates and the password of NAME")
           ->excludes(days, out, password);
   app.add_flag("--cells", options.needs_all_cells,
-               "exit with 7 unless the revocation has reached every cell")
+               "exit with 7 unless the running members of every cell enforce it")
       ->needs(revoke);
   CLI::Option* ensure =
       app.add_flag("--ensure", options.ensures,

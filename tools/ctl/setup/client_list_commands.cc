@@ -3,8 +3,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+
 #include "tools/ctl/cli/text.h"
 #include "tools/ctl/setup/commands.h"
+#include "tools/ctl/setup/enforcement.h"
 
 namespace topod::ctl {
 
@@ -22,12 +25,42 @@ constexpr const char* kCatchesUp =
     "A registered ensemble catches up within a minute of its return, by topoctl cells sync.";
 
 void print_revocation(Context& context, const std::string& name, const std::string& missed,
-                      const std::string& remedy) {
-  say(context, missed.empty() ? name + " is revoked: its certificates and password no longer work."
-                              : name + " is revoked, but NOT in " + missed + ". " + remedy);
+                      const std::string& remedy, const std::vector<std::string>& unconfirmed) {
+  if (!missed.empty()) say(context, name + " is revoked, but NOT in " + missed + ". " + remedy);
+  if (!unconfirmed.empty()) {
+    say(context, fmt::format("{} is revoked, but may still be served by {}.", name,
+                             fmt::join(unconfirmed, ", ")));
+  } else if (missed.empty()) {
+    say(context, name + " is revoked: its certificates and password no longer work.");
+  }
   Json json = {{"name", name}, {"revoked", true}};
   if (!missed.empty()) json["notRevokedIn"] = missed;
+  if (!unconfirmed.empty()) json["unconfirmed"] = unconfirmed;
   static_cast<void>(done_with(context, json));
+}
+
+bool is_own_name(Znodes& znodes, const std::string& name) {
+  const auto identities = znodes.client().who_am_i();
+  return identities && std::ranges::any_of(*identities, [&](const client::Identity& one) {
+           return one.scheme == "x509" && one.name == "CN=" + name;
+         });
+}
+
+// A revocation is written before the registry is read, so that a cell that is being created is not
+// missed.
+Result<SyncReport> revoke_other_name(Context& context, Znodes& znodes, const Revocation& revocation,
+                                     bool has_cells) {
+  TRY(revoke_client(znodes, revocation));
+  SyncReport report;
+  if (has_cells) {
+    context.forget_deployment();
+    auto synced = sync_revocations(context, revocation);
+    if (synced) return synced;
+    context.warn("the cells were not reached: " + synced.error().what);
+    report.missed = {"the cells"};
+  }
+  report.unconfirmed = await_enforcement(context, "");
+  return report;
 }
 
 }  // namespace
@@ -71,31 +104,37 @@ Result<bool> revoke_everywhere(Context& context, Znodes& znodes, const Revocatio
   }
   ClusterIdentity identity;
   if (shares_revocations) identity = TRY(read_identity(znodes));
-  TRY(revoke_client(znodes, revocation));
+  const bool is_own = is_own_name(znodes, name);
+  // A revoked certificate could no longer list them.
+  const std::string unadopted = identity.empty() ? other_cells(context) : "";
+  const SyncReport report =
+      TRY(is_own ? revoke_own_name(context, revocation, identity.is_global())
+                 : revoke_other_name(context, znodes, revocation, identity.is_global()));
+  if (is_own)
+    context.out().note("This was your own certificate. To get a new one, run topoctl client " +
+                       name + " on a member.");
   std::string missed;
   std::string remedy;
   if (identity.is_global()) {
-    context.forget_deployment();  // A cell that was created meanwhile must not be missed.
-    const auto report = sync_revocations(context, revocation);
-    if (!report) context.warn("the cells were not reached: " + report.error().what);
-    missed = report ? fmt::to_string(fmt::join(report->missed, ", ")) : "the cells";
+    missed = fmt::to_string(fmt::join(report.missed, ", "));
     remedy = kCatchesUp;
   } else if (identity.is_cell()) {
     missed = "the other ensembles of " + identity.deployment;
     remedy = "They catch up within a minute, by topoctl cells sync on a global member.";
   } else {
-    missed = other_cells(context);
+    missed = unadopted;
     remedy = "Repeat this on a member of each, or see topoctl cells adopt --help.";
   }
-  print_revocation(context, name, missed, remedy);
-  return missed.empty();
+  print_revocation(context, name, missed, remedy, report.unconfirmed);
+  return missed.empty() && report.unconfirmed.empty();
 }
 
 Result<int> revoke_in_cells(Context& context, const std::string& name) {
   const SyncReport report = TRY(sync_revocations(context, Revocation{name, wall_ms() / 1'000}));
   if (report.reached == 0)
     return failure(ExitCode::kUnreachable, name + " was not revoked: no ensemble was reached");
-  print_revocation(context, name, fmt::to_string(fmt::join(report.missed, ", ")), kCatchesUp);
+  print_revocation(context, name, fmt::to_string(fmt::join(report.missed, ", ")), kCatchesUp,
+                   report.unconfirmed);
   return report.code;
 }
 

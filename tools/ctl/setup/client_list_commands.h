@@ -15,7 +15,8 @@ void list_clients(Context& context, const join::ClientList& list, const std::str
                   const tls::Authority* authority);
 
 // Revokes the client at `znodes`, to which `context` connects too, and in the cells of a deployment
-// if it `shares_revocations`. Prints the result, and returns whether every ensemble was covered.
+// if it `shares_revocations`. Prints the result, and returns whether all members of every
+// ensemble enforce the revocation.
 [[nodiscard]] Result<bool> revoke_everywhere(Context& context, Znodes& znodes,
                                              const Revocation& revocation, bool shares_revocations);
 // While the global servers are down, the cached registry still leads to the cells. The global

@@ -164,6 +164,14 @@ Result<Json> make_first_tree(Context& context, const InitOptions& options,
         "lost ensemble, add --from-backup; to create a cell, use topoctl invite --new-cell",
         false));
   }
+  if (!options.authority.empty() && !options.deployment.empty()) {
+    context.warn(
+        "admin certificates of this CA, and so root on any machine that has it, become the "
+        "superuser of " +
+        identity.full_name() +
+        ", and its administrators that of every other deployment with this CA. To keep them apart, "
+        "omit --authority");
+  }
   state::State first = state::State::initial();
   first.applied = recovery::founding_zxid(wall_ms());
   first.feature_level = state::kFeatureLevel;

@@ -2,6 +2,7 @@ ctl_sources += files(
   'cell_rotation.cc',
   'client_flags.cc',
   'client_rights.cc',
+  'enforcement.cc',
   'installation.cc',
   'join_client.cc',
   'joining.cc',

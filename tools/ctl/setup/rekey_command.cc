@@ -8,6 +8,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <thread>
 
 #include "server/join/client_list.h"
 #include "tools/ctl/cli/consent.h"
@@ -16,6 +17,7 @@
 #include "tools/ctl/reports/member.h"
 #include "tools/ctl/setup/cell_rotation.h"
 #include "tools/ctl/setup/commands.h"
+#include "tools/ctl/setup/enforcement.h"
 #include "tools/ctl/setup/join_client.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
@@ -28,6 +30,8 @@ namespace {
 constexpr auto kRekeyPatience = std::chrono::hours(1);
 // For the remaining steps, once all members have the new secret.
 constexpr auto kLastStepsPatience = std::chrono::seconds(15);
+// A proxy replaces its connections within a few seconds after its files have changed.
+constexpr auto kReconnectPatience = std::chrono::seconds(15);
 // Each old CA adds a certificate to the chain, and Java refuses a chain of more than eight.
 constexpr size_t kOldAuthoritiesMax = 6;
 
@@ -40,6 +44,7 @@ struct RekeyOptions {
   bool is_dry_run = false;
   bool yes = false;
   bool resumes = false;
+  bool skips_waiting = false;
 };
 
 void declare_rekey(CLI::App& app, RekeyOptions& options) {
@@ -58,6 +63,9 @@ void declare_rekey(CLI::App& app, RekeyOptions& options) {
              "take the new CA from the global ensemble's authority.pem; - reads standard input")
           ->type_name(kFileType)
           ->excludes(member, finish);
+  app.add_flag("--no-wait", options.skips_waiting,
+               "exit after printing the command for the other members")
+      ->excludes(member, finish);
   app.add_flag("-y,--yes", options.yes, "do not ask, even if clients are locked out");
   app.add_flag("--resume", options.resumes, "continue a rekey in the background, if there is one")
       ->excludes(member, finish, authority);
@@ -91,7 +99,31 @@ void warn_of_other_cells(Context& context, const ClusterIdentity& identity) {
 
 // ---- --finish ----------------------------------------------------------------------------------
 
-std::string cost_of_finish(const std::vector<std::string>& clients, int64_t connections) {
+// For example: "vitess at 10.0.0.7 (2 to server 1 of zone1)".
+std::string connected_text(const Retirement& lost) {
+  std::vector<std::string> parts;
+  int64_t unnamed = lost.connections;
+  for (const auto& [client, address, member, count] : lost.connected) {
+    parts.push_back(fmt::format("{} at {} ({} to {})", client, address, count, member));
+    unnamed -= static_cast<int64_t>(count);
+  }
+  if (parts.empty()) return "";
+  if (unnamed > 0) parts.push_back(fmt::format("and {} more", unnamed));
+  return fmt::format(": {}", fmt::join(parts, ", "));
+}
+
+Json retirement_json(const Retirement& lost) {
+  Json json = {{"shutOut", lost.clients}, {"oldCaConnections", lost.connections}};
+  for (const auto& [client, address, member, count] : lost.connected) {
+    json["oldCaClients"].push_back(
+        {{"name", client}, {"address", address}, {"member", member}, {"connections", count}});
+  }
+  return json;
+}
+
+std::string cost_of_finish(const Retirement& lost) {
+  const std::vector<std::string>& clients = lost.clients;
+  const int64_t connections = lost.connections;
   std::vector<std::string> costs;
   if (!clients.empty()) {
     costs.push_back(
@@ -99,8 +131,8 @@ std::string cost_of_finish(const std::vector<std::string>& clients, int64_t conn
                     fmt::join(clients, ", ")));
   }
   if (connections > 0) {
-    costs.push_back(fmt::format("closes {} connection{} with a certificate from an old CA",
-                                connections, connections == 1 ? "" : "s"));
+    costs.push_back(fmt::format("closes {} connection{} with a certificate from an old CA{}",
+                                connections, connections == 1 ? "" : "s", connected_text(lost)));
   }
   return costs.empty() ? "" : fmt::format("--finish {}", fmt::join(costs, "; and it "));
 }
@@ -140,6 +172,9 @@ Result<int> retire_everywhere(Context& context, const RunningServer& server,
   }
   std::vector<std::string> missed;
   if (identity.is_global()) missed = TRY(retire_in_cells(context, ca));
+  if (has_built_in_ca(server.settings())) {
+    static_cast<void>(await_enforcement(context, ""));  // It warns of missing members.
+  }
   say(context,
       missed.empty()
           ? "Certificates from the old CA are no longer accepted."
@@ -162,6 +197,31 @@ Result<int> retire_everywhere(Context& context, const RunningServer& server,
   return kDone;
 }
 
+Result<Retirement> examine_retirement(Context& context, const RunningServer& server,
+                                      const ClusterIdentity& identity, const std::string& ca) {
+  Retirement lost{clients_of_old_cas(TRY(read_clients(server.znodes())), ca)};
+  for (const MemberReport& report : member_reports(context, server))
+    lost.add_connections(report, identity.name);
+  if (identity.is_global()) TRY(add_retirement_in_cells(context, ca, lost));
+  return lost;
+}
+
+// Waits for a moment if nothing but open connections is left, because their clients may be about to
+// reconnect with new files.
+Result<Retirement> await_reconnections(Context& context, const RunningServer& server,
+                                       const ClusterIdentity& identity, const std::string& ca) {
+  const auto deadline = std::chrono::steady_clock::now() + kReconnectPatience;
+  for (bool is_first = true;; is_first = false) {
+    Retirement lost = TRY(examine_retirement(context, server, identity, ca));
+    if (lost.connections == 0 || !lost.clients.empty() ||
+        std::chrono::steady_clock::now() >= deadline)
+      return lost;
+    if (is_first)
+      context.out().note("Waiting for the connections with an old certificate to close.");
+    std::this_thread::sleep_for(5 * kSetupPoll);
+  }
+}
+
 Result<int> retire_old_cas(Context& context, const RunningServer& server, const Installation& place,
                            const RekeyOptions& options) {
   const config::Config& settings = server.settings();
@@ -180,20 +240,20 @@ Result<int> retire_old_cas(Context& context, const RunningServer& server, const 
   std::string too_early;
   if (before.sole_authority != ca && (authority.has_predecessors() || identity.is_cell())) {
     for (const MemberReport& report : member_reports(context, server)) {
-      lost.connections += report.number("tls_old_ca_connections").value_or(0);
       if (report.id && *report.id != settings.server_id.value()) others.push_back(*report.id);
     }
     too_early = TRY(why_finish_is_early(context, identity, ca));
-    if (identity.is_global()) TRY(add_retirement_in_cells(context, ca, lost));
+    const bool waits = too_early.empty() && !options.is_dry_run && !options.yes;
+    lost = TRY((waits ? await_reconnections : examine_retirement)(context, server, identity, ca));
   }
-  std::string cost = cost_of_finish(lost.clients, lost.connections);
+  std::string cost = cost_of_finish(lost);
   if (!too_early.empty()) cost = too_early + (cost.empty() ? "" : "; and " + cost);
   if (options.is_dry_run) {
     say(context, (cost.empty() ? "--finish locks out no known client" : cost) + ".");
     say(context, "Nothing was changed.");
-    return done_with(
-        context,
-        {{"shutOut", lost.clients}, {"oldCaConnections", lost.connections}, {"dryRun", true}});
+    Json json = retirement_json(lost);
+    json["dryRun"] = true;
+    return done_with(context, json);
   }
   // Scripts that were written before deployments existed are only warned.
   TRY(identity.empty() ? accept_or_tell(context, cost, options.yes)
@@ -204,8 +264,7 @@ Result<int> retire_old_cas(Context& context, const RunningServer& server, const 
         "To remove the old CA from their authority.pem, too, run topoctl rekey --finish on " +
         servers_text(others) + (identity.is_global() ? ", and on all members of the cells." : "."));
   }
-  static_cast<void>(
-      done_with(context, {{"shutOut", lost.clients}, {"oldCaConnections", lost.connections}}));
+  static_cast<void>(done_with(context, retirement_json(lost)));
   return code;
 }
 
@@ -238,7 +297,12 @@ Result<std::string> given_authority(const std::string& file, const tls::Authorit
 Result<Rekeying> own_rekey(Context& context, const RunningServer& server,
                            const RekeyOptions& options) {
   const config::Config& settings = server.settings();
-  if (auto kept = Rekeying::in_progress(settings)) return std::move(*kept);
+  if (auto kept = Rekeying::in_progress(settings)) {
+    // The command that writes to a pipe would fail if nothing read it.
+    if (options.authority == "-" && isatty(STDIN_FILENO) == 0)
+      static_cast<void>(read_authority_option("-"));
+    return std::move(*kept);
+  }
   TRY(all_must_run(context, server));
   if (settings.client_tls.authority_file.empty()) {
     if (options.authority.empty()) return Rekeying(settings, new_secret());
@@ -409,8 +473,9 @@ Result<int> run_rekey(Context& context, const RekeyOptions& options) {
   if (members > 1) {
     const auto detached = continue_in_background(place, options.where);
     // The initiator waits, so it can do without.
-    if (!detached && !is_first) return tl::unexpected(detached.error());
+    if (!detached && (!is_first || options.skips_waiting)) return tl::unexpected(detached.error());
     if (is_first) say_line_for_others(context, settings, rekeying);
+    if (options.skips_waiting) return kDone;
   }
   const auto progress =
       TRY(is_first ? await_members(context, place, rekeying)
@@ -450,6 +515,7 @@ Command rekey_command() {
       "that it would lock out, and asks for confirmation on a terminal.\n\n"
       "In a deployment, begin on a global member, and give each cell the new CA with --authority.",
       "topoctl rekey\n"
+      "ssh g1 topoctl rekey --no-wait | ssh g2 topoctl rekey g1\n"
       "ssh g1 cat /etc/topod/authority.pem | topoctl rekey --authority -\n"
       "topoctl rekey --finish --dry-run\n"
       "topoctl rekey --finish",

@@ -4,6 +4,7 @@
 
 #include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/super_znode.h"
+#include "tools/ctl/setup/enforcement.h"
 
 namespace topod::ctl {
 
@@ -145,6 +146,51 @@ Result<SyncReport> sync_revocations(Context& context, const std::optional<Revoca
   }
   report.reached = clusters.size() - report.missed.size();
   report.code = code_of_all(context, clusters, codes);
+  if (!added) return report;
+  const auto confirm = [&](Cluster& one) {
+    return std::ranges::count(report.missed, one.name) > 0
+               ? std::vector<std::string>()
+               : await_enforcement(one.context, one.name);
+  };
+  for (const auto& members : for_each_cluster(clusters, confirm)) {
+    report.unconfirmed.insert(report.unconfirmed.end(), members.begin(), members.end());
+  }
+  return report;
+}
+
+Result<SyncReport> revoke_own_name(Context& context, Revocation revocation, bool has_cells) {
+  Znodes& znodes = *TRY(context.znodes());
+  join::ClientList list = TRY(read_clients(znodes));
+  revocation.now_s = std::max(revocation.now_s, list.clients[revocation.name].made_s);
+  const auto revoke = [&](Context& at,
+                          const std::string& ensemble) -> Result<std::vector<std::string>> {
+    const Enforcement enforcement = TRY(Enforcement::prepare(at, ensemble));
+    // The server may close the connection before it has sent the reply.
+    const auto written = revoke_client(*TRY(at.znodes()), revocation);
+    if (!written && !enforcement.is_own_certificate_revoked())
+      return tl::unexpected(written.error());
+    return enforcement.await(at);
+  };
+  SyncReport report;
+  if (!has_cells) {
+    report.unconfirmed = TRY(revoke(context, ""));
+    return report;
+  }
+  auto clusters = TRY(find_clusters(context));
+  const auto results =
+      for_each_cluster(clusters, [&](Cluster& one) -> Result<std::vector<std::string>> {
+        if (!one.is_unregistered) return revoke(one.context, one.name);
+        return failure(ExitCode::kConflict, "it is not registered");
+      });
+  for (size_t i = 0; i < clusters.size(); ++i) {
+    if (results[i]) {
+      report.unconfirmed.insert(report.unconfirmed.end(), results[i]->begin(), results[i]->end());
+    } else {
+      report.missed.push_back(clusters[i].name);
+      context.warn(clusters[i].name + " was not reached: " + results[i].error().what);
+    }
+  }
+  if (report.missed.size() == clusters.size()) return tl::unexpected(results.front().error());
   return report;
 }
 

@@ -32,12 +32,18 @@ struct Revocation {
 struct SyncReport {
   int code = 0;  // as `code_of_all`
   size_t reached = 0;
-  std::vector<std::string> updated;  // the ensembles that lacked a revocation
-  std::vector<std::string> missed;   // those that failed or are not registered
+  std::vector<std::string> updated;      // the ensembles that lacked a revocation
+  std::vector<std::string> missed;       // those that failed or are not registered
+  std::vector<std::string> unconfirmed;  // members that may still serve a revoked client
 };
 // Warns of each ensemble that it misses. `context` must connect to the global ensemble of a
-// deployment. `added` is spread too, and covers every certificate that any ensemble has issued.
+// deployment. `added` is spread too, and covers every certificate that any ensemble has issued;
+// the function then waits until the members enforce it.
 [[nodiscard]] Result<SyncReport> sync_revocations(Context& context,
                                                   const std::optional<Revocation>& added = {});
+// Revokes the certificate with which `context` connects. Each ensemble then refuses this topoctl,
+// so all are written to at once, and that refusal is the confirmation.
+[[nodiscard]] Result<SyncReport> revoke_own_name(Context& context, Revocation revocation,
+                                                 bool has_cells);
 
 }  // namespace topod::ctl

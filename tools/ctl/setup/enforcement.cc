@@ -1,0 +1,130 @@
+#include "tools/ctl/setup/enforcement.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <future>
+#include <utility>
+
+#include "tools/client/four_letter.h"
+#include "tools/ctl/cli/client_addresses.h"
+#include "tools/ctl/reports/presented.h"
+
+namespace topod::ctl {
+
+namespace {
+
+using WordAnswer = tl::expected<std::string, client::ConnectionError>;
+
+WordAnswer ask_mntr(const client::Options& options) {
+  const auto addresses = client::parse_addresses(options.servers);
+  if (!addresses || addresses->empty()) {
+    return tl::unexpected(client::ConnectionError{.why = "its client address is unknown"});
+  }
+  return client::four_letter_command(addresses->front(), "mntr",
+                                     std::chrono::milliseconds(options.call_timeout_ms),
+                                     options.tls.get());
+}
+
+bool is_refused_as_revoked(const WordAnswer& answer) {
+  return !answer && answer.error().kind == client::ConnectionError::kCertificate &&
+         answer.error().why.find("revoked") != std::string::npos;
+}
+
+Result<void> pass_barrier(const client::Options& options) {
+  const auto session = TRY(client::Client::connect(options));
+  TRY(session->sync("/"));
+  // A check goes through the log, behind the writes that the closed connections had sent. A member
+  // that refuses it, for example with a full disk, has refused those writes too.
+  const auto checked = session->multi({client::check_request("/", kAnyVersion)});
+  if (checked) return {};
+  const Failure why = checked.error();
+  if (why.code == ExitCode::kUnreachable) return tl::unexpected(why);
+  return {};
+}
+
+struct Verdict {
+  std::string why_not;  // empty if the member has confirmed
+  bool is_stopped = false;
+};
+
+Verdict confirm(const client::Options& options) {
+  const WordAnswer mntr = ask_mntr(options);
+  if (is_refused_as_revoked(mntr)) return {};
+  // A connection that the member closes during the answer may be a revoked one of this topoctl.
+  const bool may_be_closed = !mntr && (mntr.error().kind == client::ConnectionError::kUnanswered ||
+                                       mntr.error().kind == client::ConnectionError::kOther);
+  if (!mntr && !may_be_closed) {
+    return {mntr.error().text(), mntr.error().why == std::strerror(ECONNREFUSED)};
+  }
+  if (const auto passed = pass_barrier(options); !passed) {
+    return {is_refused_as_revoked(ask_mntr(options)) ? "" : passed.error().what};
+  }
+  MemberReport report;
+  if (mntr && read_mntr(*mntr, report) && report.mntr.contains("tls_ca") &&
+      !lists_presented(report)) {
+    return {"it runs an older topod, which closes such connections one at a time"};
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<Enforcement> Enforcement::prepare(Context& context, const std::string& ensemble) {
+  Znodes& znodes = *TRY(context.znodes());
+  const std::string& cell = context.options().cell;
+  client::Options options = TRY(cell.empty() ? context.session_options()
+                                             : context.session_options(cell, znodes.addresses()));
+  options.fails_if_all_down = true;
+  const std::string of = ensemble.empty() ? "" : " of " + ensemble;
+  const state::Configuration members = TRY(read_client_addresses(znodes));
+  Enforcement enforcement;
+  if (members.members.size() <= 1) {
+    enforcement.members_.push_back({"the server" + of, options});
+    return enforcement;
+  }
+  for (const state::ConfiguredMember& member : members.members) {
+    const auto& address =
+        options.tls && member.secure_client ? member.secure_client : member.client;
+    options.servers = address ? to_string(*address) : "";
+    enforcement.members_.push_back({fmt::format("server {}{}", member.id.value(), of), options});
+  }
+  return enforcement;
+}
+
+std::vector<std::string> Enforcement::await(const Context& context) const {
+  std::vector<std::future<Verdict>> verdicts;
+  verdicts.reserve(members_.size());
+  for (const Member& member : members_) {
+    verdicts.push_back(std::async(std::launch::async, confirm, member.options));
+  }
+  std::vector<std::string> unconfirmed;
+  for (size_t i = 0; i < members_.size(); ++i) {
+    const Verdict verdict = verdicts[i].get();
+    if (verdict.why_not.empty()) continue;
+    context.warn(fmt::format(
+        "{} has not confirmed the change: {}. {}", members_[i].name, verdict.why_not,
+        verdict.is_stopped ? "It applies the change when it rejoins"
+                           : "It may still serve such connections: see topoctl doctor"));
+    if (!verdict.is_stopped) unconfirmed.push_back(members_[i].name);
+  }
+  return unconfirmed;
+}
+
+bool Enforcement::is_own_certificate_revoked() const {
+  return std::ranges::any_of(
+      members_, [](const Member& one) { return is_refused_as_revoked(ask_mntr(one.options)); });
+}
+
+std::vector<std::string> await_enforcement(Context& context, const std::string& ensemble) {
+  const auto enforcement = Enforcement::prepare(context, ensemble);
+  if (enforcement) return enforcement->await(context);
+  const std::string name = "the servers" + (ensemble.empty() ? "" : " of " + ensemble);
+  context.warn(name + " have not confirmed the change: " + enforcement.error().what);
+  return {name};
+}
+
+}  // namespace topod::ctl
