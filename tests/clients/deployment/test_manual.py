@@ -165,7 +165,7 @@ class Manual(SiteCase):
                       self.run_script('topoctl backup --cells partial', code=7).err)
         self.assertEqual(len(self.run_script('ls partial').out.split()), 2)
         self.assertIn('NOT in zone2', self.run_script(manual('Revoking a client')[0], code=7).out)
-        await_that(lambda: not self.accepting('billing'), 'the others refuse it', poll_s=POLL_S)
+        self.assertEqual(self.accepting('billing'), set())
         self.await_alert('TopodNoLeader', 'prod/zone2')
 
         # Without the timers the gap stays open, and is reported.
@@ -205,8 +205,7 @@ class Manual(SiteCase):
 
     def rotate_the_ca(self):
         new_ca, reissue, finish = manual('Rotating the CA')
-        function, steps = new_ca.split('}\n')
-        on_global, on_zone1, on_zone2 = steps.splitlines()
+        setting, on_global, on_zone1, on_zone2 = new_ca.replace('|\n', '|').splitlines()
 
         def step(script):
             self.run_script(script)
@@ -217,13 +216,13 @@ class Manual(SiteCase):
             return self.run_script(f'ssh {command}', code=code).err
 
         self.assertIn('a CA of its own would split it', stopped('a1 topoctl rekey', code=6))
-        step(f'{function}}}\n{on_global}')
-        step(f'{function}}}\n{on_zone1}')
+        step(f'{setting}\n{on_global}')
+        step(f'{setting}\n{on_zone1}')
         self.await_troubles({('zone2', 'ca.differs')})
         for command in ('client vitess', 'rekey --finish', 'rekey'):
             self.assertIn('zone2 does not have the new CA', stopped(f'g1 topoctl {command}'))
         self.assertIn('on a global member first', stopped('a1 topoctl rekey --finish'))
-        step(f'{function}}}\n{on_zone2}')
+        step(f'{setting}\n{on_zone2}')
         self.assertIn('new CA: alice, prometheus, vitess', stopped('g1 topoctl rekey --finish'))
 
         self.run_script('mkdir old; cp vitess/ca.pem old; cp vitess/vitess.pem old/old.pem')
@@ -231,14 +230,15 @@ class Manual(SiteCase):
         self.issue('vitess', '--ensure')
         self.issue('prometheus', '--ensure')
         self.assertEqual(self.accepting('old'), set(MEMBERS))
-        self.assertIn('with a certificate from an old CA', stopped('g1 topoctl rekey --finish'))
+        self.assertRegex(stopped('g1 topoctl rekey --finish'),
+                         r'from an old CA: .*prometheus at [\d.]+ \(\d+ to server \d of zone2\)')
         self.prometheus.kill()
         self.stop_writers()
         self.start_writers('/after')
         await_that(lambda: 'locks out no known client' in self.run_script(
             'ssh g1 topoctl rekey --finish --dry-run').out, 'old connections close', poll_s=POLL_S)
         step(finish)
-        await_that(lambda: not self.accepting('old'), 'the old CA is refused', poll_s=POLL_S)
+        self.assertEqual(self.accepting('old'), set())
         self.await_troubles(set())
 
 
