@@ -314,10 +314,12 @@ groups:
           runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodduplicateserver
 
       - alert: TopodClientCertificateExpires
-        # The alert resolves a week after the expiry, because the client is then renewed or no longer in
-        # use.
+        # A renewal ends the alert once it is installed, because the certificates in use count too. An
+        # issued certificate stops counting a week after its expiry, when nobody can be using it.
         expr: >
-          max by (ensemble, client) (topod_tls_client_certificate_expiry_seconds) < 30 * 86400 > -7 * 86400
+          min by (ensemble, client) (topod_tls_presented_certificate_expiry_seconds
+            or max by (ensemble, client) (topod_tls_client_certificate_expiry_seconds) > -7 * 86400)
+          < 30 * 86400
         labels: {severity: ticket}
         annotations:
           summary: The certificate of the client {{ $labels.client }} of {{ $labels.ensemble }} expires in {{ $value | humanizeDuration }}.

@@ -433,6 +433,23 @@ tests:
               action: Update its server.N entries to match topoctl member list.
               runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodfilediffers
 
+  - name: a renewal ends the alert when it is installed, not when it is issued
+    interval: 1m
+    input_series:
+      - {series: 'topod_tls_client_certificate_expiry_seconds{ensemble="e",instance="a",client="vitess"}', values: '172800x4 31536000x15'}
+      - {series: 'topod_tls_presented_certificate_expiry_seconds{ensemble="e",instance="a",client="vitess"}', values: '172800x7 31536000x12'}
+      - {series: 'topod_tls_presented_certificate_expiry_seconds{ensemble="e",instance="b",client="vitess"}', values: '172800x14 31536000x5'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: TopodClientCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: ticket, ensemble: e, client: vitess}
+            exp_annotations:
+              summary: The certificate of the client vitess of e expires in 2d 0h 0m 0s.
+              action: Issue a new one with topoctl client NAME and install it, or revoke a client that is no longer used.
+              runbook_url: file:///usr/share/doc/topod/conf/docs/troubleshooting.md#topodclientcertificateexpires
+      - {eval_time: 16m, alertname: TopodClientCertificateExpires, exp_alerts: []}
+
   - name: certificates, and failures of clients
     interval: 1m
     input_series:
