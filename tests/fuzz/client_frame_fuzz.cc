@@ -11,6 +11,7 @@
 #include "proto/entry.pb.h"
 #include "proto/frame.h"
 #include "proto/requests.h"
+#include "server/replica/confinement.h"
 #include "server/state/evaluate.h"
 #include "server/state/read.h"
 #include "tests/fuzz/target.h"
@@ -250,10 +251,18 @@ void World::frame(std::string_view bytes) {
   const auto op = static_cast<OpCode>(header.op);
   CHECK(!name_of(op).empty());
   check_decoder(op, in.rest());
+  // A write that a confined client may send changes nothing outside its prefix.
+  const bool is_allowed = replica::Confinement("/a").allows(op, in.rest());
   if (is_read(op)) {
     read_request(op, in.rest());
   } else if (is_write(op) && op != OpCode::kCloseSession && op != OpCode::kReconfig) {
     write_request(op, in.rest());
+    if (!is_allowed) return;
+    for (const TreeEvent& event : effects_.events) {
+      const std::string_view path = effects_.path_of(event);
+      CHECK(event.type == EventType::kNodeChildrenChanged || path == "/a" ||
+            path.starts_with("/a/"));
+    }
   }
 }
 

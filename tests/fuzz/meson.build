@@ -5,6 +5,7 @@ fuzz_sources = [
   'client_frame_fuzz.cc',
   'configuration_fuzz.cc',
   'connect_fuzz.cc',
+  'etcd_confinement_fuzz.cc',
   'etcd_deletions_fuzz.cc',
   'etcd_export_fuzz.cc',
   'grpc_session_fuzz.cc',

@@ -1,5 +1,6 @@
 replica_tests = files(
   'broadcast_test.cc',
+  'confinement_test.cc',
   'digest_table_test.cc',
   'disk_test.cc',
   'divergence_test.cc',
