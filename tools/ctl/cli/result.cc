@@ -49,7 +49,7 @@ std::string sentence_of(const client::Error& error) {
   switch (error.code) {
     case ErrorCode::kNoNode: return path + "there is no such znode";
     case ErrorCode::kNoAuth:
-      return path + "permission denied by the ACL or a read-only certificate";
+      return path + "permission denied by the ACL, or by a read-only or confined certificate";
     case ErrorCode::kBadVersion:
       return path + "version mismatch: the znode was changed in the meantime";
     case ErrorCode::kNodeExists: return path + "the znode already exists";
