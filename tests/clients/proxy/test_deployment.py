@@ -86,7 +86,7 @@ class ProxyInDeployment(DeploymentCase):
         proxy = self.start_proxy('--root', '/vitess/other')
         await_log(proxy, 'but /vitess/other/cells/zone1/CellInfo does not exist')
         await_that(lambda: proxy.metric('listening', 'zone1') == 0, 'the metric shows the cell')
-        self.top.tool('cell', 'delete', 'zone1', '--yes')
+        self.top.tool('cell', 'delete', 'zone1')
         await_that(lambda: proxy.metric('listening', 'zone1') is None, 'no alert remains')
 
     def test_the_global_ensemble_does_not_answer_at_the_port_of_a_cell(self):

@@ -206,7 +206,10 @@ void Probe::members_listed(const GrpcClient::Response& response) {
     }
   }
   if (view.identity.is_global()) view.registry = parse_registry(list.registry());
-  if (view.registry.empty()) return report(true);
+  if (view.registry.empty()) {
+    view.records.emplace();
+    return report(true);
+  }
   etcd::RangeRequest records;
   records.set_key(join_path(dialer_.root, "cells/"));
   records.set_range_end(join_path(dialer_.root, "cells0"));

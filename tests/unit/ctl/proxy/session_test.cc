@@ -479,6 +479,23 @@ TEST_F(ProxySessionCase, ALockThatWasBrokenDuringTheMoveIsNotCreatedAgain) {
   EXPECT_FALSE(rig.driver.has(1, "/locks/only"));
 }
 
+// Vitess's zk2 deletes the directory of a lock after the lock. An empty one would fail TryLock.
+TEST_F(ProxySessionCase, TheLostDeleteOfALockDirectoryIsSentAgain) {
+  const std::string removal = encode(PathVersionRequest{"/directory"});
+  rig.call(OpCode::kCreate, create_body("/locks/only", CreateMode::kEphemeral));
+  rig.call(OpCode::kCreate, create_body("/directory", CreateMode::kPersistent));
+  rig.session.from_client(request_frame(7, OpCode::kDelete, removal));
+  while (!rig.session.output().to_server.ends_with(removal)) {
+    ASSERT_TRUE(rig.deliver_request() || rig.deliver_reply());
+  }
+  rig.session.output().to_server.clear();
+  rig.cut();
+  rig.settle();
+  const std::vector<Reply> replies = rig.take_replies();
+  ASSERT_EQ(replies.size(), 1);
+  EXPECT_EQ(replies[0].error, ErrorCode::kOk);
+}
+
 TEST_F(ProxySessionCase, AnUnansweredMultiWithALockCloses) {
   lose_reply(OpCode::kMulti, encode(MultiHeader{static_cast<int32_t>(OpCode::kCreate)}) +
                                  create_body("/locks/only", CreateMode::kEphemeral) +

@@ -13,7 +13,7 @@ enum class RequestKind {
   kWrite,            // fails with ConnectionLoss
   kCreateEphemeral,  // is settled by looking for its znode
   kDelete,           // becomes one of the others, once the znode's owner is known
-  kDeleteEphemeral,  // is settled by looking for its znode
+  kDeleteExisting,   // is settled by looking for its znode
   kUnsettleable,     // closes the client's connection
   kPinning,          // does so even after its reply, because its effect cannot be restored
 };

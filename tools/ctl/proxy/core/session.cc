@@ -300,7 +300,7 @@ bool Session::prepare(Request& next) {
   if (!sent_.empty() && !joins_batch) return false;
   if (next.is_in_doubt && next.kind == RequestKind::kCreateEphemeral) {
     settle_create(next);
-  } else if (next.is_in_doubt && next.kind == RequestKind::kDeleteEphemeral) {
+  } else if (next.is_in_doubt && next.kind == RequestKind::kDeleteExisting) {
     settle_delete(next);
   } else if (next.kind == RequestKind::kDelete) {
     find_owner(next);
@@ -343,14 +343,17 @@ void Session::find_owner(Request& removal) {
   const auto asked = decoded<PathVersionRequest>(removal.body);
   ask_stat(asked.path.value_or(""),
            [this, &removal, version = asked.version](ErrorCode error, const Stat& stat) {
-             const bool is_ours = error == ErrorCode::kOk && stat.ephemeral_owner == id_ &&
-                                  (version == kAnyVersion || version == stat.version);
-             removal.kind = is_ours ? RequestKind::kDeleteEphemeral : RequestKind::kWrite;
+             const bool exists = error == ErrorCode::kOk;
+             removal.kind = exists ? RequestKind::kDeleteExisting : RequestKind::kWrite;
              if (error == ErrorCode::kNoAuth) removal.kind = RequestKind::kUnsettleable;
              removal.zxid = stat.czxid;
+             removal.is_own = exists && stat.ephemeral_owner == id_ &&
+                              (version == kAnyVersion || version == stat.version);
            });
 }
 
+// A znode that is gone may have been deleted by another client, which is unlikely only if it was an
+// ephemeral of this session.
 void Session::settle_delete(Request& removal) {
   ask_stat(decoded<PathVersionRequest>(removal.body).path.value_or(""),
            [this, &removal](ErrorCode error, const Stat& stat) {
@@ -358,7 +361,8 @@ void Session::settle_delete(Request& removal) {
                return close("the outcome of a delete request cannot be determined");
              }
              const bool is_there = error == ErrorCode::kOk && stat.czxid == removal.zxid;
-             settled(is_there ? Event::kWriteResent : Event::kWriteApplied);
+             const Event if_gone = removal.is_own ? Event::kWriteApplied : Event::kWriteUnknown;
+             settled(is_there ? Event::kWriteResent : if_gone);
            });
 }
 

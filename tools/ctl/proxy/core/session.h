@@ -83,6 +83,7 @@ class Session {
     bool is_in_doubt = false;  // a write that was sent on a connection that broke
     // Of a create, the last zxid before it was sent. Of a delete, the czxid of its znode.
     int64_t zxid = 0;
+    bool is_own = false;  // it deletes an ephemeral znode of this session
     [[nodiscard]] OpCode op() const { return static_cast<OpCode>(header.op); }
   };
 
