@@ -51,6 +51,13 @@ features = {
     'joining.test_joining.Joining.test_a_lost_server_is_replaced_and_another_one_leaves'],
   'a deployment of nine servers' : ['deployment.test_manual.Manual'],
   'sessions behind the proxy' : ['proxy.test_sessions', 'proxy.test_guards'],
+  'a lock behind the proxy has one holder' : [
+    'proxy.test_parity.Parity.test_the_clients_are_cut_off_with_the_member',
+    'proxy.test_certificates'],
+  'monitoring of the proxy' : ['monitoring.test_proxy'],
+  'rights of every kind of certificate' : ['joining.test_access_table',
+    'monitoring.test_access.WithoutLogin'],
+  'certificates confined to a prefix' : ['joining.test_confinement', 'joining.test_prefixes'],
   'mutual TLS and identities' : ['tls.test_clients.Kazoo', 'identity.test_certificates.Enforced'],
   'zoo.cfg' : [
     'deploy.test_configurations.Samples.test_every_ensemble_is_accepted_on_each_of_its_machines'],
