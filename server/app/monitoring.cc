@@ -95,11 +95,15 @@ Result<> Monitoring::serve_metrics(Credentials& credentials) {
 
 Result<> Monitoring::serve_status(Credentials& credentials) {
   if (config_.status_port < 0) return {};
-  http::Service service{.handler =
-                            [this](const auto& request) {
-                              return status_.answer(request.path, request.query,
-                                                    reader_of(request));
-                            },
+  const auto answer = [this](const http::Request& request) {
+    // Only this path needs no event loop, and the revocations are in the data that is being loaded.
+    if (request.path == "/record" && request.certificate != nullptr && !request.has_token &&
+        gate_.is_starting()) {
+      return http::Answer{.status = 503, .body = "starting: certificates cannot be checked yet\n"};
+    }
+    return status_.answer(request.path, request.query, reader_of(request));
+  };
+  http::Service service{.handler = answer,
                         .threads = kStatusThreads,
                         .needs_tls = config_.status_needs_tls,
                         .needs_certificate = config_.status_needs_certificate,

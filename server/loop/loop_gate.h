@@ -36,6 +36,10 @@ class LoopGate {
   void open() { set(State::kOpen); }
   // The loop stops; waiting callers are told at once.
   void close() { set(State::kClosed); }
+  [[nodiscard]] bool is_starting() {
+    const std::lock_guard lock(mutex_);
+    return state_ == State::kStarting;
+  }
 
   // `question` is called on the loop, unless the deadline has passed by then.
   template <class Question>

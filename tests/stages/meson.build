@@ -58,6 +58,8 @@ features = {
   'rights of every kind of certificate' : ['joining.test_access_table',
     'monitoring.test_access.WithoutLogin'],
   'certificates confined to a prefix' : ['joining.test_confinement', 'joining.test_prefixes'],
+  'revocations and renewals' : ['joining.test_connected',
+    'deployment.test_renewals.Renewing.test_a_restriction_holds_wherever_it_was_issued_and_is_renewed'],
   'mutual TLS and identities' : ['tls.test_clients.Kazoo', 'identity.test_certificates.Enforced'],
   'zoo.cfg' : [
     'deploy.test_configurations.Samples.test_every_ensemble_is_accepted_on_each_of_its_machines'],
