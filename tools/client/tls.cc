@@ -1,5 +1,7 @@
 #include "tools/client/tls.h"
 
+#include <openssl/ssl.h>
+
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -154,6 +156,16 @@ std::string Tls::refresh() {
   keys_->loaded = std::move(*loaded);
   if (is_renewed) ++keys_->renewals;
   return {};
+}
+
+std::shared_ptr<const Tls> Tls::frozen() const {
+  std::shared_ptr<Tls> copy(new Tls(files_));
+  const std::scoped_lock lock(keys_->mutex);
+  SSL_CTX_up_ref(keys_->loaded.context.get());
+  copy->keys_->loaded.context.reset(keys_->loaded.context.get());
+  copy->keys_->loaded.expires_s = keys_->loaded.expires_s;
+  copy->keys_->renewals = keys_->renewals;
+  return copy;
 }
 
 uint64_t Tls::renewals() const {

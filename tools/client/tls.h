@@ -38,6 +38,8 @@ class Tls {
   // Reads the files again, for a certificate that has been renewed. What cannot be read now, or
   // only once as a pipe, stays as it was. Returns why the files cannot be used; empty if they can.
   std::string refresh();
+  // Returns a copy that keeps the current certificates, whatever `refresh` finds later.
+  [[nodiscard]] std::shared_ptr<const Tls> frozen() const;
   // Counts the times that `refresh` has found another certificate of ours.
   [[nodiscard]] uint64_t renewals() const;
   // When our certificate or the last trusted CA expires, in seconds since 1970.

@@ -89,6 +89,15 @@ class ProxyInDeployment(DeploymentCase):
         self.top.tool('cell', 'delete', 'zone1')
         await_that(lambda: proxy.metric('listening', 'zone1') is None, 'no alert remains')
 
+    def test_a_root_outside_the_prefix_of_the_certificate_is_reported(self):
+        self.top.init('--deployment', 'prod')
+        self.proxied_cell('zone1')
+        keys = self.files(self.top, 'billing', '--prefix', '/billing')
+        with Proxy(self.top.address, '--tls-ca', keys / 'ca.pem',
+                   '--tls-cert', keys / 'billing.pem') as proxy, WireClient(proxy) as client:
+            client.create('/billing')
+            await_log(proxy, 'check --root and the prefix of the certificate')
+
     def test_the_global_ensemble_does_not_answer_at_the_port_of_a_cell(self):
         self.top.init('--deployment', 'prod')
         _, front = self.proxied_cell('zone1')
@@ -154,8 +163,10 @@ class ProxyInDeployment(DeploymentCase):
         WireClient(proxy).close()
         shutil.copy(revoked, self.keys / 'vitess.pem')
         await_log(proxy, 'it has been revoked')
-        self.assertEqual(proxy.metric('searching'), 1)
+        await_log(proxy, 'the new certificate is refused; trying the previous one')
+        WireClient(proxy).close()
         client.ping()
+        self.assertEqual(proxy.metric('sessions_resumed_total'), 0)
 
     def test_cells_that_share_an_ensemble_follow_its_new_id(self):
         self.top.init('--deployment', 'prod')

@@ -87,8 +87,8 @@ TlsEnd::Ending TlsEnd::ending() const {
   if (has_failed()) return failed();
   if (!session_.is_established()) {
     return {
-        "TLS handshake failed: the server closed the connection, so this seems to be a plain-text "
-        "port"};
+        "TLS handshake failed: the server closed the connection, so it is at its connection limit, "
+        "or this is a plain-text port"};
   }
   if (!has_answered_) {
     // Under TLS 1.3 it looks at our certificate when we are through, and what it says of that may

@@ -286,8 +286,8 @@ constexpr Cause kCauses[] = {
      "the unit is enabled, but its proxy is not running, or is of a version that doctor cannot ask",
      "run `systemctl status topod-proxy` and `journalctl -u topod-proxy -n 50`"},
     {"proxy.unserved", kProblem, "the proxy has no usable member of {cell}: {why}",
-     "run `topoctl doctor` on a member of that ensemble. If it is healthy, check the network from "
-     "this machine, and the proxy's certificate"},
+     "if the proxy's certificate is refused, replace its files. Otherwise run `topoctl doctor` on "
+     "a member of that ensemble, and if that is healthy, check the network from this machine"},
     {"proxy.unserved/port", kProblem, "the proxy does not serve {cell} at {address}: {why}",
      "free that port, or choose another one with `topoctl cell update --proxy-port` or with the "
      "proxy's --listen"},

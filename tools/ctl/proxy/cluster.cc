@@ -24,6 +24,8 @@ constexpr auto kNoQuorum = 1500ms;
 constexpr auto kEnsembleGone = 10s;
 // A member that has refused a connection counts as refusing for this long.
 constexpr auto kRefusalMemory = 2s;
+// A refused certificate is tried again, because a cell may get a new CA later than the proxy.
+constexpr auto kCertificateTrialInterval = 30s;
 
 // One slow answer must not delay the next search for long.
 Clock::duration patience_with(const Probe& probe) {
@@ -43,6 +45,7 @@ Cluster::Cluster(Dialer& dialer, Route route, ClusterMetrics& metrics, Handlers 
       handlers_(std::move(handlers)),
       timer_(dialer.io),
       grace_(dialer.io),
+      next_trial_(dialer.io),
       resolver_(dialer.io) {}
 
 void Cluster::set_active(bool is_active) {
@@ -109,7 +112,7 @@ void Cluster::try_endpoints(const client::Address& address) {
       objection.empty() ? answered(endpoint, has_quorum, view) : failed(endpoint, objection);
     };
     probes_[endpoint] = std::make_unique<Probe>(
-        dialer_, Target{address.host, endpoint},
+        dialer_, Target{address.host, endpoint}, certificate(),
         Probe::Handlers{[this, endpoint] { return handshake_time(endpoint); }, answer,
                         [this, endpoint](const std::string& why) { failed(endpoint, why); }});
   }
@@ -136,7 +139,7 @@ void Cluster::answered(const tcp::endpoint& endpoint, bool has_quorum,
                        const std::optional<View>& view) {
   const Probe& probe = *probes_.at(endpoint);
   // The next probe shows whether the members accept the new certificate.
-  if (probe.has_old_certificate()) return failed(endpoint, "");
+  if (probe.certificate().number != certificate().number) return failed(endpoint, "");
   if (is_current(endpoint)) heard_ = Clock::now();
   if (const auto kept = kept_.find(endpoint); kept != kept_.end() && has_quorum) {
     const bool is_used = kept->second.member.use_count() > 1;
@@ -189,6 +192,11 @@ void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& v
   // Members can swap their addresses, and the certificate must have the probe's name.
   member_->target = probe.target();
   member_->contact = probe.contact();
+  const Certificate& shown = probe.certificate();
+  const bool is_newly_accepted = !accepted_ || accepted_->number != shown.number;
+  if (shown.tls && is_newly_accepted && shown.number == shown.tls->renewals()) {
+    accepted_ = {shown.tls->frozen(), shown.number};
+  }
   // An impaired member still keeps sessions and leases alive, so it serves until a better one
   // answers.
   if (known_impairment(probe) != etcd::ProxyHeartbeat::NONE || refuses(endpoint)) {
@@ -248,6 +256,7 @@ void Cluster::failed(const tcp::endpoint& endpoint, const std::string& why) {
   if (!why.empty() && (!is_healthy_ || is_current(endpoint))) {
     complain(probes_.at(endpoint)->target().text(), why);
   }
+  if (probes_.at(endpoint)->is_refused()) fall_back(*probes_.at(endpoint), why);
   probes_.erase(endpoint);
   if (successor_ == endpoint) {
     successor_.reset();
@@ -259,6 +268,20 @@ void Cluster::failed(const tcp::endpoint& endpoint, const std::string& why) {
   if (is_healthy_) search();
 }
 
+// If the earlier certificate is refused too, the search tries both in turn.
+void Cluster::fall_back(const Probe& refused, const std::string& why) {
+  if (is_healthy_ || !accepted_) return;
+  refused_.reset();
+  if (refused.certificate().number == accepted_->number) return;
+  refused_ = refused.certificate().number;
+  why_refused_ = why;
+  if (complaints_.insert("fallback").second) {
+    system::log_warn("proxy", "the new certificate is refused; trying the previous one",
+                     {{"cell", route_.cell}});
+  }
+  next_trial_.start(kCertificateTrialInterval, [this] { refused_.reset(); });
+}
+
 // ---- members that refuse connections -----------------------------------------------------------
 
 void Cluster::certificate_refused(const Choice& member, const std::string& why) {
@@ -268,7 +291,7 @@ void Cluster::certificate_refused(const Choice& member, const std::string& why) 
 void Cluster::connection_refused(const Choice& member, const std::string& why) {
   if (!is_healthy_ || &member != member_.get()) return;
   if (!refuses(member.target.endpoint)) {
-    complain(member.target.text(), "the member refuses new connections; its log says why: " + why);
+    complain(member.target.text(), "the member refuses new connections (" + why + "); see its log");
   }
   std::erase_if(refusals_, [this](const auto& refusal) { return !refuses(refusal.first); });
   refusals_[member.target.endpoint] = Clock::now();

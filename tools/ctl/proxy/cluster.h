@@ -59,9 +59,19 @@ class Cluster {
   [[nodiscard]] std::shared_ptr<const Choice> member() const {
     return is_healthy_ ? member_ : nullptr;
   }
-  // Returns whether `member` has accepted the current contents of the certificate files.
+  // Returns the certificate for new connections. That is the one in the files, unless the members
+  // refuse it and have accepted an earlier one.
+  [[nodiscard]] Certificate certificate() const {
+    return why_files_refused().empty() ? dialer_.certificate() : *accepted_;
+  }
+  // Returns whether `member` has accepted `certificate`.
   [[nodiscard]] bool accepts_certificate() const {
-    return is_healthy_ && !probes_.at(member_->target.endpoint)->has_old_certificate();
+    return is_healthy_ &&
+           probes_.at(member_->target.endpoint)->certificate().number == certificate().number;
+  }
+  // Returns why the certificate in the files is not in use; empty if it is.
+  [[nodiscard]] std::string why_files_refused() const {
+    return refused_ == dialer_.certificate().number ? why_refused_ : "";
   }
   // The member has said for longer than an election takes that it has no quorum.
   [[nodiscard]] bool lacks_quorum() const { return lacks_quorum_; }
@@ -98,6 +108,7 @@ class Cluster {
   void replace_member(const Target& target, const std::optional<View>& view);
   void follow(const View& view);
   void failed(const tcp::endpoint& endpoint, const std::string& why);
+  void fall_back(const Probe& refused, const std::string& why);
   void keep(std::shared_ptr<Choice> member);
   void leave_kept(const tcp::endpoint& endpoint);
   [[nodiscard]] bool refuses(const tcp::endpoint& endpoint) const;
@@ -121,6 +132,11 @@ class Cluster {
   std::optional<tcp::endpoint> successor_;
   std::map<tcp::endpoint, Kept> kept_;
   std::map<tcp::endpoint, Clock::time_point> refusals_;  // the last one of each member
+
+  std::optional<Certificate> accepted_;  // the last one that a member has accepted
+  std::optional<uint64_t> refused_;      // the number of a later one that a member has refused
+  std::string why_refused_;
+  Timer next_trial_;  // of the refused certificate
 
   // The member in use and the kept ones have a probe. During a search, all others have one too.
   std::map<tcp::endpoint, std::unique_ptr<Probe>> probes_;

@@ -212,7 +212,9 @@ void Connection::dial() {
       parts_.dialer.io, choice->target.endpoint,
       Stream::Handlers{.connected =
                            [this] {
-                             certificate_ = parts_.dialer.secure(*member_, choice_->target);
+                             const Certificate shown = parts_.cluster.certificate();
+                             certificate_ = shown.number;
+                             shown.secure(*member_, choice_->target);
                              member_connected();
                            },
                        .received = [this](std::string_view bytes) { from_member(bytes); },

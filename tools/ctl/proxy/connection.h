@@ -44,9 +44,9 @@ class Connection {
   // Replaces the connection to the member after this delay, for the sake of a new certificate.
   // Requests that are in flight get their replies first.
   void renew_after(Clock::duration delay);
-  // Returns whether the connection to the member was opened with an earlier certificate.
+  // Returns whether the connection to the member has another certificate than new ones get.
   [[nodiscard]] bool has_old_certificate() const {
-    return member_ && certificate_ && *certificate_ != parts_.dialer.certificate();
+    return member_ && certificate_ && *certificate_ != parts_.cluster.certificate().number;
   }
   // Returns whether any member has answered this client.
   [[nodiscard]] bool has_been_served() const { return has_been_served_; }
@@ -83,7 +83,7 @@ class Connection {
   std::unique_ptr<Stream> client_;  // null once the connection is closed
   std::unique_ptr<Stream> member_;
   std::shared_ptr<const Choice> choice_;    // the member of `member_`
-  std::optional<uint64_t> certificate_;     // of the dialer, at the handshake of `member_`
+  std::optional<uint64_t> certificate_;     // the number of the one that `member_` has shown
   std::weak_ptr<const Choice> refused_by_;  // is not dialled again at once
   Timer deadline_;
   Timer retry_;

@@ -51,24 +51,20 @@ void Timer::start(Clock::duration after, std::function<void()> function) {
 
 void Dialer::reload() {
   if (!tls_) return;
-  const uint64_t before = certificate();
+  const uint64_t before = tls_->renewals();
   const std::string error = tls_->refresh();
-  if (certificate() != before) {
-    system::log_info("proxy", "the certificate has changed; replacing the connections to members");
+  if (tls_->renewals() != before) {
+    system::log_info("proxy", "the certificate has changed; it is used once a member accepts it");
   }
   if (std::exchange(reload_error_, error) == error || error.empty()) return;
   system::log_warn("proxy", "keeping the old certificates; fix the file before the next start",
                    {{"why", error}});
 }
 
-uint64_t Dialer::secure(Stream& stream, const Target& target) {
-  if (tls_) stream.start_tls(*tls_, target.host);
-  return certificate();
-}
-
-Probe::Probe(Dialer& dialer, Target target, Handlers handlers)
+Probe::Probe(Dialer& dialer, Target target, Certificate certificate, Handlers handlers)
     : dialer_(dialer),
       target_(std::move(target)),
+      certificate_(std::move(certificate)),
       handlers_(std::move(handlers)),
       timer_(dialer.io),
       deadline_(dialer.io),
@@ -76,7 +72,7 @@ Probe::Probe(Dialer& dialer, Target target, Handlers handlers)
               {.connected =
                    [this] {
                      timer_.start(handlers_.connected() - Clock::now(), [this] {
-                       certificate_ = dialer_.secure(stream_, target_);
+                       certificate_.secure(stream_, target_);
                        check_health();
                      });
                    },

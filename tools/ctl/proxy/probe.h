@@ -45,6 +45,17 @@ class Timer {
   std::shared_ptr<std::function<void()>> function_;
 };
 
+// One of the certificates that the proxy has had since its start.
+struct Certificate {
+  std::shared_ptr<const client::Tls> tls;  // null: plain text
+  uint64_t number = 0;                     // increases with each renewal
+
+  // Starts TLS on a stream that has connected to this target.
+  void secure(Stream& stream, const Target& target) const {
+    if (tls) stream.start_tls(*tls, target.host);
+  }
+};
+
 // The settings and certificates that all connections to members share.
 class Dialer {
  public:
@@ -54,11 +65,8 @@ class Dialer {
 
   // Reads the certificate files again, and warns if they are unusable.
   void reload();
-  // Starts TLS, if it is used, with the current contents of the certificate files. Returns the
-  // value of `certificate` for them.
-  [[nodiscard]] uint64_t secure(Stream& stream, const Target& target);
-  // Returns a number that changes with the proxy's certificate.
-  [[nodiscard]] uint64_t certificate() const { return tls_ ? tls_->renewals() : 0; }
+  // Returns the current contents of the certificate files.
+  [[nodiscard]] Certificate certificate() const { return {tls_, tls_ ? tls_->renewals() : 0}; }
   // Returns why the certificate files are unusable; empty if they are usable.
   [[nodiscard]] const std::string& reload_error() const { return reload_error_; }
   [[nodiscard]] bool uses_tls() const { return tls_ != nullptr; }
@@ -83,7 +91,7 @@ class Probe {
     std::function<void(const std::string& why)> failed;
   };
 
-  Probe(Dialer& dialer, Target target, Handlers handlers);
+  Probe(Dialer& dialer, Target target, Certificate certificate, Handlers handlers);
 
   [[nodiscard]] const Target& target() const { return target_; }
   // The duration of the last health check. It is zero after a heartbeat, which needs no request.
@@ -92,8 +100,9 @@ class Probe {
   [[nodiscard]] std::optional<Impairment> impairment() const { return impairment_; }
   // Returns the time up to which a leader knows of the session activity at this member.
   [[nodiscard]] Clock::time_point contact() const { return contact_; }
-  // Returns whether the proxy's certificate has changed since this connection's handshake.
-  [[nodiscard]] bool has_old_certificate() const { return certificate_ != dialer_.certificate(); }
+  [[nodiscard]] const Certificate& certificate() const { return certificate_; }
+  // Returns whether the probe has failed because one side does not accept the other's certificate.
+  [[nodiscard]] bool is_refused() const { return stream_.is_refused(); }
   // Reads the view again, once the last reading has this age and the member has a quorum.
   void refresh_view(Clock::duration age);
 
@@ -117,6 +126,7 @@ class Probe {
 
   Dialer& dialer_;
   const Target target_;
+  const Certificate certificate_;
   const Handlers handlers_;
   Timer timer_;
   Timer deadline_;
@@ -131,7 +141,6 @@ class Probe {
   bool has_quorum_ = false;            // by the last health check or heartbeat
   std::optional<Impairment> impairment_;
   Clock::time_point contact_;
-  uint64_t certificate_ = 0;
   bool offers_heartbeats_ = true;
   Clock::time_point asked_;
   Clock::time_point healthy_ = Clock::now();  // when the member last had a quorum

@@ -52,6 +52,7 @@ class Proxy {
   std::vector<CellStatus> lost_;  // the registered cells that cannot be served
   std::string cached_;
   int64_t expiry_warning_due_s_ = 0;
+  bool has_warned_of_root_ = false;
   Timer timer_{shared_.io};
   Worker cache_writer_{"cache-writer"};
 };
@@ -178,7 +179,15 @@ void Proxy::serve_cells(const std::vector<Route>& routes, std::vector<CellStatus
 
 // A port whose record is gone stays open, because running clients may still use it.
 void Proxy::follow(const View& view) {
-  if (!view.records) return;
+  if (!view.records) {
+    if (!std::exchange(has_warned_of_root_, true)) {
+      system::log_warn("proxy",
+                       "the cells' records cannot be read, so no new cell is served; if cells are "
+                       "needed, check --root and the prefix of the certificate",
+                       {{"root", shared_.options.root}});
+    }
+    return;
+  }
   std::vector<CellStatus> lost;
   for (const auto& [cell, registered] : view.registry) {
     if (cell == state::kGlobalName || view.records->contains(cell)) continue;
@@ -247,6 +256,7 @@ Status Proxy::status() const {
   for (const auto& [number, port] : ports_) {
     const Cluster& cluster = port->cluster();
     if (!port->is_open()) continue;
+    if (status.certificate_error.empty()) status.certificate_error = cluster.why_files_refused();
     CellStatus cell{.cell = cluster.route().cell,
                     .address = to_string(port->address()),
                     .connections = port->connections()};

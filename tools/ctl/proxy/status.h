@@ -39,7 +39,7 @@ struct Status {
   std::string servers;  // as --servers has them, each with its port
   // When the certificate or the last trusted CA expires, in seconds since 1970; 0 without TLS.
   int64_t certificate_expires_s = 0;
-  std::string certificate_error = {};  // why the files cannot be read again
+  std::string certificate_error = {};  // why the certificate files are not in use
   std::vector<CellStatus> cells = {};
   bool operator==(const Status&) const = default;
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/config/login_keys.h"
 #include "server/join/invitations.h"
 #include "server/state/rewind_mark.h"
 #include "server/tls/authority.h"
@@ -218,7 +219,7 @@ Result<void> check_ports_for_prefix(const Context& context, const RunningServer&
                    "certificate: " +
                        open + " on all members");
   }
-  if (!settings.http_token_file.empty()) return {};
+  if (!settings.http_token_file.empty() || !config::required_schemes(settings).empty()) return {};
   const bool is_https_open =
       settings.metrics_tls.peer_certificate != config::PeerCertificate::kNeeded;
   const bool is_status_open = !settings.status_needs_tls || !settings.status_needs_certificate;

@@ -513,7 +513,7 @@ TEST_F(ProxySessionCase, APersistentWatchClosesAtTheNextMove) {
 TEST_F(ProxySessionCase, AnExpiredSessionCloses) {
   rig.driver.advance(2 * kProxyTimeoutMs);
   rig.settle();
-  EXPECT_EQ(reason(), "the session has expired");
+  EXPECT_TRUE(reason().starts_with("the session has expired")) << reason();
 }
 
 TEST_F(ProxySessionCase, ARemovedWatchIsNotRestored) {

@@ -174,7 +174,9 @@ void Session::connect_answered(std::string_view frame) {
   response.read(in);
   if (!in.ok()) return close("the member sent a malformed connect response");
   if (is_open_) {
-    if (response.session != id_) return close("the session has expired");
+    if (response.session != id_) {
+      return close("the session has expired, or a new certificate lacks the rights to resume it");
+    }
     // The client would rely on its session for too long.
     if (response.timeout_ms < timeout_ms_) return close("the new member has a shorter timeout");
     return restore();
