@@ -20,6 +20,14 @@
 
 namespace topod::client {
 
+// What the files contained when they were last usable.
+struct LoadedTls {
+  tls::ContextPtr context;
+  std::string ca_hash;
+  std::string own_hash;
+  int64_t expires_s = 0;
+};
+
 namespace {
 
 using Text = tl::expected<std::string, std::string>;
@@ -63,18 +71,10 @@ Text read_own(TlsFiles& files) {
                   : tl::unexpected(files.certificate + " has no private key, and " + key.error());
 }
 
-// What the files contained when they were last usable.
-struct Loaded {
-  tls::ContextPtr context;
-  std::string ca_hash;
-  std::string own_hash;
-  int64_t expires_s = 0;
-};
-
 std::string hash_of(const Text& bytes) { return tls::hmac_sha256("", bytes.value_or("")); }
 
-tl::expected<Loaded, std::string> loaded_from(const TlsFiles& files, const Text& ca,
-                                              const Text& bytes) {
+tl::expected<LoadedTls, std::string> loaded_from(const TlsFiles& files, const Text& ca,
+                                                 const Text& bytes) {
   if (!ca) return tl::unexpected(ca.error());
   const auto trusted = tls::parse_trust_store(*ca, {});
   if (!trusted) return tl::unexpected(files.ca + " " + trusted.error());
@@ -93,7 +93,7 @@ tl::expected<Loaded, std::string> loaded_from(const TlsFiles& files, const Text&
   }
   auto context = tls::make_context(options);
   if (!context) return tl::unexpected(std::move(context.error()));
-  return Loaded{
+  return LoadedTls{
       std::move(*context), hash_of(ca), hash_of(bytes),
       own.key ? tls::expiry_of(own, &*trusted, {}).certificate_s : tls::end_of_trust(*trusted)};
 }
@@ -107,7 +107,7 @@ bool can_be_read_again(const std::string& path) {
 
 struct Tls::Keys {
   mutable std::mutex mutex;
-  Loaded loaded;
+  LoadedTls loaded;
   uint64_t renewals = 0;
   bool has_files = true;
 };

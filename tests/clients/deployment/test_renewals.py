@@ -51,6 +51,25 @@ class Renewing(DeploymentCase):
         self.top.tool('cells', 'sync')
         self.assertEqual(self.renewed_access(self.zone2, 'reader'), 'read-only')
 
+    def test_a_cell_without_the_global_ensemble_keeps_a_prefix(self):
+        self.files(self.top, 'billing', '--prefix', '/billing')
+        self.top.tool('cells', 'sync')
+        self.top.kill()
+        out = ('--out', self.folder)
+        for access in ('--read-only', '--read-write'):
+            self.assertIn('is confined to /billing',
+                          self.zone1.tool('client', 'billing', access, *out, code=6).err)
+        self.files(self.zone1, 'billing', '--read-write', '--prefix', '/billing')
+        self.assertIn('If unknown was confined to a prefix',
+                      self.zone1.tool('client', 'unknown', '--read-only', *out).err)
+
+    def test_a_lifted_prefix_is_lifted_in_the_cells(self):
+        self.files(self.top, 'billing', '--prefix', '/billing')
+        self.top.tool('client', 'billing', '--revoke')
+        self.files(self.top, 'billing', '--read-write')
+        self.top.tool('cells', 'sync')
+        self.assertEqual(self.renewed_access(self.zone1, 'billing'), 'read-write')
+
     def test_a_sync_tells_a_cell_the_global_addresses(self):
         self.zone1.tool('put', '/zookeeper/clients', '')
         self.assertIn('cells sync',

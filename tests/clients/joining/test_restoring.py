@@ -142,6 +142,14 @@ class Restoring(MachinesCase):
             shutil.rmtree(self.old)
             shutil.rmtree(self.backup)
 
+    def test_a_revoked_file_does_not_vouch_for_write_access(self):
+        self.back_up()
+        self.lose()
+        self.restore()
+        self.first.tool('client', 'app', '--revoke')
+        self.assertIn('may have forgotten a restriction',
+                      self.first.tool('client', 'app', '--out', self.app, code=6).err)
+
     def test_a_renewal_keeps_a_prefix_that_the_backup_lacks(self):
         self.back_up()
         out = ('--out', self.files(self.first, 'billing', '--prefix', '/billing', '--read-only'))

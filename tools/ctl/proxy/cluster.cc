@@ -24,6 +24,8 @@ constexpr auto kNoQuorum = 1500ms;
 constexpr auto kEnsembleGone = 10s;
 // A member that has refused a connection counts as refusing for this long.
 constexpr auto kRefusalMemory = 2s;
+// A search that ends this soon with the same member is not logged. A busy link causes many.
+constexpr auto kLateUnreported = 2s;
 // A refused certificate is tried again, because a cell may get a new CA later than the proxy.
 constexpr auto kCertificateTrialInterval = 30s;
 
@@ -69,6 +71,7 @@ void Cluster::search() {
 }
 
 void Cluster::try_all() {
+  if (Clock::now() - search_began_ > kLateUnreported) report_lateness();
   probe_all();
   timer_.start(2 * retry_pause(search_began_), [this] { try_all(); });
 }
@@ -186,6 +189,12 @@ void Cluster::compare(const tcp::endpoint& endpoint, const std::optional<View>& 
 }
 
 void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& view) {
+  if (!is_current(endpoint)) {
+    report_lateness();
+  } else if (!is_healthy_ && objections_.contains(member_->target.text())) {
+    system::log_info("proxy", "the member serves again",
+                     {{"cell", route_.cell}, {"address", member_->target.text()}});
+  }
   stop_searching();
   const Probe& probe = *probes_.at(endpoint);
   if (!is_current(endpoint)) replace_member(probe.target(), view);
@@ -208,7 +217,7 @@ void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& v
   }
   healthy_ = heard_ = Clock::now();
   timer_.start(patience_with(probe), [this] {
-    complain(member_->target.text(), "the member has not confirmed its quorum in time");
+    is_late_ = true;
     search();
   });
   if (view && !view->cluster_id.empty()) follow(*view);
@@ -322,6 +331,14 @@ void Cluster::leave_kept(const tcp::endpoint& endpoint) {
 
 // ---- the log -----------------------------------------------------------------------------------
 
+void Cluster::report_lateness() {
+  if (!std::exchange(is_late_, false)) return;
+  const std::string address = member_->target.text();
+  if (!objections_.contains(address)) {
+    complain(address, "the member has not confirmed its quorum in time");
+  }
+}
+
 void Cluster::complain(const std::string& address, const std::string& why) {
   objections_[address] = why;
   if (!complaints_.insert(address + why).second) return;
@@ -333,6 +350,7 @@ void Cluster::stop_searching() {
   timer_.cancel();
   grace_.cancel();
   successor_.reset();
+  is_late_ = false;
   complaints_.clear();
   objections_.clear();
 }

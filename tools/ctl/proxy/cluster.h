@@ -112,6 +112,7 @@ class Cluster {
   void keep(std::shared_ptr<Choice> member);
   void leave_kept(const tcp::endpoint& endpoint);
   [[nodiscard]] bool refuses(const tcp::endpoint& endpoint) const;
+  void report_lateness();
   void complain(const std::string& address, const std::string& why);
   void stop_searching();
 
@@ -124,6 +125,7 @@ class Cluster {
   bool is_active_ = false;
   bool is_healthy_ = false;
   bool lacks_quorum_ = false;
+  bool is_late_ = false;  // silence has started the search, and the log does not say so yet
   std::shared_ptr<Choice> member_;  // the last one chosen
   Clock::time_point healthy_;       // when that member last had a quorum
   Clock::time_point heard_;         // when it last answered or closed the connection

@@ -360,7 +360,7 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
         {{"name", options.name}, {"ca", files.ca}, {"certificate", files.own}, {"changed", false}});
   }
   TRY(must_fit_deployment(context, server, authority, list, options, rights.access));
-  TRY(records.must_be_certain());
+  TRY(records.must_be_certain(context));
   if (!rights.prefix.empty()) TRY(check_ports_for_prefix(context, server));
   auto target = TRY(client_target(context, server, place));
   target.root = vitess_root(context, options);

@@ -18,7 +18,9 @@ const char* client_state(const join::ListedClient& client, int64_t until_s) {
   if (until_s > now_s) return until_s - join::kClientWarningS <= now_s ? "expiring" : "valid";
   if (!client.digest.empty()) return "password only";
   if (until_s != 0) return "expired";
-  return client.authority.empty() ? "revoked" : "locked out";
+  if (!client.authority.empty()) return "locked out";
+  const bool is_copy = !client.rights.prefix.empty() && client.made_s > client.revoked_s;
+  return is_copy ? "listed in global" : "revoked";
 }
 
 constexpr const char* kCatchesUp =

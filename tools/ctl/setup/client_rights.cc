@@ -67,14 +67,15 @@ Result<void> must_keep_prefix(const RightsRequest& request, const join::ListedCl
   if (prefix.empty() || prefix == request.prefix) return {};
   const bool is_explicit = !request.prefix.empty() || request.access == tls::Access::kReadWrite ||
                            request.access == tls::Access::kAdmin;
-  if (is_explicit && !before.has_credentials()) return {};
+  const bool is_revoked = !before.has_credentials() && before.made_s <= before.revoked_s;
+  if (is_explicit && is_revoked) return {};
   const std::string revoke = "first run topoctl client " + request.name + " --revoke";
   std::string remedy = "to change the prefix, " + revoke;
   if (request.has_password) {
     remedy = "a password cannot be confined: use another name";
   } else if (request.prefix.empty()) {
     remedy = fmt::format("every renewal needs --prefix {}. To lift the prefix, {}add --read-write",
-                         prefix, before.has_credentials() ? revoke + ", and then " : "");
+                         prefix, is_revoked ? "" : revoke + ", and then ");
   }
   return failure(ExitCode::kConflict,
                  fmt::format("{} is confined to {}; {}", request.name, prefix, remedy));
@@ -121,7 +122,8 @@ Result<ClientRecords> ClientRecords::read(const Context& context, const RunningS
     join::ListedClient& replaced = records.replaced_.emplace();
     replaced.rights = tls::rights_of(*keys->certificate);
     replaced.made_s = tls::issued_s(*keys->certificate);
-    if (replaced.made_s > records.revoked_s()) replaced.until_s = INT64_MAX;
+    replaced.revoked_s = records.revoked_s();
+    if (replaced.made_s > replaced.revoked_s) replaced.until_s = INT64_MAX;
   }
   records.request_ = std::move(request);
   return records;
@@ -156,10 +158,26 @@ Result<tls::Rights> ClientRecords::rights() const {
   return wanted;
 }
 
-Result<void> ClientRecords::must_be_certain() const {
-  if (request_.access) return {};
+Result<void> ClientRecords::must_be_certain(const Context& context) const {
+  // A revoked file may have had a successor with fewer rights.
+  const bool has_file =
+      replaced_ && (replaced_->has_credentials() || replaced_->rights != tls::Rights{});
+  const Record& deciding = records_.back();
+  if (why_no_global_.empty() && (has_file || deciding.client.restore == deciding.restore))
+    return {};
+  if (request_.access) {
+    if (!has_file && request_.prefix.empty() && !request_.has_password) {
+      context.warn(fmt::format(
+          "the client list may be incomplete. If {0} was confined to a prefix, the new certificate "
+          "is not: then run topoctl client {0} --revoke, and repeat this with --prefix",
+          request_.name));
+    }
+    return {};
+  }
   const char* options =
-      request_.has_password ? "--read-write" : "--read-write, --read-only or another access option";
+      request_.has_password
+          ? "--read-write"
+          : "--read-write, --read-only or another access option, and --prefix if it had one";
   if (!why_no_global_.empty()) {
     return failure(ExitCode::kUnreachable,
                    fmt::format("nothing was issued, because only the global ensemble knows whether "
@@ -167,8 +185,6 @@ Result<void> ClientRecords::must_be_certain() const {
                                "member, or add {}",
                                request_.name, why_no_global_, options));
   }
-  const Record& deciding = records_.back();
-  if (replaced_ || deciding.client.restore == deciding.restore) return {};
   return failure(ExitCode::kConflict,
                  fmt::format("nothing was issued, because {0} was restored, and may have forgotten "
                              "a restriction of {1}: add {2}, or name the directory of the current "

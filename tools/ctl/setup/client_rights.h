@@ -35,8 +35,9 @@ class ClientRecords {
   // Fails if the request would lift a restriction implicitly, or if earlier credentials with other
   // rights would stay valid.
   [[nodiscard]] Result<tls::Rights> rights() const;
-  // Fails if the lists may lack a restriction, unless an option states the access.
-  [[nodiscard]] Result<void> must_be_certain() const;
+  // Fails if the lists may lack a restriction, unless an option states the access. It then warns
+  // that a prefix may be lost.
+  [[nodiscard]] Result<void> must_be_certain(const Context& context) const;
   // The time of the latest revocation; 0 means that there was none.
   [[nodiscard]] int64_t revoked_s() const;
   // Whether a revocation covers the latest certificate.

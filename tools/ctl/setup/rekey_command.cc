@@ -107,7 +107,7 @@ std::string connected_text(const Retirement& lost) {
     parts.push_back(fmt::format("{} at {} ({} to {})", client, address, count, member));
     unnamed -= static_cast<int64_t>(count);
   }
-  if (parts.empty()) return "";
+  if (parts.empty()) return ", which members before 0.3.0 cannot name";
   if (unnamed > 0) parts.push_back(fmt::format("and {} more", unnamed));
   return fmt::format(": {}", fmt::join(parts, ", "));
 }

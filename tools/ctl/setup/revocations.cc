@@ -15,21 +15,40 @@ struct Exchanged {
   bool is_updated = false;
 };
 
-// Gives one ensemble the known revocations, and the global addresses if `known` has any. It is not
-// written to if it has them all.
-Result<Exchanged> exchange_revocations(Context& context, const join::ClientList& known) {
+// A cell must know the prefixes, because it also renews certificates while the global ensemble is
+// down. The copies have no credentials.
+void copy_prefixes(const join::ClientList& global, join::ClientList& cell) {
+  for (const auto& [name, theirs] : global.clients) {
+    const bool is_confined = !theirs.rights.prefix.empty();
+    if (!is_confined && !cell.clients.contains(name)) continue;
+    join::ListedClient& own = cell.clients[name];
+    if (own.has_credentials() || own.made_s >= theirs.made_s) continue;
+    if (is_confined) {
+      own.made_s = theirs.made_s;
+      own.rights = theirs.rights;
+    } else if (!own.rights.prefix.empty()) {
+      own.made_s = 0;
+      own.rights = {};
+    }
+  }
+}
+
+// Gives one ensemble the known revocations, the global addresses if `known` has any, and the
+// prefixes in `global`. It is not written to if it has them all.
+Result<Exchanged> exchange_revocations(Context& context, const join::ClientList& known,
+                                       const join::ClientList& global = {}) {
   Znodes& znodes = *TRY(context.znodes());
   Exchanged result{TRY(read_clients(znodes))};
   const int64_t before = result.list.revocation_sum();
-  result.list.merge_revocations(known);
+  const std::string text_before = result.list.text();
+  const auto update = [&](join::ClientList& list) {
+    list.merge_revocations(known);
+    copy_prefixes(global, list);
+    if (!known.global_servers.empty()) list.global_servers = known.global_servers;
+  };
+  update(result.list);
   result.is_updated = result.list.revocation_sum() != before;
-  const std::string& servers = known.global_servers;
-  if (result.is_updated || (!servers.empty() && servers != result.list.global_servers)) {
-    TRY(change_clients(znodes, [&](join::ClientList& list) {
-      list.merge_revocations(known);
-      if (!servers.empty()) list.global_servers = servers;
-    }));
-  }
+  if (result.list.text() != text_before) TRY(change_clients(znodes, update));
   return result;
 }
 
@@ -115,7 +134,8 @@ Result<SyncReport> sync_revocations(Context& context, const std::optional<Revoca
   }
   auto results = for_each_cluster(clusters, [&](Cluster& one) -> Result<Exchanged> {
     if (one.is_unregistered) return Exchanged();
-    return &one == &clusters.front() ? global : exchange_revocations(one.context, known);
+    if (&one == &clusters.front()) return global;
+    return exchange_revocations(one.context, known, global ? global->list : join::ClientList());
   });
   for (const auto& result : results) {
     if (!result) continue;

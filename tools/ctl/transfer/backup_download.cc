@@ -96,10 +96,11 @@ Result<Zxid> fetch_backup(Context& context, const GatewayServer& server, const B
   };
   TRY(call_gateway(server, "maintenance/snapshot", Json::object(), take));
   if (bytes > 0) return zxid;
-  return failure(ExitCode::kFailed,
-                 server.address.text() +
-                     " sent no backup: it may be an older topod, not serve etcd's API, or " +
-                     "need TLS. On a member itself, use `topoctl backup` without --servers");
+  return failure(
+      ExitCode::kFailed,
+      server.address.text() +
+          " sent no backup: it may be a proxy or an older topod, not serve etcd's API, or " +
+          "need TLS. On a member itself, use `topoctl backup` without --servers");
 }
 
 }  // namespace
