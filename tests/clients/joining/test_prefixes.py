@@ -64,11 +64,16 @@ class Prefixes(MachinesCase):
         self.assertIn('would stay valid', self.issue(*PREFIX, code=6).err)
 
     def test_ports_that_need_no_certificate_are_named(self):
-        metrics, plain = free_ports(2)
+        metrics, open_metrics, plain = free_ports(3)
         other = self.machine()
         other.join(self.line)
         self.server.restart_with(f'metricsProvider.httpPort={metrics}')
-        self.assertIn(f'HTTP port {metrics} needs no certificate', self.issue(*PREFIX).err)
+        self.assertNotIn('HTTP port', self.issue(*PREFIX).err, 'it shows no paths without a login')
+        lone = self.machine()
+        lone.init()
+        lone.restart_with(f'metricsProvider.httpPort={open_metrics}')
+        self.assertIn(f'HTTP port {open_metrics} needs no certificate',
+                      lone.tool('client', 'billing', '--out', self.folder / 'lone', *PREFIX).err)
         other.restart_with(f'clientPort={plain}')
         self.assertIn('has a plain-text port',
                       other.tool('client', 'billing', '--out', self.folder, *PREFIX, code=6).err)

@@ -24,8 +24,6 @@ constexpr auto kNoQuorum = 1500ms;
 constexpr auto kEnsembleGone = 10s;
 // A member that has refused a connection counts as refusing for this long.
 constexpr auto kRefusalMemory = 2s;
-// A search that ends this soon with the same member is not logged. A busy link causes many.
-constexpr auto kLateUnreported = 2s;
 // A refused certificate is tried again, because a cell may get a new CA later than the proxy.
 constexpr auto kCertificateTrialInterval = 30s;
 
@@ -71,7 +69,7 @@ void Cluster::search() {
 }
 
 void Cluster::try_all() {
-  if (Clock::now() - search_began_ > kLateUnreported) report_lateness();
+  if (Clock::now() - search_began_ > kBriefSearch) report_lateness();
   probe_all();
   timer_.start(2 * retry_pause(search_began_), [this] { try_all(); });
 }

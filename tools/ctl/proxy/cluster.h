@@ -21,6 +21,9 @@
 
 namespace topod::ctl::proxy {
 
+// A failover, a new certificate and a busy link all cause shorter searches, which are no problem.
+inline constexpr auto kBriefSearch = 2s;
+
 // A member that has been chosen. Each connection to that member holds a reference.
 struct Choice {
   Target target;
@@ -75,6 +78,8 @@ class Cluster {
   }
   // The member has said for longer than an election takes that it has no quorum.
   [[nodiscard]] bool lacks_quorum() const { return lacks_quorum_; }
+  // Returns the address of the member that was chosen last; empty if there is none.
+  [[nodiscard]] std::string last_member() const { return member_ ? member_->target.text() : ""; }
   // Returns when the search for a member began, if there is one.
   [[nodiscard]] std::optional<Clock::time_point> searching_since() const {
     return is_active_ && !is_healthy_ ? std::optional(search_began_) : std::nullopt;

@@ -260,8 +260,10 @@ Status Proxy::status() const {
     CellStatus cell{.cell = cluster.route().cell,
                     .address = to_string(port->address()),
                     .connections = port->connections()};
-    if (const auto member = cluster.member()) cell.member = member->target.text();
-    if (const auto since = cluster.searching_since()) {
+    const auto since = cluster.searching_since();
+    if (!since || Clock::now() - *since < kBriefSearch) {
+      cell.member = cluster.last_member();
+    } else {
       cell.problem = Problem::kNoMember;
       cell.since_s = wall_seconds() - (Clock::now() - *since) / 1s;
       for (const auto& [address, why] : cluster.objections()) {
