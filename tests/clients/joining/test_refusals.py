@@ -6,7 +6,7 @@ import socket
 import ssl
 import threading
 
-from harness.awaiting import await_log
+from harness.awaiting import await_log, await_that
 from harness.server import LOOPBACK, free_port
 from local_certificates import Authority
 from topoctl.tool import run_tool
@@ -21,6 +21,17 @@ class Refusals(MachinesCase):
         said = newcomer.join(line, *more, code=code, **named).err
         self.assertEqual([path for path in newcomer.folder.rglob('*') if path.is_file()], [])
         return said.removeprefix('topoctl: ').strip()
+
+    def test_the_unused_second_port_avoids_the_client_port(self):
+        def pair():
+            with socket.socket() as probe:
+                port = free_port()
+                return probe.connect_ex((LOOPBACK, port + 1000)) != 0 and (port, port + 1000)
+        machine = self.machine()
+        peer_port, client_port = await_that(pair, 'both ports are free')
+        machine.place = (*machine.place[:2], '--client-port', client_port, '--peer-port', peer_port)
+        machine.init()
+        self.assertIn(f':{peer_port}:{client_port + 1};', machine.config.read_text())
 
     def test_each_message_names_the_next_step(self):
         first = self.machine()

@@ -16,6 +16,14 @@ namespace topod::ctl {
 
 namespace {
 
+// ZooKeeper's lines have a second port, a thousand higher. Nobody listens there, but a line in
+// which it equals the client port is invalid.
+std::string place_beside(const std::string& host, uint16_t peer_port, int client_port) {
+  int second = peer_port + (peer_port < 64'000 ? 1'000 : -1'000);
+  if (second == client_port) ++second;
+  return fmt::format("{}:{}", to_string(HostPort{host, peer_port}), second);
+}
+
 // Keys that are of one machine; a newcomer has its own, or none.
 constexpr std::array<std::string_view, 19> kOfOneMachine = {"dataDir",
                                                             "dataLogDir",
@@ -85,8 +93,9 @@ std::string own_lines(const NewServer& server, uint32_t number, std::string_view
                                   ? std::to_string(server.client_port)
                                   : to_string(HostPort{server.client_address, server.client_port});
   std::string lines =
-      fmt::format("server.{}={}{};{}{}\n", number, peer_place(server.address, server.peer_port),
-                  role, has_only_tls ? ";" : "", clients);
+      fmt::format("server.{}={}{};{}{}\n", number,
+                  place_beside(server.address, server.peer_port, server.client_port), role,
+                  has_only_tls ? ";" : "", clients);
   if (!server.cell.empty()) lines += fmt::format("cell.{}={}\n", number, server.cell);
   return lines;
 }
@@ -118,10 +127,8 @@ std::string setting(std::string_view key, std::string_view value) {
   return line + '\n';
 }
 
-// ZooKeeper's lines have a second port, a thousand higher. Nobody listens there.
 std::string peer_place(const std::string& host, uint16_t peer_port) {
-  const int second = peer_port + (peer_port < 64'000 ? 1'000 : -1'000);
-  return fmt::format("{}:{}", to_string(HostPort{host, peer_port}), second);
+  return place_beside(host, peer_port, 0);
 }
 
 std::string first_settings(const Installation& place, const NewServer& server, bool takes_passwords,
