@@ -62,6 +62,7 @@ class Prefixes(MachinesCase):
         self.issue('--read-write')
         self.assertEqual(self.listed(), ('read-write', ''))
         self.assertIn('would stay valid', self.issue(*PREFIX, code=6).err)
+        self.server.tool('client', 'billing', '--revoke', *PREFIX, code=2)
 
     def test_ports_that_need_no_certificate_are_named(self):
         metrics, open_metrics, plain = free_ports(3)

@@ -99,7 +99,7 @@ void declare_client(CLI::App& app, ClientOptions& options) {
                      "confine the client to this top-level name; repeat it at every renewal")
           ->type_name("/NAME")
           ->check([](const std::string& text) { return tls::trouble_with_prefix(text); })
-          ->excludes(password, revoke);
+          ->excludes(password);
   for (CLI::Option* option : {days, out, password, context, revoke, ensure, prefix})
     option->needs(name);
   std::vector<CLI::Option*> others = {revoke};
@@ -434,6 +434,9 @@ Result<int> run_client(Context& context, const ClientOptions& options) {
   if (options.adds_context) context.allow_missing_config();
   if (options.revokes && options.adds_context) {
     return failure(ExitCode::kUsage, "--revoke excludes --save-context: remove one of them");
+  }
+  if (options.revokes && !options.prefix.empty()) {
+    return failure(ExitCode::kUsage, "--revoke excludes --prefix: remove one of them");
   }
   if (is_for_other_servers(context, options)) return run_client_remotely(context, options);
   const auto place = TRY(installation_meant(context, options.where));
