@@ -156,12 +156,12 @@ class OneMember(ProxyCase):
                 self.assertLess(peak, 40 * 1024, 'KiB, for 200 MB of replies')
 
     def test_a_client_that_gives_up_on_a_silent_member_is_counted(self):
+        start = len(self.proxy.log_text())
         self.used().pause()
-        await_that(lambda: self.proxy.metric('searching'), 'the proxy notices the silence')
+        await_log(self.proxy, lambda text: 'not confirmed its quorum in time' in text[start:])
         self.client.close()
         await_log(self.proxy, 'the client gave up while it waited for a member')
         self.assertEqual(self.proxy.metric('sessions_disconnected_total'), 1)
-        await_log(self.proxy, 'the member has not confirmed its quorum in time')
         self.used().resume()
         await_log(self.proxy, 'the member serves again')
 

@@ -80,9 +80,11 @@ class Cluster {
   [[nodiscard]] bool lacks_quorum() const { return lacks_quorum_; }
   // Returns the address of the member that was chosen last; empty if there is none.
   [[nodiscard]] std::string last_member() const { return member_ ? member_->target.text() : ""; }
-  // Returns when the search for a member began, if there is one.
-  [[nodiscard]] std::optional<Clock::time_point> searching_since() const {
-    return is_active_ && !is_healthy_ ? std::optional(search_began_) : std::nullopt;
+  // Returns when the search for a member began, if that search is no longer brief.
+  [[nodiscard]] std::optional<Clock::time_point> unserved_since() const {
+    const bool is_unserved =
+        is_active_ && !is_healthy_ && Clock::now() - search_began_ >= kBriefSearch;
+    return is_unserved ? std::optional(search_began_) : std::nullopt;
   }
   // Returns, by address, the latest reason for which each member cannot be used in this search.
   [[nodiscard]] const std::map<std::string, std::string>& objections() const { return objections_; }

@@ -141,7 +141,7 @@ bool Connection::is_four_letter_command() const {
 void Connection::client_ended() {
   has_client_ended_ = true;
   if (!session_ && !is_four_letter_command()) return close();
-  if (session_ && (!is_established_ || !parts_.cluster.member())) {
+  if (session_ && (!is_established_ || parts_.cluster.unserved_since())) {
     return close(session_id() == 0 ? "" : "the client gave up while it waited for a member");
   }
   flush();

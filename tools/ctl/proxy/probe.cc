@@ -170,7 +170,10 @@ void Probe::refresh_view(Clock::duration age) {
   if (is_idle && has_quorum_ && Clock::now() >= view_due_) read_view();
 }
 
-void Probe::take_health() { has_quorum_&& Clock::now() >= view_due_ ? read_view() : report(true); }
+void Probe::take_health() {
+  if (has_quorum_ && Clock::now() >= view_due_) return read_view();
+  report(true);
+}
 
 void Probe::read_view() {
   view_read_ = Clock::now();

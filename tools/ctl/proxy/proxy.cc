@@ -260,8 +260,8 @@ Status Proxy::status() const {
     CellStatus cell{.cell = cluster.route().cell,
                     .address = to_string(port->address()),
                     .connections = port->connections()};
-    const auto since = cluster.searching_since();
-    if (!since || Clock::now() - *since < kBriefSearch) {
+    const auto since = cluster.unserved_since();
+    if (!since) {
       cell.member = cluster.last_member();
     } else {
       cell.problem = Problem::kNoMember;
