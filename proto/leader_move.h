@@ -5,7 +5,6 @@
 // receives it answers it at once, and writes no log entry.
 #pragma once
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -14,6 +13,8 @@
 #include "proto/ids.h"
 #include "proto/jute.h"
 #include "proto/records.h"
+
+#include "proto/base/text.h"
 
 namespace topod {
 
@@ -31,8 +32,7 @@ struct LeaderMoveRequest {
     text.remove_prefix(kPrefix.size());
     if (text == kQuery || text == kAny) return LeaderMoveRequest{.is_query = text == kQuery};
     uint32_t id = 0;
-    const auto [end, error] = std::from_chars(text.begin(), text.end(), id);
-    if (error != std::errc() || end != text.end()) return std::nullopt;
+    if (!parse_integer(text, id)) return std::nullopt;
     return LeaderMoveRequest{.successor = ServerId(id)};
   }
 

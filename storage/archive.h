@@ -18,8 +18,8 @@
 #include "proto/base/error.h"
 #include "storage/archive_format.h"
 #include "storage/data_dir.h"
-#include "storage/history_reader.h"
 #include "storage/store.h"
+#include "storage/wal/history_reader.h"
 
 namespace topod::storage {
 

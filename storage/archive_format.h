@@ -26,8 +26,8 @@
 #include "storage/atomic_file.h"
 #include "storage/file.h"
 #include "storage/loader.h"
-#include "storage/log_format.h"
 #include "storage/snapshot_stream.h"
+#include "storage/wal/log_format.h"
 
 namespace topod::storage {
 

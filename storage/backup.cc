@@ -22,9 +22,9 @@
 #include "storage/file.h"
 #include "storage/lmdb.h"
 #include "storage/loader.h"
-#include "storage/log.h"
 #include "storage/row_writer.h"
 #include "storage/store.h"
+#include "storage/wal/log.h"
 
 namespace topod::storage {
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
@@ -12,10 +11,12 @@
 
 #include "storage/atomic_file.h"
 #include "storage/foreign_data.h"
-#include "storage/log_segment.h"
 #include "storage/lost_identity.h"
 #include "storage/store.h"
 #include "storage/tree_schema.h"
+#include "storage/wal/log_segment.h"
+
+#include "proto/base/text.h"
 
 namespace topod::storage {
 
@@ -30,8 +31,7 @@ std::optional<uint64_t> generation_of(std::string_view name) {
   uint64_t generation = 0;
   if (!name.starts_with(kTreePrefix)) return std::nullopt;
   const std::string_view digits = name.substr(kTreePrefix.size());
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), generation);
-  if (error != std::errc() || end != digits.end()) return std::nullopt;
+  if (!parse_integer(digits, generation)) return std::nullopt;
   return generation;
 }
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "storage/data_dir.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_segment.h"
 
 namespace topod::storage {
 

@@ -1,7 +1,6 @@
 #include "storage/identity.h"
 
 #include <cerrno>
-#include <charconv>
 #include <cstdio>
 #include <span>
 
@@ -10,6 +9,8 @@
 #include "proto/base/codecs.h"
 #include "storage/atomic_file.h"
 #include "storage/data_dir.h"
+
+#include "proto/base/text.h"
 
 namespace topod::storage {
 
@@ -39,16 +40,10 @@ std::optional<std::string_view> take_line(std::string_view& text, std::string_vi
   return line.substr(name.size() + 1);
 }
 
-template <class Number>
-bool parse_number(std::string_view text, int base, Number& number) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  return error == std::errc() && end == text.data() + text.size() && !text.empty();
-}
-
 bool parse_instance(std::string_view text, std::array<uint8_t, 16>& instance) {
   if (text.size() != 2 * instance.size()) return false;
   for (size_t index = 0; index < instance.size(); ++index) {
-    if (!parse_number(text.substr(2 * index, 2), 16, instance[index])) return false;
+    if (!parse_integer(text.substr(2 * index, 2), instance[index], 16)) return false;
   }
   return true;
 }
@@ -76,7 +71,7 @@ Result<DirectoryIdentity> decode_identity(std::string_view text, const std::stri
   std::string_view rest = hashed.substr(kFirstLine.size() + 1);
   uint32_t version = 0;
   const auto version_text = take_line(rest, "format_version");
-  if (!version_text || !parse_number(*version_text, 10, version)) return broken("no version");
+  if (!version_text || !parse_integer(*version_text, version)) return broken("no version");
   if (version > kDirectoryFormatVersion) {
     return failure(Error::kNewerVersion, path + ": the directory has format " +
                                              std::to_string(version) +
@@ -89,8 +84,8 @@ Result<DirectoryIdentity> decode_identity(std::string_view text, const std::stri
   const auto ensemble_text = take_line(rest, "ensemble_id");
   const auto server_text = take_line(rest, "server_id");
   const auto instance_text = take_line(rest, "instance");
-  if (!ensemble_text || !parse_number(*ensemble_text, 16, ensemble)) return broken("no ensemble");
-  if (!server_text || !parse_number(*server_text, 10, server)) return broken("no server");
+  if (!ensemble_text || !parse_integer(*ensemble_text, ensemble, 16)) return broken("no ensemble");
+  if (!server_text || !parse_integer(*server_text, server)) return broken("no server");
   if (!instance_text || !parse_instance(*instance_text, identity.instance)) {
     return broken("no instance");
   }

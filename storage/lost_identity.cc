@@ -6,7 +6,7 @@
 #include "proto/entry.pb.h"
 #include "storage/data_dir.h"
 #include "storage/loader.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_segment.h"
 
 namespace topod::storage {
 

@@ -1,16 +1,16 @@
 # The log: storage/file is the only part that talks to the operating system about it.
 storage_sources = files(
   'file.cc',
-  'history_reader.cc',
-  'log.cc',
-  'log_contents.cc',
-  'log_format.cc',
-  'log_reader.cc',
-  'log_recovery.cc',
-  'log_repair.cc',
-  'log_segment.cc',
-  'log_tail.cc',
-  'log_thread.cc',
+  'wal/history_reader.cc',
+  'wal/log.cc',
+  'wal/log_contents.cc',
+  'wal/log_format.cc',
+  'wal/log_reader.cc',
+  'wal/log_recovery.cc',
+  'wal/log_repair.cc',
+  'wal/log_segment.cc',
+  'wal/log_tail.cc',
+  'wal/log_thread.cc',
 )
 
 # The tree at rest: LMDB.

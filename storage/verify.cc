@@ -8,8 +8,8 @@
 #include "storage/archive.h"
 #include "storage/data_dir.h"
 #include "storage/loader.h"
-#include "storage/log_format.h"
-#include "storage/log_recovery.h"
+#include "storage/wal/log_format.h"
+#include "storage/wal/log_recovery.h"
 
 namespace topod::storage {
 

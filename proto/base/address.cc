@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "proto/base/text.h"
 
@@ -75,8 +74,7 @@ std::string to_string(const HostPort& address) {
 
 std::optional<uint16_t> parse_port(std::string_view text) {
   uint16_t port = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  if (!parse_integer(text, port)) return std::nullopt;
   return port;
 }
 

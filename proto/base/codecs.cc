@@ -4,7 +4,8 @@
 #include <cstdint>
 
 #include <algorithm>
-#include <charconv>
+
+#include "proto/base/text.h"
 
 namespace topod {
 
@@ -32,8 +33,7 @@ std::optional<std::string> from_hex(std::string_view text) {
   std::string bytes;
   for (size_t i = 0; i < text.size(); i += 2) {
     unsigned value = 0;
-    const auto [end, error] = std::from_chars(&text[i], &text[i] + 2, value, 16);
-    if (error != std::errc() || end != &text[i] + 2) return std::nullopt;
+    if (!parse_integer(text.substr(i, 2), value, 16)) return std::nullopt;
     bytes += static_cast<char>(value);
   }
   return bytes;

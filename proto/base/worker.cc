@@ -2,9 +2,17 @@
 
 #include <sys/prctl.h>
 
+#include <ctime>
+
 namespace topod {
 
 void name_this_thread(const char* name) { prctl(PR_SET_NAME, name); }
+
+int64_t thread_cpu_us() {
+  timespec time{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return int64_t{time.tv_sec} * 1'000'000 + time.tv_nsec / 1'000;
+}
 
 Worker::Worker(const char* name, size_t threads) {
   while (threads_.size() < threads) {

@@ -19,6 +19,8 @@ namespace topod {
 
 // Sets the name that `top -H` and debuggers show. Linux keeps the first 15 bytes.
 void name_this_thread(const char* name);
+// Returns the CPU time of the calling thread. This is a system call.
+[[nodiscard]] int64_t thread_cpu_us();
 
 class Worker {
  public:

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "proto/base/text.h"
 #include "proto/jute.h"
@@ -118,8 +117,7 @@ std::string past_text(std::string_view argument, const AdminSource& source) {
   argument = trimmed(argument.substr(0, argument.find('\n')));
   if (argument.empty()) return source.past(-kPastMs);
   int64_t since_ms = 0;
-  const auto [end, error] = std::from_chars(argument.begin(), argument.end(), since_ms);
-  if (error == std::errc() && end == argument.end()) return source.past(since_ms);
+  if (parse_integer(argument, since_ms)) return source.past(since_ms);
   return "past takes a time in milliseconds, since 1970 or before now: past -900000\n";
 }
 

@@ -22,7 +22,7 @@
 #include "server/replica/connection.h"
 #include "server/state/configuration.h"
 #include "server/state/cursor.h"
-#include "server/state/watches.h"
+#include "server/state/read/watches.h"
 #include "server/system/disk.h"
 
 namespace topod::admin {

@@ -302,7 +302,7 @@ void Server::serve_monitoring() {
                                              }});
   administration_->set_locks(meters_->locks());
   administration_->set_recorder(*recorder_);
-  slow_turns_.emplace(*replica_, system::thread_cpu_us);
+  slow_turns_.emplace(*replica_, thread_cpu_us);
   monitoring_.serve_metrics_on(listener_->etcd());
   monitoring_.serve({*administration_, *loop_, *tree_, *meters_, *recorder_});
 }
@@ -397,7 +397,7 @@ void Server::schedule_tick() {
     loop_->tick();
     links_.tick(*replica_);
     const bool commits = replica_->serving() && !replica_->zab().outage_since_ms();
-    recorder_->tick(clock_.now(), commits, system::thread_cpu_us(), period_ms);
+    recorder_->tick(clock_.now(), commits, thread_cpu_us(), period_ms);
     ensemble_log_->tick(clock_.now().monotonic_ms());
     if (readiness_ && !stopping_) readiness_->tick(clock_.now().monotonic_ms());
     note_listed();

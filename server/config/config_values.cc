@@ -1,7 +1,6 @@
 #include "server/config/config_values.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "proto/base/address.h"
 #include "proto/base/text.h"
@@ -36,8 +35,7 @@ std::optional<int64_t> parse_whole_number(std::string_view text) {
     if (text.starts_with('-')) return std::nullopt;
   }
   int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  if (!parse_integer(text, number, base)) return std::nullopt;
   return number;
 }
 

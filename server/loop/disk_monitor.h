@@ -14,7 +14,7 @@
 #include "server/loop/log_adapter.h"
 #include "server/loop/tree_adapter.h"
 #include "server/zab/disk_space.h"
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 
 namespace topod::loop {
 

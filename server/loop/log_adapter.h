@@ -17,8 +17,8 @@
 #include "server/loop/loop_inbox.h"
 #include "server/zab/disk_space.h"
 #include "server/zab/history.h"
-#include "storage/history_reader.h"
-#include "storage/log_thread.h"
+#include "storage/wal/history_reader.h"
+#include "storage/wal/log_thread.h"
 
 namespace topod::loop {
 

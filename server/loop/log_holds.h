@@ -11,7 +11,7 @@
 #include <map>
 
 #include "proto/ids.h"
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 
 namespace topod::loop {
 

@@ -12,8 +12,8 @@
 #include "server/loop/log_positions.h"
 #include "server/replica/output.h"
 #include "server/zab/history.h"
-#include "storage/history_reader.h"
-#include "storage/log.h"
+#include "storage/wal/history_reader.h"
+#include "storage/wal/log.h"
 
 namespace topod::loop {
 

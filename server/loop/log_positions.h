@@ -11,7 +11,7 @@
 #include "proto/base/mutants.h"
 #include "proto/ids.h"
 #include "proto/log_record.h"
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 
 namespace topod::loop {
 

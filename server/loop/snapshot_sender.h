@@ -26,9 +26,9 @@
 #include "proto/limits.h"
 #include "proto/peer.pb.h"
 #include "server/loop/interfaces.h"
-#include "storage/log_format.h"
 #include "storage/snapshot_stream.h"
 #include "storage/store.h"
+#include "storage/wal/log_format.h"
 
 namespace topod::loop {
 

@@ -25,8 +25,8 @@
 #include "server/replica/replica.h"
 #include "storage/checkpoint.h"
 #include "storage/data_dir.h"
-#include "storage/log_format.h"
 #include "storage/store_thread.h"
+#include "storage/wal/log_format.h"
 
 namespace topod::loop {
 

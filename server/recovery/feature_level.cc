@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "proto/entry.pb.h"
-#include "storage/log_reader.h"
+#include "storage/wal/log_reader.h"
 
 namespace topod::recovery {
 

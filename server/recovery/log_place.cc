@@ -2,8 +2,8 @@
 
 #include <optional>
 
-#include "storage/log_recovery.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_recovery.h"
+#include "storage/wal/log_segment.h"
 
 namespace topod::recovery {
 

@@ -13,8 +13,8 @@
 #include "server/system/entropy.h"
 #include "server/system/logging.h"
 #include "storage/atomic_file.h"
-#include "storage/log_recovery.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_recovery.h"
+#include "storage/wal/log_segment.h"
 
 namespace topod::recovery {
 

@@ -8,8 +8,8 @@
 #include "server/state/configuration.h"
 #include "server/system/clock.h"
 #include "server/system/logging.h"
-#include "storage/history_reader.h"
-#include "storage/log_reader.h"
+#include "storage/wal/history_reader.h"
+#include "storage/wal/log_reader.h"
 
 namespace topod::recovery {
 

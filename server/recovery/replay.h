@@ -7,7 +7,7 @@
 
 #include "server/recovery/startup.h"
 #include "server/replica/replica.h"
-#include "storage/log_contents.h"
+#include "storage/wal/log_contents.h"
 
 namespace topod::recovery {
 

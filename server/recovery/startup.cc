@@ -12,9 +12,9 @@
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
 #include "server/system/logging.h"
-#include "storage/log_reader.h"
-#include "storage/log_repair.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_reader.h"
+#include "storage/wal/log_repair.h"
+#include "storage/wal/log_segment.h"
 
 namespace topod::recovery {
 

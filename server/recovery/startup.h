@@ -20,8 +20,8 @@
 #include "server/replica/replica.h"
 #include "server/system/entropy.h"
 #include "storage/data_dir.h"
-#include "storage/log.h"
 #include "storage/store.h"
+#include "storage/wal/log.h"
 
 namespace topod::recovery {
 

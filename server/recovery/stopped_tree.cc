@@ -8,7 +8,7 @@
 #include "server/state/configuration.h"
 #include "server/state/evaluate.h"
 #include "storage/backup.h"
-#include "storage/log_reader.h"
+#include "storage/wal/log_reader.h"
 
 namespace topod::recovery {
 

@@ -9,7 +9,7 @@
 #include "server/recovery/stored_tree.h"
 #include "server/zab/journal.h"
 #include "storage/data_dir.h"
-#include "storage/log_recovery.h"
+#include "storage/wal/log_recovery.h"
 
 namespace topod::recovery {
 

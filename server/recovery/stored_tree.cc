@@ -7,7 +7,7 @@
 #include "server/system/logging.h"
 #include "storage/archive_format.h"
 #include "storage/loader.h"
-#include "storage/log_recovery.h"
+#include "storage/wal/log_recovery.h"
 
 namespace topod::recovery {
 

@@ -9,8 +9,8 @@
 #include "server/state/state.h"
 #include "server/zab/journal.h"
 #include "storage/data_dir.h"
-#include "storage/log_format.h"
 #include "storage/store.h"
+#include "storage/wal/log_format.h"
 
 namespace topod::recovery {
 

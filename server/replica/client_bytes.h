@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/state/long_answers.h"
+#include "server/state/read/long_answers.h"
 
 namespace topod::replica {
 

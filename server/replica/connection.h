@@ -17,7 +17,7 @@
 #include "server/replica/output.h"
 #include "server/state/acl.h"
 #include "server/state/evaluate.h"
-#include "server/state/read.h"
+#include "server/state/read/read.h"
 #include "server/state/sessions.h"
 
 namespace topod::replica {

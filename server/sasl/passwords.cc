@@ -2,7 +2,6 @@
 
 #include <openssl/evp.h>
 
-#include <charconv>
 #include <optional>
 
 #include "proto/base/check.h"
@@ -19,9 +18,7 @@ std::optional<Md5> from_hex(std::string_view digits) {
   Md5 bytes{};
   if (digits.size() != 2 * bytes.size()) return std::nullopt;
   for (size_t i = 0; i < bytes.size(); ++i) {
-    const char* begin = digits.data() + 2 * i;
-    const auto [end, error] = std::from_chars(begin, begin + 2, bytes[i], 16);
-    if (error != std::errc{} || end != begin + 2) return std::nullopt;
+    if (!parse_integer(digits.substr(2 * i, 2), bytes[i], 16)) return std::nullopt;
   }
   return bytes;
 }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 #include <set>
 #include <tuple>
@@ -13,6 +12,8 @@
 #include "proto/base/check.h"
 #include "proto/base/subjects.h"
 #include "proto/jute.h"
+
+#include "proto/base/text.h"
 
 namespace topod::state {
 
@@ -56,9 +57,7 @@ std::optional<IpRange> parse_ip_range(std::string_view text) {
   IpRange range{*base, base->size * 8};
   if (slash == std::string_view::npos) return range;
   const std::string_view digits = text.substr(slash + 1);
-  const char* const end = digits.data() + digits.size();
-  const auto [rest, error] = std::from_chars(digits.data(), end, range.bits);
-  if (error != std::errc{} || rest != end || range.bits > base->size * 8) return std::nullopt;
+  if (!parse_integer(digits, range.bits) || range.bits > base->size * 8) return std::nullopt;
   return range;
 }
 

@@ -23,9 +23,7 @@ using Lines = std::map<std::string, std::string>;
 
 std::optional<Zxid> parse_version(std::string_view text) {
   int64_t version = 0;
-  const char* const end = text.data() + text.size();
-  const auto [read_to, error] = std::from_chars(text.data(), end, version, kHexadecimal);
-  if (error != std::errc() || read_to != end || version < 0) return std::nullopt;
+  if (!parse_integer(text, version, kHexadecimal) || version < 0) return std::nullopt;
   return Zxid(version);
 }
 

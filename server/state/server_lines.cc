@@ -1,7 +1,6 @@
 #include "server/state/server_lines.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "proto/base/text.h"
@@ -19,12 +18,9 @@ constexpr std::string_view kMemberForm =
     "host:quorumPort:electionPort[:participant|observer][|more addresses]"
     "[;[clientHost:]clientPort][;[secureHost:]securePort]";
 
-std::optional<uint32_t> parse_number(std::string_view text, uint32_t max) {
+std::optional<uint32_t> number_up_to(std::string_view text, uint32_t max) {
   uint32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || number > max) {
-    return std::nullopt;
-  }
+  if (!parse_integer(text, number) || number > max) return std::nullopt;
   return number;
 }
 
@@ -152,7 +148,7 @@ bool MembershipReader::owns(std::string_view key) {
 }
 
 std::optional<uint32_t> MembershipReader::id_in(std::string_view key) {
-  return parse_number(key.substr(key.find('.') + 1), kServerIdMax);
+  return number_up_to(key.substr(key.find('.') + 1), kServerIdMax);
 }
 
 std::optional<std::string> MembershipReader::add(std::string_view key, std::string_view value) {
@@ -167,7 +163,7 @@ std::optional<std::string> MembershipReader::add(std::string_view key, std::stri
   }
   if (prefix == kGroupPrefix) return add_group(*id, value);
   if (prefix == kWeightPrefix) {
-    const std::optional<uint32_t> weight = parse_number(value, kWeightMax);
+    const std::optional<uint32_t> weight = number_up_to(value, kWeightMax);
     if (!weight) return "a whole number from 0 to " + std::to_string(kWeightMax);
     weights_[*id] = *weight;
     return std::nullopt;
@@ -180,7 +176,7 @@ std::optional<std::string> MembershipReader::add(std::string_view key, std::stri
 std::optional<std::string> MembershipReader::add_group(uint32_t group, std::string_view ids) {
   std::vector<uint32_t> members;
   for (const std::string_view text : split(ids, ':')) {
-    const std::optional<uint32_t> id = parse_number(text, kServerIdMax);
+    const std::optional<uint32_t> id = number_up_to(text, kServerIdMax);
     if (!id) return "server ids separated by colons, such as 1:2:3";
     members.push_back(*id);
   }

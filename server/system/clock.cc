@@ -16,8 +16,6 @@ int64_t monotonic_ms() { return read_us(CLOCK_BOOTTIME) / 1'000; }
 
 int64_t coarse_ms() { return read_us(CLOCK_MONOTONIC_COARSE) / 1'000; }
 
-int64_t thread_cpu_us() { return read_us(CLOCK_THREAD_CPUTIME_ID); }
-
 Moment SystemClock::now() const {
   return {.monotonic_us = read_us(CLOCK_BOOTTIME), .wall_ms = read_us(CLOCK_REALTIME) / 1'000};
 }

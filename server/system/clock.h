@@ -24,7 +24,5 @@ class SystemClock final : public Clock {
 // Of one that stands still then, and is up to 10 ms late. It takes a few nanoseconds, so it may be
 // read for each request.
 [[nodiscard]] int64_t coarse_ms();
-// The processor time of the calling thread. Unlike the others, this is a system call.
-[[nodiscard]] int64_t thread_cpu_us();
 
 }  // namespace topod::system

@@ -7,9 +7,9 @@
 #include <array>
 #include <climits>
 #include <cstring>
-#include <ctime>
 
 #include "proto/base/check.h"
+#include "proto/base/worker.h"
 #include "server/tls/chain_cache.h"
 
 namespace topod::tls {
@@ -23,12 +23,6 @@ constexpr int kKeyUpdatesMax = 16;
 // The size of a Certificate message of TLS 1.3 without a certificate; that of TLS 1.2 is shorter.
 constexpr size_t kEmptyCertificateBytes = 8;
 constexpr std::string_view kBindingLabel = "EXPORTER-topod-channel-binding";
-
-int64_t thread_cpu_us() {
-  timespec time{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-  return int64_t{time.tv_sec} * 1'000'000 + time.tv_nsec / 1'000;
-}
 }  // namespace
 
 Session::Session(SSL_CTX& context) : ssl_(SSL_new(&context)) {

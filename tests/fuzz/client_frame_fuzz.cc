@@ -13,7 +13,7 @@
 #include "proto/requests.h"
 #include "server/replica/confinement.h"
 #include "server/state/evaluate.h"
-#include "server/state/read.h"
+#include "server/state/read/read.h"
 #include "tests/fuzz/target.h"
 #include "tests/unit/proto/encode.h"
 

@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "proto/base/check.h"
-#include "storage/log_reader.h"
-#include "storage/log_repair.h"
+#include "storage/wal/log_reader.h"
+#include "storage/wal/log_repair.h"
 #include "tests/fuzz/target.h"
 #include "tests/unit/storage/simulated_file.h"
 

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "proto/entry.pb.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_segment.h"
 #include "tests/scenario/one_node.h"
 
 namespace topod {

@@ -12,8 +12,8 @@
 #include "server/loop/interfaces.h"
 #include "server/loop/log_index.h"
 #include "server/zab/history.h"
-#include "storage/history_reader.h"
-#include "storage/log.h"
+#include "storage/wal/history_reader.h"
+#include "storage/wal/log.h"
 #include "tests/sim/world.h"
 #include "tests/unit/storage/simulated_file.h"
 

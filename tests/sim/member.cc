@@ -9,7 +9,7 @@
 #include "proto/base/check.h"
 #include "server/recovery/listed_members.h"
 #include "server/replica/known_members.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_segment.h"
 #include "tests/sim/process.h"
 #include "tests/unit/replica/invariants.h"
 

@@ -7,7 +7,7 @@
 #include "server/recovery/replay.h"
 #include "server/recovery/replica_config.h"
 #include "server/state/etcd/requests.h"
-#include "storage/log_recovery.h"
+#include "storage/wal/log_recovery.h"
 #include "tests/sim/process.h"
 
 namespace topod::sim {

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "storage/archive.h"
-#include "storage/log.h"
+#include "storage/wal/log.h"
 #include "tests/sim/history.h"
 #include "tests/sim/random.h"
 #include "tests/unit/storage/simulated_file.h"

@@ -1,9 +1,10 @@
 #include "tools/client/address.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
+
+#include "proto/base/text.h"
 
 namespace topod::client {
 
@@ -11,8 +12,7 @@ namespace {
 
 bool is_port(std::string_view text) {
   uint16_t port = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
-  return error == std::errc{} && end == text.data() + text.size() && port != 0;
+  return parse_integer(text, port) && port != 0;
 }
 
 std::optional<Address> parse(std::string_view text) {

@@ -2,6 +2,7 @@
 ctl_sources = []
 command_sources = []
 subdir('archive')
+subdir('base')
 subdir('cli')
 subdir('data')
 subdir('doctor')

@@ -1,12 +1,13 @@
 #include "tools/zookeeper/files.h"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <optional>
 #include <string_view>
 
 #include "storage/file.h"
+
+#include "proto/base/text.h"
 
 namespace topod::zookeeper {
 
@@ -26,9 +27,7 @@ std::optional<Zxid> zxid_in(std::string_view name, std::string_view prefix) {
     }
   }
   int64_t zxid = 0;
-  const char* const end = name.data() + name.size();
-  const auto [rest, error] = std::from_chars(name.data(), end, zxid, 16);
-  if (error != std::errc{} || rest != end || zxid < 0) return std::nullopt;
+  if (!parse_integer(name, zxid, 16) || zxid < 0) return std::nullopt;
   return Zxid(zxid);
 }
 

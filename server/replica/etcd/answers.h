@@ -13,7 +13,7 @@
 #include "server/replica/etcd/calls.h"
 #include "server/state/etcd/keys.h"
 #include "server/state/etcd/wire.h"
-#include "server/state/long_answers.h"
+#include "server/state/read/long_answers.h"
 #include "server/state/state.h"
 #include "server/zab/zab.h"
 

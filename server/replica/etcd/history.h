@@ -17,7 +17,7 @@
 #include "server/state/etcd/changes.h"
 #include "server/state/etcd/listing.h"
 #include "server/state/evaluate.h"
-#include "server/state/long_answers.h"
+#include "server/state/read/long_answers.h"
 #include "server/state/state.h"
 
 namespace topod::replica {

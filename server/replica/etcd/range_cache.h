@@ -10,7 +10,7 @@
 
 #include "server/replica/config.h"
 #include "server/state/etcd/listing.h"
-#include "server/state/long_answers.h"
+#include "server/state/read/long_answers.h"
 
 namespace topod::replica {
 

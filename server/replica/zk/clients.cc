@@ -11,7 +11,7 @@
 #include "server/state/etcd/changes.h"
 #include "server/state/path.h"
 #include "server/state/published_members.h"
-#include "server/state/read.h"
+#include "server/state/read/read.h"
 
 namespace topod::replica {
 

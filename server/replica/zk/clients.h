@@ -32,8 +32,8 @@
 #include "server/replica/zk/request_handler.h"
 #include "server/replica/zk/session_requests.h"
 #include "server/state/evaluate.h"
+#include "server/state/read/watches.h"
 #include "server/state/state.h"
-#include "server/state/watches.h"
 
 namespace topod::replica {
 

@@ -16,8 +16,8 @@
 #include "server/replica/output.h"
 #include "server/replica/request_stats.h"
 #include "server/replica/zk/event_queues.h"
+#include "server/state/read/watches.h"
 #include "server/state/state.h"
-#include "server/state/watches.h"
 
 namespace topod::replica {
 

@@ -21,11 +21,11 @@
 #include "server/replica/zk/long_requests.h"
 #include "server/replica/zk/reply_writer.h"
 #include "server/replica/zk/turn_work.h"
-#include "server/state/long_answers.h"
-#include "server/state/long_read.h"
-#include "server/state/read.h"
+#include "server/state/read/long_answers.h"
+#include "server/state/read/long_read.h"
+#include "server/state/read/read.h"
+#include "server/state/read/watches.h"
 #include "server/state/state.h"
-#include "server/state/watches.h"
 
 namespace topod::replica {
 

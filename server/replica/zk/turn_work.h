@@ -7,7 +7,7 @@
 
 #include "proto/limits.h"
 #include "server/replica/config.h"
-#include "server/state/long_answers.h"
+#include "server/state/read/long_answers.h"
 
 namespace topod::replica {
 

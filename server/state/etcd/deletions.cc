@@ -53,18 +53,11 @@ void append_line(const State& state, const KeyChange& change, std::string& lines
   lines += '\n';
 }
 
-template <class Number>
-bool read_hexadecimal(std::string_view digits, Number& number) {
-  const char* const end = digits.data() + digits.size();
-  const auto parsed = std::from_chars(digits.data(), end, number, 16);
-  return parsed.ec == std::errc() && parsed.ptr == end;
-}
-
 // Nothing: it is of another range, or a super identity has written whatever he liked.
 std::optional<Deletion> deletion_in(std::string_view line, const KeyRange& range) {
   const size_t space = line.find(" /");
   int64_t zxid = 0;
-  if (space == line.npos || !read_hexadecimal(line.substr(0, space), zxid)) return std::nullopt;
+  if (space == line.npos || !parse_integer(line.substr(0, space), zxid, 16)) return std::nullopt;
   line.remove_prefix(space + 1);
   const size_t tab = line.find('\t');
   Deletion deletion{Zxid(zxid), key_at(std::string(line.substr(0, tab)))};
@@ -73,7 +66,7 @@ std::optional<Deletion> deletion_in(std::string_view line, const KeyRange& range
   std::string bytes;
   for (size_t at = tab + 1; at < line.size(); at += 2) {
     uint8_t byte = 0;
-    if (!read_hexadecimal(line.substr(at, 2), byte)) return std::nullopt;
+    if (!parse_integer(line.substr(at, 2), byte, 16)) return std::nullopt;
     bytes += static_cast<char>(byte);
   }
   const auto acl = parse_acl(bytes);

@@ -8,6 +8,8 @@
 #include "server/state/etcd/requests.h"
 #include "server/state/path.h"
 
+#include "proto/base/text.h"
+
 namespace topod::state {
 
 namespace {
@@ -147,9 +149,7 @@ SessionId lock_in(std::string_view key, int base) {
   const std::string_view directory = parent_path(key);
   if (directory.empty() || last_component(directory) != kLocksName) return SessionId{};
   int64_t number = 0;
-  const char* const end = name.data() + name.size();
-  const auto parsed = std::from_chars(name.data(), end, number, base);
-  return parsed.ec == std::errc() && parsed.ptr == end ? SessionId(number) : SessionId{};
+  return parse_integer(name, number, base) ? SessionId(number) : SessionId{};
 }
 
 bool is_election(std::string_view directory) {

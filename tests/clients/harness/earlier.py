@@ -20,7 +20,7 @@ VERSION = re.search(r"\bversion : '(.*?)'", (REPOSITORY / 'meson.build').read_te
 TOPOD, TOPOCTL = 'server/topod', 'tools/ctl/topoctl'
 # What each version of a format is called in the sources.
 FORMATS = {'storage/data_dir.h': 'kDirectoryFormatVersion',
-           'storage/log_format.h': 'kLogFormatVersion',
+           'storage/wal/log_format.h': 'kLogFormatVersion',
            'storage/tree_schema.h': 'kTreeFormatVersion',
            'server/state/state.h': 'kFeatureLevel'}
 

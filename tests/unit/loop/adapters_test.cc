@@ -18,7 +18,7 @@
 #include "server/loop/log_adapter.h"
 #include "server/loop/tree_adapter.h"
 #include "server/recovery/stored_tree.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_segment.h"
 #include "tests/unit/storage/fillable_disk.h"
 #include "tests/unit/storage/rot.h"
 #include "tests/unit/storage/temporary_folder.h"

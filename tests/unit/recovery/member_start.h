@@ -14,7 +14,7 @@
 #include "server/recovery/replay.h"
 #include "server/recovery/startup.h"
 #include "server/system/entropy.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_segment.h"
 #include "tests/unit/storage/temporary_folder.h"
 
 namespace topod::recovery {

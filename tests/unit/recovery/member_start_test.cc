@@ -12,7 +12,7 @@
 #include "server/recovery/replica_config.h"
 #include "server/state/configuration.h"
 #include "server/state/evaluate.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_segment.h"
 #include "tests/unit/recovery/member_start.h"
 #include "tests/unit/state/state_driver.h"
 

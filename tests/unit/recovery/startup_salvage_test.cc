@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "storage/log_segment.h"
 #include "storage/store.h"
+#include "storage/wal/log_segment.h"
 #include "tests/scenario/one_node.h"
 #include "tests/unit/storage/rot.h"
 

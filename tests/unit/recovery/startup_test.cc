@@ -10,8 +10,8 @@
 
 #include "server/system/entropy.h"
 #include "storage/data_dir.h"
-#include "storage/log_recovery.h"
-#include "storage/log_segment.h"
+#include "storage/wal/log_recovery.h"
+#include "storage/wal/log_segment.h"
 #include "tests/scenario/one_node.h"
 
 namespace topod::recovery {

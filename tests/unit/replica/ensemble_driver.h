@@ -14,7 +14,7 @@
 #include "proto/log_record.h"
 #include "proto/records.h"
 #include "server/replica/replica.h"
-#include "storage/log_contents.h"
+#include "storage/wal/log_contents.h"
 #include "tests/unit/proto/replies.h"
 
 namespace topod::replica {

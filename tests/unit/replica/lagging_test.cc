@@ -6,7 +6,7 @@
 
 #include "proto/etcd.pb.h"
 #include "proto/limits.h"
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 #include "tests/unit/replica/ensemble_driver.h"
 
 namespace topod::replica {

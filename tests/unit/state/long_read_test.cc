@@ -1,5 +1,5 @@
 // Replies that are made in pieces or from shared blocks, against those that are made at once.
-#include "server/state/long_read.h"
+#include "server/state/read/long_read.h"
 
 #include <gtest/gtest.h>
 

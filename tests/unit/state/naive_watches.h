@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/state/watches.h"
+#include "server/state/read/watches.h"
 
 namespace topod::state {
 

@@ -8,7 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "proto/records.h"
-#include "server/state/read.h"
+#include "server/state/read/read.h"
 #include "tests/unit/proto/encode.h"
 
 namespace topod::state {

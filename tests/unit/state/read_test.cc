@@ -1,5 +1,5 @@
 // Of reads, what the tests of clients do not see: limits, the order of children, the configuration.
-#include "server/state/read.h"
+#include "server/state/read/read.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "server/state/watches.h"
+#include "server/state/read/watches.h"
 #include "tests/unit/state/naive_watches.h"
 
 namespace topod::state {

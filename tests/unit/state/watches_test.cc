@@ -1,5 +1,5 @@
 // Counts, limits and odd paths. Who is told of what, the transcripts and watches_model_test.cc say.
-#include "server/state/watches.h"
+#include "server/state/read/watches.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

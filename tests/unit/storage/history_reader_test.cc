@@ -1,4 +1,4 @@
-#include "storage/history_reader.h"
+#include "storage/wal/history_reader.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "storage/log_contents.h"
+#include "storage/wal/log_contents.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "storage/log_format.h"
+#include "storage/wal/log_format.h"
 
 #include <gtest/gtest.h>
 

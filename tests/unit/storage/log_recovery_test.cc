@@ -1,5 +1,5 @@
 // What stands on the disk after a fault, and whether it is taken for a torn write or for damage.
-#include "storage/log_recovery.h"
+#include "storage/wal/log_recovery.h"
 
 #include <cstdlib>
 

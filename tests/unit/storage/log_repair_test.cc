@@ -1,4 +1,4 @@
-#include "storage/log_repair.h"
+#include "storage/wal/log_repair.h"
 
 #include "tests/unit/storage/log_fixture.h"
 

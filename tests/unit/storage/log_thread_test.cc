@@ -1,4 +1,4 @@
-#include "storage/log_thread.h"
+#include "storage/wal/log_thread.h"
 
 #include <gtest/gtest.h>
 

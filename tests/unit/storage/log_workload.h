@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/log.h"
-#include "storage/log_reader.h"
+#include "storage/wal/log.h"
+#include "storage/wal/log_reader.h"
 #include "tests/unit/storage/simulated_file.h"
 
 namespace topod::storage {

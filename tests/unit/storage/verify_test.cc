@@ -12,8 +12,8 @@
 #include <string>
 
 #include "storage/data_dir.h"
-#include "storage/log.h"
 #include "storage/store.h"
+#include "storage/wal/log.h"
 #include "tests/unit/storage/temporary_folder.h"
 #include "tests/unit/storage/tree_model.h"
 

@@ -23,8 +23,8 @@
 #include "storage/loader.h"
 #include "storage/store.h"
 #include "tools/ctl/archive/temporary_files.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 
@@ -88,7 +88,8 @@ struct ClusterFinder : storage::LoadVisitor {
     if (++depth == path.size()) cluster = state::ClusterIdentity::parse(row.data);
     return true;
   }
-  std::vector<std::string> path = split(state::kClusterPath, '/');  // the root's name is empty
+  std::vector<std::string> path =
+      split<std::string>(state::kClusterPath, '/');  // the root's name is empty
   size_t depth = 0;
   NodeId parent;
   state::ClusterIdentity cluster;

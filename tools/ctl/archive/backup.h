@@ -15,8 +15,8 @@
 
 #include "server/recovery/stored_tree.h"
 #include "server/state/cluster_identity.h"
-#include "tools/ctl/cli/json.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/json.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "server/config/memory_cap.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

@@ -18,8 +18,8 @@
 #include "tools/client/four_letter.h"
 #include "tools/ctl/archive/free_memory.h"
 #include "tools/ctl/archive/remote_history.h"
-#include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/reports/servers.h"
 
@@ -126,7 +126,7 @@ bool ask_server(const client::Address& address, client::Options options, History
       !std::filesystem::equivalent(data_dir_in(ask("conf")), source.data_dir, ignored)) {
     return false;
   }
-  for (const std::string& line : split(ask("hash"), '\n')) {
+  for (const std::string& line : split<std::string>(ask("hash"), '\n')) {
     uint64_t zxid = 0;
     uint64_t digest = 0;
     // NOLINTNEXTLINE(cert-err34-c): the server has printed these numbers

@@ -5,7 +5,7 @@
 
 #include "server/recovery/stopped_tree.h"
 #include "server/zab/configurations.h"
-#include "storage/log_reader.h"
+#include "storage/wal/log_reader.h"
 
 namespace topod::ctl {
 

@@ -7,7 +7,7 @@
 
 #include "proto/base/error.h"
 #include "server/state/state.h"
-#include "storage/log_recovery.h"
+#include "storage/wal/log_recovery.h"
 
 namespace topod::ctl {
 

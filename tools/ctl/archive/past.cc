@@ -4,11 +4,11 @@
 #include <map>
 #include <utility>
 
-#include "server/state/read.h"
+#include "server/state/read/read.h"
 #include "tools/ctl/archive/backup.h"
 #include "tools/ctl/archive/free_memory.h"
-#include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/reports/gateway.h"
 
 namespace topod::ctl {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "tools/ctl/archive/temporary_files.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/reports/gateway.h"
 
 namespace topod::ctl {

@@ -8,7 +8,7 @@
 #include "server/recovery/rewind.h"
 #include "server/state/evaluate.h"
 #include "server/state/path.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

@@ -5,9 +5,9 @@
 #include <set>
 
 #include "server/config/text_file.h"
-#include "tools/ctl/cli/files.h"
-#include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/files.h"
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 
@@ -56,8 +56,8 @@ void cache_cell_roots(const std::string& servers, const std::vector<CellRoot>& r
 std::vector<CellRoot> cached_cell_roots(const std::string& servers) {
   std::vector<CellRoot> roots;
   const std::string text = config::read_small_file(cache_file("roots", servers)).value_or("");
-  for (const std::string& line : split(text, '\n')) {
-    const std::vector<std::string> fields = split(line, '\t');
+  for (const std::string& line : split<std::string>(text, '\n')) {
+    const std::vector<std::string> fields = split<std::string>(line, '\t');
     if (fields.size() == 3) roots.push_back({fields[0], fields[1], fields[2] != "false"});
   }
   return roots;

@@ -16,7 +16,7 @@
 #include <iterator>
 #include <sstream>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

@@ -7,8 +7,8 @@
 #include <set>
 
 #include "server/state/configuration.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/client_addresses.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

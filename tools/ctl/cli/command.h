@@ -9,8 +9,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/result.h"
 
 namespace topod::ctl {
 

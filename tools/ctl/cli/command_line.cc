@@ -9,10 +9,10 @@
 
 #include "server/config/decimal_options.h"
 #include "server/config/version.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/completion.h"
 #include "tools/ctl/cli/connect_string.h"
 #include "tools/ctl/cli/habits.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 
@@ -246,7 +246,7 @@ void CommandLine::add(const Command& command) {
   app->fallthrough();
   std::string examples = command.details.empty() ? "" : command.details + "\n\n";
   examples += "Examples:\n";
-  for (const std::string& line : split(trimmed(command.examples), '\n')) {
+  for (const std::string& line : split<std::string>(trimmed(command.examples), '\n')) {
     examples += "  " + line + "\n";
   }
   app->footer(examples +

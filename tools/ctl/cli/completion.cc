@@ -2,8 +2,8 @@
 
 #include <vector>
 
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 
@@ -30,7 +30,7 @@ std::string choices_of(const CLI::Option& option) {
   const size_t end = type.find('}');
   if (begin == std::string::npos || end == std::string::npos) return {};
   std::string words;
-  for (const std::string& word : split(type.substr(begin + 1, end - begin - 1), ',')) {
+  for (const std::string& word : split<std::string>(type.substr(begin + 1, end - begin - 1), ',')) {
     words += (words.empty() ? "" : " ") + word;
   }
   return words;

@@ -1,7 +1,7 @@
 #include "tools/ctl/cli/config_file.h"
 
-#include "tools/ctl/cli/text.h"
-#include "tools/ctl/cli/written_text.h"
+#include "tools/ctl/base/text.h"
+#include "tools/ctl/base/written_text.h"
 
 namespace topod::ctl {
 
@@ -18,7 +18,7 @@ Result<ConfigFile> parse_config_file(std::string_view bytes, const std::string& 
   ConfigFile config;
   Sphere* section = nullptr;
   size_t number = 0;
-  for (const std::string& raw : split(text, '\n')) {
+  for (const std::string& raw : split<std::string>(text, '\n')) {
     ++number;
     const std::string_view line = trimmed(raw);
     if (line.empty() || line.starts_with('#') || line.starts_with(';')) continue;
@@ -69,7 +69,7 @@ Result<std::vector<Credentials>> parse_auth_file(std::string_view bytes, const s
   const auto text = TRY(written_text(std::string(bytes), name));
   std::vector<Credentials> all;
   size_t number = 0;
-  for (const std::string& raw : split(text, '\n')) {
+  for (const std::string& raw : split<std::string>(text, '\n')) {
     ++number;
     const std::string_view line = trimmed(raw);
     if (line.empty() || line.starts_with('#')) continue;

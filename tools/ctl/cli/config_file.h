@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "tools/client/tls.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

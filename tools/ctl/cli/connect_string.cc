@@ -1,6 +1,6 @@
 #include "tools/ctl/cli/connect_string.h"
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 
@@ -9,7 +9,7 @@ Result<ConnectString> parse_connect_string(std::string_view text) {
     return failure(ExitCode::kUsage, "--servers: " + why);
   };
   ConnectString parsed;
-  for (const std::string& item : split(text, ',')) {
+  for (const std::string& item : split<std::string>(text, ',')) {
     if (!parsed.chroot.empty()) return invalid("a chroot must follow the last server only");
     std::string_view server = trimmed(item);
     if (const size_t end = server.find("://"); end != std::string_view::npos) {

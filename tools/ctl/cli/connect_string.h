@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

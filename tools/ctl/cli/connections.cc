@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "tools/ctl/cli/files.h"
+#include "tools/ctl/base/files.h"
 #include "tools/ctl/login/logins.h"
 
 namespace topod::ctl {

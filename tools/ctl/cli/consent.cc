@@ -4,7 +4,7 @@
 
 #include <iostream>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/result.h"
 
 namespace topod::ctl {
 

@@ -10,8 +10,8 @@
 
 #include "server/config/config.h"
 #include "server/state/path.h"
-#include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

@@ -11,14 +11,14 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/base/files.h"
+#include "tools/ctl/base/output.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/cell_roots.h"
 #include "tools/ctl/cli/config_file.h"
 #include "tools/ctl/cli/connections.h"
 #include "tools/ctl/cli/deployment.h"
-#include "tools/ctl/cli/files.h"
 #include "tools/ctl/cli/local_server.h"
-#include "tools/ctl/cli/output.h"
-#include "tools/ctl/cli/result.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {

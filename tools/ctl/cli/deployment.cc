@@ -7,9 +7,9 @@
 
 #include "server/config/text_file.h"
 #include "server/tls/secrets.h"
-#include "tools/ctl/cli/files.h"
+#include "tools/ctl/base/files.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/super_znode.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 
@@ -41,8 +41,8 @@ Result<bool> change_registry(Znodes& global, const std::function<Result<void>(Re
 
 Registry parse_registry(std::string_view text) {
   Registry registry;
-  for (const std::string& line : split(text, '\n')) {
-    const std::vector<std::string> words = split(line, ' ');
+  for (const std::string& line : split<std::string>(text, '\n')) {
+    const std::vector<std::string> words = split<std::string>(line, ' ');
     if (words.size() < 5 || words[0] != "cell" || words[4].empty()) continue;
     if (!std::all_of(words.begin() + 1, words.begin() + 4, state::is_cluster_name)) continue;
     registry[words[1]] = {words[2], words[3], words[4]};
@@ -80,15 +80,15 @@ std::string direct_servers(const Registry& registry, const std::string& cell,
 }
 
 bool share_server(const std::string& one, const std::string& other) {
-  const std::vector<std::string> addresses = split(one, ',');
-  return std::ranges::find_first_of(addresses, split(other, ',')) != addresses.end();
+  const std::vector<std::string> addresses = split<std::string>(one, ',');
+  return std::ranges::find_first_of(addresses, split<std::string>(other, ',')) != addresses.end();
 }
 
 bool names_proxy(const std::string& recorded, const std::string& servers) {
   const std::string port = loopback_port(recorded);
-  return !port.empty() && std::ranges::none_of(split(servers, ','), [&](const std::string& one) {
-    return loopback_port(one) == port;
-  });
+  return !port.empty() &&
+         std::ranges::none_of(split<std::string>(servers, ','),
+                              [&](const std::string& one) { return loopback_port(one) == port; });
 }
 
 ClusterIdentity Deployment::identity_of(const std::string& cell) const {

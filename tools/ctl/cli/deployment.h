@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "server/state/cluster_identity.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 
@@ -252,7 +252,8 @@ class Translator {
     // "member ls" is found at "member" already, unless an option separates the two.
     if (habit != nullptr && habit->difference.empty() && (command == nullptr || length == 2)) {
       alias_ = habit;
-      replace(length, split(habit->meant.substr(command_.empty() ? 0 : command_.size() + 1), ' '));
+      replace(length, split<std::string>(
+                          habit->meant.substr(command_.empty() ? 0 : command_.size() + 1), ' '));
     } else if (command != nullptr) {
       app_ = command;
       command_ = with_word(command_, word);
@@ -309,7 +310,7 @@ class Translator {
 
   // `value` is empty, or "=VALUE" as it was typed.
   void apply(const Habit& habit, size_t length, const std::string& value) {
-    std::vector<std::string> meant = split(habit.meant, ' ');
+    std::vector<std::string> meant = split<std::string>(habit.meant, ' ');
     if (const CLI::App* other = subcommand_named(program_, meant.front())) {
       app_ = other;
       command_ = words_[command_at_] = meant.front();

@@ -22,7 +22,7 @@
 #include "server/state/configuration.h"
 #include "server/tls/key_files.h"
 #include "tools/client/four_letter.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

@@ -10,7 +10,7 @@
 #include "server/state/server_lines.h"
 #include "server/tls/access.h"
 #include "tools/client/tls.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::config {
 struct Config;

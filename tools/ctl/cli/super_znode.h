@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {

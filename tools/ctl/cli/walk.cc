@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "proto/jute.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

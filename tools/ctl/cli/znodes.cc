@@ -4,8 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/request_length.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
 
 namespace topod::ctl {

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "tools/client/client.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/config_file.h"
-#include "tools/ctl/cli/result.h"
 
 namespace topod::ctl {
 

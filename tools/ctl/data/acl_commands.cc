@@ -4,9 +4,9 @@
 
 #include "server/state/acl.h"
 #include "tools/ctl/archive/past.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/data/lockout.h"
 #include "tools/ctl/data/password.h"
 #include "tools/ctl/nodes/value.h"

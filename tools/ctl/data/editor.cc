@@ -8,10 +8,10 @@
 #include <optional>
 #include <utility>
 
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/text.h"
+#include "tools/ctl/base/written_text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/text.h"
-#include "tools/ctl/cli/written_text.h"
 
 namespace topod::ctl {
 

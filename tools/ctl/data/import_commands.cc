@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/history/evidence.h"
 #include "tools/ctl/history/record_guard.h"
 #include "tools/ctl/nodes/inheritance.h"

@@ -8,9 +8,9 @@
 #include <iterator>
 #include <memory>
 
+#include "tools/ctl/base/text.h"
+#include "tools/ctl/base/written_text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/text.h"
-#include "tools/ctl/cli/written_text.h"
 
 namespace topod::ctl {
 
@@ -111,7 +111,7 @@ Result<std::vector<std::string>> passwords_of(const std::vector<std::string>& us
   auto bytes = TRY(read_option_file(file));
   const auto text = TRY(written_text(std::move(bytes), file));
   std::vector<std::string> passwords;
-  for (std::string& line : split(text, '\n')) {
+  for (std::string& line : split<std::string>(text, '\n')) {
     if (!trimmed(line).empty()) passwords.push_back(std::move(line));
   }
   if (passwords.size() == users.size()) return passwords;

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

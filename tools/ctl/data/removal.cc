@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/walk.h"
 
 namespace topod::ctl {

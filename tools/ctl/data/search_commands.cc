@@ -5,11 +5,11 @@
 #include <optional>
 
 #include "tools/ctl/archive/past.h"
+#include "tools/ctl/base/json_stream.h"
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/json_stream.h"
-#include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
 #include "tools/ctl/nodes/value.h"
 

@@ -3,10 +3,10 @@
 #include <chrono>
 #include <optional>
 
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/interruption.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {

@@ -6,8 +6,8 @@
 #include <optional>
 #include <set>
 
-#include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/finders.h"
 #include "tools/ctl/reports/member.h"
 
@@ -37,7 +37,7 @@ std::optional<int64_t> silence_before_ms(const Event& loss) {
   if (loss.number("silentMs") > 0) return std::min(loss.number("silentMs"), kDayMs);
   if (loss.number("replaced") != 0) return 0;
   // Records of version 0.1.0 have only the sentence.
-  const std::vector<std::string> words = split(loss.word("why"), ' ');
+  const std::vector<std::string> words = split<std::string>(loss.word("why"), ' ');
   if (words[0] == "replaced") return 0;
   if (words.size() != 6 || words[0] != "nothing") return std::nullopt;
   return std::clamp<int64_t>(parse_number(words[4]).value_or(0), 0, kDayMs);
@@ -189,7 +189,7 @@ std::vector<Interval> without_pauses(const std::vector<Interval>& served, const 
 }
 
 bool names(const Event& change, int64_t member) {
-  const std::vector<std::string> ids = split(change.word("members"), ',');
+  const std::vector<std::string> ids = split<std::string>(change.word("members"), ',');
   return std::find(ids.begin(), ids.end(), std::to_string(member)) != ids.end();
 }
 

@@ -2,7 +2,7 @@
 #include <cmath>
 #include <cstdlib>
 
-#include "tools/ctl/cli/moments.h"
+#include "tools/ctl/base/moments.h"
 #include "tools/ctl/doctor/diagnosis.h"
 #include "tools/ctl/doctor/finders.h"
 

@@ -6,7 +6,7 @@
 #include <span>
 #include <string_view>
 
-#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/base/finding.h"
 #include "tools/ctl/doctor/cause.h"
 
 namespace topod::ctl::doctor {

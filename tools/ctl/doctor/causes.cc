@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "proto/base/check.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/reports/member.h"
 
 namespace topod::ctl::doctor {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/base/finding.h"
 #include "tools/ctl/doctor/cause_table.h"
 
 namespace topod::ctl {

@@ -3,7 +3,7 @@
 #include <map>
 #include <set>
 
-#include "tools/ctl/cli/moments.h"
+#include "tools/ctl/base/moments.h"
 #include "tools/ctl/doctor/finders.h"
 
 namespace topod::ctl::doctor {

@@ -10,7 +10,7 @@
 #include <set>
 
 #include "server/tls/expiry.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/members_compared.h"
 #include "tools/ctl/members/losses.h"

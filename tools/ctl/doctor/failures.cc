@@ -3,7 +3,7 @@
 #include <map>
 #include <utility>
 
-#include "tools/ctl/cli/moments.h"
+#include "tools/ctl/base/moments.h"
 #include "tools/ctl/doctor/finders.h"
 
 namespace topod::ctl::doctor {

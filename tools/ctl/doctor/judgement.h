@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "tools/ctl/cli/finding.h"
-#include "tools/ctl/cli/moments.h"
+#include "tools/ctl/base/finding.h"
+#include "tools/ctl/base/moments.h"
 #include "tools/ctl/doctor/cause.h"
 #include "tools/ctl/doctor/records.h"
 #include "tools/ctl/reports/member.h"

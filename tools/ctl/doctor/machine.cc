@@ -19,7 +19,7 @@
 #include "server/config/config.h"
 #include "server/join/client_list.h"
 #include "tools/client/four_letter.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/reports/presented.h"
 #include "tools/ctl/setup/rekeying.h"
@@ -57,10 +57,10 @@ void examine_unit(const std::filesystem::path& file, MemberReport::Machine& mach
   if (file.parent_path() != std::filesystem::path(kUsualTopodConfig).parent_path()) return;
   machine.unit = file == kUsualTopodConfig ? "topod" : "topod@" + file.stem().string();
   std::map<std::string, std::string> shown;
-  for (const std::string& line :
-       split(ask_systemd("systemctl show -p ActiveState,UnitFileState,Result,ExecMainStatus " +
-                         shell_word(machine.unit)),
-             '\n')) {
+  for (const std::string& line : split<std::string>(
+           ask_systemd("systemctl show -p ActiveState,UnitFileState,Result,ExecMainStatus " +
+                       shell_word(machine.unit)),
+           '\n')) {
     shown[line.substr(0, line.find('='))] = line.substr(line.find('=') + 1);
   }
   const std::string& state = shown["UnitFileState"];

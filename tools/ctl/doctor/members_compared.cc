@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/causes.h"
 
 namespace topod::ctl {
@@ -63,7 +63,7 @@ std::string how_to_follow_file(const MemberReport& report) {
     const std::string ids = told(report, key);
     if (ids.empty()) continue;
     commands += fmt::format("{}topoctl member {}", commands.empty() ? "" : "; ", command);
-    for (const std::string& id : split(ids, ',')) {
+    for (const std::string& id : split<std::string>(ids, ',')) {
       commands +=
           " " + shell_word(id) + (command == std::string_view("move") ? "=VALUE_IN_THE_FILE" : "");
     }
@@ -263,7 +263,7 @@ class Comparison : doctor::Findings {
     for (const MemberReport& report : reports_) {
       std::vector<int64_t> ages_s;
       const int64_t now_s = report.number("wall_clock").value_or(0) / 1'000;
-      for (const std::string& time : split(told(report, "backups"), ',')) {
+      for (const std::string& time : split<std::string>(told(report, "backups"), ',')) {
         if (const auto time_s = parse_number(time); time_s > 0) ages_s.push_back(now_s - *time_s);
       }
       if (ages_s.size() < 3 || ages_s[0] < 0) continue;

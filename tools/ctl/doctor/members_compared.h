@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/base/finding.h"
 #include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {

@@ -15,7 +15,7 @@
 
 #include "proto/base/local_socket.h"
 #include "tools/client/four_letter.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/machine.h"
 #include "tools/ctl/proxy/route.h"

@@ -5,8 +5,8 @@
 #include <optional>
 #include <vector>
 
+#include "tools/ctl/base/finding.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/finding.h"
 #include "tools/ctl/reports/member.h"
 
 namespace topod::ctl::doctor {

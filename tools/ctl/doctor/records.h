@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/cli/json.h"
+#include "tools/ctl/base/json.h"
 
 namespace topod::ctl::doctor {
 

@@ -8,8 +8,8 @@
 
 #include "server/config/config.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl::doctor {
 

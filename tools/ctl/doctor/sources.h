@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/doctor/records.h"
 #include "tools/ctl/reports/member.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "server/state/path.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/transfer/compare.h"
@@ -63,13 +63,14 @@ bool is_called(std::string_view identity, std::string_view name) {
   const std::string_view id = identity.substr(identity.find(':') + 1);
   if (identity == name || id == name) return true;
   if (!identity.starts_with("x509:")) return false;
-  const std::vector<std::string> parts = split(id, ',');
+  const std::vector<std::string> parts = split<std::string>(id, ',');
   const auto has_part = [&](const std::string& part) {
     return std::ranges::count(parts, part) > 0;
   };
   const std::string subject = compact_subject(name.substr(name.starts_with("x509:") ? 5 : 0));
-  return has_part("CN=" + subject) || (subject.find("CN=") != std::string::npos &&
-                                       std::ranges::all_of(split(subject, ','), has_part));
+  return has_part("CN=" + subject) ||
+         (subject.find("CN=") != std::string::npos &&
+          std::ranges::all_of(split<std::string>(subject, ','), has_part));
 }
 
 // Returns the holder of the lock on this directory, which may be missing.

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/history/evidence.h"
 
 namespace topod::ctl {

@@ -6,7 +6,7 @@
 #include <set>
 #include <unordered_map>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {

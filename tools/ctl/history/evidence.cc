@@ -1,6 +1,6 @@
 #include "tools/ctl/history/evidence.h"
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/history/recent_changes.h"
 
 namespace topod::ctl {

@@ -5,10 +5,10 @@
 
 #include "server/state/path.h"
 #include "tools/ctl/archive/history_source.h"
+#include "tools/ctl/base/json_stream.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/json_stream.h"
-#include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/history/event_merger.h"
 #include "tools/ctl/history/filter_options.h"
 #include "tools/ctl/history/recent_changes.h"

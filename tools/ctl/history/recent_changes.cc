@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "tools/ctl/archive/history_source.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

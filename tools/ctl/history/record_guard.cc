@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

@@ -6,9 +6,9 @@
 
 #include "server/state/path.h"
 #include "tools/ctl/archive/past.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/history/evidence.h"
 #include "tools/ctl/history/rollback.h"
 #include "tools/ctl/history/undo.h"

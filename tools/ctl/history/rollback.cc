@@ -8,7 +8,7 @@
 #include <set>
 
 #include "server/state/path.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/transfer/restore.h"

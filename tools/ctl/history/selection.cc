@@ -1,7 +1,7 @@
 #include "tools/ctl/history/selection.h"
 
 #include "tools/ctl/archive/history_source.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 
@@ -12,7 +12,7 @@ Result<Selection> parse_selection(const std::string& text) {
                                     "0x16a1163b428a1..0x16a1163b428a8, nor a list of those with "
                                     "@ENSEMBLE. `topoctl history PATH` prints the command");
   Selection selection;
-  for (std::string item : split(text, ',')) {
+  for (std::string item : split<std::string>(text, ',')) {
     // A range may be made of two zxids as `history` prints them: 0x1@zone1..0x5@zone1.
     if (const size_t last_at = item.rfind('@'); last_at != item.find('@')) {
       const size_t first_at = item.find(item.substr(last_at) + "..");

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "server/state/path.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {

@@ -1,7 +1,7 @@
 // topoctl undo: takes back the changes that `history` has listed.
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/history/deployment_undo.h"
 #include "tools/ctl/history/filter_options.h"
 #include "tools/ctl/history/recent_changes.h"

@@ -7,9 +7,9 @@
 
 #include "tools/client/lock.h"
 #include "tools/ctl/archive/past.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/locks/queues.h"
 #include "tools/ctl/nodes/inheritance.h"
 #include "tools/ctl/reports/member.h"
@@ -228,7 +228,7 @@ void declare_lock(CLI::App& app, LockCommandOptions& options) {
 Result<void> must_have_record(Znodes& znodes, const std::string& root, const std::string& path) {
   const std::string keyspaces = join_path(root, "keyspaces");
   if (!is_below(path, keyspaces) || path == keyspaces) return {};
-  const std::vector<std::string> parts = split(path.substr(keyspaces.size() + 1), '/');
+  const std::vector<std::string> parts = split<std::string>(path.substr(keyspaces.size() + 1), '/');
   const std::string keyspace = join_path(keyspaces, parts[0]);
   const bool is_shard = parts.size() == 3 && parts[1] == "shards";
   if (parts.size() != 1 && !is_shard) return {};

@@ -5,7 +5,7 @@
 
 #include "server/state/etcd/keys.h"
 #include "tools/client/core/queue.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/vitess/topology.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/output.h"
+#include "tools/ctl/base/output.h"
 #include "tools/ctl/cli/znodes.h"
 #include "tools/ctl/members/owners.h"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "server/state/configuration.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {

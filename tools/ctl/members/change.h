@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "server/state/configuration.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

@@ -4,20 +4,21 @@
 #include <map>
 #include <utility>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 
 // " /10.0.0.1:53164[1](queued=0,recved=5,sent=5,sid=0x1,lop=GETD,est=1797900480000,...)"
 std::vector<Connection> connections_in(std::string_view cons) {
   std::vector<Connection> all;
-  for (const std::string& line : split(cons, '\n')) {
+  for (const std::string& line : split<std::string>(cons, '\n')) {
     const size_t slash = line.find('/');
     const size_t open = line.find("](");
     const size_t bracket = line.rfind('[', open);
     if (open == std::string::npos || bracket == std::string::npos || slash >= bracket) continue;
     std::map<std::string, std::string> fields;
-    for (const std::string& field : split(line.substr(open + 2, line.rfind(')') - open - 2), ',')) {
+    for (const std::string& field :
+         split<std::string>(line.substr(open + 2, line.rfind(')') - open - 2), ',')) {
       const size_t equals = field.find('=');
       if (equals != std::string::npos) fields[field.substr(0, equals)] = field.substr(equals + 1);
     }

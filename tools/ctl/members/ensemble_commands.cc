@@ -10,9 +10,9 @@
 
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/reports/member.h"
 #include "tools/ctl/reports/servers.h"

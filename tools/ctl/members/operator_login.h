@@ -4,8 +4,8 @@
 
 #include <string>
 
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/local_server.h"
-#include "tools/ctl/cli/result.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {

@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include "tools/client/four_letter.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/members/connections.h"
 
 namespace topod::ctl {
@@ -35,9 +35,9 @@ void Owners::read_cons(std::string_view text, const std::string& server) {
 
 // "lease=0x1f ttlMs=30000 leftMs=-1 idleMs=2500 abandoned=0 client=10.0.0.1:53164"
 void Owners::read_lcks(std::string_view text, const std::string& server) {
-  for (const std::string& line : split(text, '\n')) {
+  for (const std::string& line : split<std::string>(text, '\n')) {
     std::map<std::string, std::string> fields;
-    for (const std::string& field : split(line, ' ')) {
+    for (const std::string& field : split<std::string>(line, ' ')) {
       const size_t equals = field.find('=');
       if (equals != std::string::npos) fields[field.substr(0, equals)] = field.substr(equals + 1);
     }

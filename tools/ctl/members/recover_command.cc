@@ -15,9 +15,9 @@
 #include "server/recovery/forced_recovery.h"
 #include "server/system/entropy.h"
 #include "server/zab/quorum.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

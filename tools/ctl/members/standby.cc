@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "server/join/invitations.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/super_znode.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
@@ -21,7 +21,7 @@ using StandbyEntries = std::map<ServerId, Zxid>;
 
 StandbyEntries parse_standby(std::string_view text) {
   StandbyEntries entries;
-  for (const std::string& line : split(text, '\n')) {
+  for (const std::string& line : split<std::string>(text, '\n')) {
     const size_t space = line.find(' ');
     if (space == std::string::npos) continue;
     const auto id = state::MembershipReader::id_in(line.substr(0, space));

@@ -9,9 +9,9 @@
 
 #include <fmt/format.h>
 
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/child_process.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/mirror/mirror.h"
 #include "tools/ctl/mirror/side.h"
 #include "tools/ctl/nodes/inheritance.h"

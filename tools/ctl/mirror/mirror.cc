@@ -4,7 +4,7 @@
 #include <thread>
 #include <utility>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

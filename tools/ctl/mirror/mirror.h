@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/result.h"
 #include "tools/ctl/mirror/counts.h"
 #include "tools/ctl/mirror/ledger.h"
 #include "tools/ctl/mirror/side.h"

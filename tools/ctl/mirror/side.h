@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/context.h"
 #include "tools/ctl/cli/interruption.h"
-#include "tools/ctl/cli/result.h"
 #include "tools/ctl/cli/znodes.h"
 #include "tools/ctl/transfer/source.h"
 

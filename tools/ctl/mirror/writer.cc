@@ -4,8 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/request_length.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/exported.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {

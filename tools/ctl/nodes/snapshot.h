@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {

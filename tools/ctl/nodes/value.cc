@@ -6,9 +6,9 @@
 
 #include "proto/base/subjects.h"
 #include "server/state/acl.h"
-#include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "tools/client/core/request.h"
-#include "tools/ctl/cli/json.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/json.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

@@ -3,10 +3,10 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <charconv>
-
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/proxy/proxy.h"
+
+#include "proto/base/text.h"
 
 namespace topod::ctl {
 
@@ -42,8 +42,7 @@ Result<HostPort> listening_address(const std::string& option, std::string_view t
 Result<uid_t> user_number(const std::string& user) {
   if (const passwd* const found = getpwnam(user.c_str())) return found->pw_uid;
   uid_t number = 0;
-  const auto [end, error] = std::from_chars(user.data(), user.data() + user.size(), number);
-  if (error == std::errc() && end == user.data() + user.size()) return number;
+  if (parse_integer(user, number)) return number;
   return failure(ExitCode::kUsage, "--allow-user: there is no user " + user);
 }
 

@@ -6,8 +6,8 @@
 #include "proto/base/address.h"
 #include "server/system/logging.h"
 #include "tools/client/core/tls_end.h"
-#include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl::proxy {
 

@@ -12,7 +12,7 @@
 #include "proto/base/address.h"
 #include "tools/client/address.h"
 #include "tools/client/tls.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl::proxy {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "proto/base/address.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl::proxy {
 
@@ -70,8 +70,8 @@ std::string routes_text(const std::vector<Route>& routes) {
 
 std::vector<Route> parse_routes(std::string_view text) {
   std::vector<Route> routes;
-  for (const std::string& line : split(text, '\n')) {
-    std::vector<std::string> words = split(line, ' ');
+  for (const std::string& line : split<std::string>(text, '\n')) {
+    std::vector<std::string> words = split<std::string>(line, ' ');
     std::ranges::replace(words, kEmptyField, "");
     if (words.size() < 8 || words[0] != "route" || !state::is_cluster_name(words[2])) continue;
     const uint16_t port = parse_port(words[1]).value_or(0);

@@ -10,7 +10,7 @@
 #include "server/state/etcd/names.h"
 #include "tools/client/blocking_connection.h"
 #include "tools/client/four_letter.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {

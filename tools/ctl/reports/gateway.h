@@ -8,9 +8,9 @@
 #include <string_view>
 
 #include "tools/client/address.h"
+#include "tools/ctl/base/json.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/json.h"
-#include "tools/ctl/cli/result.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {

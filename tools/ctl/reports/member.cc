@@ -11,9 +11,9 @@
 #include "server/config/config.h"
 #include "tools/client/core/tls_end.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/deployment.h"
 #include "tools/ctl/cli/local_server.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 
@@ -66,7 +66,8 @@ void read_membership(std::string_view key, std::string_view value,
   } else if (kind == "weight") {
     members[number].weight = number_in(value);
   } else if (kind == "group") {
-    for (const std::string& id : split(value, ':')) members[number_in(id)].group = number;
+    for (const std::string& id : split<std::string>(value, ':'))
+      members[number_in(id)].group = number;
   }
 }
 
@@ -479,7 +480,7 @@ bool srvr_lacks_quorum(std::string_view answer) {
 bool read_srvr(std::string_view text, MemberReport& report) {
   constexpr std::string_view kVersion = "Zookeeper version: ";
   bool has_mode = false;
-  for (const std::string& line : split(text, '\n')) {
+  for (const std::string& line : split<std::string>(text, '\n')) {
     if (line.starts_with(kVersion)) {
       report.version = line.substr(kVersion.size(), line.find(',') - kVersion.size());
     } else if (line.starts_with("Mode: ")) {
@@ -497,7 +498,7 @@ bool read_srvr(std::string_view text, MemberReport& report) {
 }
 
 bool read_mntr(std::string_view text, MemberReport& report) {
-  for (const std::string& line : split(text, '\n')) {
+  for (const std::string& line : split<std::string>(text, '\n')) {
     const size_t tab = line.find('\t');
     if (tab == std::string::npos || !line.starts_with("zk_")) continue;
     report.mntr[line.substr(3, tab - 3)] = trimmed(std::string_view(line).substr(tab + 1));
@@ -522,7 +523,7 @@ bool read_mntr(std::string_view text, MemberReport& report) {
 bool read_conf(std::string_view text, MemberReport& report) {
   std::map<uint32_t, ConfiguredMember> members;
   report.guests.clear();
-  for (const std::string& line : split(text, '\n')) {
+  for (const std::string& line : split<std::string>(text, '\n')) {
     const size_t equals = line.find('=');
     if (equals == std::string::npos) continue;
     const std::string key = line.substr(0, equals);

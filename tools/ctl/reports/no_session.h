@@ -3,7 +3,7 @@
 #pragma once
 
 #include "tools/client/client.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

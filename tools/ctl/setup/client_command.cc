@@ -14,9 +14,9 @@
 #include "server/tls/expiry.h"
 #include "server/tls/secrets.h"
 #include "server/tls/subject.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/setup/cell_rotation.h"
 #include "tools/ctl/setup/client_flags.h"
 #include "tools/ctl/setup/client_list_commands.h"
@@ -130,7 +130,8 @@ Result<std::vector<ScrapeTarget>> scrape_targets_of_cells(Context& context,
   return for_each_cluster(clusters, [&](Cluster& one) {
     const auto members = one.context.znodes().and_then(
         [](Znodes* znodes) { return read_client_addresses(*znodes); });
-    const std::vector<std::string> known = split(one.context.addresses().value_or(""), ',');
+    const std::vector<std::string> known =
+        split<std::string>(one.context.addresses().value_or(""), ',');
     // A cell that is still being set up has fewer members than addresses.
     const bool is_complete = members && members->members.size() >= known.size();
     return ScrapeTarget{one.identity.full_name(),
@@ -240,7 +241,7 @@ int print_client(Context& context, const ClientOptions& options, const tls::Righ
     text += "\nPrometheus needs read access to both files, and this in prometheus.yml:\n" + scrape;
   }
   say(context, files.own + ", " + files.ca);
-  for (const std::string& line : split(text, '\n')) say(context, line);
+  for (const std::string& line : split<std::string>(text, '\n')) say(context, line);
   if (options.ensures) json["changed"] = true;
   if (access == tls::Access::kAdmin) {
     context.out().note(options.name +

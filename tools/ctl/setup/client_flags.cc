@@ -6,8 +6,8 @@
 
 #include <filesystem>
 
-#include "tools/ctl/cli/output.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/output.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/enforcement.h"
 

@@ -9,7 +9,7 @@
 
 #include "proto/base/codecs.h"
 #include "server/tls/secrets.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

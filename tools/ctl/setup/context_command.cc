@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "storage/file.h"
-#include "tools/ctl/cli/written_text.h"
+#include "tools/ctl/base/written_text.h"
 #include "tools/ctl/setup/commands.h"
 
 namespace topod::ctl {

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/reports/servers.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
@@ -190,7 +190,7 @@ std::optional<std::string> current_servers(const RegisteredCell& entry,
                                            const state::Configuration& ensemble) {
   // A cell that is still being set up has fewer members than addresses, and keeps them.
   constexpr size_t kCompleteEnsemble = 3;
-  const size_t listed = split(entry.servers, ',').size();
+  const size_t listed = split<std::string>(entry.servers, ',').size();
   if (ensemble.members.size() < std::min(listed, kCompleteEnsemble)) return std::nullopt;
   const auto mismatch = compare_with_members(entry.servers, ensemble);
   return mismatch ? std::optional(mismatch->corrected) : std::nullopt;

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/roles.h"
 #include "tools/ctl/setup/commands.h"
@@ -35,7 +35,7 @@ Result<void> compare_file(const config::Config& settings, const NewServer& wante
     return differs(fmt::format("--client-port {}", wanted.client_port),
                    std::to_string(client_port_of(settings)));
   }
-  for (const std::string& name : split(wanted.names, ',')) {
+  for (const std::string& name : split<std::string>(wanted.names, ',')) {
     if (name.empty() || std::ranges::count(settings.client_tls.names, name) > 0) continue;
     return differs("--names " + name, "other certificateNames");
   }

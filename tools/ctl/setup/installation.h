@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "storage/file.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

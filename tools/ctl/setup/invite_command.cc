@@ -15,11 +15,11 @@
 #include "server/join/token.h"
 #include "server/tls/secrets.h"
 #include "storage/data_dir.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/standby.h"
 #include "tools/ctl/setup/commands.h"
@@ -230,7 +230,7 @@ Result<void> must_be_new_addresses(const RunningServer& server, Registry cells,
       fmt::to_string(fmt::join(client_addresses(server.settings(), members), ","));
   for (const auto& [name, entry] : cells) {
     for (const client::Address& address : wanted) {
-      if (std::ranges::count(split(entry.servers, ','), address.text()) == 0) continue;
+      if (std::ranges::count(split<std::string>(entry.servers, ','), address.text()) == 0) continue;
       return failure(ExitCode::kConflict,
                      address.text() + " is a server of " + name +
                          ". To let that ensemble serve the cell, use topoctl cell add");
@@ -266,8 +266,8 @@ Result<std::string> plan_cell(const Context& context, const RunningServer& serve
   const std::string exists =
       "cell " + plan.name + " already exists, at " + registered->second.servers;
   // `cells sync` changes the registered addresses as the cell's servers come and go.
-  const std::vector<std::string> known = split(registered->second.servers, ',');
-  if (std::ranges::find_first_of(known, split(plan.servers, ',')) == known.end()) {
+  const std::vector<std::string> known = split<std::string>(registered->second.servers, ',');
+  if (std::ranges::find_first_of(known, split<std::string>(plan.servers, ',')) == known.end()) {
     return failure(ExitCode::kConflict, exists + ". To change its addresses: topoctl cell update");
   }
   return exists + ". To create it anew, restore its backup, or first run topoctl cell delete " +

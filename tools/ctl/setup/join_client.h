@@ -8,7 +8,7 @@
 
 #include "server/join/messages.h"
 #include "server/join/token.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

@@ -9,8 +9,8 @@
 #include <thread>
 
 #include "server/config/config_node.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/client_addresses.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/members/standby.h"

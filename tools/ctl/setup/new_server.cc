@@ -13,8 +13,8 @@
 
 #include "proto/base/address.h"
 #include "server/config/machine.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 
@@ -26,7 +26,7 @@ std::string listener_at(uint16_t port) {
   constexpr size_t kStateColumn = 3;
   constexpr size_t kInodeColumn = 9;
   for (const char* table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
-    for (const std::string& line : split(read_file(table).value_or(""), '\n')) {
+    for (const std::string& line : split<std::string>(read_file(table).value_or(""), '\n')) {
       std::istringstream in(line);
       const std::vector<std::string> columns{std::istream_iterator<std::string>(in), {}};
       if (columns.size() > kInodeColumn && columns[kStateColumn] == "0A" &&
@@ -106,7 +106,7 @@ bool is_same_host(const std::string& one, const std::string& other) {
 
 Result<void> check_new_server(NewServer& server) {
   if (!server.address.empty()) TRY(must_lead_here(server.address));
-  for (const std::string& name : split(server.names, ',')) {
+  for (const std::string& name : split<std::string>(server.names, ',')) {
     const std::string_view host = std::string_view(name).substr(name.starts_with("*.") ? 2 : 0);
     if (!server.names.empty() && !is_host(host)) {
       return failure(ExitCode::kUsage,

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/setup/installation.h"
 
 namespace topod::ctl {

@@ -11,8 +11,8 @@
 #include <thread>
 
 #include "server/join/client_list.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/consent.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/reports/member.h"
 #include "tools/ctl/setup/cell_rotation.h"

@@ -18,7 +18,7 @@
 #include "server/join/messages.h"
 #include "server/tls/key_files.h"
 #include "server/tls/secrets.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/members/agreed_members.h"
 
 namespace topod::ctl {
@@ -95,8 +95,8 @@ std::vector<uint32_t> members_holding_up_rekey(std::string_view steps,
                                                const std::vector<uint32_t>& members) {
   std::string latest;
   std::map<std::string, std::map<int64_t, int64_t>> taken;  // by round and member
-  for (const std::string& line : split(steps, '\n')) {
-    const std::vector<std::string> words = split(line, ' ');
+  for (const std::string& line : split<std::string>(steps, '\n')) {
+    const std::vector<std::string> words = split<std::string>(line, ' ');
     if (words.size() != 3) continue;
     latest = words[0];
     int64_t& step = taken[latest][parse_number(words[1]).value_or(-1)];
@@ -214,7 +214,7 @@ Result<void> Rekeying::note_step(const RunningServer& server, int step) const {
   return server.change(kRekeyStepsPath, [&](std::string_view text) {
     if (text.find(own) != std::string::npos) return std::string(text);
     std::string steps;
-    for (const std::string& line : split(text, '\n')) {
+    for (const std::string& line : split<std::string>(text, '\n')) {
       if (!line.empty() && !(step == 1 && line.ends_with(outdated))) steps += line + "\n";
     }
     return steps + own;

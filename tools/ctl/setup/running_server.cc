@@ -8,8 +8,8 @@
 
 #include "server/config/machine.h"
 #include "storage/file.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/local_server.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/reports/no_session.h"
 
 namespace topod::ctl {

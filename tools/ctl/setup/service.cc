@@ -16,8 +16,8 @@
 
 #include "proto/base/local_socket.h"
 #include "storage/file.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

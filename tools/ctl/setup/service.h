@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/setup/installation.h"
 
 namespace topod::ctl {

@@ -6,10 +6,10 @@
 #include <thread>
 
 #include "tools/client/four_letter.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/reports/servers.h"
 #include "tools/ctl/top/estimate.h"

@@ -4,8 +4,8 @@
 #include <map>
 
 #include "tools/client/four_letter.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/members/connections.h"
 #include "tools/ctl/reports/servers.h"
 
@@ -122,7 +122,7 @@ struct ListedWatch {
 template <class Visit>
 void for_each_watch(const std::string& listing, const std::string& subtree, Visit visit) {
   std::string watcher;
-  for (const std::string& line : split(listing, '\n')) {
+  for (const std::string& line : split<std::string>(listing, '\n')) {
     if (!line.starts_with('\t')) {
       watcher = line;
       continue;

@@ -7,8 +7,8 @@
 #include <map>
 #include <tuple>
 
-#include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl::top {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/cli/output.h"
+#include "tools/ctl/base/output.h"
 #include "tools/ctl/doctor/records.h"
 
 namespace topod::ctl::top {

@@ -13,7 +13,7 @@
 
 #include "proto/base/codecs.h"
 #include "storage/atomic_file.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/reports/gateway.h"
 
 namespace topod::ctl {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "tools/ctl/archive/past.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/compare.h"

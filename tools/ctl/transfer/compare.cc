@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <span>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {
@@ -16,7 +16,7 @@ constexpr size_t kLinePairsMax = 4'000'000;
 std::vector<std::string> lines_of(std::string_view text) {
   if (text.empty()) return {};
   if (text.ends_with('\n')) text.remove_suffix(1);
-  return split(text, '\n');
+  return split<std::string>(text, '\n');
 }
 
 // An edit script by the longest common subsequence.

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "server/state/etcd/names.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

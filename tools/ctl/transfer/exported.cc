@@ -12,9 +12,9 @@
 
 #include "proto/jute.h"
 #include "tools/ctl/archive/backup.h"
+#include "tools/ctl/base/text.h"
+#include "tools/ctl/base/written_text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/text.h"
-#include "tools/ctl/cli/written_text.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/etcd_export.h"
 
@@ -74,7 +74,7 @@ Json node_json(const std::string& relative, const ExportedNode& node) {
 // folder whose name ends in %, which no other does.
 fs::path folder_of(const std::string& directory, const std::string& relative) {
   fs::path folder = fs::path(directory) / kDataFolder;
-  for (const std::string& name : split(relative, '/')) {
+  for (const std::string& name : split<std::string>(relative, '/')) {
     std::string left = file_name_of(name);
     while (left.size() > kFileNameMax) {
       folder /= left.substr(0, kFileNameMax - 1);

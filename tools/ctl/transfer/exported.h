@@ -16,9 +16,9 @@
 
 #include "server/state/cluster_identity.h"
 #include "server/state/state.h"
-#include "tools/ctl/cli/json.h"
-#include "tools/ctl/cli/json_stream.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/json.h"
+#include "tools/ctl/base/json_stream.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/nodes/snapshot.h"
 #include "tools/ctl/transfer/spool.h"
 

@@ -5,7 +5,7 @@
 #include "proto/limits.h"
 #include "server/recovery/rewind.h"
 #include "server/state/state.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/zookeeper/conversion.h"
 
 namespace topod::ctl {

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "proto/ids.h"
-#include "tools/ctl/cli/json.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/json.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/transfer/new_data_dir.h"
 #include "tools/zookeeper/rebuild.h"
 

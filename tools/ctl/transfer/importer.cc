@@ -5,7 +5,7 @@
 #include <set>
 #include <span>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/nodes/sequence.h"
 #include "tools/ctl/nodes/value.h"
 #include "tools/ctl/transfer/compare.h"

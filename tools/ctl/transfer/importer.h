@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/znodes.h"
 #include "tools/ctl/transfer/exported.h"
 

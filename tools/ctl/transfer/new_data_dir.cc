@@ -13,9 +13,9 @@
 #include "storage/backup.h"
 #include "storage/data_dir.h"
 #include "storage/foreign_data.h"
+#include "tools/ctl/base/text.h"
+#include "tools/ctl/base/written_text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/text.h"
-#include "tools/ctl/cli/written_text.h"
 #include "tools/zookeeper/stored_copy.h"
 
 namespace topod::ctl {

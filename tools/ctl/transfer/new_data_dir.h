@@ -7,7 +7,7 @@
 #include <string>
 
 #include "server/state/state.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

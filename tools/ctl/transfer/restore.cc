@@ -15,8 +15,8 @@
 #include "server/state/path.h"
 #include "server/state/tree_writer.h"
 #include "storage/backup.h"
-#include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "tools/ctl/archive/backup.h"
+#include "tools/ctl/base/json.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/json.h"
-#include "tools/ctl/cli/result.h"
 #include "tools/ctl/transfer/new_data_dir.h"
 
 namespace topod::ctl {

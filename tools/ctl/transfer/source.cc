@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 
@@ -13,7 +13,7 @@ namespace {
 
 // Whether something like ",host:2181" stands in it.
 bool names_a_server(std::string_view path) {
-  const std::vector<std::string> parts = split(path, ',');
+  const std::vector<std::string> parts = split<std::string>(path, ',');
   return std::any_of(parts.begin() + 1, parts.end(), [](const std::string& part) {
     const std::string before = part.substr(0, part.find('/'));
     const size_t colon = before.rfind(':');

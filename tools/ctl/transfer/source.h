@@ -12,8 +12,8 @@
 #include <string>
 #include <string_view>
 
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/result.h"
 #include "tools/ctl/transfer/exported.h"
 
 namespace topod::ctl {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 
 namespace topod::ctl {
 

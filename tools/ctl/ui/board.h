@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-#include "tools/ctl/cli/json.h"
+#include "tools/ctl/base/json.h"
 
 namespace topod::ctl::ui {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl::ui {
 

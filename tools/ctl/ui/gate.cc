@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl::ui {
 
@@ -40,7 +40,7 @@ bool Gate::is_our_name(std::string_view host) const {
 // Browsers send cookies of one host to all its ports, so ours is named after the port.
 bool Gate::has_pass(std::string_view cookies) const {
   const std::string name = "topoctl-" + port_ + "=";
-  for (const std::string& cookie : split(cookies, ';')) {
+  for (const std::string& cookie : split<std::string>(cookies, ';')) {
     const std::string_view one = trimmed(cookie);
     if (one.starts_with(name) && is_same_secret(one.substr(name.size()), pass_)) return true;
   }

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/history/event_merger.h"
 #include "tools/ctl/reports/gateway.h"
 #include "tools/ctl/ui/questions.h"

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/causes.h"
 
 namespace topod::ctl::ui {

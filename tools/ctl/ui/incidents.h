@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/base/finding.h"
 #include "tools/ctl/ui/messages.h"
 #include "tools/ctl/vitess/topology.h"
 

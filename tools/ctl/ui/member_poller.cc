@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "tools/client/four_letter.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/judgement.h"
 #include "tools/ctl/doctor/sources.h"
 
@@ -34,7 +34,7 @@ void update_host_names(MemberPoller::Round& round) {
                                                round.tls.get());
     if (!text) continue;
     std::string& name = round.host_names[report.address];
-    for (const std::string& line : split(*text, '\n')) {
+    for (const std::string& line : split<std::string>(*text, '\n')) {
       if (line.starts_with(kKey)) name = line.substr(kKey.size());
     }
   }

@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "tools/ctl/cli/moments.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/moments.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl::ui {
 

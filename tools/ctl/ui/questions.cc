@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/judgement.h"
 #include "tools/ctl/doctor/sources.h"
 #include "tools/ctl/nodes/value.h"
@@ -241,7 +241,7 @@ std::string DecodedValues::of(const std::string& ensemble, const Znode& znode) {
 }
 
 std::optional<std::string> value_in_query(std::string_view query, std::string_view name) {
-  for (const std::string& part : split(query, '&')) {
+  for (const std::string& part : split<std::string>(query, '&')) {
     const size_t equals = std::min(part.find('='), part.size());
     if (std::string_view(part).substr(0, equals) != name) continue;
     return http::percent_decoded(std::string_view(part).substr(std::min(equals + 1, part.size())));
@@ -282,7 +282,7 @@ Result<Json> TreeQuestions::ask(const http::Request& request) const {
 // In names, and in the values that are kept: those of records and locks.
 Json TreeQuestions::search(const std::string& text) const {
   std::vector<std::string> words;
-  for (std::string word : split(text, ' ')) {
+  for (std::string word : split<std::string>(text, ' ')) {
     std::transform(word.begin(), word.end(), word.begin(),
                    [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
     if (!word.empty()) words.push_back(std::move(word));

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "server/http/server.h"
-#include "tools/ctl/cli/result.h"
+#include "tools/ctl/base/result.h"
 #include "tools/ctl/ui/board.h"
 #include "tools/ctl/ui/gate.h"
 

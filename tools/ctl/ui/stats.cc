@@ -4,7 +4,7 @@
 #include <cmath>
 #include <utility>
 
-#include "tools/ctl/cli/moments.h"
+#include "tools/ctl/base/moments.h"
 
 namespace topod::ctl::ui {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "server/config/version.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/judgement.h"
 #include "tools/ctl/vitess/topology_check.h"
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "server/state/etcd/keys.h"
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/deployment.h"
-#include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/cli/walk.h"
 
 namespace topod::ctl::ui {

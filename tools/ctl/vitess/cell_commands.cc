@@ -4,11 +4,11 @@
 #include <chrono>
 
 #include "tools/ctl/archive/past.h"
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/super_znode.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/reports/servers.h"
 #include "tools/ctl/vitess/cell_members.h"
 #include "tools/ctl/vitess/topology.h"
@@ -71,7 +71,8 @@ Result<int> run_cells(Context& context, const CellsOptions& options) {
     Json entry = {{"cell", name}, {"servers", servers}, {"root", cell.root}};
     entry["version"] = cell.info.stat.version;
     const std::string aliases = aliases_of(topology, name);
-    entry["aliases"] = aliases.empty() ? std::vector<std::string>() : split(aliases, ',');
+    entry["aliases"] =
+        aliases.empty() ? std::vector<std::string>() : split<std::string>(aliases, ',');
     if (options.check) {
       const auto [answers, answer] = ask_cell(context, name, cell);
       row.emplace_back(answer, answers ? Colour::kGood : Colour::kBad);

@@ -11,8 +11,8 @@
 #include <asio/ip/tcp.hpp>
 
 #include "tools/client/address.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/client_addresses.h"
-#include "tools/ctl/cli/text.h"
 
 namespace topod::ctl {
 

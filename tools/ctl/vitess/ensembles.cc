@@ -2,7 +2,7 @@
 
 #include <cmath>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/reports/servers.h"
 
 namespace topod::ctl {

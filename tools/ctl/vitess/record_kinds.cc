@@ -6,7 +6,7 @@
 #include <set>
 
 #include "server/state/etcd/keys.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/vitess/topology_check.h"
 
 namespace topod::ctl {
@@ -80,7 +80,7 @@ constexpr FieldKind kFieldKinds[] = {
 std::optional<RecordName> record_by_ending(const std::string& path) {
   for (const RecordLocation& location : kRecordLocations) {
     if (!location.pattern.ends_with(name_in(path))) continue;
-    std::vector<std::string> pattern = split(location.pattern, '/');
+    std::vector<std::string> pattern = split<std::string>(location.pattern, '/');
     std::string_view root = path;
     RecordName found{location.type, {}, {}, {}, {}, {}};
     for (; !pattern.empty() && root != "/"; pattern.pop_back(), root = parent_of(root)) {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/ctl/cli/message.h"
+#include "tools/ctl/base/message.h"
 
 namespace topod::ctl {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/vitess/topology_check.h"
 
 namespace topod::ctl {
@@ -413,7 +413,7 @@ class RestoreCheck {
     }
     for (const Json& rule : field_of(write.wanted, "rules")) {
       for (const Json& target : field_of(rule, "to_tables")) {
-        const std::vector<std::string> names = split(target.get<std::string>(), '.');
+        const std::vector<std::string> names = split<std::string>(target.get<std::string>(), '.');
         if (names.size() == 2 && has_moved(names[0], names[1])) return target.get<std::string>();
       }
     }

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/vitess/topology_check.h"
 
 namespace topod::ctl {

@@ -8,8 +8,8 @@
 #include <span>
 
 #include "server/state/etcd/keys.h"
-#include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/nodes/inheritance.h"
 
 namespace topod::ctl {
@@ -19,7 +19,7 @@ namespace {
 // The components of a path below the root.
 std::vector<std::string> components(const std::string& root, const std::string& path) {
   if (!is_below(path, root)) return {};
-  return split(path.substr(root == "/" ? 1 : root.size() + 1), '/');
+  return split<std::string>(path.substr(root == "/" ? 1 : root.size() + 1), '/');
 }
 
 struct NamedThing {

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/base/finding.h"
+#include "tools/ctl/base/message.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/finding.h"
-#include "tools/ctl/cli/message.h"
 #include "tools/ctl/cli/znodes.h"
 
 namespace topod::ctl {

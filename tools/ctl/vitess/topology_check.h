@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "tools/ctl/cli/finding.h"
+#include "tools/ctl/base/finding.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {

@@ -6,9 +6,9 @@
 #include <cctype>
 
 #include "tools/ctl/archive/past.h"
+#include "tools/ctl/base/message.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/message.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/vitess/topology.h"
 #include "tools/ctl/vitess/validation.h"
 

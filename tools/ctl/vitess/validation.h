@@ -3,8 +3,8 @@
 
 #include <vector>
 
+#include "tools/ctl/base/finding.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/finding.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {

@@ -1,4 +1,4 @@
-#include "tools/ctl/cli/moments.h"
+#include "tools/ctl/base/moments.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

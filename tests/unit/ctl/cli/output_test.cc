@@ -1,4 +1,4 @@
-#include "tools/ctl/cli/output.h"
+#include "tools/ctl/base/output.h"
 
 #include <gtest/gtest.h>
 

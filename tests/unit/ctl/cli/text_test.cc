@@ -1,8 +1,8 @@
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 #include <gtest/gtest.h>
 
-#include "tools/ctl/cli/moments.h"
+#include "tools/ctl/base/moments.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "tools/ctl/cli/written_text.h"
+#include "tools/ctl/base/written_text.h"
 
 #include <gmock/gmock.h>
 

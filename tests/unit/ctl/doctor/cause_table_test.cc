@@ -7,8 +7,8 @@
 #include <set>
 #include <string>
 
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/causes.h"
 
 namespace topod::ctl::doctor {
@@ -21,7 +21,7 @@ std::vector<CauseRow> all_cause_rows() {
 }
 
 std::vector<std::string> lines_in_conf(const std::string& file) {
-  return split(read_file(TOPOD_CONF_DIRECTORY "/" + file).value(), '\n');
+  return split<std::string>(read_file(TOPOD_CONF_DIRECTORY "/" + file).value(), '\n');
 }
 
 TEST(CauseTable, EachCauseHasAnIdASentenceAndAnImpact) {
@@ -30,7 +30,8 @@ TEST(CauseTable, EachCauseHasAnIdASentenceAndAnImpact) {
     Json numbers = Json::object();
     std::string words = std::string(row.sentence) + std::string(row.advice.on_machine);
     std::erase(words, '$');
-    for (const std::string& part : split(words, '{')) numbers[part.substr(0, part.find('}'))] = 7;
+    for (const std::string& part : split<std::string>(words, '{'))
+      numbers[part.substr(0, part.find('}'))] = 7;
     const Finding finding = finding_of(row.cause, kEnsemble, numbers);
     EXPECT_NE(finding.id(), "");
     EXPECT_THAT(finding.what, testing::MatchesRegex("[^{}]*[^{}.]"));
@@ -75,7 +76,8 @@ TEST(CauseTable, TheManualListsEachIdOnce) {
   const std::vector<std::string> lines = lines_in_conf("docs/topoctl.md");
   auto line = std::ranges::find(lines, "| ids | meaning |");
   for (; line != lines.end() && !line->empty(); ++line) {
-    const std::vector<std::string> words = split(split(*line, '|')[1], '`');
+    const std::vector<std::string> words =
+        split<std::string>(split<std::string>(*line, '|')[1], '`');
     std::string group;
     for (size_t at = 1; at < words.size(); at += 2) {
       const std::string id = words[at].starts_with('.') ? group + words[at] : words[at];
@@ -151,7 +153,7 @@ std::optional<Cause> cause_of_alert(const std::string& alert) {
 
 TEST(CauseTable, AnAlertInhibitsWhatItsCauseExplainsButATicketInhibitsNoPage) {
   const auto last_word = [](const std::string& line) {
-    return split(split(line, ' ').back(), '\'').front();
+    return split<std::string>(split<std::string>(line, ' ').back(), '\'').front();
   };
   std::vector<std::pair<std::string, bool>> alerts;
   for (const std::string& line : lines_in_conf("prometheus/topod_alerts.yml")) {
@@ -170,9 +172,10 @@ TEST(CauseTable, AnAlertInhibitsWhatItsCauseExplainsButATicketInhibitsNoPage) {
   std::set<std::pair<std::string, std::string>> inhibited;
   std::vector<std::string> sources;
   for (const std::string& line : lines_in_conf("prometheus/topod_inhibit_rules.yml")) {
-    if (trimmed(line).starts_with("- source_matchers")) sources = split(last_word(line), '|');
+    if (trimmed(line).starts_with("- source_matchers"))
+      sources = split<std::string>(last_word(line), '|');
     if (!trimmed(line).starts_with("target_matchers")) continue;
-    for (const std::string& target : split(last_word(line), '|')) {
+    for (const std::string& target : split<std::string>(last_word(line), '|')) {
       for (const std::string& source : sources) inhibited.emplace(source, target);
     }
   }

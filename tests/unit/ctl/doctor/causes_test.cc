@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/judgement.h"
 
 namespace topod::ctl::doctor {

@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "tools/ctl/cli/moments.h"
+#include "tools/ctl/base/moments.h"
 
 namespace topod::ctl::doctor {
 namespace {

@@ -6,8 +6,8 @@
 #include <filesystem>
 #include <string>
 
+#include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/context.h"
-#include "tools/ctl/cli/text.h"
 #include "tools/ctl/doctor/judgement.h"
 
 namespace topod::ctl::doctor {
@@ -33,7 +33,7 @@ std::vector<std::string> names_of(const std::vector<Record>& records) {
 std::string with_clock_ahead(const std::string& text, int64_t server) {
   std::string moved;
   bool is_its = false;
-  for (const std::string& bytes : split(trimmed(text), '\n')) {
+  for (const std::string& bytes : split<std::string>(trimmed(text), '\n')) {
     Json line = Json::parse(bytes);
     if (line.contains("asked")) is_its = line["server"] == server;
     for (const char* key : {"t", "now", "since"}) {

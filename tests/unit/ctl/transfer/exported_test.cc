@@ -9,7 +9,7 @@
 #include <string>
 
 #include "tests/unit/storage/temporary_folder.h"
-#include "tools/ctl/cli/message.h"
+#include "tools/ctl/base/message.h"
 #include "tools/ctl/nodes/value.h"
 
 namespace topod::ctl {

@@ -1,11 +1,11 @@
 // What Vitess wrote, decoded and encoded again; what it may write one day.
-#include "tools/ctl/cli/message.h"
+#include "tools/ctl/base/message.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "tools/ctl/cli/text.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 namespace {

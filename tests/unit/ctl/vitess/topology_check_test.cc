@@ -1,6 +1,6 @@
 // What validate finds in topologies that were damaged on purpose.
 #include "tools/ctl/vitess/topology_check.h"
-#include "tools/ctl/cli/message.h"
+#include "tools/ctl/base/message.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

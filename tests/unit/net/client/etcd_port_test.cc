@@ -18,7 +18,7 @@
 
 #include "server/net/client/etcd_connection.h"
 #include "server/net/client/listener.h"
-#include "server/state/long_answers.h"
+#include "server/state/read/long_answers.h"
 #include "server/system/clock.h"
 #include "tests/unit/grpc/client.h"
 #include "tests/unit/net/client/noting_handler.h"

@@ -1,0 +1,11 @@
+ctl_sources += files(
+  'files.cc',
+  'finding.cc',
+  'message.cc',
+  'message_json.cc',
+  'moments.cc',
+  'output.cc',
+  'result.cc',
+  'text.cc',
+  'written_text.cc',
+)
