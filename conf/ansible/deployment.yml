@@ -3,8 +3,38 @@
 #
 #   ansible-playbook -i inventory.ini deployment.yml -e topod_create=true    # only the first time
 #   ansible-playbook -i inventory.ini deployment.yml
+#   ansible-playbook -i inventory.ini deployment.yml -e topod_package=$PWD/topod_VERSION.deb
 #
+# With topod_package, it first installs or upgrades that package, and restarts one member at a time.
 # A reinstalled member fails with instructions, and is never replaced automatically.
+- name: Package
+  hosts: topod_global:topod_cells
+  gather_facts: false
+  any_errors_fatal: true
+  serial: 1
+  tasks:
+    - name: Install or upgrade
+      when: topod_package is defined
+      block:
+        - name: Copy the package
+          ansible.builtin.copy:
+            src: '{{ topod_package }}'
+            dest: /var/cache/topod.deb
+            mode: '644'
+
+        - name: Install it without a restart
+          ansible.builtin.command: apt-get install -y /var/cache/topod.deb
+          environment: {TOPOD_RESTART: 'no', LC_ALL: C.UTF-8}
+          register: package
+          changed_when: '"Setting up topod" in package.stdout'
+
+        - name: Restart the member once that is safe
+          ansible.builtin.command:
+            cmd: topoctl member restart --if-upgraded -o json
+            removes: /var/lib/topod/identity  # A new machine has no server yet.
+          register: restart
+          changed_when: restart.stdout.startswith('{') and (restart.stdout | from_json).changed
+
 - name: Global ensemble
   hosts: topod_global[0]
   gather_facts: false
@@ -17,7 +47,7 @@
         fail_msg: >-
           Nothing was changed, because these machines are in both topod_global and topod_cells:
           {{ shared | join(', ') }}. This playbook sets up one server on each machine. Use separate
-          machines, or run topoctl init and join with --instance, as vitess.md describes.
+          machines, or run topoctl init and join with --instance, as cluster.md describes.
       vars:
         shared: '{{ groups.topod_global | intersect(groups.topod_cells | default([])) }}'
 

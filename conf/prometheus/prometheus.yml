@@ -1,6 +1,6 @@
 # The scrape configuration for topod. Merge it into prometheus.yml, and put topod_alerts.yml beside it.
 # This file is for members with metricsProvider.httpPort=7000. For an ensemble made by topoctl init,
-# `topoctl client prometheus --read-only` prints the first job.
+# `topoctl client prometheus --flags prometheus` prints the first job.
 global:
   scrape_interval: 10s
   evaluation_interval: 10s

@@ -1,6 +1,5 @@
-// One running topod: owns and connects the event loop, the disk's threads, the replica and the
-// client port, and runs turn after turn. Everything but the disk's threads runs on the thread that
-// calls `start` and `run`.
+// Server owns and connects the parts of one running topod. The event loop and the replica run on
+// the thread that calls `start` and `run`. server/README.md lists the other threads.
 #pragma once
 
 #include <cstdint>

@@ -72,11 +72,10 @@ void DiskMonitor::set_missing_file(const std::string& path) {
   are_data_gone_ = true;
   system::log(system::Event::kDamage, system::LogLevel::kError, "disk",
               "the data directory was removed or hidden by a mount while the server was running. "
-              "If other members have "
-              "the data, back up one of them and restart this server, and it copies the data from "
-              "the leader. A single "
-              "server has its data only in memory and refuses all writes except deletes: save the "
-              "data with topoctl export before the server stops",
+              "If other members have the data, back up one of them and restart this server, and it "
+              "copies the data from the leader. A single server has its data only in memory and "
+              "refuses all writes except deletes: save the data with topoctl export before the "
+              "server stops",
               {{"missing", path}});
 }
 

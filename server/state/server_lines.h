@@ -35,7 +35,7 @@ struct ConfiguredMember {
   std::optional<HostPort> secure_client;  // likewise, for TLS
   uint32_t weight = 1;                    // 0: never votes
   std::optional<uint32_t> group;          // set for every participant or for none
-  std::string cell;                       // failure domain, empty: not said
+  std::string cell;                       // empty if it is not configured
   bool operator==(const ConfiguredMember&) const = default;
 };
 

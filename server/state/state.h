@@ -85,7 +85,7 @@ class State {
 
   // Containers and TTL nodes, for the reaper; derived from the tree.
   std::map<NodeId, NodeKind> reapable;
-  // Where deleted keys are listed for clients of etcd (etcd_deletions.h); derived from the tree.
+  // Where deleted keys are listed for clients of etcd (etcd/deletions.h); derived from the tree.
   NodeId deletions;
   // Limits and usage; derived from the tree.
   Quotas quotas;

@@ -95,8 +95,6 @@ Rights rights_of(const X509& certificate) {
   return restriction_in(X509_get_ext(&certificate, index)).value_or(Rights{Access::kReadOnly});
 }
 
-Access access_of(const X509& certificate) { return rights_of(certificate).access; }
-
 void set_rights(X509& certificate, const Rights& rights) {
   if (rights == Rights{}) return;
   const std::string value = extension_value(rights);

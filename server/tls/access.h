@@ -45,7 +45,6 @@ inline constexpr std::string_view kMemberToolName = "topoctl of a member";
 
 // An extension with an unknown value gives kReadOnly.
 [[nodiscard]] Rights rights_of(const x509_st& certificate);
-[[nodiscard]] Access access_of(const x509_st& certificate);
 // Adds the extension to a certificate that is not signed yet.
 void set_rights(x509_st& certificate, const Rights& rights);
 // Whether this version enforces every critical extension of the certificate.

@@ -186,7 +186,7 @@ class Cell:
         self.folder = folder
         path = folder / 'cell.json'
         if not path.exists():
-            raise CellError(f'no cell in {folder}')
+            raise CellError(f'no ensemble in {folder}')
         facts = json.loads(path.read_text())
         self.binary = pathlib.Path(facts['binary'])
         self.keys = EnsembleKeys(pathlib.Path(facts['keys'])) if 'keys' in facts else None

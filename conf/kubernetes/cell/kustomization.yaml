@@ -3,9 +3,18 @@
 #
 #   kubectl create namespace topo
 #   kubectl -n topo create secret generic topod-zone1-peer --from-literal=secret=$(openssl rand -hex 32)
+#   kubectl -n topo apply -k cell     # after setting newName below
+#   kubectl -n topo rollout status statefulset topod-zone1
+#   sed -i 's/^#beginsEmpty/beginsEmpty/' cell/topod.cfg    # so lost volumes cause no empty topology
 #   kubectl -n topo apply -k cell
 #
-# For another cell, copy this directory and replace zone1:
+# To scale up, raise replicas in topod.yaml, apply it, and run `topoctl member add 4 5` in a pod. To
+# scale down, FIRST run `topoctl member remove 4 5 --yes`, because a deleted voter is a failure.
+# For TLS, put authority.pem from `topoctl init --secrets DIR` into the Secret topod-zone1-tls, and
+# enable the lines in topod.cfg. To move to the chart, install that under another name with
+# bootstrap=false, and restore an uploaded backup.
+#
+# For another cell, copy this directory, replace zone1, and disable beginsEmpty for its first start:
 #   cp -r cell zone2; sed -i s/zone1/zone2/g zone2/*
 #
 # Clients list all three members by name, and Vitess fails over to the next one at once:

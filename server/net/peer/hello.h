@@ -62,7 +62,7 @@ enum class Refusal : uint8_t {
   kWithoutTls = 12,        // TLS is required
   kWrongCertificate = 13,  // it is not for the host of that member
   kLowLevel = 14,          // it does not know what the ensemble has agreed on
-  kCopy = 15,              // it runs on a copy of a member's data directory (peer_copies.h)
+  kCopy = 15,              // it runs on a copy of a member's data directory (copies.h)
 };
 
 // Both ends of a connection as far as they are known.

@@ -10,7 +10,7 @@
 // silent, and only from the same data directory; so a second process with the same myid cannot
 // disturb the first. If the second came while the first was away, the directory that votes gets
 // its link back. A second process on a copy of the same directory is told so, if that can be shown
-// (peer_copies.h). Idle links are pinged. After a second of silence a new connection is dialed
+// (copies.h). Idle links are pinged. After a second of silence a new connection is dialed
 // beside the link, because TCP's back-off keeps the old one mute for seconds after a repair; after
 // syncLimit the link is closed. After a change of whom to trust, links whose certificate no longer
 // holds are made anew, one at a time.

@@ -5,7 +5,7 @@
 // children of /zookeeper/deleted are numbered blocks, which only super identities may read, with a
 // line for each key:
 //
-//   ZXID PATH           the zxid in hexadecimal, and the key as a path (etcd_names.h)
+//   ZXID PATH           the zxid in hexadecimal, and the key as a path (names.h)
 //   ZXID PATH<tab>ACL   not everybody could read it: its list, in hexadecimal too
 //
 // The mzxid of a block is that of its last line, and that of the directory says after which entry

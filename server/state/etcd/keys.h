@@ -1,5 +1,5 @@
 // Keys of etcd's API on the tree. A key is the path of a znode whose data are not null, or stands
-// for it (etcd_names.h); null data make a directory, which etcd does not have. The root and
+// for it (names.h); null data make a directory, which etcd does not have. The root and
 // /zookeeper are hidden.
 //
 // Locks are the exception. Clients of etcd lock a directory P by the key P/locks/L with their lease
@@ -96,7 +96,7 @@ enum class LockSpelling : uint8_t {
 [[nodiscard]] bool is_queue(const Tree& tree, NodeSlot directory);
 // Whether the key of this znode is not its path.
 [[nodiscard]] bool is_renamed(const State& state, NodeSlot slot);
-// The key of any znode that has data; empty: there is none (etcd_names.h).
+// The key of any znode that has data; empty: there is none (names.h).
 [[nodiscard]] std::string key_of(const State& state, NodeSlot slot, std::string_view path);
 // What clients call the key that lies at this path; empty: there is none.
 [[nodiscard]] std::string shown_key(const State& state, std::string path);

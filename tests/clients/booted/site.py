@@ -29,7 +29,7 @@ apt-get update
 apt-get upgrade -y
 apt-get install -y --no-install-recommends apt-utils {programs}
 apt-get clean
-apt-get satisfy -y --no-install-recommends --download-only '{dependencies}'
+apt-get satisfy -y --no-install-recommends --download-only '{dependencies}' cron prometheus
 mkdir /srv/mirror
 cd /srv/mirror
 mv /var/cache/apt/archives/*.deb .
@@ -74,13 +74,17 @@ def new_cgroup():
 
 class BootedSite(Workstation):
 
-    def __init__(self, hosts, files=None, programs=PROGRAMS):
-        """`hosts` has the script that installs topod on each machine. They stay off for now."""
+    def __init__(self, hosts, files=None, programs=PROGRAMS, shared=()):
+        """`hosts` has the script that installs topod on each machine. They stay off for now.
+
+        Every machine can read the directories in `shared`.
+        """
         super().__init__()
         if os.geteuid() != 0:
             raise unittest.SkipTest('systemd-nspawn needs root')
         # A machine that cannot run the test skips it before the downloads.
         new_cgroup().rmdir()
+        self.shared = shared
         self.hosts, files = hosts, files or built_files()
         dependencies = output_of('dpkg-deb', '--field', max(files.glob('topod_*.deb')), 'Depends')
         root = customized_root('systemd', SET_UP_ROOT.format(
@@ -122,6 +126,9 @@ class BootedSite(Workstation):
         """Cuts the power of the machines, and installs them on empty disks."""
         self.power_off(*hosts)
         self.run('for host; do machines erase $host; done', *hosts)
+        for path in self.shared:
+            self.run('for host in "${@:2}"; do mount --mkdir -o bind,ro "$1" '
+                     '"/run/site/$host/root$1"; done', path, *hosts)
         self.power_on(*hosts)
         for host in hosts:
             self.on(host, self.hosts[host])

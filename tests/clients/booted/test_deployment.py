@@ -5,7 +5,7 @@ import shutil
 import unittest
 
 from deployment import test_manual
-from deployment.machines import ENSEMBLES, MEMBERS, manual
+from deployment.machines import CONNECT_WORKSTATION, ENSEMBLES, HOME, MEMBERS, manual
 from harness.awaiting import await_that
 from harness.server import REPOSITORY
 
@@ -61,7 +61,7 @@ class Adoption(BootedCase):
         await_that(lambda: not self.accepting('billing'), 'the cells refuse it', poll_s=POLL_S)
         self.run_script('for host in g1 g2 g3; do '
                         'ssh $host systemctl is-active topod-sync@topod.timer; done')
-        self.run_script(manual('Working from a workstation')[0])
+        self.run_script(CONNECT_WORKSTATION)
         self.await_troubles(set())
 
         # A context on a member leaves the commands of the runbooks working there.
@@ -74,7 +74,7 @@ class Adoption(BootedCase):
 
 
 @unittest.skipUnless(shutil.which('ansible-playbook'), "Debian's ansible-core is not installed")
-class Ansible(BootedCase):
+class AnsibleCase(BootedCase):
 
     def play(self, *options, code=0):
         """The output, and the number of changes on each machine."""
@@ -86,11 +86,14 @@ class Ansible(BootedCase):
         return said, {host: int(count)
                       for host, count in re.findall(r'^(\w+) +: ok=\d+ +changed=(\d+)', said, re.M)}
 
+
+class Ansible(AnsibleCase):
+
     def test_the_second_run_of_the_playbook_changes_nothing(self):
         self.run_script(r"printf '[topod_cells]\ng2\n' > both.ini")
         said, changes = self.play('-i', 'both.ini', '-e', 'topod_create=true', code=2)
         self.assertIn('in both topod_global and topod_cells: g2.', said)
-        self.assertEqual(changes, {'g1': 0})
+        self.assertEqual(set(changes.values()), {0})
 
         _, changes = self.play('-e', 'topod_create=true')
         self.assertEqual(changes, dict.fromkeys(MEMBERS, 2) | {'g1': 1})
@@ -100,3 +103,26 @@ class Ansible(BootedCase):
         self.assertEqual(self.site.state(), before)
         self.site.install('g2')
         self.assertIn('--replace if this machine was reinstalled', self.play(code=2)[0])
+
+
+class AnsibleUpgrade(AnsibleCase):
+    hosts = ENSEMBLES['global']
+
+    def new_site(self):
+        return boot(self, dict.fromkeys(self.hosts, ''))
+
+    def test_each_member_restarts_once_with_the_new_package(self):
+        def install(package, *more):
+            return self.play('--limit', 'topod_global', '-e', f'topod_package={HOME}/{package}',
+                             *more)
+
+        self.run_script("""cp /run/site/files/topod_*.deb older.deb
+            dpkg-deb --raw-extract older.deb newer
+            echo >> newer/usr/bin/topod
+            sed -i 's/^Version: .*/&+1/' newer/DEBIAN/control
+            dpkg-deb -Znone --build newer""")
+        install('older.deb', '-e', 'topod_create=true')
+        self.assertEqual(install('newer.deb')[1], dict.fromkeys(self.hosts, 3))
+        self.assertEqual(install('newer.deb')[1], dict.fromkeys(self.hosts, 0))
+        for host in self.hosts:
+            self.run_script("ssh $1 'cmp /proc/$(pidof topod)/exe' < newer/usr/bin/topod", host)

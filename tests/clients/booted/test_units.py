@@ -88,8 +88,9 @@ class LifeCycle:
                               f'--request-timeout 120 {command}')
 
     def start_the_proxy(self):
-        self.site.run('ssh g1 topoctl client vitess; scp "g1:*.pem" .; scp *.pem app:')
-        self.on('app', 'useradd vitess\n' + manual('Setting it up', 'proxy.md')[0])
+        self.on('app', 'useradd vitess')
+        _, script = manual('4. Start the proxies', 'getting-started.md')
+        self.site.run(script.replace('v1 v2 v3', 'app') + 'cp vitess/* .')
         self.through_proxy('put /kept value')
         self.on('app', 'runuser -u nobody -- topoctl --servers 127.0.0.1:2180 '
                        '--request-timeout 1 ls /', code=3)
@@ -119,7 +120,8 @@ class LifeCycle:
         await_that(lambda: not troubles(), troubles, poll_s=POLL_S)
 
     def restart_and_reload(self):
-        for heading in 'Rolling restart', 'Changing a setting', "Rebuilding a member's data":
+        self.on('g2', 'topoctl member restart')
+        for heading in 'Changing a setting', "Rebuilding a member's data":
             self.on('g2', 'topoctl member can-stop --wait 120')
             self.on('g2', manual(heading, 'maintenance.md')[0])
         self.on('g2', 'systemctl kill --signal KILL topod')
@@ -154,15 +156,11 @@ class LifeCycle:
         self.assert_healthy()
 
     def restore(self):
-        (variables,) = manual('Restoring an ensemble', 'backup-restore.md')
-        move_away, init = manual('With topoctl init', 'backup-restore.md')
         self.through_proxy('put /kept lost')
-        for host in MEMBERS:
-            self.on(host, f'{variables}systemctl stop $UNIT\n{move_away}')
-        self.on('g3', f'cp $(ls {BACKUPS}/topod/*Z.topod | tail -n 1) /var/tmp/topod-backup\n'
-                + variables + init)
-        for host in 'g1', 'g2':
-            self.site.run('ssh g3 topoctl invite | ssh $1 topoctl join g3', host)
+        self.site.run(f"ssh g3 'cat $(ls {BACKUPS}/topod/*Z.topod | tail -n 1)' > restore.topod\n"
+                      'scp g3:/etc/topod/authority.pem .')
+        for script in manual('Restoring an ensemble', 'backup-restore.md'):
+            self.site.run(script.replace('a1', 'g3').replace('a2', 'g1').replace('a3', 'g2'))
         self.assert_healthy()
 
     def remove(self):

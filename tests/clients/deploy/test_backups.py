@@ -189,8 +189,7 @@ class Kubernetes(Case):
 
     def test_the_restore_procedure_of_the_manual(self):
         """Each pod is a directory, in which `kubectl exec` runs its command."""
-        page = (CONF / 'docs/backup-restore.md').read_text().split('### On Kubernetes')[1]
-        script = ''.join(re.findall('```sh\n(.*?)```', page, re.DOTALL)[:2])
+        script = (CONF / 'kubernetes/restore.sh').read_text()
         kubectl = ('kubectl() { shift 2; if [ $1 = exec ]; then (cd $3; shift 4; "$@"); '
                    'else echo $1; printf "%s\\t" "$@" >> asked; printf "\\0" >> asked; fi; }')
         script = f'cd {self.folder}\n{kubectl}\n' + script.replace('/var/lib/topod', '.')
@@ -206,7 +205,9 @@ class Kubernetes(Case):
                 member.stop()
 
         def restore(backup, code=0):
-            said = self.run_words('sh', '-c', script.replace('=$NEWEST', f'={backup}'), code=code)
+            self.run_words('sh', '-c', script, 'sh', 'salvage', 'topod-zone1')
+            said = self.run_words('sh', '-c', script, 'sh', 'restore', 'topod-zone1', 'cell',
+                                  'salvage-0.topod', backup, code=code)
             self.assertEqual('apply' in said.split(), code == 0)
             ensemble.start()
             with WireClient(first) as client:
@@ -225,7 +226,7 @@ class Kubernetes(Case):
         with WireClient(first) as client:
             client.set_data('/key', b'noon')
         stop()
-        values, zxids = zip(restore('$NEWEST'), restore('empty.topod', 2), restore('night.topod'))
+        values, zxids = zip(restore(''), restore('empty.topod', 2), restore('night.topod'))
         self.assertEqual(values, (b'noon', b'noon', b'night'))
         self.assertEqual(list(zxids), sorted(zxids))
         calls = (self.folder / 'asked').read_text().split('\t\0')[:-1]

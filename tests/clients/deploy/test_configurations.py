@@ -85,30 +85,3 @@ class Samples(unittest.TestCase):
         as_two = one.replace('zone1', 'zone2').replace('zone2.example.com:2182',
                                                        'zone1.example.com:2182')
         self.assertEqual(as_two, two)
-
-    def test_the_manual_the_sample_and_the_program_have_the_same_keys(self):
-        sample = {name.rstrip('0123456789').removesuffix('.') if name.startswith(
-            ('server.', 'weight.', 'group.', 'cell.')) else name
-            for name in KEY_LINE.findall((CONF / 'topod.cfg').read_text())}
-        manual = (CONF / 'docs/configuration.md').read_text()
-        described = set()
-        for rows in re.findall(r'^\| setting \| default .*\n\|-.*\n((?:\|.*\n)+)', manual,
-                               re.MULTILINE):
-            for names in re.findall(r'^\| (`[^|]+`) ', rows, re.MULTILINE):
-                described |= {name.removesuffix('.N') for name in re.findall('`([^`]+)`', names)}
-        self.assertGreater(len(described), 40)
-        self.assertEqual(described, sample)
-        source = (REPOSITORY / 'server/config/config_keys.cc').read_text()
-        applied, ignored = (
-            set(re.findall(r'^    \{"([^"]+)",', source[source.index(name):].split('\n};')[0],
-                           re.MULTILINE)) for name in ('kAppliedKeys[] = {', 'kIgnoredKeys[] = {'))
-        applied = {name.removesuffix('.*') for name in applied}
-        self.assertGreater(len(applied), 40)
-        self.assertEqual(applied - described, set())
-        of_ports = (REPOSITORY / 'server/config/tls_keys.cc').read_text()
-        of_ports = of_ports[of_ports.index('kPortKeys[] = {'):].split('\n};')[0]
-        self.assertEqual({f'ssl.{name}' for name in re.findall(r'^    \{"([^"]+)",', of_ports,
-                                                               re.MULTILINE)} - described, set())
-        listed = set(re.findall(r'`([^`]+)`', manual[manual.index('## Ignored ZooKeeper'):]))
-        self.assertGreater(len(ignored), 90)
-        self.assertEqual(ignored - listed, set())

@@ -73,7 +73,8 @@ class Install(unittest.TestCase):
 
     def test_each_program_has_a_man_page_with_all_its_options(self):
         for name, section in (('topod', 8), ('topoctl', 1), ('topobench', 1)):
-            told = self.output(self.prefix / 'bin' / name, '--help')
+            told = self.output(self.prefix / 'bin' / name,
+                               *(['help', 'options'] if name == 'topoctl' else ['--help']))
             page = (self.prefix / f'share/man/man{section}/{name}.{section}').read_text()
             options = re.findall(r'^  (-\S+)', told, re.MULTILINE)
             self.assertLessEqual({'-h,--help'}, set(options))

@@ -68,7 +68,7 @@ class QuickStart(unittest.TestCase):
 
     def test_doctor_reports_the_killed_member_of_a_cell(self):
         def cell(*words):
-            self.output(REPOSITORY / 'tools/cell', *words, '--dir', self.folder / 'cell')
+            self.output(REPOSITORY / 'tools/ensemble', *words, '--dir', self.folder / 'cell')
 
         config = str(self.folder / 'cell/topoctl.conf')
 

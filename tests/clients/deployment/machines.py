@@ -91,6 +91,15 @@ def manual(heading, page='deployment.md'):
             for block in re.findall(r'```sh\n(.*?) *```', section, re.DOTALL)]
 
 
+def for_two_cells(script):
+    """The manual's deployment has a third cell, which only the suite `booted` sets up."""
+    return script.replace('cell zone3 c1 c2 c3\n', '').replace('a b c', 'a b').replace('b,c', 'b')
+
+
+SET_UP = for_two_cells(manual('2. Create the ensembles', 'getting-started.md')[0])
+CONNECT_WORKSTATION = manual('3. Connect your workstation', 'getting-started.md')[0]
+
+
 class Workstation:
     """The machine from which an operator works."""
 
@@ -129,7 +138,9 @@ class Workstation:
         """Each machine's files and process, and each ensemble's znodes with their versions."""
         files = self.run('for host; do ssh $host "pgrep -x topod; '
                          'stat -c %n:%i:%y /etc/topod/*"; done', *MEMBERS).out
-        return files, [self.run(f"ssh {first} 'for path in $(topoctl find /); do "
+        # The timer of `cells sync` writes the copy of the registry at any time.
+        return files, [self.run(f"ssh {first} 'for path in $(topoctl find / | "
+                                r'grep -vx "/zookeeper/config\(/registry-copy\)\?"); do '
                                 "topoctl stat $path -o json; done'").out
                        for first, *_ in ENSEMBLES.values()]
 

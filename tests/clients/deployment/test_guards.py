@@ -63,7 +63,7 @@ class Creating(DeploymentCase):
         self.top.tool('put', '--json', '/vitess/global/cells/zone1/CellInfo',
                       f'{{"server_address": "{old}", "root": "/vitess/zone1"}}')
         self.assertEqual(self.top.tool('--cell', 'zone1', 'get', '/name').out.strip(), 'zone1')
-        self.assertIn(f'cell update --cell-servers {cell.address} zone1',
+        self.assertIn(f'cells update --cell-servers {cell.address} zone1',
                       self.top.tool('--request-timeout', 5, 'validate', code=7).out)
 
     def test_a_context_is_saved_in_the_file_that_is_read(self):

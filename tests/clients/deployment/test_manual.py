@@ -1,4 +1,4 @@
-"""The commands of deployment.md, on nine machines."""
+"""The commands of the manual for a deployment, on nine machines."""
 
 import json
 import pathlib
@@ -12,7 +12,7 @@ from harness.awaiting import await_that
 from harness.server import REPOSITORY
 from topoctl.tool import DEADLINE, OF_THE_MACHINE
 
-from .machines import ENSEMBLES, MEMBERS, Site, manual
+from .machines import CONNECT_WORKSTATION, ENSEMBLES, MEMBERS, SET_UP, Site, for_two_cells, manual
 
 WRITER = pathlib.Path(__file__).with_name('writer.py')
 ALERTS = REPOSITORY / 'conf/prometheus/topod_alerts.yml'
@@ -56,7 +56,7 @@ class Manual(SiteCase):
 
     def test_a_deployment_is_set_up_and_operated_under_writers(self):
         self.set_up_twice()
-        self.run_script(manual('Working from a workstation')[0])
+        self.run_script(CONNECT_WORKSTATION)
         self.issue('vitess')
         self.start_writers('/before')
         self.check_and_back_up()
@@ -68,7 +68,7 @@ class Manual(SiteCase):
         self.stop_writers()
 
     def set_up_twice(self):
-        (script,) = manual('Setting up')
+        script = SET_UP
         self.assertIn('add --create', self.run_script(script, code=4).err)
         self.run_script(script, '--create')
         self.run_script('ssh g1 topoctl status --cells --wait')
@@ -101,12 +101,12 @@ class Manual(SiteCase):
 
     def check_and_back_up(self):
         self.await_troubles(set())
-        doctor, status = manual('Checking all cells')[0].splitlines()
+        doctor, status = 'topoctl doctor --cells', 'topoctl status --cells'
         self.assertRegex(self.run_script(doctor, code=None).out, r'(?m)^\w+ .*zone2: ')
         rows = self.run_script(f'{status} -o json').json
         self.assertEqual([(row['ensemble'], row['address']) for row in rows],
                          [(name, f'{host}:2181') for name in ENSEMBLES for host in ENSEMBLES[name]])
-        self.run_script(manual('Backing up all cells')[0])
+        self.run_script('topoctl backup --cells backups')
         for name in ENSEMBLES:
             self.assertIn(f' of prod/{name}, ', self.run_script(
                 f'topoctl restore --check backups/prod-{name}-*.topod').out)
@@ -114,7 +114,7 @@ class Manual(SiteCase):
 
     def aim_at_the_wrong_ensemble(self):
         both = 'prod/zone1.*prod/zone2'
-        for command in ('revert /before --from backups/prod-zone1-* --delete --yes',
+        for command in ('undo /before --from backups/prod-zone1-* --delete --yes',
                         'import backups/prod-zone1-* / --overwrite --delete'):
             self.assertRegex(self.run_script(f'topoctl --cell zone2 {command}', code=6).err, both)
         # Any client can point a CellInfo at the servers of another cell.
@@ -128,9 +128,11 @@ class Manual(SiteCase):
         self.run_script(rewrite, r's/a\([123]\):/b\1:/g')
 
     def start_prometheus(self):
-        printed = self.run_script(manual('Monitoring')[0]).out
+        printed = self.run_script(
+            'client="ssh g1 topoctl client prometheus --out /etc/prometheus/topod"\n'
+            '$client --read-only >&2; $client --flags prometheus').out
         configuration = ('global: {scrape_interval: 1s, evaluation_interval: 1s}\n'
-                         'rule_files: [alerts.yml]\n' + printed[printed.index('scrape_configs:'):])
+                         'rule_files: [alerts.yml]\n' + printed)
         self.run_script('scp -r g1:/etc/prometheus/topod /etc/prometheus; '
                         'echo "$1" > prometheus.yml; echo "$2" > alerts.yml', configuration,
                         re.sub(r'for: \w+', 'for: 1s', ALERTS.read_text()))
@@ -195,14 +197,14 @@ class Manual(SiteCase):
                    'topoctl --cell zone1 member list --lines | grep -v ^version')
         before = self.run_script(records).out
         self.site.install('a2')
-        self.assertIn('--replace', self.run_script(manual('Setting up')[0], code=4).err)
-        self.run_script(manual('Reinstalling a machine')[0])
+        self.assertIn('--replace', self.run_script(SET_UP, code=4).err)
+        self.run_script(manual('Replacing a machine', 'maintenance.md')[0])
         self.run_script('topoctl --cell zone1 member can-stop 1 --wait 60')
         self.assertEqual(self.run_script(records).out, before)
 
         # The first server of a cell cannot create it again, except with the old, unguarded option.
         self.site.install('a1')
-        self.assertIn('--replace', self.run_script(manual('Setting up')[0], code=4).err)
+        self.assertIn('--replace', self.run_script(SET_UP, code=4).err)
         self.run_script("""for host in a2 a3; do ssh $host topoctl member can-stop 1 --wait 60; done
             ssh g1 cat /etc/topod/authority.pem |
             ssh a1 topoctl init --authority - --client-port 2181 --address a1""")
@@ -215,7 +217,7 @@ class Manual(SiteCase):
         self.await_writes()
 
     def rotate_the_ca(self):
-        new_ca, reissue, finish = manual('Rotating the CA')
+        new_ca, reissue, finish = map(for_two_cells, manual('Rotating the CA'))
         setting, on_global, on_zone1, on_zone2 = new_ca.replace('|\n', '|').splitlines()
 
         def step(script):

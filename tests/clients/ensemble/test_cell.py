@@ -97,7 +97,7 @@ class CellTest(unittest.TestCase):
         self.assertEqual(self.cell('up').strip(), hosts)
         self.assertEqual(client.retry(client.get, '/a')[0], b'before')
 
-        self.assertIn('there is a cell', self.refused('up', '5'))
+        self.assertIn('there is an ensemble', self.refused('up', '5'))
         self.assertIn('no member 9', self.refused('kill', '9'))
         client.stop()
         pids = [pid for _, _, pid in self.members().values()]
@@ -105,7 +105,7 @@ class CellTest(unittest.TestCase):
         for pid in pids:
             self.assertFalse(pathlib.Path(f'/proc/{pid}/exe').exists(), f'{pid} is left behind')
         self.assertFalse(self.folder.exists())
-        self.assertIn('no cell', self.refused('list'))
+        self.assertIn('no ensemble', self.refused('list'))
 
     def test_a_cell_that_cannot_start_leaves_nothing_running(self):
         complaint = self.refused('up', '--set', 'tickTime=never', '--binary', str(topod_binary()))

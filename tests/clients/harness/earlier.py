@@ -3,14 +3,16 @@
 They lie in build/earlier/COMMIT, with their sources, and are built once.
 """
 
+import functools
 import os
 import pathlib
 import re
 import shutil
 import subprocess
+import tempfile
 import unittest
 
-from .server import REPOSITORY
+from .server import REPOSITORY, topod_binary
 
 # What is released: its data, its programs' names and its members must get on with all that follow.
 RELEASES = {'0.1.1': 'e28a8b9', '0.1.2': '0ce911c', '0.1.3': '6e325094', '0.1.4': 'ad9cbd7a',
@@ -18,11 +20,23 @@ RELEASES = {'0.1.1': 'e28a8b9', '0.1.2': '0ce911c', '0.1.3': '6e325094', '0.1.4'
 RELEASED = RELEASES['0.1.1']
 VERSION = re.search(r"\bversion : '(.*?)'", (REPOSITORY / 'meson.build').read_text()).group(1)
 TOPOD, TOPOCTL = 'server/topod', 'tools/ctl/topoctl'
-# What each version of a format is called in the sources.
-FORMATS = {'storage/data_dir.h': 'kDirectoryFormatVersion',
-           'storage/wal/log_format.h': 'kLogFormatVersion',
-           'storage/tree_schema.h': 'kTreeFormatVersion',
-           'server/state/state.h': 'kFeatureLevel'}
+FORMATS_PROGRAM = """
+#include <cstdio>
+#include "server/state/state.h"
+#include "storage/data_dir.h"
+#include "storage/tree_schema.h"
+#if __has_include("storage/log_format.h")
+#include "storage/log_format.h"
+#else
+#include "storage/wal/log_format.h"
+#endif
+#define PRINT(name) std::printf(#name " %d\\n", static_cast<int>(name))
+int main() {
+  using namespace topod::state;
+  using namespace topod::storage;
+  PRINT(kDirectoryFormatVersion), PRINT(kLogFormatVersion), PRINT(kTreeFormatVersion);
+  PRINT(kFeatureLevel);
+}"""
 
 
 class NoHistory(Exception):
@@ -39,10 +53,15 @@ def require(commit=RELEASED):
         raise NoHistory(f'commit {commit} is not in this clone: git fetch --unshallow')
 
 
+@functools.cache
 def formats(source=REPOSITORY):
-    """The versions of all that is stored, as the sources in this folder write it."""
-    return {name: int(re.search(rf'\b{name} = (\d+);', (source / header).read_text()).group(1))
-            for header, name in FORMATS.items()}
+    """Returns the versions of the stored formats, as the compiler finds them in these sources."""
+    generated = topod_binary().parents[1] if source == REPOSITORY else source / 'build/release'
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run(['c++', '-std=c++20', f'-I{source}', f'-I{generated}', '-xc++', '-'],
+                       input=FORMATS_PROGRAM, cwd=folder, text=True, check=True)
+        lines = subprocess.check_output([f'{folder}/a.out'], text=True).splitlines()
+    return {name: int(version) for name, version in map(str.split, lines)}
 
 
 def build(commit=RELEASED):

@@ -11,15 +11,6 @@ PROMETHEUS = REPOSITORY / 'conf/prometheus'
 DOCS = REPOSITORY / 'conf/docs'
 
 
-def finding_ids():
-    """Returns the ids in the manual, which a unit test compares with doctor's table."""
-    table = (DOCS / 'topoctl.md').read_text().partition('| ids |')[2].partition('\n\n')[0]
-    ids = []
-    for name in re.findall(r'`(.*?)`', ''.join(re.findall(r'^\|(.*?)\|', table, re.M))):
-        ids.append(ids[-1].split('.')[0] + name if name.startswith('.') else name)
-    return ids
-
-
 class Table(unittest.TestCase):
 
     def test_the_runbook_of_each_alert_is_a_heading_of_the_installed_manual(self):

@@ -29,7 +29,7 @@ class Advice(MachinesCase):
                      'No backups are scheduled', f'{machine.folder}/authority.pem'):
             self.assertIn(text, said.err)
         machine.tool('put', '/large', '-', stdin=b'x' * 1_500_000)
-        flags = printed(machine.tool('client', 'vitess', '--out', self.folder).out)
+        flags = printed(machine.tool('client', 'vitess', '--out', self.folder, '-o', 'text').out)
         for plugin in ('Vitess', 'zk2'):
             self.assertIn(' --topo-global-root=/vitess/global ', flags[plugin])
         self.assertIn(f'-server-address=cell.example:{machine.port} ', flags['zk2'])
@@ -38,8 +38,9 @@ class Advice(MachinesCase):
         first, second = self.machine(), self.machine()
         second.join(first.init())
         self.enterContext(contextlib.chdir(self.folder))
-        said = first.tool('client', 'prometheus', '--read-only', '--out', 'it\'s: "here"').out
-        text = said[said.index('scrape_configs:'):]
+        client = ('client', 'prometheus', '--out', 'it\'s: "here"')
+        first.tool(*client, '--read-only')
+        text = first.tool(*client, '--flags', 'prometheus').out
         (job,) = yaml.safe_load(text)['scrape_configs']
         (group,) = job['static_configs']
         self.assertEqual(group, {'targets': [first.address, second.address],
@@ -64,7 +65,7 @@ class Advice(MachinesCase):
         machine.init()
         machine.tool('put', '/owner', 'shop')
         self.enterContext(contextlib.chdir(self.folder))
-        line = printed(machine.tool('client', 'alice', '--read-only').out)['zkCli']
+        line = printed(machine.tool('client', 'alice', '--read-only', '-o', 'text').out)['zkCli']
         done = subprocess.run(['bash', '-c', line + ' get /owner'], capture_output=True, text=True,
                               stdin=subprocess.DEVNULL, timeout=DEADLINE, check=False)
         self.assertEqual((done.returncode, done.stdout.splitlines()[-1]), (0, 'shop'), done.stderr)
@@ -85,7 +86,7 @@ class Advice(MachinesCase):
 
         def update(*members):
             servers = ','.join(one.address for one in members)
-            return f'topoctl cell update --cell-servers {servers} zone1'
+            return f'topoctl cells update --cell-servers {servers} zone1'
 
         # Vitess's zk2 with TLS exits when one address becomes a list.
         admin('cell', 'add', 'zone1', '--cell-root', '/vitess/zone1', '--cell-servers',
@@ -104,7 +105,7 @@ class Advice(MachinesCase):
                          ['zone1'] * 3)
         self.assertIn('":observer" below is not this server\'s role', fourth.config.read_text())
         self.assertIn(f'{third.address},{fourth.address}\n', said)
-        self.assertNotIn('cell update', said)
+        self.assertNotIn('cells update', said)
         self.assertEqual(advice(7), [('warning', update(second, third, fourth))])
         self.assertIn(f'not in its ensemble: {first.address};',
                       admin('cells', '--check', code=7).err)
@@ -113,7 +114,7 @@ class Advice(MachinesCase):
         admin('cells', '--check')
         said = third.tool('leave', '--yes').err
         self.assertIn(f':{second.port},{fourth.address}\n', said)
-        self.assertNotIn('cell update', said)
+        self.assertNotIn('cells update', said)
 
     def test_a_join_at_the_client_port_is_told_so(self):
         for options in ((), ('--passwords',)):

@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import shlex
 import shutil
 import subprocess
 
@@ -32,10 +33,24 @@ class Clients(MachinesCase):
     def is_refused(self, machine, files):
         return self.as_client(machine, files, 'ls', '/', code=None).code == 5
 
+    def test_the_hint_is_short_and_leads_to_the_flags_of_each_program(self):
+        machine = self.machine()
+        machine.init()
+        client = ('client', 'app', '--prefix', '/app', '--out', self.folder / 'my files')
+        everything = printed(machine.tool(*client, '-o', 'text').out)
+        hint = machine.tool(*client).out.splitlines()
+        self.assertEqual(len(hint), 4)
+        issued = (self.folder / 'my files/app.pem').read_text()
+        for program, flags in everything.items():
+            self.assertIn(program.lower(), hint[1] + hint[2])
+            answer = run_tool(*shlex.split(hint[-1])[1:-1], program)
+            self.assertEqual(answer.out.split(), flags.partition('#')[0].split())
+        self.assertEqual((self.folder / 'my files/app.pem').read_text(), issued)
+
     def test_each_line_works_as_it_is_printed(self):
         machines = self.three()
         self.enterContext(contextlib.chdir(self.folder))
-        said = machines[1].tool('client', 'vtctld').out
+        said = machines[1].tool('client', 'vtctld', '-o', 'text').out
         self.assertEqual(said.splitlines()[0], 'vtctld.pem, ca.pem')
         self.assertEqual([(self.folder / name).stat().st_mode & 0o777
                           for name in ('vtctld.pem', 'ca.pem')], [0o600, 0o644])
@@ -62,7 +77,7 @@ class Clients(MachinesCase):
         machine.init()
         directory = self.folder / "it's \\n $(touch pasted)"
         directory.mkdir()
-        flags = printed(machine.tool('client', 'app', '--out', directory).out)
+        flags = printed(machine.tool('client', 'app', '--out', directory, '-o', 'text').out)
         run_tool(*pasted('topoctl ' + flags['topoctl'])[1:], 'put', '/owner', 'shop')
         self.assertEqual(self.kazoo_as_printed(flags['kazoo']).get('/owner')[0], b'shop')
 
@@ -98,7 +113,7 @@ class Clients(MachinesCase):
         (invented / 'app.auth').write_text('digest:app:guess\n')
         self.assertTrue(self.is_refused(second, invented))
         self.enterContext(contextlib.chdir(self.folder))
-        flags = printed(second.tool('client', 'app', '--password').out)
+        flags = printed(second.tool('client', 'app', '--password', '-o', 'text').out)
         second.tool('put', '/owner', 'shop')
         first.tool('member', 'list')  # it has seen all of that
         self.assertEqual(run_tool(*flags['topoctl'].split(), 'get', '/owner').out.strip(), 'shop')

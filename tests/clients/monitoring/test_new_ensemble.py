@@ -37,8 +37,8 @@ class NewEnsembleTest(MachinesCase):
         super().setUp()
         self.machines = self.three()
         printed = self.machines[0].tool('client', 'prometheus', '--read-only',
-                                        '--out', self.folder).out
-        self.scrape_configs = printed[printed.index('scrape_configs:'):]
+                                        '--out', self.folder, '-o', 'json').json
+        self.scrape_configs = printed['prometheus'] + '\n'
         self.app = self.files(self.machines[0], 'app')
 
     def monitor(self, rules, targets=3):

@@ -2,6 +2,7 @@
 
 import re
 import subprocess
+import tempfile
 
 import yaml
 
@@ -101,9 +102,23 @@ class DeploymentOnIpv6(Case):
     def example(self, name):
         return yaml.safe_load((MANIFESTS / 'examples' / name).read_text())
 
+    def follow(self, heading):
+        """Runs the commands of a section of kubernetes.md, as bash expands them."""
+        (script,) = manual(heading, 'kubernetes.md')
+        asked = subprocess.check_output(
+            ['bash', '-ec', 'exec 3>&1; helm() { echo "$@" >&3; }; kubectl() { helm "${@:3}"; }\n'
+             + script], cwd=self.enterContext(tempfile.TemporaryDirectory()), text=True)
+        for verb, name, *words in map(str.split, asked.splitlines()):
+            if verb == 'install':
+                self.helm(name, **dict(re.findall(r'--set (\w+)=(\S+)', ' '.join(words))))
+            elif verb == 'exec':
+                self.topoctl(name, *words[2:])
+            else:
+                self.assertEqual(verb, 'get')
+                self.assertTrue(self.cluster.find(name.title(), words[0]))
+
     def test_one_certificate_reaches_both_ensembles_directly_and_through_the_sidecar(self):
-        self.helm(GLOBAL)
-        self.helm(CELL, cell='zone1')
+        self.follow('1. Install the ensembles')
         spec = self.example('vitess-operator.yaml')['spec']
         secret = spec['vitessDashboard']['extraVolumes'][0]['secret']['secretName']
         self.assertEqual({path.split('/')[-1] for path in spec['extraVitessFlags'].values()},
@@ -113,12 +128,8 @@ class DeploymentOnIpv6(Case):
             host = server['external']['address'].removesuffix(':2181')
             self.etcdctl(host, secret, 'put', '/who', name)
 
-        (script,) = manual('Connecting Vitess', 'kubernetes.md')
-        asked = subprocess.check_output(['sh', '-c', script.replace('kubectl', 'echo kubectl')],
-                                        text=True)
-        for words in map(str.split, asked.splitlines()):
-            self.topoctl(words[4], *words[7:])
-        self.topoctl(f'{GLOBAL}-1', 'status', '--cells')
+        for heading in '2. Connect Vitess', '3. Keep backups', '4. Monitor':
+            self.follow(heading)
 
         deployment = self.example('proxy-sidecar.yaml')
         deployment['spec']['replicas'] = 0

@@ -26,8 +26,8 @@ class EnsembleCase(MachinesCase):
         line = self.members[0].init(*self.init_options, *places[0])
         for member, place in zip(self.members[1:], places[1:]):
             member.join(line, *place)
-        self.printed = printed(
-            self.members[0].tool('client', 'app', '--out', self.folder, *self.client_options).out)
+        self.printed = printed(self.members[0].tool(
+            'client', 'app', '-o', 'text', '--out', self.folder, *self.client_options).out)
         option, self.servers, *self.tls_options = shlex.split(self.printed['topoctl'])
         self.assertEqual(option, '--servers')
         self.assertCountEqual(self.servers.split(','), self.addresses())

@@ -25,7 +25,6 @@ from harness.ensemble import Ensemble  # noqa: E402
 from harness.server import (LOOPBACK, REPOSITORY, Server, Topod, free_ports,  # noqa: E402
                             topod_binary)
 from harness.wire import Closed, WireClient, four_letter  # noqa: E402
-from incidents.test_table import finding_ids  # noqa: E402
 from monitoring.members import get  # noqa: E402
 from topoctl.tool import run_tool, write_topology  # noqa: E402
 
@@ -88,8 +87,8 @@ def of_programs(build: pathlib.Path) -> set[str]:
     topod, topoctl = build / 'server/topod', build / 'tools/ctl/topoctl'
     topobench = build / 'tools/bench/topobench'
     names = options('topod', said(topod, '--help')) | exit_codes('topod', said(topod, '--help'))
-    names |= options('topoctl', said(topoctl, '--help'))
-    names |= exit_codes('topoctl', said(topoctl, '--help'))
+    names |= options('topoctl', said(topoctl, 'help', 'options'))
+    names |= exit_codes('topoctl', said(topoctl, 'help', 'exit-codes'))
     completion = said(topoctl, 'completion', 'bash')
     for command in set(re.findall(r"^ +'([a-z -]+)'\) command=", completion, re.MULTILINE)):
         names.add(f'command topoctl {command}')
@@ -103,11 +102,10 @@ def of_programs(build: pathlib.Path) -> set[str]:
 
 
 def of_configuration(topod: pathlib.Path, listed: set[str]) -> set[str]:
-    """Of the keys that are listed, or stand in the sample or the sources, those that it knows."""
+    """Of the keys that are listed, or stand in the sample, those that it knows."""
     sample = (REPOSITORY / 'conf/topod.cfg').read_text()
-    source = (REPOSITORY / 'server/config/config_keys.cc').read_text()
     keys = set(re.findall(r'^#?([A-Za-z0-9]\S*?)=', sample, re.MULTILINE))
-    keys |= set(re.findall(r'^    \{"([^"*]+)",', source, re.MULTILINE)) | set(KEYS)
+    keys |= set(KEYS)
     keys |= {name.removeprefix('key ') for name in listed if name.startswith('key ')}
     with tempfile.TemporaryDirectory(prefix='keys-') as folder:
         config = pathlib.Path(folder) / 'all.cfg'
@@ -213,8 +211,9 @@ def listed() -> set[str]:
 
 def present() -> set[str]:
     topod = topod_binary()
+    findings = run_tool('doctor', '--list', '-o', 'json').json
     return (of_programs(topod.parents[1]) | of_configuration(topod, listed()) | of_servers()
-            | of_topoctl_json() | {f'id topoctl doctor {one}' for one in finding_ids()})
+            | of_topoctl_json() | {f'id topoctl doctor {one["id"]}' for one in findings})
 
 
 def main() -> None:

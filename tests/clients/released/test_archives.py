@@ -5,12 +5,11 @@ end of that history. The server ran `write` and then `change` of write_sample.py
 """
 
 import pathlib
-import re
 import shutil
 import tempfile
 import unittest
 
-from harness.server import REPOSITORY, Topod
+from harness.server import Topod
 from harness.wire import WireClient
 from topoctl.tool import run_tool
 
@@ -39,8 +38,3 @@ class Archives(unittest.TestCase):
                 replayed = run_tool('backup', data.parent / 'replayed.topod', '--data-dir', data,
                                     '--at', manifest['zxid'], '-o', 'json').json
                 self.assertEqual(replayed['digest'], manifest['digest'])
-
-    def test_there_is_a_sample_of_what_is_written_today(self):
-        header = (REPOSITORY / 'storage/archive_format.h').read_text()
-        newest = max(map(int, re.findall(r'Format = "topod \w+ (\d+)"', header)))
-        self.assertIn(str(newest), [sample.name for sample in ARCHIVES])

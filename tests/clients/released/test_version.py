@@ -45,8 +45,9 @@ class Version(unittest.TestCase):
             self.assertEqual(done.returncode, status, tag)
 
     def test_the_manual_and_the_tests_know_the_same_releases(self):
-        listed = re.findall(r'^\| ([\d.]+) ', release_table(), re.MULTILINE)
-        self.assertCountEqual(listed, {VERSION, *RELEASES}, 'see "Releasing" in tests/README.md')
+        self.assertIn(f'| `{VERSION}` |', release_table())
+        self.assertCountEqual(COMMIT.findall(release_table()), RELEASES.values(),
+                              'see "Releasing" in tests/README.md')
 
     def test_only_the_table_of_releases_names_commits(self):
         self.assertRegex(release_table(), COMMIT)

@@ -102,3 +102,26 @@ class ClockSteps(unittest.TestCase):
         for old in ('second', 'second.topod'):
             self.restore('noon.topod', f'after-{old}', '--revocations-from', self.folder / old)
             self.assertGreater(self.put('+10h', 'third'), earlier)
+
+    def test_a_second_restore_needs_no_option(self):
+        self.clock['XDG_CACHE_HOME'] = str(self.folder / 'cache')
+        for offset, name in (('+0', 'night.topod'), ('+9h', 'noon.topod')):
+            self.tool('backup', self.folder / name, '--at', hex(self.put(offset, name)))
+        zxids = []
+        for number, name in enumerate(('night.topod', 'noon.topod', 'noon.topod')):
+            self.restore(name, f'attempt-{number}')
+            zxids.append(self.put('+9h', 'again'))
+        # Without the cache, the old data beside the new directory is enough.
+        self.clock['XDG_CACHE_HOME'] = '/dev/null'
+        self.server.stop()
+        self.server.data_dir.rename(self.folder / 'last.old')
+        self.restore('noon.topod', 'last')
+        zxids.append(self.put('+9h', 'last'))
+        self.assertEqual(zxids, sorted(set(zxids)))
+        self.assertLess(zxids[-1], 2 ** 53)
+
+    def test_undo_puts_a_subtree_back(self):
+        zxid = self.put('+0', 'before')
+        self.put('+1h', 'after')
+        self.tool('undo', '/key', '--at', hex(zxid), '--yes')
+        self.assertEqual(run_tool('--servers', self.server.address, 'get', '/key').out, 'before\n')

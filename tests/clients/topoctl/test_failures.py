@@ -52,19 +52,19 @@ class Failures(ToolCase):
 
     def test_help_is_there_for_every_command_with_examples(self):
         overview = self.tool('--help').out
-        self.assertIn('Exit codes:', overview)
-        listed = overview[overview.index('\nData:'):overview.index('topoctl takes the servers')]
-        commands = [line.split()[0] for line in listed.splitlines() if line.startswith('  ')]
-        groups = {'acl': 'get set copy', 'cell': 'add update delete', 'leader': 'move',
-                  'member': 'list add remove promote demote move set recover', 'locks': 'break'}
-        parts = [f'{group} {part}' for group, named in groups.items() for part in named.split()]
-        commands = [command for command in commands if command not in groups or command == 'locks']
-        self.assertGreater(len(commands), 25)
+        self.assertLessEqual(len(overview.splitlines()), 23)
+        self.assertLessEqual(max(map(len, overview.splitlines())), 80)
         self.assertEqual(self.tool('help').out, overview)
-        for command in commands + parts:
+        self.assertIn('Exit codes:', self.tool('help', 'exit-codes').out)
+        listed = self.tool('help', 'commands').out.splitlines()[1:]
+        commands = [line.split('  ')[1] for line in listed]
+        self.assertGreater(len(commands), 50)
+        for command in commands:
+            self.assertRegex(overview, f' {command.split()[0]}[,\n]')
             text = self.tool(*command.split(), '--help').out
             self.assertEqual(self.tool('help', *command.split()).out, text)
             self.assertIn('Examples:\n', text, command)
+            self.assertNotRegex(text, 'Excludes:|Needs:')
             self.assertIn(f'topoctl {command}', text)
             for line in text.splitlines():
                 self.assertLessEqual(len(line), 110, line)

@@ -206,7 +206,7 @@ class Habits(ToolCase):
                 run_tool('get', '/a', option, 'here', env=away)
             for variable in ('TOPOCTL_CONTEXT', 'TOPOCTL_SPHERE'):
                 run_tool('get', '/a', env=away | {variable: 'here'})
-        self.assertNotIn('--sphere', self.tool('--help').out)
+        self.assertNotIn('--sphere', self.tool('help', 'options').out)
 
     def test_a_recursive_removal_asks_on_a_terminal_and_only_there(self):
         self.tool('put', '/asked/child')

@@ -18,7 +18,7 @@ COMMANDS = {
     'ui': [], 'proxy': [], 'member list': [], 'member can-stop': ['1'], 'leader move': [],
     'elect': ['x'], 'status': [], 'doctor': [], 'record': [], 'top': [],
     'sessions': [], 'watches': [], 'history': ['/x'], 'revert': ['/x', '--at', '5m'],
-    'undo': ['0x100000001'],
+    'undo': ['0x100000001'], 'member restart': [], 'cells delete': ['z'],
     'backup': ['/tmp/x', '--data-dir', '/nonexistent'],
     'restore': ['/nonexistent', '--check'], 'four': ['ruok'], 'help': [], 'completion': ['bash'],
 }
@@ -28,10 +28,8 @@ class Options(ToolCase):
     config = ToolCase.config | {'znode.container.checkIntervalMs': 50}
 
     def test_no_command_ignores_the_cell_that_is_asked_for(self):
-        overview = self.tool('--help').out
-        listed = overview[overview.index('\nData:'):overview.index('topoctl takes the servers')]
-        names = {line.split()[0] for line in listed.splitlines() if line.startswith('  ')}
-        self.assertEqual(names, {command.split()[0] for command in COMMANDS})
+        names = {line.split()[0] for line in self.tool('help', 'commands').out.splitlines()[1:]}
+        self.assertEqual(names ^ {command.split()[0] for command in COMMANDS}, {'cell', 'revert'})
         for command, arguments in COMMANDS.items():
             answer = self.tool('--cell', 'nowhere', *command.split(), *arguments, code=None)
             self.assertIn(answer.code, (2, 4), (command, answer.out, answer.err))
@@ -41,6 +39,10 @@ class Options(ToolCase):
         for arguments in (
                 ['put', '/x', 'value', '--file', '/dev/null'],
                 ['put', '/x', '--create', '--update'],
+                ['undo', '0x100000001', '--at', '5m'],
+                ['undo', '0x100000001', '--delete'],
+                ['undo', '/x', '--at', '5m', '--by', 'me'],
+                ['client', 'app', '--flags', 'java', '--revoke'],
                 ['client', 'app', '--revoke', '--save-context'],
                 ['init', '--secrets', '/nonexistent', '--deployment', 'prod'],
                 ['put', '/x', '--create', '--version', '1'],

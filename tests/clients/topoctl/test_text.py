@@ -194,7 +194,7 @@ class Commands(ToolCase):
 
                 make_path(client, f'/vitess/global/cells/{name}/CellInfo', field(2, '/cell'))
                 error = self.tool('--cell', name, 'ls', '/', code=1).err
-                command = re.search('topoctl cell update .*', error)[0]
+                command = re.search('topoctl cells update .*', error)[0]
                 self.tool(*pasted(command.replace('HOST:PORT,...', self.server.address))[1:])
                 self.tool('--cell', name, 'ls', '/')
 

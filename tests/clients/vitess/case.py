@@ -68,7 +68,7 @@ class VitessCase(unittest.TestCase):
         self.writer = self.enterContext(Writer(self.table['vtgate'].port))
         self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
         printed = self.deployment.on_member('global-1', 'client', 'prometheus', '--read-only',
-                                            '--out', self.directory / 'prometheus')
+                                            '--out', self.directory / 'prometheus', '-o', 'text')
         self.prometheus = UnhurriedPrometheus(printed[printed.index('scrape_configs:'):], RULES)
         self.addCleanup(self.prometheus.close)
         self.excused_alerts = set(ALERTS_OF_THE_MACHINE)

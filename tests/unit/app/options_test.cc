@@ -14,8 +14,10 @@
 #include "server/config/changes.h"
 #include "server/config/config_keys.h"
 #include "server/config/memory_cap.h"
+#include "server/config/tls_keys.h"
 #include "server/recovery/founding_zxid.h"
 #include "server/recovery/replica_config.h"
+#include "storage/archive_format.h"
 #include "tests/unit/config/config_text.h"
 
 namespace topod::server {
@@ -140,6 +142,32 @@ TEST(LiveSettings, ReloadEqualsFreshStartForEveryLiveKey) {
     expect_reload_equals_start(read_with_cap("", 256), read_with_cap(line, 256));
     expect_reload_equals_start(read_with_cap(line, 256), read_with_cap("", 256));
     expect_reload_equals_start(read_with_cap(line, 256), read_with_cap(line, 4'096));
+  }
+}
+
+// The sample is the only description of the settings.
+TEST(SampleConfiguration, HasEverySetting) {
+  std::ifstream sample(TOPOD_SAMPLE_CONFIG);
+  std::set<std::string, std::less<>> described;
+  for (std::string line; std::getline(sample, line);) {
+    if (line.starts_with('#')) line.erase(0, 1);
+    described.insert(line.substr(0, line.find('=')));
+  }
+  for (const config::AppliedKey& key : config::applied_keys()) {
+    EXPECT_TRUE(described.contains(key.name.substr(0, key.name.find(".*")))) << key.name;
+  }
+  config::visit_tls_keys([&](std::string_view name) {
+    if (!name.starts_with("ssl.") || name.starts_with("ssl.quorum.")) return;
+    EXPECT_TRUE(described.contains(name) || config::find_applied_tls_key(name) == nullptr) << name;
+  });
+}
+
+TEST(ReleasedSamples, IncludeTheArchiveFormatsOfToday) {
+  const auto samples =
+      std::filesystem::path(TOPOD_CONF_DIRECTORY) / "../tests/clients/released/archives";
+  for (const std::string_view format : {storage::kBaseFormat, storage::kArchivedLogFormat}) {
+    EXPECT_TRUE(std::filesystem::is_directory(samples / format.substr(format.rfind(' ') + 1)))
+        << format;
   }
 }
 

@@ -51,7 +51,7 @@ class AccessTest : public testing::Test {
 TEST_F(AccessTest, SurvivesTheFileAndLeavesTheIdentity) {
   for (const Access access : {Access::kReadWrite, Access::kReadOnly, Access::kBackup}) {
     const KeyStore keys = parse_key_store(to_pem(issue(access)), "").value();
-    EXPECT_EQ(access_of(*keys.certificate), access);
+    EXPECT_EQ(rights_of(*keys.certificate).access, access);
     EXPECT_EQ(parse_access(access_name(access)), access);
     EXPECT_EQ(subject_id(X509_get_subject_name(keys.certificate.get())), "CN=app");
     EXPECT_EQ(server_error(keys, true), "");
@@ -95,7 +95,7 @@ TEST_F(AccessTest, ARestrictionOfALaterVersionIsRefused) {
       X509_get_ext(certificate, X509_get_ext_by_NID(certificate, NID_ext_key_usage, -1) + 1);
   ASSERT_EQ(ASN1_STRING_set(X509_EXTENSION_get_data(extension), "\x0c\x05later", -1), 1);
   sign_again(keys);
-  EXPECT_EQ(access_of(*keys.certificate), Access::kReadOnly);
+  EXPECT_EQ(rights_of(*keys.certificate).access, Access::kReadOnly);
   EXPECT_EQ(server_error(keys, true), "unhandled critical extension");
 }
 

@@ -2,6 +2,7 @@
 // list of them: parsing, help and shell completion are made from it.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <memory>
 #include <string>
@@ -21,14 +22,25 @@ using Run = std::function<Result<int>(Context&)>;
 inline constexpr int kDone = static_cast<int>(ExitCode::kOk);
 inline constexpr int kFound = static_cast<int>(ExitCode::kFindings);
 
-// Under these headings `help` lists the commands.
+// The overview of `topoctl --help` lists the commands under these headings.
 namespace group {
-inline constexpr const char* kTopology = "Topology";
-inline constexpr const char* kLocks = "Locks";
-inline constexpr const char* kData = "Data";
-inline constexpr const char* kCopies = "Copies";
-inline constexpr const char* kSetup = "Setting up";
-inline constexpr const char* kServers = "Servers";
+inline constexpr const char* kSetup = "Set up ensembles";
+inline constexpr const char* kClients = "Connect clients";
+inline constexpr const char* kHealth = "Check health";
+inline constexpr const char* kConnections = "Inspect servers";
+inline constexpr const char* kMembers = "Maintain members";
+inline constexpr const char* kRecovery = "Recover";
+inline constexpr const char* kTopology = "Inspect Vitess";
+inline constexpr const char* kReading = "Read znodes";
+inline constexpr const char* kWriting = "Change znodes";
+inline constexpr const char* kLocks = "Use locks";
+inline constexpr const char* kCopies = "Copy and migrate";
+inline constexpr const char* kShell = "Other";
+inline constexpr std::array kAll = {kSetup,   kClients,  kHealth,   kConnections,
+                                    kMembers, kRecovery, kTopology, kReading,
+                                    kWriting, kLocks,    kCopies,   kShell};
+// The help omits a command with this heading, which is an earlier name of another one.
+inline constexpr const char* kHidden = "";
 }  // namespace group
 
 // Says how the global options apply to a command.
@@ -50,7 +62,7 @@ inline constexpr Traits kOnMembers{.chroot = Traits::Chroot::kIgnored, .needs_su
 inline constexpr Traits kWithoutCell{.takes_cell = false};
 
 struct Command {
-  std::string name;  // "ls", or "cell add" of the group "cell"
+  std::string name;  // "ls", or "member add" of the group "member"
   std::string heading;
   std::string summary;
   std::string details;   // may be empty
@@ -141,6 +153,7 @@ CLI::Option* add_path_or_key(CLI::App& app, std::string& path);
 [[nodiscard]] std::vector<Command> listing_commands();
 [[nodiscard]] std::vector<Command> member_commands();
 [[nodiscard]] Command recover_command();
+[[nodiscard]] Command restart_command();
 [[nodiscard]] std::vector<Command> maintenance_commands();
 [[nodiscard]] std::vector<Command> backup_commands();
 [[nodiscard]] std::vector<Command> help_commands();

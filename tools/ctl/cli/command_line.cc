@@ -13,36 +13,14 @@
 #include "tools/ctl/cli/completion.h"
 #include "tools/ctl/cli/connect_string.h"
 #include "tools/ctl/cli/habits.h"
+#include "tools/ctl/cli/help_format.h"
 
 namespace topod::ctl {
 
 namespace {
 
 constexpr const char* kIntroduction =
-    "topoctl manages topod and other servers that speak the ZooKeeper protocol: their data, locks\n"
-    "and members, and the cells, keyspaces, shards and tablets of a Vitess topology.";
-
-constexpr const char* kFooter =
-    "topoctl takes the servers from the first of these that is set: --servers, the context (a\n"
-    "named deployment) in --context or TOPOCTL_CONTEXT, TOPOCTL_SERVERS, the default context of\n"
-    "the configuration file, 127.0.0.1:2181. If the local server has no plain-text port there,\n"
-    "topoctl connects to the socket in its data directory, where root is the superuser.\n\n"
-    "The configuration file, ~/.config/topoctl/config or TOPOCTL_CONFIG:\n"
-    "  default = production\n"
-    "  [production]\n"
-    "  # the servers and the root path of the global topology\n"
-    "  servers = topo1:2181,topo2:2181,topo3:2181\n"
-    "  root = /vitess/global\n"
-    "  # a file with lines such as digest:user:password\n"
-    "  auth-file = ~/.config/topoctl/auth\n"
-    "  # same as --tls-ca; tls-cert and tls-key work likewise\n"
-    "  tls-ca = ~/.config/topoctl/ca.pem\n"
-    "The file does not list cells: --cell NAME reads their addresses from the global topology.\n\n"
-    "Examples:\n"
-    "  topoctl tree /vitess\n"
-    "  topoctl --context production tablets --keyspace commerce\n"
-    "  topoctl status -o json | jq .\n"
-    "  topoctl get --help\n\n";
+    "topoctl manages topod and ZooKeeper ensembles, and the Vitess topology in them.";
 
 Result<void> apply_chroot(const std::string& chroot, CLI::App& app, const std::string& command,
                           Traits traits) {
@@ -145,14 +123,15 @@ std::vector<Command> all_commands() {
   add_group(all, mirror_commands());
   add_group(all, cell_commands());
   add_group(all, topology_commands());
-  add_group(all, ui_commands());
-  all.push_back(proxy_command());
   add_group(all, lock_commands());
   add_group(all, setup_commands());
+  all.push_back(proxy_command());
   add_group(all, ensemble_commands());
+  add_group(all, ui_commands());
   all.push_back(top_command());
   add_group(all, listing_commands());
   add_group(all, member_commands());
+  all.push_back(restart_command());
   add_group(all, maintenance_commands());
   add_group(all, backup_commands());
   add_group(all, help_commands());
@@ -161,10 +140,7 @@ std::vector<Command> all_commands() {
 
 CommandLine::CommandLine() : app_(std::make_unique<CLI::App>(kIntroduction, "topoctl")) {
   app_->require_subcommand(1);
-  app_->footer(std::string(kFooter) + kExitCodesText);
-  app_->get_formatter()->column_width(28);
-  app_->get_formatter()->label("SUBCOMMAND", "COMMAND");
-  app_->get_formatter()->label("REQUIRED", "(required)");
+  app_->formatter(std::make_shared<HelpFormat>());
   // Options of the whole program may stand behind the command, as with kubectl.
   app_->fallthrough();
   add_global_options(*app_);
@@ -232,17 +208,15 @@ void CommandLine::add(const Command& command) {
     name.erase(0, space + 1);
     parent = parent_of(group_name);
     if (parent == nullptr) {
-      parent = app_->add_subcommand(group_name, command.summary);
+      parent = app_->add_subcommand(group_name);
       parent->group(command.heading);
       parent->footer("Examples: topoctl " + group_name + " " + name + " --help\n");
       parent->require_subcommand(1);
       parent->fallthrough();
-    } else if (group_name == "cell") {  // of the others, the first says it all
-      parent->description(parent->get_description() + "; " + command.summary);
     }
   }
   CLI::App* app = parent->add_subcommand(name, command.summary);
-  if (parent == app_.get()) app->group(command.heading);
+  app->group(parent == app_.get() ? command.heading : "Commands");
   app->fallthrough();
   std::string examples = command.details.empty() ? "" : command.details + "\n\n";
   examples += "Examples:\n";
@@ -251,7 +225,7 @@ void CommandLine::add(const Command& command) {
   }
   app->footer(examples +
               "\n"
-              "For global options, such as -o json, see topoctl --help\n");
+              "For global options, such as -o json, see topoctl help options\n");
   bound_.push_back({app, command.name, command.configure(*app), command.traits});
   config::use_decimal_numbers(*app);
 }

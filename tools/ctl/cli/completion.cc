@@ -66,7 +66,9 @@ std::string value_cases(const CLI::App& app, const std::string& command) {
 // What may stand where no option does.
 std::string word_case(const CLI::App& app, const std::string& command) {
   std::string words;
-  for (const CLI::App* subcommand : subcommands_of(app)) words += subcommand->get_name() + " ";
+  for (const CLI::App* subcommand : subcommands_of(app)) {
+    if (!subcommand->get_group().empty()) words += subcommand->get_name() + " ";
+  }
   std::string text = "    '" + command + "')\n";
   text += "      flags='" + flags_of(app) + "'\n";
   if (!words.empty()) text += "      words='" + words.substr(0, words.size() - 1) + "'\n";

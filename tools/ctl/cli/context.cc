@@ -239,7 +239,7 @@ Result<Context::CellAddress> Context::cell_address(const std::string& name) {
     return failure(
         ExitCode::kFailed,
         "cell " + name + " has no address: " + path +
-            " names no servers; to set them: topoctl cell update --cell-servers HOST:PORT,... " +
+            " names no servers; to set them: topoctl cells update --cell-servers HOST:PORT,... " +
             shell_operand(name));
   }
   CellAddress address{direct_servers(known.cells, name, servers), record->value("root", "/")};
@@ -339,11 +339,11 @@ Result<Znodes*> Context::cell(const std::string& name, const std::string& addres
   if (expected.empty()) return znodes;
   const ClusterIdentity found = TRY(read_identity(*znodes));
   if (found.id == expected.id) return znodes;
-  return failure(ExitCode::kConflict,
-                 "cell " + name + " belongs to " + name_beside(expected, found) + ", but " +
-                     znodes->client().server().text() + " is a server of " +
-                     name_beside(found, expected) +
-                     ". If the cell has moved there, register it with topoctl cell update --force");
+  return failure(
+      ExitCode::kConflict,
+      "cell " + name + " belongs to " + name_beside(expected, found) + ", but " +
+          znodes->client().server().text() + " is a server of " + name_beside(found, expected) +
+          ". If the cell has moved there, register it with topoctl cells update --force");
 }
 
 Result<std::string> Context::cell_of(const std::string& path) {

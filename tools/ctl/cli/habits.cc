@@ -62,7 +62,7 @@ constexpr Habit kHabits[] = {
     {"getEphemerals", "find --ephemeral", "It lists the ephemeral znodes of all sessions"},
     {"getAllChildrenNumber", "du", "It counts znodes and bytes"},
     {"listquota", "tree -v /zookeeper/quota", "It shows all quotas"},
-    {"config", "member list", "For topoctl's own configuration file, see `topoctl --help`"},
+    {"config", "member list", "For topoctl's own configuration file, see `topoctl help options`"},
     {"reconfig", "member", "Its subcommands add, remove and move members"},
     {"cons", "sessions", "It asks all members"},
     {"wchc", "watches", "It asks all members"},
@@ -128,11 +128,12 @@ constexpr Habit kHabits[] = {
     {"mv", "copy", "Remove the source afterwards with `topoctl rm -r`"},
     {"describe", "show", "It describes a keyspace or shard, and `topoctl stat` a znode"},
     {"apply", "import", "It reads the output of `topoctl export`"},
+    {"restart", "member restart", "It restarts the member on this machine"},
     {"drain", "member can-stop", "It only checks that the other members keep a quorum"},
     {"logs", "",
      "Run `journalctl -u topod` on the server's machine, or `topoctl doctor --since -1h`"},
     {"--namespace", "--cell", "It selects the servers of a Vitess cell"},
-    {"--kubeconfig", "--config", "The file has its own format: see `topoctl --help`"},
+    {"--kubeconfig", "--config", "The file has its own format: see `topoctl help options`"},
 };
 
 // Longer words are not compared with known names.

@@ -3,6 +3,7 @@
 #include "tools/ctl/cli/command_line.h"
 #include "tools/ctl/cli/completion.h"
 #include "tools/ctl/cli/habits.h"
+#include "tools/ctl/cli/help_format.h"
 
 namespace topod::ctl {
 
@@ -31,13 +32,20 @@ struct HelpOptions {
 };
 
 void declare_help(CLI::App& app, HelpOptions& options) {
-  app.add_option("command", options.command, "command to describe, such as: cell add")
+  app.add_option("command", options.command,
+                 "a command such as cells add, or a topic: commands, options, exit-codes")
       ->type_name("COMMAND");
 }
 
 Result<int> run_help(Context& context, const HelpOptions& options) {
   const CommandLine line;
   const CLI::App* app = &line.app();
+  const std::string topic =
+      options.command.size() == 1 ? HelpFormat().topic(*app, options.command[0]) : "";
+  if (!topic.empty()) {
+    context.out().print_data(topic);
+    return kDone;
+  }
   std::string before;
   const Translation translation = TRY(translate(*app, options.command));
   for (const std::string& word : translation.words) {
@@ -53,14 +61,15 @@ Result<int> run_help(Context& context, const HelpOptions& options) {
 }  // namespace
 
 std::vector<Command> help_commands() {
-  return {{"help", "Help", "show help for topoctl or one of its commands", "",
-           "topoctl help\n"
-           "topoctl help cell add",
-           with_options(declare_help, run_help), kWithoutCell},
-          {"completion", "Help", "print a shell completion script for commands and paths", "",
-           "source <(topoctl completion bash)\n"
-           "topoctl completion bash > /etc/bash_completion.d/topoctl",
-           with_options(declare_completion, run_completion), kWithoutCell}};
+  return {
+      {"help", group::kShell, "show help for topoctl or one of its commands", "",
+       "topoctl help\n"
+       "topoctl help cells add",
+       with_options(declare_help, run_help), kWithoutCell},
+      {"completion", group::kShell, "print a shell completion script for commands and paths", "",
+       "source <(topoctl completion bash)\n"
+       "topoctl completion bash > /etc/bash_completion.d/topoctl",
+       with_options(declare_completion, run_completion), kWithoutCell}};
 }
 
 }  // namespace topod::ctl

@@ -11,6 +11,7 @@ ctl_sources += files(
   'deployment.cc',
   'interruption.cc',
   'local_server.cc',
+  'registry_copy.cc',
   'request_length.cc',
   'super_znode.cc',
   'walk.cc',
@@ -21,4 +22,5 @@ command_sources += files(
   'completion.cc',
   'habits.cc',
   'help_commands.cc',
+  'help_format.cc',
 )

@@ -280,13 +280,13 @@ Result<int> run_acl_copy(Context& context, const AclCopyOptions& options) {
 
 std::vector<Command> acl_commands() {
   return {
-      {"acl get", group::kData, "show or change access control lists (ACLs)",
+      {"acl get", group::kWriting, "show the access control list (ACL) of a znode",
        "The permissions are c (create children), d (delete children), r (read), w (write) and a\n"
        "(change the ACL). An ACL applies only to its own znode, not to descendants.",
        "topoctl acl get /vitess/global\n"
        "topoctl acl get -r /vitess -o text | grep -v world:anyone",
        at_any_time(Reads::kSubtree, reading(declare_acl_get, run_acl_get)), kOnOnePath},
-      {"acl set", group::kData, "replace the ACL of a znode or a subtree",
+      {"acl set", group::kWriting, "replace the ACL of a znode or a subtree",
        "The given entries replace the whole ACL. Passwords are never arguments, which other local\n"
        "users could read: topoctl prompts for them or reads them from a file, and sends only "
        "their\n"
@@ -295,7 +295,7 @@ std::vector<Command> acl_commands() {
        "topoctl acl set /vitess/global/secret --user vitess:cdrwa --password-file vitess.password\n"
        "topoctl --auth-file me.auth acl set /app auth::cdrwa",
        with_options(declare_acl_set, run_acl_set), kOnOnePath},
-      {"acl copy", group::kData, "copy ACLs from another znode, server, export or backup",
+      {"acl copy", group::kWriting, "copy ACLs from another znode, server, export or backup",
        "Data is not changed. A znode that the source lacks keeps its ACL. If the source is a "
        "file,\n"
        "each znode gets the ACL stored for its own path.",

@@ -378,17 +378,17 @@ Result<int> run_rm(Context& context, const RmOptions& options) {
 
 std::vector<Command> data_commands() {
   return {
-      {"ls", group::kData, "list the children of a znode", "",
+      {"ls", group::kReading, "list the children of a znode", "",
        "topoctl ls /vitess/global\n"
        "topoctl ls -l /vitess/zone1/tablets\n"
        "topoctl --cell zone1 ls / -o json",
        at_any_time(Reads::kChildren, reading_with_gaps(declare_ls, run_ls)), kOnOnePath},
-      {"tree", group::kData, "show a znode and all its descendants", "",
+      {"tree", group::kReading, "show a znode and all its descendants", "",
        "topoctl tree /vitess\n"
        "topoctl tree --values --depth 3 /vitess/global/cells\n"
        "topoctl tree -o text / | grep locks",
        at_any_time(Reads::kSubtree, reading_with_gaps(declare_tree, run_tree)), kOnOnePath},
-      {"get", group::kData, "show the decoded data of a znode",
+      {"get", group::kReading, "show the decoded data of a znode",
        "Vitess records are shown as JSON, with unknown fields listed by number under @unknown.\n"
        "Text is shown as text, and anything else in hex. On a terminal, unprintable characters "
        "are\n"
@@ -397,18 +397,18 @@ std::vector<Command> data_commands() {
        "topoctl get -o json /vitess/zone1/tablets/zone1-0000000100/Tablet | jq .value.hostname\n"
        "topoctl get --raw /vitess/zone1/SrvVSchema > srv_vschema.bin",
        at_any_time(Reads::kZnode, reading(declare_get, run_get)), kOnOnePath},
-      {"stat", group::kData, "show the versions, timestamps and ACL of a znode", "",
+      {"stat", group::kReading, "show the versions, timestamps and ACL of a znode", "",
        "topoctl stat /vitess/global/keyspaces/commerce/shards/0/Shard",
        at_any_time(Reads::kZnode, reading(declare_stat, run_stat)), kOnOnePath},
       put_command(),
-      {"edit", group::kData, "edit a znode's data in $EDITOR, with Vitess records as JSON",
+      {"edit", group::kWriting, "edit a znode's data in $EDITOR, with Vitess records as JSON",
        "Nothing is written if the text is unchanged, if it cannot be encoded (the editor opens\n"
        "again), or if another client wrote the znode in the meantime (exit code 6). Text that\n"
        "could not be written is saved to a file.",
        "topoctl edit /vitess/global/keyspaces/commerce/shards/0/Shard\n"
        "EDITOR='sed -i s/16100/16101/' topoctl edit /vitess/zone1/tablets/zone1-0000000100/Tablet",
        with_options(declare_path, run_edit), kOnOnePath},
-      {"rm", group::kData, "remove a znode, or a subtree with -r",
+      {"rm", group::kWriting, "remove a znode, or a subtree with -r",
        "-r is not atomic: it also removes znodes that other clients create in the subtree while "
        "it\n"
        "runs, and an interruption leaves part of the subtree. On a terminal, -r asks first.",

@@ -234,7 +234,7 @@ Result<int> run_put(Context& context, const PutOptions& options) {
 Command put_command() {
   return {
       "put",
-      group::kData,
+      group::kWriting,
       "write a znode, creating it and its parents if needed",
       "With --json, the data is a record in the JSON form that `get` prints. With --version, the\n"
       "command fails with exit code 6 if another client wrote in the meantime. New znodes inherit\n"

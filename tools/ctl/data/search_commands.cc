@@ -249,13 +249,13 @@ Result<int> run_du(Context& context, const DuOptions& options) {
 
 std::vector<Command> search_commands() {
   return {
-      {"find", group::kData, "list the znodes that match all given conditions", "",
+      {"find", group::kReading, "list the znodes that match all given conditions", "",
        "topoctl find /vitess --type Tablet --contains '\"keyspace\": \"commerce\"'\n"
        "topoctl find / --ephemeral\n"
        "topoctl find / --larger 100000\n"
        "topoctl find /vitess --name '*-0000000100' --changed-within 60",
        at_any_time(Reads::kSubtree, reading_with_gaps(declare_find, run_find)), kOnOnePath},
-      {"du", group::kData, "show the size of subtrees",
+      {"du", group::kReading, "show the size of subtrees",
        "Counts znode data only. Names, ACLs and server overhead are not included.",
        "topoctl du /\n"
        "topoctl du --depth 10 --top 20 /vitess",

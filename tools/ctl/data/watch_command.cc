@@ -170,7 +170,7 @@ Result<int> run_watch(Context& context, const WatchOptions& options) {
 
 std::vector<Command> watch_commands() {
   return {
-      {"watch", "Data", "print the changes of a znode as they happen",
+      {"watch", group::kReading, "print the changes of a znode as they happen",
        "Runs until Ctrl-C. Each change is shown with the value that the znode has when topoctl\n"
        "reads it, so rapid changes may all show the last value. If the server fails, topoctl\n"
        "connects to another one, prints \"interrupted\", and shows the znodes that changed in the\n"

@@ -31,6 +31,7 @@ namespace {
 
 struct DoctorOptions {
   bool quiet = false;
+  bool lists = false;
   bool cells = false;
   SpanOptions when;
   std::vector<std::string> records;
@@ -73,6 +74,10 @@ void declare_doctor(CLI::App& app, DoctorOptions& options) {
       ->expected(0, 1)
       ->default_str("600")
       ->check(not_negative())
+      ->excludes(at, since, between, record)
+      ->group("");  // `status --wait` replaces it.
+  app.add_flag("--list", options.lists,
+               "list all possible findings with their ids, and check nothing")
       ->excludes(at, since, between, record);
   app.add_flag("--cells", options.cells,
                "examine the global ensemble, all cells and the Vitess records")
@@ -396,7 +401,26 @@ Result<int> examine_all(Context& context, const DoctorOptions& options) {
   return conclude(context, options, std::move(all));
 }
 
+int list_findings(Output& out) {
+  Table table({"ID", "SEVERITY", "FINDING"});
+  Json json = Json::array();
+  for (const auto rows : {doctor::fault_causes(), doctor::risk_causes()}) {
+    for (const doctor::CauseRow& row : rows) {
+      const doctor::CauseId& id = doctor::row_of(doctor::id_owner_of(row.cause)).id;
+      table.add({id.name, name_of(row.severity), row.sentence});
+      json.push_back({{"id", id.name},
+                      {"severity", name_of(row.severity)},
+                      {"what", row.sentence},
+                      {"impact", id.impact},
+                      {"advice", row.advice.on_machine}});
+    }
+  }
+  out.print(table, json);
+  return kDone;
+}
+
 Result<int> run_doctor(Context& context, const DoctorOptions& options) {
+  if (options.lists) return list_findings(context.out());
   if (!options.records.empty()) return judge_files(context, options);
   TRY(parse_span(options.when, wall_ms()));
   context.hide_config_error();
@@ -458,7 +482,7 @@ Result<int> run_record(Context& context, const RecordOptions& options) {
 Command doctor_command() {
   return {
       "doctor",
-      group::kServers,
+      group::kHealth,
       "diagnose current or past problems of the ensemble, and suggest fixes",
       "Checks the members, the leader, fault tolerance (including the loss of any one cell, from\n"
       "cell.N in the configuration), clocks, versions, disks, and clients that use too many\n"
@@ -470,13 +494,10 @@ Command doctor_command() {
       "revocations, and runs validate. On the machine of a proxy, also checks that proxy.\n\n"
       "The exit code is 7 if there is a problem or a warning. An incident of the last 15 minutes\n"
       "that is over is only a note. With a TIME, the exit code is 7 if anything was wrong then.\n"
-      "TIME is 03:00, 03:00:15Z for UTC, '2026-12-24 03:00' or -2h.\n\n"
-      "With --wait, the exit code is 0 once every member serves, votes and is up to date, unless\n"
-      "there is a problem. Warnings are shown but do not count. `status --wait` only waits.",
+      "TIME is 03:00, 03:00:15Z for UTC, '2026-12-24 03:00' or -2h.",
       "topoctl doctor\n"
       "topoctl doctor --cells\n"
       "topoctl --cell zone1 doctor --quiet\n"
-      "topoctl doctor --wait 120\n"
       "topoctl doctor --at 03:00\n"
       "topoctl doctor --between 02:50 03:20\n"
       "topoctl doctor --record /var/lib/topod --since -2h",
@@ -487,7 +508,7 @@ Command doctor_command() {
 Command record_command() {
   return {
       "record",
-      group::kServers,
+      group::kHealth,
       "export a diagnostics bundle from the flight recorders of all members",
       "Prints the last one to three days as JSON lines, and notes which members did not respond.\n"
       "The output contains user names and log lines, but no znode data, passwords or keys.",

@@ -387,11 +387,11 @@ constexpr CauseRow kRows[] = {
      "a member of that ensemble, and if that is healthy, check the network from this machine"},
     {kProxyUnservedPort, same_id(kProxyUnserved), kProblem,
      "the proxy does not serve {cell} at {address}: {why}",
-     "free that port, or choose another one with `topoctl cell update --proxy-port` or with the "
+     "free that port, or choose another one with `topoctl cells update --proxy-port` or with the "
      "proxy's --listen"},
     {kProxyUnservedRecord, same_id(kProxyUnserved), kProblem,
      "the proxy does not serve {cell}: {why}",
-     "correct the proxy's --root, or add the record with `topoctl cell add`"},
+     "correct the proxy's --root, or add the record with `topoctl cells add`"},
     {kServerUnaskedProxy, same_id(kServerUnasked), kWarning,
      "status unknown, the proxy could not be queried: {why}",
      "run `topoctl doctor` as root or as the proxy's user"},

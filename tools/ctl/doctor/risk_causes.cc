@@ -122,8 +122,8 @@ constexpr CauseRow kRows[] = {
             "`systemctl status 'topod-backup@*'`",
             "run `topoctl backup FILE`, and check that a CronJob for backups exists and succeeds")},
     {kHistoryFailed,
-     own_id("history.failed", "`topoctl history` and `revert` do not work on this server"),
-     kWarning, "the server cannot write its history, or found it corrupt",
+     own_id("history.failed", "`topoctl history` and `undo` do not work on this server"), kWarning,
+     "the server cannot write its history, or found it corrupt",
      "its log has the cause; other members keep their own history"},
     {kHistoryShortSpace, same_id(kHistoryShort), kNote,
      "the server has paused its history, because disk space is short",
@@ -190,7 +190,8 @@ constexpr CauseRow kRows[] = {
     // Deployments
     {kCellUnasked, own_id("cell.unasked", "doctor cannot detect problems in this ensemble"),
      kProblem, "the ensemble could not be examined: {why}",
-     "correct its addresses with `topoctl cell update`, or its section of topoctl's configuration"},
+     "correct its addresses with `topoctl cells update`, or its section of topoctl's "
+     "configuration"},
     {kCellUnregistered,
      own_id("cell.unregistered",
             "revocations do not reach this cell, and it refuses administrators"),

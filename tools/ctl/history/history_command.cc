@@ -355,7 +355,7 @@ Result<int> run_history(Context& context, const HistoryOptions& options) {
 Command history_command() {
   return {
       "history",
-      group::kData,
+      group::kRecovery,
       "show who changed a znode, when, and how",
       "Lists the writes of ZooKeeper and etcd clients, oldest first, and prints the command that\n"
       "undoes them. In a deployment, -r /vitess merges all ensembles, and shows each Vitess\n"

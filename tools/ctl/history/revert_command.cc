@@ -1,11 +1,10 @@
-// topoctl revert: imports a past subtree over the present one, and leaves locks and ephemerals
-// alone.
+#include "tools/ctl/history/revert_command.h"
+
 #include <fmt/format.h>
 
 #include <set>
 
 #include "server/state/path.h"
-#include "tools/ctl/archive/past.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
@@ -18,16 +17,6 @@
 namespace topod::ctl {
 
 namespace {
-
-struct RevertOptions {
-  std::string path;
-  PastOptions past;
-  bool dry_run = false;
-  bool remove = false;
-  bool yes = false;
-  bool force = false;
-  bool other_ensemble = false;
-};
 
 void declare_revert(CLI::App& app, RevertOptions& options) {
   add_path_or_key(app, options.path)->required();
@@ -170,6 +159,8 @@ std::string revert_summary(const Revert& revert, const RevertOptions& options) {
   return text;
 }
 
+}  // namespace
+
 Result<int> run_revert(Context& context, const RevertOptions& options) {
   if (!options.past.is_set()) {
     return failure(ExitCode::kUsage, "give the state to go back to, with --at or --from");
@@ -233,24 +224,14 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
   return report("was reverted", true);
 }
 
-}  // namespace
-
 Command revert_command() {
-  return {
-      "revert",
-      group::kData,
-      "put a subtree back as it was at an earlier time, or in a backup",
-      "Shows its plan and asks for confirmation. Data and ACLs are written as new versions,\n"
-      "which watchers see. Ephemerals and locks are never touched. The exit code is 6 if a\n"
-      "lock is held, if another client writes one of the znodes meanwhile, or if a record is a\n"
-      "fact about a running Vitess, such as a shard's primary. A small plan that sets no ACL\n"
-      "is one transaction. Any other plan prints how to continue it.\n"
-      "To take back single changes and leave the rest of the subtree alone, use `undo`.",
-      "topoctl revert /vitess/global/keyspaces/customer --at 5m\n"
-      "topoctl revert /vitess/zone1 --at 2026-12-29T10:03:00Z --delete --dry-run\n"
-      "topoctl revert /vitess/global --from /backup/2026-12-20.topod --yes",
-      with_options(declare_revert, run_revert),
-      kOnOnePath};
+  return {"revert",
+          group::kHidden,
+          "put a subtree back as it was at an earlier time, or in a backup",
+          "This is an earlier name of `topoctl undo PATH` with --at or --from.",
+          "topoctl revert /vitess/global/keyspaces/customer --at 5m",
+          with_options(declare_revert, run_revert),
+          kOnOnePath};
 }
 
 }  // namespace topod::ctl

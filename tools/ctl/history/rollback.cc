@@ -52,7 +52,7 @@ void Rollback::plan_steps(Znodes& znodes, bool remove) {
     return;
   warning = fmt::format(
       "the plan changes the record of cell {}, but not the deployment's registry. Afterwards, "
-      "run `topoctl doctor --cells`, and correct a difference with `topoctl cell update` or "
+      "run `topoctl doctor --cells`, and correct a difference with `topoctl cells update` or "
       "`topoctl cells adopt`",
       name_in(parent_of(cell->path)));
 }

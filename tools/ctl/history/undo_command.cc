@@ -5,6 +5,8 @@
 #include "tools/ctl/history/deployment_undo.h"
 #include "tools/ctl/history/filter_options.h"
 #include "tools/ctl/history/recent_changes.h"
+#include "tools/ctl/history/revert_command.h"
+#include "tools/ctl/transfer/restore.h"
 
 namespace topod::ctl {
 
@@ -16,6 +18,7 @@ struct UndoOptions {
   std::string data_dir;
   bool dry_run = false;
   bool yes = false;
+  RevertOptions revert;
 };
 
 void declare_undo(CLI::App& app, UndoOptions& options) {
@@ -27,7 +30,14 @@ void declare_undo(CLI::App& app, UndoOptions& options) {
   add_filter_options(app, filter, options.data_dir)
       ->description("undo only the changes of this znode or etcd key (default: of all znodes)");
   // This runs before a chroot becomes the path.
-  app.parse_complete_callback([&filter] {
+  app.parse_complete_callback([&app, &options, &filter] {
+    if (options.revert.past.is_set()) {
+      CLI::Option* const path = app.get_option("path");
+      if (!path->empty() || parse_selection(options.range)) {
+        throw CLI::ValidationError("--at and --from take one path, and no zxids");
+      }
+      path->add_result(options.range)->run_callback();
+    }
     filter.recursive = filter.recursive || filter.path.empty();
     if (filter.path.empty()) filter.path = "/";
   });
@@ -36,6 +46,15 @@ void declare_undo(CLI::App& app, UndoOptions& options) {
                "leave the znodes alone that have changed since, and undo the others");
   app.add_flag("-y,--yes", options.yes, "do not ask for confirmation");
   app.add_flag("--force", options.request.force, kForceHelp);
+  add_past_options(app, options.revert.past);
+  app.get_option("--at")
+      ->description("put the subtree back as it was at this time, age (5m) or zxid")
+      ->excludes("--all", "--by", "--skip-changed");
+  app.get_option("--from")
+      ->description("put the subtree back as it is in this backup")
+      ->excludes("--all", "--by", "--skip-changed", "--data-dir");
+  app.add_flag("--delete", options.revert.remove, "with --at or --from, also remove newer znodes");
+  app.add_flag("--other-ensemble", options.revert.other_ensemble, kOtherEnsembleHelp);
 }
 
 Table undo_table(const DeploymentPlan& plan) {
@@ -116,6 +135,15 @@ Result<std::string> carry_out(Context& context, DeploymentUndo& undo, Deployment
 }
 
 Result<int> run_undo(Context& context, const UndoOptions& options) {
+  if (RevertOptions revert = options.revert;
+      revert.past.is_set() || revert.remove || revert.other_ensemble) {
+    revert.path = options.request.filter.path;
+    revert.past.data_dir = options.data_dir;
+    revert.dry_run = options.dry_run;
+    revert.yes = options.yes;
+    revert.force = options.request.force;
+    return run_revert(context, revert);
+  }
   const Selection selection = TRY(parse_selection(options.range));
   if (selection.contains("")) TRY(context.route());
   Ensembles ensembles(context);
@@ -150,16 +178,20 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
 Command undo_command() {
   return {
       "undo",
-      group::kData,
-      "take back the changes that history has listed",
+      group::kRecovery,
+      "take back the changes that history lists, or put a subtree back",
       "`history` prints this command for the changes that it lists. Each of their znodes gets\n"
       "the data and ACL that it had before, or is removed if it was created. A Vitess record\n"
       "comes back with what the same Vitess command changed in the cells. Shows its plan and asks\n"
       "for confirmation. The exit code is 6 if a znode has changed since, if a lock is held, or\n"
-      "if a record is a fact about a running Vitess, such as a shard's primary.",
+      "if a record is a fact about a running Vitess, such as a shard's primary.\n\n"
+      "With --at or --from, give a path in place of the zxids. That whole subtree of one ensemble\n"
+      "is put back, except for ephemerals and locks.",
       "topoctl undo 0x16a1163b428a8\n"
       "topoctl undo 0x16a1163b428a1..0x16a1163b428a8 -r /vitess/global/keyspaces/customer\n"
-      "topoctl undo 0x16a1163b42000..0x16a1163b43fff --by vitess --dry-run",
+      "topoctl undo 0x16a1163b42000..0x16a1163b43fff --by vitess --dry-run\n"
+      "topoctl undo /vitess/global/keyspaces/customer --at 5m\n"
+      "topoctl undo /vitess/global --from /backup/2026-12-20.topod",
       with_options(declare_undo, run_undo),
       kOnOnePath};
 }

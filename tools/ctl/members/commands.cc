@@ -360,30 +360,30 @@ std::vector<Command> member_commands() {
       "Requires the superuser, or write permission on /zookeeper/config. On a member's machine,\n"
       "any user who can read its peerSecretFile is the superuser.";
   return {
-      {"member list", group::kServers, "list or change the members of the ensemble",
+      {"member list", group::kMembers, "list the members of the ensemble",
        "`topoctl status` shows the health of each member. On a member that is down or has no\n"
        "quorum, prints the last known members and exits with 3.",
        "topoctl member list\n"
        "topoctl member list --lines >> zoo.cfg",
        reading(declare_list, run_list), kOnMembers},
-      {"member add", group::kServers, "add servers to the ensemble", kWaits,
+      {"member add", group::kMembers, "add servers to the ensemble", kWaits,
        "topoctl member add 4 5\n"
        "topoctl member add '4=topo4:2888:3888;2181' '5=topo5:2888:3888:observer;2181'",
        with_options(declare_newcomers, run_change<MemberAction::kAdd>), kOnMembers},
-      {"member remove", group::kServers, "remove servers from the ensemble", kWaits,
+      {"member remove", group::kMembers, "remove servers from the ensemble", kWaits,
        "topoctl member remove 4 5",
        with_options(declare_numbers, run_change<MemberAction::kRemove>), kOnMembers},
-      {"member promote", group::kServers, "turn observers into voters", kWaits,
+      {"member promote", group::kMembers, "turn observers into voters", kWaits,
        "topoctl member promote 5",
        with_options(declare_numbers, run_change<MemberAction::kPromote>), kOnMembers},
-      {"member demote", group::kServers, "turn voters into observers", kWaits,
+      {"member demote", group::kMembers, "turn voters into observers", kWaits,
        "topoctl member demote 5", with_options(declare_numbers, run_change<MemberAction::kDemote>),
        kOnMembers},
-      {"member move", group::kServers, "change the addresses or cells of members", kWaits,
+      {"member move", group::kMembers, "change the addresses or cells of members", kWaits,
        "topoctl member move 3=topo9:2888:3888\n"
        "topoctl member move cell.3=zone2",
        with_options(declare_lines, run_change<MemberAction::kMove>), kOnMembers},
-      {"member set", group::kServers, "replace the whole member list", kWaits,
+      {"member set", group::kMembers, "replace the whole member list", kWaits,
        "topoctl member set 1 2 '6=topo6:2888:3888;2181'",
        with_options(declare_both, run_change<MemberAction::kSet>), kOnMembers},
       recover_command(),

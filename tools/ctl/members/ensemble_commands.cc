@@ -322,23 +322,22 @@ Result<int> run_four(Context& context, const FourOptions& options) {
 
 std::vector<Command> ensemble_commands() {
   return {
-      {"status", group::kServers,
+      {"status", group::kHealth,
        "show each member's role, zxid, lag, sessions, version and free disk",
        "Also queries the members that the given servers know of, and shows the round trips "
        "between\n"
        "them. The exit code is 0 if all respond and one is the leader, 3 if none responds, and 7\n"
        "otherwise.\n\n"
-       "With --wait, the exit code is 0 once every member serves, votes and lags by at most 1 s.\n"
-       "That is the gate for a rolling restart.",
+       "With --wait, the exit code is 0 once every member serves, votes and lags by at most 1 s.",
        "topoctl status\n"
        "topoctl status --cells\n"
-       "systemctl restart topod && topoctl status --wait\n"
+       "topoctl status --wait\n"
        "topoctl --cell zone1 status\n"
        "topoctl status -o json | jq '.[] | select(.role == \"leader\").address'",
        with_options(declare_status, run_status), kOnServers},
       doctor_command(),
       record_command(),
-      {"four", group::kServers, "send a four-letter command to each server", "",
+      {"four", group::kConnections, "send a four-letter command to each server", "",
        "topoctl four ruok\n"
        "topoctl --servers topo1:2181 four mntr | grep zk_synced",
        with_options(declare_four, run_four), kOnServers},

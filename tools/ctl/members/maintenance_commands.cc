@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <map>
 #include <thread>
 
 #include "proto/base/address.h"
@@ -12,7 +11,7 @@
 #include "server/state/path.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/members/connections.h"
+#include "tools/ctl/members/held_locks.h"
 #include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/members/operator_login.h"
 
@@ -43,67 +42,6 @@ std::set<uint32_t> servers_to_stop(const CanStopOptions& options, const Servers&
       std::ranges::find(reports, servers.addresses.front().text(), &MemberReport::endpoint);
   if (local == reports.end() || !local->id) return {};
   return {*local->id};
-}
-
-// The client address of each ZooKeeper session on these members, as far as they answer `cons`.
-std::map<int64_t, std::string> sessions_on(const Context& context, const std::set<uint32_t>& ids,
-                                           const Servers& servers,
-                                           const std::vector<MemberReport>& reports) {
-  std::map<int64_t, std::string> sessions;
-  for (const MemberReport& report : reports) {
-    const auto address = client::parse_addresses(report.endpoint());
-    if (!report.id || !ids.contains(*report.id) || !report.answers() || !address) continue;
-    const auto text = client::four_letter_word(address->front(), "cons",
-                                               std::chrono::milliseconds(servers.asking.timeout_ms),
-                                               servers.asking.tls);
-    if (const std::string why = why_withheld(text.value_or("")); !why.empty()) {
-      context.warn("the locks of Vitess were not checked on " + name_of(report) + ": " + why);
-    }
-    for (const Connection& one : connections_in(text.value_or(""))) {
-      if (const auto session = parse_number(one.session)) sessions[*session] = one.peer;
-    }
-  }
-  return sessions;
-}
-
-// The locks in the Vitess topology that these sessions hold, with the address of each holder.
-Result<std::map<std::string, std::string>> locks_held_by(
-    Context& context, const std::map<int64_t, std::string>& sessions) {
-  std::map<std::string, std::string> locks;
-  if (sessions.empty()) return locks;
-  Znodes& znodes = *TRY(context.znodes());
-  const std::string root = TRY(context.chosen_root());
-  if (!TRY(znodes.is_there(root))) return locks;
-  // The oldest ephemeral znode in a directory named `locks` holds that lock.
-  std::map<std::string, Stat> holders;
-  for (const Znode& znode : TRY(znodes.walk(root, {}))) {
-    const std::string queue(parent_of(znode.path));
-    if (znode.stat.ephemeral_owner == 0 || name_in(queue) != "locks") continue;
-    Stat& oldest = holders.try_emplace(std::string(parent_of(queue)), znode.stat).first->second;
-    if (znode.stat.czxid < oldest.czxid) oldest = znode.stat;
-  }
-  for (const auto& [path, holder] : holders) {
-    if (sessions.contains(holder.ephemeral_owner))
-      locks[path] = sessions.at(holder.ephemeral_owner);
-  }
-  return locks;
-}
-
-// Vitess's zk2 plug-in abandons its session at a disconnect, and continues as if it held its locks.
-// Other clients and `topoctl proxy` keep their sessions, so a lock is no reason to refuse.
-void warn_of_locks(Context& context, const std::map<int64_t, std::string>& sessions, Json& json) {
-  const auto locks = locks_held_by(context, sessions);
-  if (!locks) {
-    context.warn("the locks of Vitess were not checked: " + locks.error().what);
-    return;
-  }
-  for (const auto& [path, holder] : *locks) {
-    context.warn(fmt::format(
-        "ZooKeeper client {} holds the lock of {}. If that is Vitess without topoctl proxy, wait "
-        "until it is released, because stopping its server can give the lock two holders",
-        holder, path));
-    json["locks"].push_back({{"path", path}, {"client", holder}});
-  }
 }
 
 Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
@@ -149,7 +87,15 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
                   : fmt::format("server{} {}", ids.size() > 1 ? "s" : "", fmt::join(ids, ", "));
   Json json = {{"servers", ids}, {"canStop", why.empty()}};
   if (!why.empty()) json["why"] = why;
-  if (why.empty()) warn_of_locks(context, sessions_on(context, ids, servers, reports), json);
+  if (why.empty()) {
+    for (const auto& [path, holder] : locks_held_on(context, ids, servers, reports)) {
+      context.warn(fmt::format(
+          "ZooKeeper client {} holds the lock of {}. If that is Vitess without topoctl proxy, wait "
+          "until it is released, because stopping its server can give the lock two holders",
+          holder, path));
+      json["locks"].push_back({{"path", path}, {"client", holder}});
+    }
+  }
   context.out().print_done(why.empty() ? name + " can be stopped: the others keep a quorum"
                                        : name + " must not be stopped now: " + why,
                            json);
@@ -298,17 +244,17 @@ Result<int> run_leader_move(Context& context, const LeaderMoveOptions& options) 
 
 std::vector<Command> maintenance_commands() {
   return {
-      {"member can-stop", group::kServers,
+      {"member can-stop", group::kMembers,
        "check that members can be stopped without losing quorum",
        "Considers weights and groups. A voter does not count if it is down, cannot be asked, lags\n"
        "by over 1 s, does not vote yet, or has a full disk. The exit code is 0 for yes, 7 for "
        "no.\n\n"
        "A warning names each Vitess lock that a ZooKeeper client of these members holds, because\n"
        "the zk2 plug-in loses its locks with its connection. That does not change the exit code.",
-       "topoctl member can-stop && systemctl restart topod && topoctl status --wait\n"
+       "topoctl member can-stop && reboot\n"
        "topoctl member can-stop 4 5 --wait 300",
        with_options(declare_can_stop, run_can_stop), kOnMembers},
-      {"leader move", group::kServers, "transfer the leadership to another member",
+      {"leader move", group::kMembers, "transfer the leadership to another member",
        "Returns when the new leader serves. Clients keep their connections and sessions. If the\n"
        "successor lags or cannot take over within 1 s, the leader stays and the exit code is 1.\n"
        "Requires the superuser, or write permission on /zookeeper/config. On a member's machine,\n"

@@ -2,6 +2,7 @@ ctl_sources += files(
   'agreed_members.cc',
   'change.cc',
   'connections.cc',
+  'held_locks.cc',
   'losses.cc',
   'maintenance.cc',
   'newcomers.cc',

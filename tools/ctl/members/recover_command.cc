@@ -192,7 +192,7 @@ Result<int> run_recover(Context& context, const RecoverOptions& options) {
 Command recover_command() {
   return {
       "member recover",
-      group::kServers,
+      group::kMembers,
       "recover from the permanent loss of a majority",
       "Stop the surviving servers, and compare the output of --show on each. Run --lost on the\n"
       "one with the highest epoch and, among those, the highest zxid. Warning: writes that only\n"

@@ -1,4 +1,4 @@
-// The record of which observers are standbys (member_roles.h), and changes of members that keep it.
+// The record of which observers are standbys (roles.h), and changes of members that keep it.
 // One thread.
 //
 // Server lines have ZooKeeper's format, which cannot say this. So /zookeeper/standby lists them,

@@ -40,7 +40,7 @@ struct MirrorCommandOptions {
 };
 
 void declare_mirror(CLI::App& app, MirrorCommandOptions& options) {
-  const char* place = "HOST:PORT,... or SPHERE:, optionally followed by a path (default: /)";
+  const char* place = "HOST:PORT,... or CONTEXT:, optionally followed by a path (default: /)";
   app.add_option("from", options.from, place)->type_name("FROM")->required();
   app.add_option("to", options.to, place)->type_name("TO")->required();
   takes_paths(

@@ -1,5 +1,5 @@
 // What a mirror knows of each znode, and what it still has to do. Grows with the number of znodes,
-// not with time. One thread. Paths are relative, see mirror_side.h.
+// not with time. One thread. Paths are relative, see side.h.
 #pragma once
 
 #include <cstddef>

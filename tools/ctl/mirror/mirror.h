@@ -5,7 +5,7 @@
 //
 // Events tell nothing of changed access control lists; those are found by looking through all Stats
 // now and then, which also finds what was missed between two connections, and everything where the
-// server has no recursive watches. One thread. Paths are relative, see mirror_side.h.
+// server has no recursive watches. One thread. Paths are relative, see side.h.
 #pragma once
 
 #include <chrono>

@@ -27,7 +27,7 @@ namespace topod::ctl {
 
 class MirrorSide {
  public:
-  // `word`: SERVERS, SPHERE: or either with a path.
+  // `word`: SERVERS, CONTEXT: or either with a path.
   [[nodiscard]] static Result<MirrorSide> parse(Context& context, const std::string& word);
 
   // Within the timeout of a request. Not connected: kUnreachable, at once if it is only between two

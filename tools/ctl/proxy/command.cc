@@ -103,11 +103,11 @@ Result<int> run_proxy(Context& context, const ProxyOptions& given) {
 Command proxy_command() {
   return {
       "proxy",
-      group::kTopology,
+      group::kClients,
       "give local clients one address that outlives the servers",
       "Serves ZooKeeper and etcd clients of this machine in plain text, and connects them to a\n"
       "healthy member with the given certificate. When that member fails, ZooKeeper sessions\n"
-      "move to another one while their clients stay connected. Cells get the ports that `cell\n"
+      "move to another one while their clients stay connected. Cells get the ports that `cells\n"
       "update --proxy-port` has set. Only your own user and those of --allow-user may connect.",
       "topoctl proxy --servers g1:2181,g2:2181,g3:2181 --tls-ca ca.pem --tls-cert vitess.pem",
       with_options(declare_proxy, run_proxy)};

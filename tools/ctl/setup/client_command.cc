@@ -38,6 +38,9 @@ constexpr std::array<std::pair<tls::Access, const char*>, 4> kAccessOptions = {{
     {tls::Access::kReadWrite, "the client can write, even if it was restricted before"},
 }};
 
+constexpr std::array kClientPrograms = {"vitess", "zk2",   "etcdctl", "kazoo",
+                                        "java",   "zkcli", "topoctl", "prometheus"};
+
 struct ClientOptions {
   Where where;
   std::string name;
@@ -51,6 +54,12 @@ struct ClientOptions {
   bool yes = false;
   std::optional<tls::Access> access;  // nothing: as before, and read-write for a new client
   std::string prefix;
+  std::string program;  // of --flags
+
+  [[nodiscard]] std::string folder() const { return out == "." ? "" : without_slash(out) + "/"; }
+  [[nodiscard]] ClientFiles files() const {
+    return {folder() + "ca.pem", folder() + name + (has_password ? ".auth" : ".pem"), has_password};
+  }
 };
 
 // It is a file's name, a word in a shell and a user of ACLs.
@@ -102,7 +111,16 @@ void declare_client(CLI::App& app, ClientOptions& options) {
           ->excludes(password);
   for (CLI::Option* option : {days, out, password, context, revoke, ensure, prefix})
     option->needs(name);
-  std::vector<CLI::Option*> others = {revoke};
+  CLI::Option* flags =
+      app.add_option("--flags", options.program,
+                     "issue nothing, and print how this program uses the client's files")
+          ->type_name("PROGRAM")
+          ->transform(CLI::IsMember(
+              std::vector<std::string>(kClientPrograms.begin(), kClientPrograms.end()),
+              CLI::ignore_case))
+          ->needs(name)
+          ->excludes(days, context, revoke, ensure, prefix);
+  std::vector<CLI::Option*> others = {revoke, flags};
   for (const auto& [access, help] : kAccessOptions) {
     CLI::Option* flag = app.add_flag_callback(
         fmt::format("--{}", tls::access_name(access)),
@@ -224,6 +242,50 @@ Result<std::string> new_certificate(Context& context, ClientRecords& records,
   return tls::to_pem(keys);
 }
 
+std::string client_hint(const Context& context, const ClientOptions& options,
+                        const ClientTarget& target) {
+  std::string command = "topoctl client " + options.name;
+  for (const auto& [option, value] : {std::pair("--topod-config", context.options().topod_config),
+                                      {"--name", options.where.name},
+                                      {"--dir", options.where.dir},
+                                      {"--out", options.out == "." ? "" : options.out}}) {
+    if (!value.empty()) command += fmt::format(" {} {}", option, shell_word(value));
+  }
+  std::vector<std::string> programs(kClientPrograms.begin(), kClientPrograms.end());
+  std::erase_if(programs, [&](const std::string& one) {
+    return one == "topoctl" || (one == "prometheus" && !options.prefix.empty()) ||
+           flags_for(one, target, options.files()).empty();
+  });
+  return fmt::format("topoctl  {}\nFor {}:\n  {}{} --flags PROGRAM",
+                     flags_for("topoctl", target, options.files()).front(),
+                     fmt::join(programs, ", "), command, options.has_password ? " --password" : "");
+}
+
+Result<int> print_flags(Context& context, ClientTarget target, const join::ClientList& list,
+                        ClientOptions options) {
+  const auto client = list.clients.find(options.name);
+  if (client != list.clients.end()) options.prefix = client->second.rights.prefix;
+  if (client == list.clients.end() || !client->second.has_credentials()) {
+    context.warn("this ensemble lists no valid credentials of " + options.name +
+                 ". To issue them, omit --flags");
+  }
+  target.root = vitess_root(context, options);
+  const auto lines = flags_for(options.program, target, options.files());
+  if (lines.empty()) {
+    return failure(ExitCode::kUsage, options.program + " needs a certificate: remove --password");
+  }
+  std::string text;
+  for (const std::string& line : lines) {
+    if (line.starts_with("# ")) {
+      context.out().note(line.substr(2));
+    } else {
+      say(context, line);
+      text += line + "\n";
+    }
+  }
+  return done_with(context, {{"name", options.name}, {"flags", text}});
+}
+
 int print_client(Context& context, const ClientOptions& options, const tls::Rights& rights,
                  const ClientTarget& target, const ClientFiles& files) {
   const tls::Access access = rights.access;
@@ -240,6 +302,8 @@ int print_client(Context& context, const ClientOptions& options, const tls::Righ
     json["prometheus"] = scrape;
     text += "\nPrometheus needs read access to both files, and this in prometheus.yml:\n" + scrape;
   }
+  // Scripts can still get the flags of all programs at once, with -o text.
+  if (context.out().format() == Format::kTable) text = client_hint(context, options, target);
   say(context, files.own + ", " + files.ca);
   for (const std::string& line : split<std::string>(text, '\n')) say(context, line);
   if (options.ensures) json["changed"] = true;
@@ -326,10 +390,10 @@ Result<void> save_client_context(const Context& context, const ClientOptions& op
 
 Result<int> let_client_in(Context& context, const RunningServer& server, const Installation& place,
                           const join::ClientList& list, const ClientOptions& options) {
-  const std::string folder = options.out == "." ? "" : without_slash(options.out) + "/";
-  auto records = TRY(ClientRecords::read(context, server, list,
-                                         {options.name, options.access, options.prefix,
-                                          options.has_password, folder + options.name + ".pem"}));
+  auto records =
+      TRY(ClientRecords::read(context, server, list,
+                              {options.name, options.access, options.prefix, options.has_password,
+                               options.folder() + options.name + ".pem"}));
   if (options.ensures && records.is_revoked()) {
     return failure(ExitCode::kConflict,
                    options.name + " is revoked. To readmit it, run this without --ensure");
@@ -344,9 +408,7 @@ Result<int> let_client_in(Context& context, const RunningServer& server, const I
         ExitCode::kFailed,
         path + " " + invalid + ": check the clock, or create a new CA with topoctl rekey");
   }
-  const ClientFiles files{folder + "ca.pem",
-                          folder + options.name + (options.has_password ? ".auth" : ".pem"),
-                          options.has_password};
+  const ClientFiles files = options.files();
   std::error_code ignored;
   if (std::filesystem::equivalent(files.own, path, ignored)) {
     return failure(ExitCode::kConflict,
@@ -458,6 +520,9 @@ Result<int> run_client(Context& context, const ClientOptions& options) {
   }
   if (options.revokes)
     return run_revoke(context, server.znodes(), options, wall_ms(), has_built_in_ca(settings));
+  if (!options.program.empty()) {
+    return print_flags(context, TRY(client_target(context, server, place)), list, options);
+  }
   return let_client_in(context, server, place, list, options);
 }
 
@@ -466,9 +531,9 @@ Result<int> run_client(Context& context, const ClientOptions& options) {
 Command client_command() {
   return {
       "client",
-      group::kSetup,
+      group::kClients,
       "issue, renew, revoke or list client credentials",
-      "Writes NAME.pem and ca.pem, and prints the connection flags for each kind of client. In\n"
+      "Writes NAME.pem and ca.pem. Afterwards, --flags shows how each program uses them. In\n"
       "ACLs the client is x509:CN=NAME. Run it again to renew; earlier certificates stay valid\n"
       "until they expire. A renewal keeps --read-only, --backup and --admin, also after a\n"
       "revocation, and must repeat --prefix. Only an explicit option widens the access.\n\n"
@@ -476,6 +541,7 @@ Command client_command() {
       "admin certificate. In a deployment, a revocation is copied to every cell.",
       "topoctl client vtctld\n"
       "topoctl client prometheus --read-only\n"
+      "topoctl client prometheus --flags prometheus >> prometheus.yml\n"
       "topoctl client billing --prefix /billing\n"
       "topoctl client alice --admin --ensure\n"
       "topoctl client vtctld --revoke --cells\n"

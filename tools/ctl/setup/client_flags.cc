@@ -92,6 +92,21 @@ std::string connection_flags(const ClientTarget& target, const ClientFiles& file
       fmt::arg("py_own", python_string(files.own)));
 }
 
+std::vector<std::string> flags_for(const std::string& program, const ClientTarget& target,
+                                   const ClientFiles& files) {
+  if (program == "prometheus" && !files.has_password) {
+    return split<std::string>(scrape_configuration(target, files), '\n');
+  }
+  std::vector<std::string> lines;
+  bool is_wanted = false;
+  for (const std::string& line : split<std::string>(connection_flags(target, files), '\n')) {
+    const std::string name = line.substr(0, line.find(' '));
+    if (!name.empty()) is_wanted = equal_ignoring_case(name, program);
+    if (is_wanted) lines.emplace_back(trimmed(line.substr(name.size())));
+  }
+  return lines;
+}
+
 std::string scrape_configuration(const ClientTarget& target, const ClientFiles& files) {
   std::string groups;
   for (auto [ensemble, addresses] : target.scraped) {

@@ -28,6 +28,12 @@ struct ClientTarget {
 // Each entry begins with the kind of client, and its further lines are indented.
 [[nodiscard]] std::string connection_flags(const ClientTarget& target, const ClientFiles& files);
 
+// Returns the entry of one kind of client, without its name and indentation. The result is empty if
+// that client cannot use these files.
+[[nodiscard]] std::vector<std::string> flags_for(const std::string& program,
+                                                 const ClientTarget& target,
+                                                 const ClientFiles& files);
+
 // A complete prometheus.yml, without the last line end. Only for a certificate.
 [[nodiscard]] std::string scrape_configuration(const ClientTarget& target,
                                                const ClientFiles& files);

@@ -58,10 +58,9 @@ void declare_new_server(CLI::App& app, NewServer& server) {
       ->type_name("PORT")
       ->check(is_port);
   app.add_option("--names", server.names,
-                 "additional names for the certificate, such as a DNS name for the cell")
+                 "additional names for the certificate, such as that of a load balancer")
       ->type_name("NAME,...");
-  app.add_option("--in-cell", server.cell, "cell (failure domain) that this server is in")
-      ->type_name("NAME");
+  app.add_option("--in-cell", server.cell, "cell whose site this machine is in")->type_name("NAME");
   app.add_option("--key-store", server.key_store,
                  "this server's key and certificate, issued by your own CA")
       ->type_name(kFileType);

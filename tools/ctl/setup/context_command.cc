@@ -83,7 +83,7 @@ Result<bool> save_context(const std::string& path, Sphere sphere) {
 Command save_context_command() {
   return {
       "save-context",
-      group::kSetup,
+      group::kClients,
       "save --servers and the credentials as a context",
       "Checks that they work, and adds them to the file of --config or TOPOCTL_CONFIG, or else\n"
       "to ~/.config/topoctl/config. The first context becomes the default.",

@@ -8,6 +8,7 @@
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/reports/servers.h"
 #include "tools/ctl/setup/commands.h"
+#include "tools/ctl/setup/registry_sync.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
 #include "tools/ctl/vitess/cell_members.h"
@@ -130,7 +131,7 @@ Result<int> undo_adoption(Context& context, const Installation& place, const Run
     TRY(accept_cost(
         identity.full_name() + " will no longer honour admin certificates or share revocations",
         options.yes));
-    for (const std::string_view path : {kRegistryPath, state::kClusterPath}) {
+    for (const std::string_view path : {kRegistryCopyPath, kRegistryPath, state::kClusterPath}) {
       const auto removed = server.znodes().remove(std::string(path), kAnyVersion);
       if (!removed && removed.error().code != ExitCode::kNotFound)
         return tl::unexpected(removed.error());
@@ -227,7 +228,16 @@ Result<int> run_sync(Context& context, const NoOptions& /*options*/) {
     return failure(ExitCode::kUsage,
                    "these servers belong to no deployment: see topoctl cells adopt --help");
   }
-  const SyncReport report = TRY(sync_revocations(context));
+  SyncReport report = TRY(sync_revocations(context));
+  if (TRY(sync_registry_copies(context, report.missed))) {
+    // The recovered cells need the revocations too.
+    context.forget_deployment();
+    std::vector<std::string> updated = report.updated;
+    report = TRY(sync_revocations(context));
+    std::erase_if(updated,
+                  [&](const auto& one) { return std::ranges::count(report.updated, one) > 0; });
+    report.updated.insert(report.updated.begin(), updated.begin(), updated.end());
+  }
   const std::vector<std::string> refreshed = TRY(refresh_registry(context));
   const std::string updated =
       fmt::format("revocations were copied to {}", fmt::join(report.updated, ", "));
@@ -258,18 +268,18 @@ Command adopt_command() {
 }
 
 Command sync_command() {
-  return {"cells sync",
-          group::kTopology,
-          "copy revocations between ensembles, and update the registry",
-          "Every ensemble of the deployment gets the latest revocation of each client, and the "
-          "registry\n"
-          "gets the addresses of each cell's current members. No CellInfo record is changed.\n\n"
-          "Under systemd, global members run this every minute. It needs root on a global member, "
-          "or an\n"
-          "admin certificate. The exit code is 7 if an ensemble was missed.",
-          "topoctl cells sync",
-          with_options(declare_nothing, run_sync),
-          {.takes_cell = false, .needs_superuser = true}};
+  return {
+      "cells sync",
+      group::kTopology,
+      "copy revocations between ensembles, and update the registry",
+      "Every ensemble gets the latest revocation of each client, and a copy of the registry.\n"
+      "The registry gets the addresses of each cell's current members, and after a restore the\n"
+      "cells that are newer than the backup. No existing CellInfo record is changed.\n\n"
+      "Under systemd, global members run this every minute. It needs root on a global member,\n"
+      "or an admin certificate. The exit code is 7 if an ensemble was missed.",
+      "topoctl cells sync",
+      with_options(declare_nothing, run_sync),
+      {.takes_cell = false, .needs_superuser = true}};
 }
 
 }  // namespace topod::ctl

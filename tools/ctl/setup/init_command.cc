@@ -14,6 +14,7 @@
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/join_client.h"
+#include "tools/ctl/setup/registry_sync.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
 #include "tools/ctl/setup/settings.h"
@@ -137,26 +138,35 @@ Result<void> check_backup_name(const Context& context, const InitOptions& option
                         false);
 }
 
-// Creates the data here, so that no start of a server ever has to begin an empty tree. Returns what
-// was restored; null without a backup.
-Result<Json> make_first_tree(Context& context, const InitOptions& options,
-                             const std::string& data_dir, const ClusterIdentity& identity,
-                             const join::ClientList& revocations) {
-  const RestoreTarget target{data_dir, "", 1};
-  if (!options.backup.empty()) {
-    const auto check = [&](const Manifest& backup) {
-      return check_backup_name(context, options, backup);
+using Restored = std::optional<RestoreReport>;
+
+Result<Restored> restore_first_tree(Context& context, const InitOptions& options,
+                                    const RestoreTarget& target, const std::string& authority) {
+  RestoreSource source{options.backup, options.revocations_from, /*is_only_voter=*/true};
+  source.root = TRY(context.root());
+  source.check = [&](const Manifest& backup) {
+    return check_backup_name(context, options, backup);
+  };
+  if (const auto ca = tls::Authority::parse(authority); ca && !options.authority.empty()) {
+    const auto tls = tls_signed_by(*ca, options.authority, tls::Access::kReadOnly);
+    source.ask_deployment = [&context, tls](const state::State& backup) {
+      return ask_other_ensembles(context, backup, tls);
     };
-    const auto report = TRY(restore_backup(
-        {options.backup, options.revocations_from, /*raises_feature_level=*/true, check}, target));
-    const ClusterIdentity& cluster = report.manifest.cluster;
-    say(context,
-        fmt::format("Restored {} znodes{} as of {}; {} sessions and leases expired.",
-                    report.manifest.znodes, cluster.empty() ? "" : " of " + cluster.full_name(),
-                    report.manifest.time, report.manifest.sessions));
-    warn_of_revocations(context, report);
-    return to_json(report);
   }
+  const auto report = TRY(restore_backup(source, target));
+  const ClusterIdentity& cluster = report.manifest.cluster;
+  say(context,
+      fmt::format("Restored {} znodes{} as of {}; {} sessions and leases expired.",
+                  report.manifest.znodes, cluster.empty() ? "" : " of " + cluster.full_name(),
+                  report.manifest.time, report.manifest.sessions));
+  warn_of_revocations(context, report);
+  return report;
+}
+
+// Creates the data here, so that no start of a server ever has to begin an empty tree.
+Result<void> make_first_tree(Context& context, const InitOptions& options,
+                             const RestoreTarget& target, const ClusterIdentity& identity,
+                             const join::ClientList& revocations) {
   if (!options.authority.empty()) {
     TRY(accept_or_tell(
         context,
@@ -177,8 +187,7 @@ Result<Json> make_first_tree(Context& context, const InitOptions& options,
   first.feature_level = state::kFeatureLevel;
   if (!identity.empty()) write_system_znode(first, state::kClusterPath, identity.text());
   write_system_znode(first, join::kClientsPath, revocations.text());
-  TRY(make_data_dir(target, first, 0));
-  return Json();
+  return make_data_dir(target, first, 0);
 }
 
 Result<void> must_match_deployment(const RunningServer& server, const InitOptions& options) {
@@ -220,7 +229,7 @@ void warn_if_unlisted(const Context& context, const NewCell& cell, const NewServ
   if (listed && std::ranges::any_of(*listed, is_own)) return;
   context.warn(fmt::format(
       "this server ({}:{}) is not among the cell's addresses, {}. Unless they lead to it, "
-      "correct them with topoctl cell update on a global member",
+      "correct them with topoctl cells update on a global member",
       wanted.address, wanted.client_port, cell.servers()));
 }
 
@@ -246,8 +255,8 @@ Result<bool> register_again(Context& context, const InitOptions& options, const 
 }
 
 // Writes the data and all files. `cell` is that of an interrupted run, and is set for --global.
-Result<Json> install_first_server(Context& context, const InitOptions& options,
-                                  const Installation& place, std::optional<NewCell>& cell) {
+Result<Restored> install_first_server(Context& context, const InitOptions& options,
+                                      const Installation& place, std::optional<NewCell>& cell) {
   std::string authority = TRY(authority_for(context, options));
   const bool has_data =
       cell && cell->has_data() &&
@@ -283,9 +292,13 @@ Result<Json> install_first_server(Context& context, const InitOptions& options,
   }
 
   // The data comes first: without a configuration file, nothing can open a port.
-  Json restored;
-  if (!has_data)
-    restored = TRY(make_first_tree(context, options, place.data_dir, identity, revocations));
+  const RestoreTarget target{place.data_dir, "", 1};
+  Restored restored;
+  if (!options.backup.empty()) {
+    restored = TRY(restore_first_tree(context, options, target, authority));
+  } else if (!has_data) {
+    TRY(make_first_tree(context, options, target, identity, revocations));
+  }
   if (cell) TRY(cell->note_data(place));
   TRY(place.hand_over_data());
   TRY(place.write(place.secret_file(), new_secret()));
@@ -314,7 +327,7 @@ Result<int> run_init(Context& context, const InitOptions& options) {
           return options.global.empty() ? false : register_again(context, options, place, server);
         });
   }
-  Json restored;
+  Restored restored;
   if (cell && place.has_server()) {
     TRY(cell->claim(context, place));
   } else {
@@ -324,6 +337,12 @@ Result<int> run_init(Context& context, const InitOptions& options) {
   TRY(service.start());
   const auto server = TRY(RunningServer::await(context, place, service, std::chrono::minutes(1)));
   if (cell) TRY(cell->publish(context, place));
+  if (restored && restored->manifest.cluster.is_global()) {
+    if (const auto done = recover_cells(context, server.znodes(), restored->registry); !done) {
+      context.warn("newer cells were not registered, so run topoctl cells sync: " +
+                   done.error().what);
+    }
+  }
 
   const config::Config& settings = server.settings();
   const std::string clients = to_string(
@@ -354,7 +373,7 @@ Result<int> run_init(Context& context, const InitOptions& options) {
   json["server"] = 1;
   json["clients"] = clients;
   if (!identity.empty()) json["cluster"] = identity.full_name();
-  if (!restored.is_null()) json["restored"] = restored;
+  if (restored) json["restored"] = to_json(*restored);
   return done_with(context, json);
 }
 
@@ -371,7 +390,8 @@ Command init_command() {
       "there is --create or the token of a new cell.\n\n"
       "--deployment creates the global ensemble of a deployment, and --global one of its cells.\n\n"
       "With --from-backup it restores a lost ensemble, and opens no port until the data is in\n"
-      "place. All sessions and leases of the backup expire. Stop every old member first.",
+      "place. All sessions and leases of the backup expire. Stop every old member first, and\n"
+      "keep its data as DATA_DIR.old, from which later revocations are taken.",
       "topoctl init\n"
       "topoctl init --deployment prod --in-cell zone1 --ensure --create\n"
       "topoctl init --global g1:2888 TOKEN\n"

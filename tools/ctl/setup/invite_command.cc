@@ -144,7 +144,7 @@ Result<void> complete_file(const Installation& place, const InviteOptions& optio
   }
   TRY(write_owned(std::filesystem::canonical(place.config_file), text + "\n" + lines,
                   owner_of(place.config_file)));
-  if (TRY(Service(place).restart())) return {};
+  if (Service service(place); service.is_active()) return service.restart();
   return failure(ExitCode::kFailed,
                  "the settings were added. Restart the server, then run this command again");
 }
@@ -233,7 +233,7 @@ Result<void> must_be_new_addresses(const RunningServer& server, Registry cells,
       if (std::ranges::count(split<std::string>(entry.servers, ','), address.text()) == 0) continue;
       return failure(ExitCode::kConflict,
                      address.text() + " is a server of " + name +
-                         ". To let that ensemble serve the cell, use topoctl cell add");
+                         ". To let that ensemble serve the cell, use topoctl cells add");
     }
   }
   return {};
@@ -268,9 +268,9 @@ Result<std::string> plan_cell(const Context& context, const RunningServer& serve
   // `cells sync` changes the registered addresses as the cell's servers come and go.
   const std::vector<std::string> known = split<std::string>(registered->second.servers, ',');
   if (std::ranges::find_first_of(known, split<std::string>(plan.servers, ',')) == known.end()) {
-    return failure(ExitCode::kConflict, exists + ". To change its addresses: topoctl cell update");
+    return failure(ExitCode::kConflict, exists + ". To change its addresses: topoctl cells update");
   }
-  return exists + ". To create it anew, restore its backup, or first run topoctl cell delete " +
+  return exists + ". To create it anew, restore its backup, or first run topoctl cells delete " +
          plan.name;
 }
 

@@ -8,6 +8,7 @@ ctl_sources += files(
   'joining.cc',
   'new_cell.cc',
   'new_server.cc',
+  'registry_sync.cc',
   'rekeying.cc',
   'revocations.cc',
   'running_server.cc',
@@ -26,4 +27,5 @@ command_sources += files(
   'join_command.cc',
   'leave_command.cc',
   'rekey_command.cc',
+  'restart_command.cc',
 )

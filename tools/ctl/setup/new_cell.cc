@@ -136,7 +136,7 @@ Result<join::ClientList> NewCell::claim(const Context& context, const Installati
     forget_new_cell(place);
     claimed.error().what +=
         ". Nothing was created. To put this machine into that ensemble, run topoctl "
-        "invite on one of its members; to start anew, first run topoctl cell delete";
+        "invite on one of its members; to start anew, first run topoctl cells delete";
   }
   TRY(claimed);
   const join::ClientList clients = TRY(read_clients(global));

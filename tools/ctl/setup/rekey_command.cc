@@ -507,7 +507,7 @@ Result<int> run_rekey(Context& context, const RekeyOptions& options) {
 Command rekey_command() {
   return {
       "rekey",
-      group::kSetup,
+      group::kMembers,
       "rotate the peer secret and the CA without a restart",
       "Prints a command to run on the other members, and shows which of them are still missing.\n"
       "That command returns at once and continues in the background. Certificates from all old\n"

@@ -74,6 +74,15 @@ pid_t process_at(const std::string& socket) {
   return other.pid;
 }
 
+Result<void> end_process(pid_t server) {
+  if (server == 0) return {};
+  pollfd end{static_cast<int>(syscall(SYS_pidfd_open, server, 0)), POLLIN, 0};
+  const bool has_ended = kill(server, SIGTERM) == 0 && (end.fd < 0 || poll(&end, 1, kStopMs) == 1);
+  if (end.fd >= 0) close(end.fd);
+  if (has_ended) return {};
+  return failure(ExitCode::kFailed, "the server did not stop: process " + std::to_string(server));
+}
+
 }  // namespace
 
 Result<Installation> prepare_installation(const Where& where) {
@@ -112,6 +121,7 @@ Result<void> Service::start() {
     dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
     dup2(log, STDOUT_FILENO);
     dup2(log, STDERR_FILENO);
+    closefrom(STDERR_FILENO + 1);
     std::fprintf(stderr, "%s\n", become().what.c_str());
     _exit(1);
   }
@@ -137,9 +147,9 @@ bool Service::set_timer(const std::string& timer, bool is_enabled) {
   return systemctl({is_enabled ? "enable" : "disable", "--now", timer});
 }
 
-bool Service::is_running() const {
-  return process_at(place_.data_dir + "/" + kOperatorSocketName) != 0;
-}
+pid_t Service::process() const { return process_at(place_.data_dir + "/" + kOperatorSocketName); }
+
+bool Service::is_running() const { return process() != 0; }
 
 Result<void> Service::must_run() {
   if (started_ <= 0 || waitpid(started_, nullptr, WNOHANG) == 0) return {};
@@ -160,9 +170,34 @@ Failure Service::become() const {
 
 bool Service::is_active() const { return has_systemd_ && systemctl({"is-active", place_.unit}); }
 
-Result<bool> Service::restart() const {
-  if (!is_active()) return false;
-  if (systemctl({"restart", place_.unit})) return true;
+bool Service::is_managed() const {
+  if (has_systemd_) return !is_running() || systemctl({"is-enabled", place_.unit}) || is_active();
+  // A server that `start` has started holds the lock of its log.
+  const int log = open(place_.log_file.c_str(), O_RDONLY | O_CLOEXEC);
+  if (log < 0) return false;
+  const bool is_locked = flock(log, LOCK_SH | LOCK_NB) != 0;
+  close(log);
+  return is_locked == is_running();
+}
+
+bool Service::runs_installed_binary() const {
+  // The link to a replaced file ends in " (deleted)", and so names no file.
+  std::error_code ignored;
+  const std::string link = "/proc/" + std::to_string(process()) + "/exe";
+  return std::filesystem::exists(std::filesystem::read_symlink(link, ignored), ignored);
+}
+
+Result<void> Service::check_configuration() const {
+  if (run_to_end({"/bin/sh", "-c", R"(exec "$0" --config "$1" --check >/dev/null)",
+                  server_program(place_), place_.config_file})) {
+    return {};
+  }
+  return failure(ExitCode::kUsage, "nothing was restarted: first correct " + place_.config_file);
+}
+
+Result<void> Service::restart() {
+  if (!has_systemd_) return end_process(process()).and_then([&] { return start(); });
+  if (systemctl({"restart", place_.unit})) return {};
   return failure(ExitCode::kFailed, "the server failed to start: journalctl -u " +
                                         shell_word(place_.unit) + " shows why");
 }
@@ -172,13 +207,7 @@ Result<void> Service::stop(const std::string& socket) const {
   if (is_active() && !systemctl({"disable", "--now", place_.unit})) {
     return failure(ExitCode::kFailed, "systemctl cannot stop " + place_.unit);
   }
-  const pid_t server = process_at(socket);
-  if (server == 0) return {};
-  pollfd end{static_cast<int>(syscall(SYS_pidfd_open, server, 0)), POLLIN, 0};
-  const bool has_ended = kill(server, SIGTERM) == 0 && (end.fd < 0 || poll(&end, 1, kStopMs) == 1);
-  if (end.fd >= 0) close(end.fd);
-  if (has_ended) return {};
-  return failure(ExitCode::kFailed, "the server did not stop: process " + std::to_string(server));
+  return end_process(process_at(socket));
 }
 
 void ask_to_read_files(const std::string& socket) {

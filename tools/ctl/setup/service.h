@@ -1,5 +1,5 @@
 // Starts and stops the server of an installation: by systemd where that runs, else as a process
-// that outlives this one. One thread, and no others while it starts one.
+// that outlives this one. The class is not thread-safe.
 #pragma once
 
 #include <sys/types.h>
@@ -32,13 +32,21 @@ class Service {
   [[nodiscard]] Result<void> must_run();
   // This process becomes the server; it returns only if that fails.
   [[nodiscard]] Failure become() const;
-  // False: systemd does not run it, and so nobody here knows how.
-  [[nodiscard]] Result<bool> restart() const;
+  // Returns whether the systemd unit is active.
+  [[nodiscard]] bool is_active() const;
+  // Returns false if something else runs the server, such as a container runtime.
+  [[nodiscard]] bool is_managed() const;
+  // Returns false if the server is stopped, or if its binary was replaced after its start.
+  [[nodiscard]] bool runs_installed_binary() const;
+  // Runs `topod --check`, which prints its errors.
+  [[nodiscard]] Result<void> check_configuration() const;
+  // Restarts a managed server, or starts it if it is stopped.
+  [[nodiscard]] Result<void> restart();
   // For good, and it has ended when this returns. `socket`: by it the process is found.
   [[nodiscard]] Result<void> stop(const std::string& socket) const;
 
  private:
-  [[nodiscard]] bool is_active() const;
+  [[nodiscard]] pid_t process() const;
 
   const Installation& place_;
   bool has_systemd_;

@@ -330,7 +330,7 @@ Result<int> run_top(Context& context, const TopOptions& options) {
 topod::ctl::Command topod::ctl::top_command() {
   return {
       "top",
-      group::kServers,
+      group::kHealth,
       "show the load on each server and the busiest clients, now or in the past",
       "Shows the last 5 s and refreshes every 2 s; prints once without a terminal. Durations are\n"
       "p99. For a client, ZNODES counts the znodes that it added in that time, and LEFT counts\n"

@@ -182,14 +182,14 @@ Result<int> run_watches(Context& context, const WatchesOptions& options) {
 
 std::vector<Command> listing_commands() {
   return {
-      {"sessions", group::kServers, "list the connected sessions of all members",
+      {"sessions", group::kConnections, "list the connected sessions of all members",
        "A session between two connections and an etcd lease are not listed. If a member cannot be\n"
        "asked, the others are still listed, and the exit code is not 0.",
        "topoctl sessions\n"
        "topoctl sessions 10.0.3.7 -o json\n"
        "topoctl find --session 0x100000a3f2b0001    # its ephemeral znodes",
        reading(declare_sessions, run_sessions), kOnServers},
-      {"watches", group::kServers, "list the watched paths of all members, with their sessions",
+      {"watches", group::kConnections, "list the watched paths of all members, with their sessions",
        "Requires wchc in 4lw.commands.whitelist. As in ZooKeeper, one-time watches on children "
        "are\n"
        "not listed. A watch of an etcd client has the session \"etcd\", and ends in * if it covers "

@@ -325,7 +325,7 @@ Result<int> run_restore(Context& context, const RestoreOptions& options) {
 
 std::vector<Command> backup_commands() {
   return {
-      {"backup", group::kServers, "take a consistent online backup of a server's data",
+      {"backup", group::kRecovery, "take a consistent online backup of a server's data",
        "A backup holds the tree at one zxid, with ACLs, versions, timestamps and sessions, and\n"
        "every row is verified. Any member with a quorum is enough, and it keeps running.\n\n"
        "By default the data directory of this machine's server is read, which needs write access\n"
@@ -341,7 +341,7 @@ std::vector<Command> backup_commands() {
        "topoctl backup - | topoctl restore --check -\n"
        "topoctl restore --check /backup/2026-11-23.topod",
        with_options(declare_backup, run_backup)},
-      {"restore", group::kServers,
+      {"restore", group::kRecovery,
        "create a data directory from a backup or from ZooKeeper's files",
        "Znodes get the data, ACLs, versions and timestamps of the backup. All sessions and leases\n"
        "expire, and etcd watches are cancelled as compacted. Stop lock holders first. For an\n"

@@ -5,6 +5,7 @@ ctl_sources += files(
   'exported.cc',
   'from_zookeeper.cc',
   'importer.cc',
+  'later_data.cc',
   'new_data_dir.cc',
   'restore.cc',
   'source.cc',

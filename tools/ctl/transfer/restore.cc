@@ -5,68 +5,20 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <utility>
 
 #include "server/join/client_list.h"
 #include "server/join/invitations.h"
 #include "server/recovery/rewind.h"
-#include "server/recovery/stopped_tree.h"
 #include "server/state/path.h"
 #include "server/state/tree_writer.h"
-#include "storage/backup.h"
 #include "tools/ctl/base/moments.h"
 #include "tools/ctl/base/text.h"
+#include "tools/ctl/transfer/later_data.h"
 
 namespace topod::ctl {
 
 namespace {
-
-std::string_view data_at(const state::State& state, std::string_view path) {
-  const state::NodeSlot slot = state.tree.find(path);
-  return slot == state::kNoNode ? "" : state.tree.data(slot).value_or("");
-}
-
-// The state of a backup, or of a data directory whose server is stopped or running.
-Result<recovery::StoredTree> load_old_tree(const std::string& directory) {
-  if (is_backup(directory) || is_pipe(directory)) return load_backup(directory);
-  const auto stopped = storage::DataDir::open_existing(storage::posix_file_system(), directory);
-  if (stopped) {
-    auto data = TRY(recovery::read_stopped(*stopped, true));
-    data.tree.meta.accepted_epoch = data.promises.accepted_epoch;
-    return std::move(data.tree);
-  }
-  if (stopped.error().kind != Error::kLocked) return tl::unexpected(stopped.error());
-  const std::string tree = TRY(storage::current_tree(directory));
-  return TRY(recovery::load_stored_tree(tree));
-}
-
-// What the old ensemble did after the backup.
-struct LaterData {
-  join::ClientList clients;
-  Epoch epoch;  // the highest one that it is known to have used
-};
-
-Result<LaterData> read_later_data(const std::string& directory, const Manifest& manifest) {
-  const auto [meta, state] = TRY(load_old_tree(directory));
-  const ClusterIdentity cluster = ClusterIdentity::of(state);
-  if (!cluster.empty() && !manifest.cluster.empty() && cluster.id != manifest.cluster.id) {
-    return failure(ExitCode::kConflict,
-                   fmt::format("nothing was restored: the backup is of {}, but {} is of {}",
-                               name_beside(manifest.cluster, cluster), directory,
-                               name_beside(cluster, manifest.cluster)));
-  }
-  const Zxid backup = manifest.zxid;
-  if (state.applied < backup) {
-    return failure(
-        ExitCode::kUsage,
-        fmt::format("--revocations-from {} is older than the backup (zxid {} against "
-                    "{}). Name the old data directory or a newer backup",
-                    directory, hex_number(state.applied.value()), hex_number(backup.value())));
-  }
-  return LaterData{join::ClientList::parse(data_at(state, join::kClientsPath)),
-                   std::max(meta.accepted_epoch, epoch_of(state.applied))};
-}
 
 // The later entry of a client wins, so a replaced password stays replaced. No revocation is undone.
 void merge_clients(join::ClientList& clients, const join::ClientList& later) {
@@ -113,27 +65,37 @@ void write_system_znode(state::State& state, std::string_view path, std::string_
 
 Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget target) {
   LoadedBackup backup = TRY(open_backup(source.backup));
-  RestoreReport report{.manifest = backup.manifest, .authorized = {}};
+  RestoreReport report{.manifest = backup.manifest, .authorized = {}, .registry = {}};
   if (source.check) TRY(source.check(report.manifest));
-  std::optional<LaterData> later;
-  if (!source.revocations_from.empty()) {
-    later = TRY(read_later_data(source.revocations_from, report.manifest));
+  LaterData later;
+  if (source.revocations_from.empty()) {
+    later = find_later_data(target.data_dir, backup.tree, source.root);
+    if (!source.is_only_voter) later.clients.reset();
+  } else {
+    later = TRY(read_later_data(source.revocations_from, backup.tree, source.root));
   }
+  const RestoreNote note(backup.tree);
   auto& [meta, state] = backup.tree;
+  const std::string& id = report.manifest.cluster.id;
+  report.registry = later.registry;
+  report.registry.global_id = id;
+  if (source.ask_deployment && !id.empty()) {
+    for (const RegistryCopy& copy : source.ask_deployment(state)) report.registry.merge(copy);
+  }
   auto clients = join::ClientList::parse(data_at(state, join::kClientsPath));
-  if (later) {
-    merge_clients(clients, later->clients);
+  if (later.clients) {
+    merge_clients(clients, *later.clients);
     write_system_znode(state, join::kClientsPath, clients.text());
   }
   for (const auto& [name, client] : clients.clients) {
     if (client.has_credentials()) report.authorized.push_back(name);
   }
   // An ensemble made by `init` has invitations, and may have got its first client after the backup.
-  report.may_lack_revocations =
-      !later && (!clients.clients.empty() || !data_at(state, join::kInvitationsPath).empty());
+  report.may_lack_revocations = !later.clients && (!clients.clients.empty() ||
+                                                   !data_at(state, join::kInvitationsPath).empty());
   forget_old_ensemble(state);
   recovery::rewind(state);
-  if (source.raises_feature_level) state.feature_level = state::kFeatureLevel;
+  if (source.is_only_voter) state.feature_level = state::kFeatureLevel;
 
   // The backups and old data of different members may differ in time and accepted epoch, so these
   // must not change the tree. They only raise the epoch of the first leader.
@@ -141,8 +103,9 @@ Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget 
   const auto time = parse_time(report.manifest.time);
   uint32_t used =
       std::max(meta.accepted_epoch, last).value() + epochs_since(time ? time->seconds * 1'000 : 0);
-  if (later) used = std::max(used, later->epoch.value());
+  used = std::max({used, later.epoch.value(), report.registry.epochs[id], note.next_epoch()});
   TRY(make_data_dir(std::move(target), state, used - last.value()));
+  note.record(used);
   return report;
 }
 

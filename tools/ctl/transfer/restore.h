@@ -10,18 +10,23 @@
 #include "tools/ctl/base/json.h"
 #include "tools/ctl/base/result.h"
 #include "tools/ctl/cli/context.h"
+#include "tools/ctl/cli/registry_copy.h"
 #include "tools/ctl/transfer/new_data_dir.h"
 
 namespace topod::ctl {
 
 inline constexpr const char* kRevocationsHelp =
-    "keep the revocations and exceed the zxids of this old data or newer backup";
+    "keep the revocations of this old data directory or newer backup";
 
 struct RestoreSource {
   std::string backup;
   std::string revocations_from = {};  // a data directory or a newer backup; may be empty
-  bool raises_feature_level = false;  // to the newest one; otherwise the backup keeps its level
+  // No other voter needs an equal tree, so this one gets the newest feature level, and the
+  // revocations of the old data that is found on this machine.
+  bool is_only_voter = false;
   std::function<Result<void>(const Manifest&)> check = {};  // runs before anything is written
+  std::function<std::vector<RegistryCopy>(const state::State& backup)> ask_deployment = {};
+  std::string root = kDefaultRoot;  // of the global topology
 };
 
 struct RestoreReport {
@@ -30,6 +35,8 @@ struct RestoreReport {
   std::vector<std::string> authorized;
   // The backup is of an ensemble that can have such clients, and no later data was consulted.
   bool may_lack_revocations = false;
+  // For a global ensemble, the newest cells that the old data or another ensemble knows.
+  RegistryCopy registry;
 };
 
 // Makes the data directory of a single server, or of one voter of an ensemble. Znodes keep their

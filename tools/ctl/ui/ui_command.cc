@@ -162,7 +162,7 @@ namespace topod::ctl {
 
 std::vector<Command> ui_commands() {
   return {
-      {"ui", group::kTopology, "serve a web page that shows the whole deployment",
+      {"ui", group::kHealth, "serve a web page that shows the whole deployment",
        "Shows current problems with their start times and remedies, primaries and tablets by "
        "cell,\n"
        "locks and their waiters, the servers, and all znodes with their history. The page is\n"

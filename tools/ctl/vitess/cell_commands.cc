@@ -1,4 +1,4 @@
-// Commands on the cells of a topology: cells, cell add, cell update, cell delete.
+// Commands on the cells of a topology: cells, and its add, update and delete.
 #include <fmt/format.h>
 
 #include <chrono>
@@ -95,7 +95,7 @@ Result<int> run_cells(Context& context, const CellsOptions& options) {
   return all_answer && !any_trouble(mismatches) ? kDone : kFound;
 }
 
-// ---- cell add, update, delete ------------------------------------------------------------------
+// ---- cells add, update, delete -----------------------------------------------------------------
 
 // A local proxy serves the global ensemble on this port.
 constexpr uint16_t kGlobalProxyPort = 2180;
@@ -324,7 +324,7 @@ Result<int> run_cell_add(Context& context, const CellOptions& options) {
   const std::string servers = TRY(fill_record(context, options, record));
   const auto exists =
       failure(ExitCode::kConflict,
-              "cell " + options.name + " already exists: " + path + "; see `topoctl cell update`");
+              "cell " + options.name + " already exists: " + path + "; see `topoctl cells update`");
   if (const auto node = znodes->get_if_there(path).value_or(std::nullopt)) {
     if (!options.ensure || encode_record("CellInfo", record) != node->bytes()) return exists;
   }
@@ -420,34 +420,41 @@ Result<int> run_cell_delete(Context& context, const CellOptions& options) {
 }  // namespace
 
 std::vector<Command> cell_commands() {
-  return {
+  std::vector<Command> commands = {
       {"cells", group::kTopology, "list the cells with their servers and root paths", "",
        "topoctl cells\n"
        "topoctl cells --check && echo all cells answer",
        at_any_time(Reads::kTopology, reading_with_gaps(declare_cells, run_cells)), kWithoutCell},
-      {"cell add", group::kTopology, "add a cell",
+      {"cells add", group::kTopology, "add a cell",
        "The cell's servers must respond, unless you give --force. With --proxy-port, Vitess "
        "reaches\n"
        "the cell through a proxy on its own machine, so the record never has to change. The cell\n"
        "must then be in the registry of the deployment, or --cell-servers must register it.",
-       "topoctl cell add zone3 --cell-servers topo7:2181,topo8:2181 --cell-root /vitess/zone3",
+       "topoctl cells add zone3 --cell-servers topo7:2181,topo8:2181 --cell-root /vitess/zone3",
        with_options(declare_cell_add, run_cell_add), kWithoutCell},
-      {"cell update", group::kTopology, "change a cell's servers or root",
+      {"cells update", group::kTopology, "change a cell's servers or root",
        "Restart all Vitess processes after the record has changed: a running vtgate stops "
        "watching\n"
        "the cell. With --proxy-port, --cell-servers changes only the registry of the "
        "deployment.\n\n"
        "A concurrent change is not overwritten (exit code 6). To edit the record as JSON, use\n"
        "`topoctl edit ROOT/cells/CELL/CellInfo`.",
-       "topoctl cell update zone3 --proxy-port 2193\n"
-       "topoctl cell update zone3 --cell-servers topo7:2181,topo9:2181",
+       "topoctl cells update zone3 --proxy-port 2193\n"
+       "topoctl cells update zone3 --cell-servers topo7:2181,topo9:2181",
        with_options(declare_cell_update, run_cell_update), kWithoutCell},
-      {"cell delete", group::kTopology, "delete a cell",
+      {"cells delete", group::kTopology, "delete a cell",
        "Deletes the record in the global topology, and as an administrator also the entry in the\n"
        "registry of the deployment. The data on the cell's servers is kept.",
-       "topoctl cell delete zone3", with_options(declare_cell_delete, run_cell_delete),
+       "topoctl cells delete zone3", with_options(declare_cell_delete, run_cell_delete),
        kWithoutCell},
   };
+  // "cell add" and the like are the names of release 0.2.0.
+  for (Command alias : std::vector(commands.begin() + 1, commands.end())) {
+    alias.name = "cell" + alias.name.substr(alias.name.find(' '));
+    alias.heading = group::kHidden;
+    commands.push_back(std::move(alias));
+  }
+  return commands;
 }
 
 }  // namespace topod::ctl

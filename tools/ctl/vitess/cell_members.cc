@@ -108,7 +108,7 @@ std::optional<Finding> check_members(Context& context, const std::string& name,
                           : fmt::format("cell {} does not list all voters of its ensemble: {}",
                                         name, fmt::join(found->missing, ", ")),
                  "a change of the record ends the watches of running vtgates, so run this only "
-                 "just before you restart all Vitess processes: topoctl cell update "
+                 "just before you restart all Vitess processes: topoctl cells update "
                  "--cell-servers " +
                      shell_word(found->corrected) + " " + shell_operand(name)};
 }

@@ -256,7 +256,7 @@ Result<bool> create_cell_info(Context& context, Znodes& global, const std::strin
   if (there && there->bytes() == *bytes) return false;
   return failure(ExitCode::kConflict, "cell " + std::string(name_in(parent_of(path))) +
                                           " already exists: " + path +
-                                          "; see `topoctl cell update`");
+                                          "; see `topoctl cells update`");
 }
 
 tl::unexpected<Failure> no_cell(const std::string& name) {

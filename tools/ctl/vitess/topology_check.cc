@@ -33,16 +33,16 @@ std::string how_to_reach(const Registry& registry, const std::string& name, cons
   if (has_root && registered != registry.end() &&
       !share_server(cell.servers, registered->second.servers)) {
     return "the registry has other servers for this cell. Correct the record, with --proxy-port "
-           "PORT if Vitess uses a proxy, and then restart Vitess: topoctl cell update "
+           "PORT if Vitess uses a proxy, and then restart Vitess: topoctl cells update "
            "--cell-servers " +
            shell_word(registered->second.servers) + " " + shell_operand(name);
   }
   const bool needs_servers = has_root || cell.servers.empty();
   const bool keeps_record = has_root && names_proxy(cell.recorded_servers(), cell.servers);
   std::string advice = has_root && !cell.servers.empty() ? "start its servers, or " : "";
-  advice += keeps_record ? "correct the registry: topoctl cell update --proxy-port " +
+  advice += keeps_record ? "correct the registry: topoctl cells update --proxy-port " +
                                shell_word(loopback_port(cell.recorded_servers()))
-                         : "correct the record and then restart Vitess: topoctl cell update";
+                         : "correct the record and then restart Vitess: topoctl cells update";
   if (needs_servers) advice += " --cell-servers HOST:PORT,...";
   if (!has_root) advice += " --cell-root PATH";
   return advice + " " + shell_operand(name);

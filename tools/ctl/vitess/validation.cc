@@ -60,7 +60,7 @@ void check_registered_cells(const Topology& topology, std::vector<Finding>& find
         {is_expected ? Finding::Severity::kProblem : Finding::Severity::kNote, path,
          "cell " + cell +
              " is part of the deployment, but has no CellInfo, so Vitess cannot find its tablets",
-         "`topoctl cell delete` retires a cell; " + how_to_undelete("", path)});
+         "`topoctl cells delete` retires a cell; " + how_to_undelete("", path)});
   }
 }
 

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/unit/ctl/members/reports.h"
+#include "tools/ctl/cli/registry_copy.h"
 #include "tools/ctl/doctor/clusters_compared.h"
 #include "tools/ctl/members/maintenance.h"
 
@@ -106,6 +107,31 @@ TEST(Deployment, TheEnsembleThatLagsIsNamed) {
   for (const Finding& one : doctor::compare_clusters(clusters))
     found.push_back(one.cluster + " " + std::string(one.id()));
   EXPECT_THAT(found, testing::ElementsAre("global revocations.differ", "zone1 ca.differs"));
+}
+
+constexpr std::string_view kRegistryCopySample =
+    "copy 11aa 7 42\n"
+    "cell zone1 zone1 22bb a1:2181,a2:2181\n"
+    "record zone1 0a0161\n"
+    "epoch 11aa 368\n"
+    "epoch 22bb 1370\n";
+
+TEST(RegistryCopy, ReadsTheStoredFormatAndSkipsOtherLines) {
+  const RegistryCopy copy = RegistryCopy::parse(
+      std::string(kRegistryCopySample) + "epoch 33cc 99999999\nrecord x zz\ncopy 1\nlater a b\n");
+  EXPECT_EQ(copy.records.at("zone1"), "\n\001a");
+  EXPECT_EQ(copy.text(), kRegistryCopySample);
+}
+
+TEST(RegistryCopy, TakesOnlyNewerCellsOfItsDeployment) {
+  RegistryCopy copy = RegistryCopy::parse(kRegistryCopySample);
+  copy.merge(RegistryCopy::parse("copy 11aa 0 41\nepoch 22bb 5\n"));
+  copy.merge(RegistryCopy::parse("copy ffff 0 43\n"));
+  EXPECT_EQ(copy.text(), kRegistryCopySample);
+  copy.merge(
+      RegistryCopy::parse("copy 11aa 0 43\ncell zone2 zone2 33cc b1:2181\nepoch 11aa 400\n"));
+  EXPECT_TRUE(copy.cells.contains("zone2"));
+  EXPECT_EQ(copy.epochs.at("11aa"), 400U);
 }
 
 }  // namespace

@@ -428,7 +428,7 @@ function without_keyspaces() {
     : empty(
         'No keyspaces yet',
         'Cells appear here when Vitess or ',
-        h('code', {}, 'topoctl cell add'),
+        h('code', {}, 'topoctl cells add'),
         ' creates them. Keyspaces, shards and tablets appear when Vitess creates them.',
       );
 }

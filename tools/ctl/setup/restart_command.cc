@@ -1,0 +1,182 @@
+// topoctl member restart: one step of a rolling restart, on the member's own machine.
+#include <fmt/format.h>
+
+#include <chrono>
+#include <thread>
+
+#include "tools/ctl/base/text.h"
+#include "tools/ctl/members/held_locks.h"
+#include "tools/ctl/members/maintenance.h"
+#include "tools/ctl/setup/commands.h"
+
+namespace topod::ctl {
+
+namespace {
+
+// This ephemeral znode keeps two members from deciding at the same moment that they may stop. Only
+// the superuser can create it. If it expires, the others see by themselves that a member is down.
+constexpr const char* kRestartLockPath = "/zookeeper/config/restarting";
+// A Vitess command holds its lock for seconds. Another client may hold one for good.
+constexpr double kLockHoldersWaitS = 30;
+
+struct RestartOptions {
+  double wait_s = 600;
+  bool if_upgraded = false;
+  bool force = false;
+};
+
+void declare_restart(CLI::App& app, RestartOptions& options) {
+  app.add_option("--wait", options.wait_s,
+                 "seconds to wait before the stop, and again after it (default: 600)")
+      ->type_name("S")
+      ->check(not_negative());
+  app.add_flag("--if-upgraded", options.if_upgraded,
+               "leave the server running if its binary is still the installed one");
+  app.add_flag("--force", options.force, "skip all checks, even if that stops the ensemble");
+}
+
+std::string why_not_caught_up(const std::vector<MemberReport>& reports, uint32_t id) {
+  for (const ConfiguredMember& member : members_in(reports)) {
+    if (member.id == id) return why_unavailable(reports, member);
+  }
+  // A standalone server and a guest are in no list of members.
+  const bool serves = std::ranges::any_of(reports, [](const MemberReport& one) {
+    return one.is_local && one.has_leader() && !one.lags();
+  });
+  return serves ? "" : "it does not serve";
+}
+
+std::string why_not_restart(const std::vector<MemberReport>& reports, uint32_t id) {
+  for (const MemberReport& one : reports) {
+    if (one.id != id || one.restart_error.empty()) continue;
+    return "it would not start again: " + one.restart_error;
+  }
+  return why_not_stop(reports, {id});
+}
+
+std::vector<MemberReport> ask_members_once(const Servers& servers) {
+  return poll_members(servers, 0, [](const auto&) { return true; });
+}
+
+// Takes the lock and checks the members again. Returns why this member must wait, if it must.
+std::string take_restart_lock(Context& context, const Servers& servers, uint32_t id) {
+  const auto znodes = context.znodes();
+  if (!znodes) return znodes.error().what;
+  client::Client& client = (*znodes)->client();
+  const std::string own = std::to_string(id);
+  const auto created = client.create(
+      kRestartLockPath, own, {.mode = CreateMode::kEphemeral, .acls = {{.perms = kPermRead}}});
+  if (!created && created.error().failure != client::Failure::kRefused) {
+    return Failure(created.error()).what;
+  }
+  // Any other refusal, as from a full server, must not prevent the restart that may cure it.
+  if (!created && created.error().is(ErrorCode::kNodeExists)) {
+    const auto holder = (*znodes)->get(kRestartLockPath);
+    if (!holder || holder->bytes() != own) return "another member is restarting";
+  }
+  std::string why = why_not_restart(ask_members_once(servers), id);
+  if (!why.empty()) static_cast<void>(client.remove(kRestartLockPath, kAnyVersion));
+  return why;
+}
+
+Result<void> await_safe_stop(Context& context, uint32_t id, double wait_s) {
+  using std::chrono::steady_clock;
+  const Servers servers = TRY(find_servers(context));
+  const auto began = steady_clock::now();
+  double next_note_s = 0;
+  while (true) {
+    const auto reports = ask_members_once(servers);
+    const double waited_s = std::chrono::duration<double>(steady_clock::now() - began).count();
+    std::string why = why_not_restart(reports, id);
+    // A member that is unavailable already cannot take the lock, and no other relies on it.
+    if (why.empty() && !why_not_caught_up(reports, id).empty()) return {};
+    if (why.empty()) {
+      const auto locks = locks_held_on(context, {id}, servers, reports);
+      std::string held;
+      if (!locks.empty()) {
+        held = fmt::format("its client {} holds the lock of {}", locks.begin()->second,
+                           locks.begin()->first);
+      }
+      const bool awaits_holder = !held.empty() && waited_s < std::min(wait_s, kLockHoldersWaitS);
+      why = awaits_holder ? held : take_restart_lock(context, servers, id);
+      if (why.empty() && !held.empty()) {
+        context.warn(fmt::format("server {} restarts although {}", id, held));
+      }
+      if (why.empty()) return {};
+    }
+    // Waiting cannot help if all members are present, and still too few.
+    const bool is_final = why_not_rejoined(reports).empty() &&
+                          !why_not_stop(reports, {id}).empty() &&
+                          std::ranges::none_of(reports, changes_members);
+    if (is_final || waited_s >= wait_s) {
+      return failure(ExitCode::kFindings,
+                     fmt::format("server {} was not restarted: {}. Run topoctl doctor, or add "
+                                 "--force to accept an outage",
+                                 id, why));
+    }
+    if (waited_s >= next_note_s) {
+      context.out().note(fmt::format("Server {} waits: {}", id, why));
+      next_note_s = waited_s + 30;
+    }
+    std::this_thread::sleep_for(5 * kSetupPoll);
+  }
+}
+
+Result<int> run_restart(Context& context, const RestartOptions& options) {
+  auto place = TRY(installation_meant(context, {}));
+  TRY(place.must_be_changeable());
+  const config::Config settings = TRY(settings_of(place));
+  const uint32_t id = settings.server_id.value();
+  place.data_dir = settings.data_dir;
+  context.use_local_server(place.config_file);
+  Service service(place);
+  if (!service.is_managed()) {
+    return failure(ExitCode::kUsage,
+                   "nothing was restarted, because neither systemd nor topoctl runs this server. "
+                   "Restart it between `topoctl member can-stop` and `topoctl status --wait`");
+  }
+  const bool restarts = !options.if_upgraded || !service.runs_installed_binary();
+  if (restarts && !options.force) {
+    TRY(service.check_configuration());
+    if (service.is_active() || service.is_running())
+      TRY(await_safe_stop(context, id, options.wait_s));
+  }
+  if (restarts) TRY(service.restart());
+  Result<void> running;
+  const Servers servers = TRY(find_servers(context));
+  const auto reports = poll_members(servers, options.wait_s, [&](const auto& latest) {
+    running = service.must_run();
+    return !running || why_not_caught_up(latest, id).empty();
+  });
+  TRY(running);
+  if (const std::string why = why_not_caught_up(reports, id); !why.empty()) {
+    return failure(ExitCode::kFindings,
+                   fmt::format("server {} has not caught up: {}. Run topoctl doctor before you "
+                               "restart another member",
+                               id, why));
+  }
+  context.out().print_done(fmt::format("server {} {}", id,
+                                       restarts ? "was restarted, and has caught up"
+                                                : "already runs the installed binary"),
+                           {{"server", id}, {"changed", restarts}});
+  return kDone;
+}
+
+}  // namespace
+
+Command restart_command() {
+  return {"member restart",
+          group::kMembers,
+          "restart this machine's member as soon as that is safe",
+          "Checks the configuration, waits until the other members keep a quorum, restarts the\n"
+          "server, and waits until it has caught up. Members that run this at the same time take\n"
+          "turns. A Vitess lock that a ZooKeeper client of this member holds delays the restart\n"
+          "by up to 30 s. A stopped server is started. The exit code is 7 if the stop did not\n"
+          "become safe, or if the server did not catch up.",
+          "topoctl member restart\n"
+          "for host in g1 g2 g3; do ssh $host topoctl member restart || break; done",
+          with_options(declare_restart, run_restart),
+          kWithoutCell};
+}
+
+}  // namespace topod::ctl
