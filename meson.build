@@ -8,6 +8,12 @@ project('topod', 'cpp', 'c',
     'warning_level=3',
     'buildtype=debugoptimized',
     'b_ndebug=false',
+    # Most of the compile time goes into headers, so each library is compiled as one unit. The names
+    # in a library must therefore differ. tools/tidy --clang compiles each file alone.
+    'unity=on',
+    'unity_size=200',
+    # Stack traces and perf need only line tables. Types and variables would take a third longer.
+    'cpp_args=-g1',
   ])
 
 cpp = meson.get_compiler('cpp')
@@ -88,10 +94,12 @@ if not snappy_dep.found()
 endif
 json_dep = dependency('nlohmann_json')
 cli11_dep = dependency('CLI11')
-has_tests = get_option('auto_features').enabled()
-gtest_dep = dependency('gtest', main : false, required : has_tests)
-gmock_dep = dependency('gmock', main : false, required : has_tests)
-gtest_main_dep = dependency('gtest', main : true, required : has_tests)
+# The tests are declared if GoogleTest is installed. -Dauto_features=disabled leaves them out.
+needs_tests = get_option('auto_features').enabled()
+gtest_dep = dependency('gtest', main : false, required : needs_tests)
+gmock_dep = dependency('gmock', main : false, required : needs_tests)
+gtest_main_dep = dependency('gtest', main : true, required : needs_tests)
+has_tests = gtest_dep.found() and gmock_dep.found() and not get_option('auto_features').disabled()
 rapidcheck_dep = dependency('rapidcheck', method : 'cmake', modules : ['rapidcheck'], required : false)
 
 protoc = find_program('protoc')

@@ -2,7 +2,16 @@
 # That almost halves the time to compile the tests.
 unoptimized_args = ['-U_FORTIFY_SOURCE']
 test_program = hot_code + {'override_options' : ['optimization=0'], 'cpp_args' : unoptimized_args}
-unit_suites = ['unit', 'quick']
+
+# A test is in the Meson suites of its stage and of that stage's tier.
+stage = {}
+foreach line : import('fs').read('stages/stages.txt').strip().split('\n')
+  if not line.startswith('#')
+    stage += {line.split()[0] : [line.split()[0], line.split()[1]]}
+  endif
+endforeach
+unit_suites = stage['unit']
+
 # The drivers and fakes that several test programs use.
 drivers_dep = declare_dependency(
   link_with : static_library('drivers',
@@ -26,9 +35,7 @@ subdir('clients/harness')
 subdir('clients/locks')
 subdir('sim')
 subdir('model')
-# Meson builds the programs of all declared tests before an installation. So tests are only declared
-# when optional features are enabled, which tools/build does when a test is requested.
-if get_option('auto_features').enabled()
+if has_tests
   subdir('scenario')
   subdir('unit')
   subdir('fuzz')

@@ -7,31 +7,19 @@ on:
 permissions: {contents: read}
 
 jobs:
+  plan:
+    runs-on: ubuntu-24.04
+    outputs: {jobs: '${{ steps.list.outputs.jobs }}'}
+    steps:
+      - uses: actions/checkout@v7
+      - id: list
+        run: echo "jobs=$(python3 tools/lib/check.py --nightly-jobs)" >> "$GITHUB_OUTPUT"
   full:
+    needs: plan
     strategy:
       fail-fast: false
       matrix:
-        stages:
-          - source transcripts wire libraries differential sim unit clients released upgrade
-          - topoctl page tls identity joining deployment etcd monitoring deploy
-          - incidents crashes locks memory proxy
-          - pods
-          - systemd workflows
-          - ensemble
-          - members
-          - vitess vitess_life_cycle
-          - current_clients programs costs
-          - more_worlds
-          - sim_second
-          - sim_third
-          - sim_fourth
-          - mutants model
-          - fuzz
-          - fuzz_second
-          - fuzz_third
-          - clang_tidy
-          - asan asan_clients
-          - tsan tsan_clients
+        stages: ${{ fromJSON(needs.plan.outputs.jobs) }}
     runs-on: ubuntu-24.04
     # Tests create network namespaces and mount file systems. Detached servers need an init
     # process to reap them, and the simulator keeps its databases in /dev/shm.

@@ -63,6 +63,6 @@ foreach index : range(fuzz_sources.length())
       args : [fuzzer.full_path(), corpus],
       depends : fuzzer,
       timeout : 60,
-      suite : [['fuzz', 'fuzz_second', 'fuzz_third'][index % 3], 'full'])
+      suite : stage[['fuzz', 'fuzz_second', 'fuzz_third'][index % 3]])
   endif
 endforeach

@@ -21,7 +21,7 @@ topod_model = executable('topod_model', model_files, 'main.cc',
   kwargs : model_program,
   build_by_default : false)
 
-if get_option('auto_features').enabled()
+if has_tests
   test('model', executable('model_test', model_files, 'model_test.cc',
       kwargs : model_program,
       dependencies : gtest_main_dep),

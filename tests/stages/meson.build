@@ -1,13 +1,15 @@
-# The stages of tools/check, except the unit tests and the fuzzers, which are declared beside their
-# sources. Each test is in the suite of its stage and in the suite of the smallest tier that runs it:
-# quick, extended or full. Tests in the suite full_size extend their stage under --full.
+# The tests of the stages in stages.txt. Unit tests and fuzzers are declared beside their sources.
 
+# These suites hold the tests by which --full extends a stage of a smaller tier.
+full_size = ['full', 'full_size']
 sanitizers = {
   'ASAN_OPTIONS' : 'detect_stack_use_after_return=1:strict_string_checks=1',
   'UBSAN_OPTIONS' : 'print_stacktrace=1:halt_on_error=1',
   'TSAN_OPTIONS' : 'halt_on_error=1',
 }
+# Without --suite, `meson test` runs the quick tier.
 add_test_setup('ordinary', is_default : true, timeout_multiplier : 3,
+  exclude_suites : ['extended', 'full', 'by_name'],
   env : sanitizers + {'SEEDS' : '1..15'})
 add_test_setup('full', timeout_multiplier : 24,
   env : sanitizers + {
@@ -24,14 +26,14 @@ script = {'workdir' : root, 'timeout' : 600}
 # Linters.
 foreach linter : [['format', '--check'], ['tidy', []], ['lint', []]]
   test(linter[0], find_program(root / 'tools' / linter[0]), args : linter[1], kwargs : script,
-    env : plain_malloc, suite : ['source', 'quick'])
+    env : plain_malloc, suite : stage['source'])
 endforeach
 tidy = find_program(root / 'tools/tidy')
 alone = {'workdir' : root, 'timeout' : 3600, 'is_parallel' : false, 'priority' : -2}
 test('clang-tidy', tidy, args : ['--clang', '--quick'], kwargs : alone, env : plain_malloc,
-  suite : 'tidy')
+  suite : stage['tidy'])
 test('clang-analyzer', tidy, args : '--clang', kwargs : alone, env : plain_malloc,
-  suite : ['clang_tidy', 'full'])
+  suite : stage['clang_tidy'])
 
 # The stage smoke: end-to-end tests of every feature that README.md names. They run beside other
 # tests, so each must be cheap, and must pass under any load. The stages wire, transcripts,
@@ -47,6 +49,8 @@ features = {
   'silent cell' : ['ensemble.test_dark_cell'],
   'init and join' : [
     'joining.test_joining.Joining.test_three_commands_make_three_voters_while_a_client_writes'],
+  'rolling restart' : ['joining.test_restart'],
+  'restores in a deployment' : ['deployment.test_restores'],
   'replacing a server' : [
     'joining.test_joining.Joining.test_a_lost_server_is_replaced_and_another_one_leaves'],
   'a deployment of nine servers' : ['deployment.test_manual.Manual'],
@@ -112,72 +116,72 @@ quick_incidents = ['incidents.test_incidents.Quick', 'incidents.test_table',
 # The comparisons with a current ZooKeeper and etcd need `tools/setup clients`.
 debians_differential = ['differential', '--without', 'differential.test_current']
 client_suites = {
-  'transcripts' : {'suites' : ['transcripts', 'quick']},
-  'wire' : {'suites' : ['wire', 'quick', sanitized]},
-  'differential' : {'suites' : ['differential', 'quick', sanitized], 'run' : debians_differential},
-  'libraries' : {'suites' : ['libraries', 'quick'], 'run' : [
+  'transcripts' : {'suites' : stage['transcripts']},
+  'wire' : {'suites' : [stage['wire'], sanitized]},
+  'differential' : {'suites' : [stage['differential'], sanitized], 'run' : debians_differential},
+  'libraries' : {'suites' : stage['libraries'], 'run' : [
     'curator.test_curator.Curator.test_operations',
     'go_client.test_go_client.GoClient.test_locks',
     'c_client.test_c_client.CClient.test_watches',
     'locks.test_exclusion.Exclusion.test_a_lock_with_kazoos_names_and_kazoos_lock_exclude_each_other',
     'etcd.test_etcdctl.Etcdctl.test_lock',
   ]},
-  'ensemble' : {'suites' : ['ensemble', 'extended', sanitized], 'shards' : 3},
-  'wire_via_all' : {'suites' : ['ensemble', 'extended'], 'run' : 'wire', 'env' : {'VIA' : 'all'}},
-  'topoctl' : {'suites' : ['topoctl', 'extended', sanitized], 'shards' : 2},
-  'memory' : {'suites' : ['memory', 'extended']},
-  'joining' : {'suites' : ['joining', 'extended']},
-  'deployment' : {'suites' : ['deployment', 'extended']},
-  'booted' : {'suites' : ['systemd', 'extended'], 'shards' : 2, 'timeout' : 1200,
+  'ensemble' : {'suites' : [stage['ensemble'], sanitized], 'shards' : 3},
+  'wire_via_all' : {'suites' : stage['ensemble'], 'run' : 'wire', 'env' : {'VIA' : 'all'}},
+  'topoctl' : {'suites' : [stage['topoctl'], sanitized], 'shards' : 2},
+  'memory' : {'suites' : stage['memory']},
+  'joining' : {'suites' : stage['joining']},
+  'deployment' : {'suites' : stage['deployment']},
+  'booted' : {'suites' : stage['systemd'], 'shards' : 2, 'timeout' : 1200,
               'depends' : [client_archive, generated_documents]},
-  'workflows' : {'suites' : ['workflows', 'extended'], 'timeout' : 1200,
+  'workflows' : {'suites' : stage['workflows'], 'timeout' : 1200,
                  'depends' : [client_archive, generated_documents]},
-  'proxy' : {'suites' : ['proxy', 'extended', sanitized]},
-  'ui' : {'suites' : ['page', 'extended']},
-  'tls' : {'suites' : ['tls', 'extended']},
-  'identity' : {'suites' : ['identity', 'extended', sanitized]},
-  'etcd' : {'suites' : ['etcd', 'extended'], 'run' : ['etcd', '--without', 'etcd.test_current']},
-  'monitoring' : {'suites' : ['monitoring', 'extended', sanitized]},
-  'released' : {'suites' : ['released', 'extended']},
-  'crashes' : {'suites' : ['crashes', 'extended', sanitized]},
-  'locks' : {'suites' : ['locks', 'extended', sanitized], 'is_alone' : true},
-  'deploy' : {'suites' : ['deploy', 'extended'], 'run' : ['deploy', 'toposphere'],
+  'proxy' : {'suites' : [stage['proxy'], sanitized]},
+  'ui' : {'suites' : stage['page']},
+  'tls' : {'suites' : stage['tls']},
+  'identity' : {'suites' : [stage['identity'], sanitized]},
+  'etcd' : {'suites' : stage['etcd'], 'run' : ['etcd', '--without', 'etcd.test_current']},
+  'monitoring' : {'suites' : [stage['monitoring'], sanitized]},
+  'released' : {'suites' : stage['released']},
+  'crashes' : {'suites' : [stage['crashes'], sanitized]},
+  'locks' : {'suites' : [stage['locks'], sanitized], 'is_alone' : true},
+  'deploy' : {'suites' : stage['deploy'], 'run' : ['deploy', 'toposphere'],
               'depends' : [client_archive, generated_documents], 'is_alone' : true},
-  'incidents' : {'suites' : ['incidents', 'extended'], 'run' : quick_incidents, 'is_alone' : true},
-  'slow_incidents' : {'suites' : ['incidents', 'full', 'full_size'], 'is_alone' : true,
+  'incidents' : {'suites' : stage['incidents'], 'run' : quick_incidents, 'is_alone' : true},
+  'slow_incidents' : {'suites' : ['incidents', full_size], 'is_alone' : true,
                       'run' : ['incidents', '--without', quick_incidents[0],
                                '--without', quick_incidents[1], '--without', quick_incidents[2]]},
   # Vitess's topo suite has deadlines of a few seconds.
-  'vitess' : {'suites' : ['vitess', 'extended'], 'is_alone' : true,
+  'vitess' : {'suites' : stage['vitess'], 'is_alone' : true,
               'run' : ['vitess.test_topo_suite', 'vitess.test_tour']},
-  'vitess_life_cycle' : {'suites' : ['vitess_life_cycle', 'extended'], 'shards' : 2,
+  'vitess_life_cycle' : {'suites' : stage['vitess_life_cycle'], 'shards' : 2,
                          'timeout' : 1200,
                          'run' : ['vitess.test_life_cycle', 'vitess.test_damage',
                                   'vitess.test_migration']},
-  'vitess_undo' : {'suites' : ['vitess_life_cycle', 'extended'], 'is_alone' : true,
+  'vitess_undo' : {'suites' : stage['vitess_life_cycle'], 'is_alone' : true,
                    'timeout' : 1200, 'run' : 'vitess.test_undo'},
-  'current_java_and_kazoo' : {'suites' : ['current_clients', 'extended'], 'run' : [
+  'current_java_and_kazoo' : {'suites' : stage['current_clients'], 'run' : [
     'programs.test_zookeeper', 'programs.test_curator', 'programs.test_kazoo']},
-  'current_etcd' : {'suites' : ['current_clients', 'extended'], 'run' : 'programs.test_etcd'},
-  'programs' : {'suites' : ['programs', 'extended'],
+  'current_etcd' : {'suites' : stage['current_clients'], 'run' : 'programs.test_etcd'},
+  'programs' : {'suites' : stage['programs'],
                 'run' : ['programs.test_flink', 'programs.test_kafka', 'programs.test_pulsar']},
-  'current_peers' : {'suites' : ['programs', 'extended'],
+  'current_peers' : {'suites' : stage['programs'],
                      'run' : ['differential.test_current', 'etcd.test_current']},
   # The suite compiles lock_step.c itself, so that it can count any topod, such as a released one.
-  'costs' : {'suites' : ['costs', 'extended'], 'shards' : 2},
-  'upgrade' : {'suites' : ['upgrade', 'full'], 'timeout' : 3600},
+  'costs' : {'suites' : stage['costs'], 'shards' : 2},
+  'upgrade' : {'suites' : stage['upgrade'], 'timeout' : 3600},
 } + pod_suites
 foreach feature, tests : features
   assert(feature not in client_suites, 'the feature would replace the suite ' + feature)
-  client_suites += {feature : {'suites' : ['smoke', 'quick'], 'run' : tests,
+  client_suites += {feature : {'suites' : stage['smoke'], 'run' : tests,
                                'depends' : [client_archive, generated_documents]}}
 endforeach
 foreach name : real_clients
-  client_suites += {name : {'suites' : ['clients', 'extended', sanitized]}}
+  client_suites += {name : {'suites' : [stage['clients'], sanitized]}}
 endforeach
 foreach via : ['leader', 'follower', 'observer', 'all']
   client_suites += {'members_via_' + via : {
-    'suites' : ['members', 'full'], 'run' : ['wire', real_clients, debians_differential],
+    'suites' : stage['members'], 'run' : ['wire', real_clients, debians_differential],
     'env' : {'VIA' : via, 'SEEDS' : '1..40'}, 'timeout' : 1800}}
 endforeach
 
@@ -201,15 +205,15 @@ endforeach
 # Simulated worlds: [suites, first seed, last seed, worlds in one test, options].
 worlds = find_program('worlds')
 foreach runs : [
-  [['sim', 'quick'], 1, 250, 50, []],
-  [['sim', 'quick'], 1, 30, 30, ['--locks']],
-  [['more_worlds', 'extended'], 251, 500, 50, []],
-  [['more_worlds', 'full', 'full_size'], 501, 7500, 250, []],
-  [['locks', 'extended'], 31, 120, 30, ['--locks']],
-  [['locks', 'full', 'full_size'], 121, 2400, 120, ['--locks']],
-  [['sim_second', 'full'], 7501, 15000, 250, []],
-  [['sim_third', 'full'], 15001, 22500, 250, []],
-  [['sim_fourth', 'full'], 22501, 30000, 250, []],
+  [stage['sim'], 1, 250, 50, []],
+  [stage['sim'], 1, 30, 30, ['--locks']],
+  [stage['more_worlds'], 251, 500, 50, []],
+  [['more_worlds', full_size], 501, 7500, 250, []],
+  [stage['locks'], 31, 120, 30, ['--locks']],
+  [['locks', full_size], 121, 2400, 120, ['--locks']],
+  [stage['sim_second'], 7501, 15000, 250, []],
+  [stage['sim_third'], 15001, 22500, 250, []],
+  [stage['sim_fourth'], 22501, 30000, 250, []],
 ]
   foreach first : range(runs[1], runs[2] + 1, runs[3])
     last = first + runs[3] - 1
@@ -220,10 +224,10 @@ foreach runs : [
 endforeach
 # One known bug can be put back in every build. If it is not found, the simulator has gone blind.
 test('canary', topod_sim, args : ['--seeds', '1..1000', '--mutants', 'DurableTooEarly'],
-  kwargs : script, env : plain_malloc, suite : ['sim', 'quick'])
+  kwargs : script, env : plain_malloc, suite : stage['sim'])
 test('mutants', topod_sim, args : ['--mutants', '--jobs', '2'], kwargs : alone, env : plain_malloc,
-  suite : ['mutants', 'full'])
-test('membership model', topod_model, kwargs : alone, env : plain_malloc, suite : ['model', 'full'])
+  suite : stage['mutants'])
+test('membership model', topod_model, kwargs : alone, env : plain_malloc, suite : stage['model'])
 
 # Benchmarks are in no tier. When one is run by name, it fails if it misses a target.
 compare = find_program(root / 'tools/compare')
@@ -233,5 +237,5 @@ foreach name, command : {
   'compare_ensemble' : [compare, ['--nodes', '3', '--again', '--require-targets']],
 }
   test(name, command[0], args : command[1], depends : [topod, topobench], kwargs : alone,
-    env : plain_malloc, verbose : true, suite : name)
+    env : plain_malloc, verbose : true, suite : stage[name])
 endforeach

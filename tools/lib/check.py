@@ -1,7 +1,6 @@
 """The implementation of tools/check: chooses build directories and calls `meson test`.
 
-The tests themselves, their stages and their tiers are declared in tests/stages/meson.build and
-beside the unit tests.
+The stages and their tiers are declared in tests/stages/stages.txt.
 """
 import argparse
 import collections
@@ -22,21 +21,30 @@ EXPECTED_SKIPS = ROOT / 'tests/stages/expected_skips.txt'
 # Most client suites wait more than they compute, so more of them run than there are cores.
 EXTRA_PROCESSES = 3
 
-QUICK = 'source transcripts wire libraries differential sim unit smoke'.split()
-EXTENDED = ('topoctl page incidents tls identity joining deployment pods proxy etcd monitoring '
-            'released crashes asan more_worlds deploy locks ensemble clients memory vitess '
-            'vitess_life_cycle current_clients programs costs systemd workflows').split()
-FULL = ('fuzz fuzz_second fuzz_third members upgrade sim_second sim_third sim_fourth mutants model '
-        'clang_tidy asan_clients tsan tsan_clients').split()
-BY_NAME = 'tidy metrics_cost compare compare_ensemble'.split()
-# The larger tiers run whole suites, which contain the tests of the stage smoke.
-TIERS = {'quick': QUICK,
-         'extended': [stage for stage in QUICK + EXTENDED if stage != 'smoke'],
-         'full': [stage for stage in QUICK + EXTENDED + FULL if stage != 'smoke']}
-STAGES = QUICK + EXTENDED + FULL + BY_NAME
-# The kind of build (see tools/build) of each stage that does not use the release build.
-BUILDS = {'asan': 'address', 'asan_clients': 'asan', 'tsan': 'tsan', 'tsan_clients': 'tsan',
-          'mutants': 'mutants', 'fuzz': 'fuzz', 'fuzz_second': 'fuzz', 'fuzz_third': 'fuzz'}
+
+@dataclasses.dataclass(frozen=True)
+class Stage:
+    tier: str
+    build: str
+    nightly_job: str
+    setup: list[str]
+
+
+def read_stages() -> dict[str, Stage]:
+    lines = (ROOT / 'tests/stages/stages.txt').read_text().splitlines()
+    rows = [line.split() for line in lines if line and not line.startswith('#')]
+    return {name: Stage(tier, build, job, setup) for name, tier, build, job, *setup in rows}
+
+
+def stages_of(*tiers: str) -> list[str]:
+    """The larger tiers run whole suites, which contain the tests of the stage smoke."""
+    return [name for name, stage in STAGES.items()
+            if stage.tier in tiers and (name != 'smoke' or len(tiers) == 1)]
+
+
+STAGES = read_stages()
+TIERS = {'quick': stages_of('quick'), 'extended': stages_of('quick', 'extended'),
+         'full': stages_of('quick', 'extended', 'full')}
 
 # The lines by which TAP and GoogleTest report one test case.
 OUTCOMES = {'passed': r'ok (?!.* # SKIP)|\[       OK \]',
@@ -57,7 +65,7 @@ def plan(stages: list[str]) -> list[Run]:
     """Stages that share a build run together."""
     suites = collections.defaultdict(list)
     for stage in stages:
-        suites[BUILDS.get(stage, 'release')].append('unit' if stage == 'tsan' else stage)
+        suites[STAGES[stage].build].append('unit' if stage == 'tsan' else stage)
     return [Run(build, tuple(names)) for build, names in suites.items()]
 
 
@@ -186,10 +194,17 @@ def execute_full(stages: list[str]) -> collections.Counter[str]:
 
 
 def print_stages() -> None:
-    for stages, remark in ((QUICK, ''), (EXTENDED, ' (with --extended and --full)'),
-                           (FULL, ' (only with --full)'), (BY_NAME, ' (only by name)')):
-        for stage in stages:
-            print(stage + remark)
+    remarks = {'quick': '', 'extended': ' (with --extended and --full)',
+               'full': ' (only with --full)', 'by_name': ' (only by name)'}
+    for name, stage in STAGES.items():
+        print(name + remarks[stage.tier])
+
+
+def print_nightly_jobs() -> None:
+    jobs = collections.defaultdict(list)
+    for name in TIERS['full']:
+        jobs[STAGES[name].nightly_job].append(name)
+    print(json.dumps([' '.join(names) for names in jobs.values()]))
 
 
 def main() -> int:
@@ -198,6 +213,8 @@ def main() -> int:
     tier.add_argument('--extended', action='store_true', help='run every client suite once')
     tier.add_argument('--full', action='store_true', help='run everything at full size')
     parser.add_argument('--list', action='store_true', help='list the stages')
+    parser.add_argument('--nightly-jobs', action='store_true',
+                        help='print the matrix of the nightly workflow')
     parser.add_argument('--left', action='store_true',
                         help='list the stages of --full that have not passed for this tree')
     parser.add_argument('--share', action='store_true',
@@ -210,6 +227,9 @@ def main() -> int:
     if options.list:
         print_stages()
         return 0
+    if options.nightly_jobs:
+        print_nightly_jobs()
+        return 0
     if options.left or options.share:
         return 0 if (share_stamps() if options.share else print_stages_left()) else 1
 
@@ -217,6 +237,9 @@ def main() -> int:
     names = options.stages or ['full' if options.full else
                                'extended' if options.extended else 'quick']
     stages = [stage for name in names for stage in TIERS.get(name, [name])]
+    needs = sorted({need for stage in stages for need in STAGES[stage].setup})
+    if needs and subprocess.run(['tools/setup', 'tests', *needs], cwd=ROOT, check=False).returncode:
+        return 1
     total = (execute_full(stages) if options.full else
              sum(map(execute, plan(stages)), collections.Counter()))
     print(f'{total["by design"]} skipped by design, {total["on this machine"]} on this machine; '

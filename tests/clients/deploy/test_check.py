@@ -6,7 +6,6 @@ The check runs with the real Meson in a small project, whose tests do what each 
 import json
 import os
 import pathlib
-import runpy
 import shutil
 import subprocess
 import sys
@@ -59,7 +58,7 @@ class SmallProject(unittest.TestCase):
         (self.here / 'tools/lib').mkdir(parents=True)
         (self.here / 'tests/stages').mkdir(parents=True)
         (self.here / 'meson.build').write_text(PROJECT)
-        for name in ('.gitignore', 'tools/lib/check.py', 'tools/build',
+        for name in ('.gitignore', 'tools/lib/check.py', 'tools/build', 'tests/stages/stages.txt',
                      'tests/stages/expected_skips.txt'):
             shutil.copy(REPOSITORY / name, self.here / name)
         git(self.here, 'init')
@@ -102,13 +101,24 @@ class Warnings(SmallProject):
         options = (self.here / 'build/release/meson-info/intro-buildoptions.json').read_text()
         return next(one['value'] for one in json.loads(options) if one['name'] == 'werror')
 
+    def add_program(self, source):
+        (self.here / 'main.cc').write_text(source)
+        (self.here / 'meson.build').write_text(
+            PROJECT.replace("'small'", "'small', 'cpp'") +
+            "test('compiled', executable('main', 'main.cc'), suite : 'sim')\n")
+
+    def test_the_check_compiles_nothing_again_after_a_users_build(self):
+        self.add_program('int main() {}')
+        self.assertTrue(self.are_errors_after(WERROR=''))
+        done = check(self.here, 'sim')
+        self.assert_ends(done, 0, '2 passed, 0 failed')
+        self.assertNotIn('Compiling', done.stdout)
+
     def test_they_are_errors_in_the_check_but_not_for_a_user(self):
+        self.add_program('int main() { int unused; }')
         self.assertFalse(self.are_errors_after(WERROR=''))
-        check(self.here, 'sim')
-        self.assertTrue(self.are_errors())
-        self.assertTrue(self.are_errors_after(WERROR=''), 'tools/serve would compile it all again')
+        self.assert_ends(check(self.here, 'sim'), 1, '0 passed, 1 failed')
         self.assertFalse(self.are_errors_after(WERROR='false'))
-        self.assertTrue(self.are_errors_after('release', '--test', '--suite=sim', WERROR='false'))
 
     def test_a_developer_builds_as_the_check_does(self):
         self.assertTrue(self.are_errors_after())
@@ -174,24 +184,20 @@ class Stamps(SmallProject):
 
 
 class Declarations(unittest.TestCase):
-    def setUp(self):
-        self.check = runpy.run_path(str(REPOSITORY / 'tools/lib/check.py'))
+    def test_a_plain_meson_build_runs_the_quick_tier(self):
+        def meson(*words):
+            return subprocess.run(['meson', *words], cwd=REPOSITORY, check=True,
+                                  capture_output=True, text=True).stdout
 
-    def test_the_tiers_of_meson_are_those_of_the_check(self):
-        listed = subprocess.run(['meson', 'introspect', '--tests', REPOSITORY / 'build/release'],
-                                check=True, capture_output=True, text=True).stdout
-        tests = [{suite.partition(':')[2] for suite in test['suite']}
-                 for test in json.loads(listed)]
-        if not tests:
-            self.skipTest('the tests are not configured: run tools/check deploy')
-        for suites in tests:
-            self.assertTrue(suites & {*self.check['STAGES']}, suites)
-            self.assertEqual('quick' in suites, bool(suites & {*self.check['QUICK']}), suites)
-            if 'extended' in suites:
-                self.assertTrue(suites & {*self.check['EXTENDED']}, suites)
+        with tempfile.TemporaryDirectory() as build:
+            meson('setup', build)
+            by_default, quick = (meson('test', '-C', build, '--no-rebuild', '--list', *more)
+                                 for more in ([], ['--suite=quick']))
+        self.assertEqual(by_default, quick)
+        self.assertIn('/ wire\n', quick)
 
     def test_the_nightly_workflow_runs_every_stage_of_full(self):
-        text = (REPOSITORY / '.github/workflows/nightly.yml').read_text()
-        matrix = text.partition('stages:')[2].partition('runs-on')[0]
-        self.assertCountEqual([word for word in matrix.split() if word != '-'],
-                              self.check['TIERS']['full'])
+        jobs = json.loads(check(REPOSITORY, '--nightly-jobs').stdout)
+        listed = [line.split()[0] for line in check(REPOSITORY, '--list').stdout.splitlines()
+                  if 'by name' not in line and line != 'smoke']
+        self.assertCountEqual(' '.join(jobs).split(), listed)

@@ -17,7 +17,8 @@ import urllib.request
 from kazoo.client import KazooClient
 
 from harness.ensemble import Ensemble
-from harness.server import LOOPBACK, REPOSITORY, free_port
+from harness.server import LOOPBACK, REPOSITORY, free_port, topod_binary
+from topoctl.tool import topoctl_binary
 
 from .members import MonitoredMember, get
 
@@ -158,25 +159,24 @@ def dashboard_queries(of_proxies=False):
 
 class PrometheusTest(unittest.TestCase):
 
-    @classmethod
-    def setUpClass(cls):
-        cls.ensemble = Ensemble(3, make_member=MonitoredMember)
-        load = Load(cls.ensemble.hosts)
+    def setUp(self):
+        self.ensemble = Ensemble(3, make_member=MonitoredMember)
+        load = Load(self.ensemble.hosts)
         # After the members have ended: kazoo waits only 10 s for the end of a session, and who has
         # lost its quorum would say nothing to that.
-        cls.addClassCleanup(load.stop)
-        cls.addClassCleanup(cls.ensemble.close)
-        cls.ensemble.start()
-        cls.prometheus = Prometheus([member.metrics_address for member in cls.ensemble.members])
-        cls.addClassCleanup(cls.prometheus.close)
+        self.addCleanup(load.stop)
+        self.addCleanup(self.ensemble.close)
+        self.ensemble.start()
+        self.prometheus = Prometheus([member.metrics_address for member in self.ensemble.members])
+        self.addCleanup(self.prometheus.close)
         load.start()
-        cls.ensemble.await_that(lambda: len(cls.prometheus.query('topod_serving == 1')) == 3,
-                                'three members are scraped')
+        self.ensemble.await_that(lambda: len(self.prometheus.query('topod_serving == 1')) == 3,
+                                 'three members are scraped')
 
     def await_firing(self, alert):
         self.ensemble.await_that(lambda: alert in self.prometheus.firing(), f'{alert} fires')
 
-    def test_0_promtool_has_nothing_to_say_about_our_metrics(self):
+    def test_promtool_has_nothing_to_say_about_our_metrics(self):
         for member in self.ensemble.members:
             # ZooKeeper's own names are older than the naming rules.
             status, text = get(member.metrics_port, '/metrics?zookeeper=false')
@@ -184,7 +184,7 @@ class PrometheusTest(unittest.TestCase):
             self.assertGreater(text.count('\ntopod_'), 100)
             promtool('check', 'metrics', told=text)
 
-    def test_1_every_query_of_the_dashboard_finds_something(self):
+    def test_every_query_of_the_dashboard_finds_something(self):
         queries = [query for query in dashboard_queries() if not OTHER_PANELS.search(query[1])]
         self.assertGreater(len(queries), 40)
         for title, expression in queries:
@@ -193,7 +193,7 @@ class PrometheusTest(unittest.TestCase):
                             for _, value in self.prometheus.query(expression)),
                 f'"{title}" shows something: {expression}')
 
-    def test_2_a_slow_disk_is_told_and_nothing_else(self):
+    def test_a_slow_disk_is_told_and_nothing_else(self):
         self.ensemble.await_that(lambda: not self.prometheus.firing(), 'all is well')
         slow, other = self.ensemble.others(self.ensemble.leader())
         slow.slow_down(SLOW_MS)
@@ -208,7 +208,7 @@ class PrometheusTest(unittest.TestCase):
         other.slow_down(0)
         self.ensemble.await_that(lambda: not self.prometheus.firing(), 'it ends with its cause')
 
-    def test_3_a_member_that_dies_is_told_and_so_is_a_lost_quorum(self):
+    def test_a_member_that_dies_is_told_and_so_is_a_lost_quorum(self):
         leader = self.ensemble.leader()
         dead, last = self.ensemble.others(leader)
         dead.kill()
@@ -241,14 +241,13 @@ class RulesTest(unittest.TestCase):
                 promtool('test', 'rules', name, cwd=folder)
 
     def test_the_rules_ask_for_metrics_that_the_dashboard_or_topod_knows(self):
-        source = ''.join(path.read_text()
-                         for path in (REPOSITORY / 'server/admin').glob('*metrics.cc'))
-        source += (REPOSITORY / 'tools/ctl/proxy/metrics.cc').read_text()
+        # Many metrics exist only during their fault, so no scrape has all names.
+        programs = topod_binary().read_bytes() + topoctl_binary().read_bytes()
         shown = ' '.join(expression for of_proxies in (False, True)
                          for _, expression in dashboard_queries(of_proxies))
         for name in set(re.findall(r'\b(?:topod|process)_[a-z_]+', RULES + shown)):
             stem = re.sub(r'_(bucket|sum|count)$', '', name)
-            known = f'"{name}"' in source or f'"{stem}"' in source
+            known = any(f'{one}\0'.encode() in programs for one in (name, stem))
             # These are put together from parts.
             composed = re.fullmatch(r'topod_(client|path)_(requests|received_bytes)_total', name)
             self.assertTrue(known or composed, name)

@@ -1,5 +1,5 @@
 # The suites of the stage pods, in the form of client_suites in tests/stages/meson.build.
-in_pods = {'suites' : ['pods', 'extended'], 'timeout' : 1800,
+in_pods = {'suites' : stage['pods'], 'timeout' : 1800,
            'depends' : [client_archive, generated_documents]}
 pod_suites = {
   'pods' : in_pods + {'shards' : 2, 'env' : {'KUBERNETES' : 'newest'}},

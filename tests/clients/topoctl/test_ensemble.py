@@ -67,30 +67,25 @@ class OneServer(ToolCase):
         run_tool('--servers', nobody, '--request-timeout', '0.5', 'doctor', code=3)
 
 
-class Members(ToolCase):
-
-    @classmethod
-    def setUpClass(cls):
-        cls.ensemble = Ensemble(3, config={
-            'cell.1': 'a', 'cell.2': 'b', 'cell.3': 'b', '4lw.commands.whitelist': '*',
-            'maxSessionTimeout': 60000})
-        cls.addClassCleanup(cls.ensemble.close)
-        cls.ensemble.start()
-        cls.ensemble.await_all_serve()
-        cls.ensemble.await_that(cls.nobody_lags, 'all have what the leader has')
-        cls.server = cls.ensemble[1]
-
-    @classmethod
-    def nobody_lags(cls):
-        leader = cls.ensemble.leader()
-        figures = leader.figures()
-        return all(figures.get(f'learner_lag_{other.number}') == '0'
-                   for other in cls.ensemble.others(leader))
+class Members(unittest.TestCase):
 
     def setUp(self):
-        pass
+        self.ensemble = Ensemble(3, config={
+            'cell.1': 'a', 'cell.2': 'b', 'cell.3': 'b', '4lw.commands.whitelist': '*',
+            'maxSessionTimeout': 60000})
+        self.addCleanup(self.ensemble.close)
+        self.ensemble.start()
+        self.ensemble.await_all_serve()
+        self.ensemble.await_that(self.nobody_lags, 'all have what the leader has')
+        self.server = self.ensemble[1]
 
-    def test_1_status_shows_every_member(self):
+    def nobody_lags(self):
+        leader = self.ensemble.leader()
+        figures = leader.figures()
+        return all(figures.get(f'learner_lag_{other.number}') == '0'
+                   for other in self.ensemble.others(leader))
+
+    def test_status_shows_every_member(self):
         def status():
             return run_tool('--servers', self.ensemble.hosts, 'status', '-o', 'json').json
         # A new ensemble still writes down who its members are.
@@ -102,7 +97,7 @@ class Members(ToolCase):
                          ['follower', 'follower', 'leader'])
         self.assertTrue(all(one['diskFreeBytes'] > 0 for one in members))
 
-    def test_2_doctor_knows_what_a_cell_may_cost(self):
+    def test_doctor_knows_what_a_cell_may_cost(self):
         found = doctors_findings(self.ensemble.hosts, code=7)
         problems = [one for one in found if one['severity'] == 'problem']
         self.assertEqual([(one['where'], one['what']) for one in problems],
@@ -110,7 +105,7 @@ class Members(ToolCase):
         self.assertIn('any one of the 3 voters may fail now', str(found))
         self.assertIn('clocks agree', str(found))
 
-    def test_3_a_member_that_is_down_is_found(self):
+    def test_a_member_that_is_down_is_found(self):
         self.ensemble[2].kill()
         # It may have led: until another one does, nobody serves.
         self.ensemble.leader()
@@ -123,7 +118,8 @@ class Members(ToolCase):
         self.assertNotIn('survives the loss', found)
         self.assertIn('cell b\t', found)
 
-    def test_4_members_without_a_quorum_run_but_do_not_serve(self):
+    def test_members_without_a_quorum_run_but_do_not_serve(self):
+        self.ensemble[2].kill()
         self.ensemble[3].kill()
         left = self.ensemble[1]
 

@@ -10,9 +10,9 @@ from harness.records import OPEN_ACL, READ_ONLY_ACL
 
 
 class FreshTree(ServerCase):
-    """The first test by name looks at the tree before anything was created in it."""
+    """No test of this class creates a znode."""
 
-    def test_0_root_and_system_nodes_as_they_are_born(self):
+    def test_root_and_system_nodes_as_they_are_born(self):
         client = self.connect()
         root = client.stat('/')
         self.assertEqual((root.czxid, root.mzxid, root.pzxid, root.ctime, root.mtime), (0,) * 5)
@@ -38,6 +38,9 @@ class FreshTree(ServerCase):
     @differs_in_ensemble('it shows its members')
     def test_configuration_of_a_single_server_is_empty(self):
         self.assertEqual(self.connect().get_data('/zookeeper/config')[0], b'')
+
+
+class Root(ServerCase):
 
     def test_children_of_the_root_count(self):
         client = self.connect()
