@@ -30,7 +30,7 @@ tolerations: []
 priorityClassName: ""
 podAnnotations: {}
 
-# The whole tree is in memory. topod refuses writes that add data at 80 % of the memory limit.
+# The whole tree is in memory. topod refuses writes that add data before it reaches this limit.
 # Do not set a CPU limit, because throttling makes a member slow for its peers.
 resources:
   requests: {cpu: 500m, memory: 512Mi}

@@ -73,7 +73,7 @@ class GettingStarted(test_manual.SiteCase):
     def rehearse(self):
         failure, mistake = manual('8. Rehearse', PAGE)
         self.assertRegex(self.run_script(f'set +e\n{failure}').out, 'a2:2181.*(down|stopped)')
-        undo = re.findall('topoctl undo .*', self.run_script(mistake).out)[-1]
+        undo = re.findall('topoctl undo .*', self.run_script(f'exec 2>&1\n{mistake}').out)[-1]
         self.assertIn((None, 'topology.invalid'), self.troubles())
         self.run_script(f'{undo} --yes')
         self.await_healthy()
