@@ -12,8 +12,6 @@ project('topod', 'cpp', 'c',
     # in a library must therefore differ. tools/tidy --clang compiles each file alone.
     'unity=on',
     'unity_size=200',
-    # Stack traces and perf need only line tables. Types and variables would take a third longer.
-    'cpp_args=-g1',
   ])
 
 cpp = meson.get_compiler('cpp')
@@ -24,6 +22,11 @@ add_project_arguments(
     # All symbols are bound at startup, so a call into a shared library needs no stub.
     '-fno-plt'),
   language : 'cpp')
+
+# Stack traces and perf need only line tables. Types and variables would take a third longer.
+if get_option('buildtype') == 'debugoptimized' and get_option('cpp_args').length() == 0
+  add_project_arguments('-g1', language : 'cpp')
+endif
 
 # Hardening. The checked functions of libc need optimization, and would bypass a sanitizer.
 add_project_arguments(

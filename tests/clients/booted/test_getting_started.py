@@ -41,7 +41,9 @@ class GettingStarted(test_manual.SiteCase):
 
     def await_healthy(self):
         self.await_troubles(set())
-        self.site.on('v1', 'mysql -h 127.0.0.1 -P 15306 shop -e "update orders set id = id + 1"')
+        write = 'mysql -h 127.0.0.1 -P 15306 shop -e "update orders set id = id + 1"'
+        await_that(lambda: self.site.on('v1', write, code=None).code == 0, 'Vitess takes a write',
+                   poll_s=POLL_S)
 
     def test_from_nothing_to_vitess_on_three_cells(self):
         self.run_script('cp /run/site/files/topod_*.deb .')
@@ -59,11 +61,21 @@ class GettingStarted(test_manual.SiteCase):
                          12)
         self.await_healthy()
         self.reinstall('a2')
+        self.site.on('a2', 'topoctl member restart', code=4)
         self.follow('Replacing a machine', page='maintenance.md')
         self.await_healthy()
+        self.restore_a_cell_after_reparents()
+
+    def restore_a_cell_after_reparents(self):
+        for tablet in 'zone2-200', 'zone1-100':
+            self.site.on('v1', 'vtctldclient --server localhost:15999 PlannedReparentShard shop/0 '
+                               f'--wait-replicas-timeout=2m --new-primary {tablet}')
         self.reinstall('a1', 'a2', 'a3')
         self.run_script('scp "mon:/var/backups/topod/prod-zone1-*" restore.topod')
         self.follow('Restoring an ensemble', page='backup-restore.md')
+        (finding,) = self.run_script('topoctl validate -o json', code=7).json
+        self.run_script(finding['advice'])
+        self.site.on('v1', 'systemctl restart vttablet')
         self.await_healthy()
 
     def healthy_targets(self):

@@ -218,7 +218,7 @@ class Manual(SiteCase):
 
     def rotate_the_ca(self):
         new_ca, reissue, finish = map(for_two_cells, manual('Rotating the CA'))
-        setting, on_global, on_zone1, on_zone2 = new_ca.replace('|\n', '|').splitlines()
+        on_global, on_cells = new_ca.split('\n', 1)
 
         def step(script):
             self.run_script(script)
@@ -229,13 +229,13 @@ class Manual(SiteCase):
             return self.run_script(f'ssh {command}', code=code).err
 
         self.assertIn('a CA of its own would split it', stopped('a1 topoctl rekey', code=6))
-        step(f'{setting}\n{on_global}')
-        step(f'{setting}\n{on_zone1}')
+        step(on_global)
+        step(on_cells.replace('a b', 'a'))
         self.await_troubles({('zone2', 'ca.differs')})
         for command in ('client vitess', 'rekey --finish', 'rekey'):
             self.assertIn('zone2 does not have the new CA', stopped(f'g1 topoctl {command}'))
         self.assertIn('on a global member first', stopped('a1 topoctl rekey --finish'))
-        step(f'{setting}\n{on_zone2}')
+        step(on_cells.replace('a b', 'b'))
         self.assertIn('new CA: alice, prometheus, vitess', stopped('g1 topoctl rekey --finish'))
 
         self.run_script('mkdir old; cp vitess/ca.pem old; cp vitess/vitess.pem old/old.pem')

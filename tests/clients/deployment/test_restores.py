@@ -43,16 +43,22 @@ class Restores(DeploymentCase):
                         '--authority', self.authority, env={'XDG_CACHE_HOME': '/dev/null'})
 
     def test_an_older_cell_gives_back_the_newer_ones(self):
-        self.top.tool('cells', 'sync')
         self.assertIn('zone2 is newer than the backup', self.restore(self.top, self.backup).err)
         self.assertEqual(self.cells(), self.before)
         self.top.tool('cells', 'delete', 'zone2')
         self.top.tool('cells', 'sync')
         self.assertNotIn('zone2', str(self.cells()))
 
+    def test_a_cell_is_known_to_the_others_as_soon_as_it_exists(self):
+        self.cell('zone3')
+        cells = self.cells()
+        self.restore(self.top, self.backup)
+        self.assertEqual(self.cells(), cells)
+
     def test_the_old_data_gives_back_cells_and_revocations(self):
         files = self.files(self.top, 'billing')
         self.top.tool('client', 'billing', '--revoke')
+        self.zone1.kill()
         self.restore(self.top, self.backup, keeps_old_data=True)
         self.assertEqual(self.cells(), self.before)
         self.as_client(self.top, files, 'ls', '/', code=5)

@@ -24,8 +24,8 @@ class Prefixes(MachinesCase):
 
     def test_the_certificate_the_list_and_the_hints_have_the_prefix(self):
         issued = self.issue(*PREFIX, '--read-only')
-        self.assertIn('--topo-global-root=/billing/global', issued.out)
-        self.assertNotIn('Prometheus', issued.out)
+        self.assertIn('--topo-global-root=/billing/global', self.issue('--flags', 'vitess').out)
+        self.assertNotIn('prometheus', issued.out)
         self.assertIn('billing is confined to /billing.', issued.err)
         self.assertIn('read-only /billing', self.server.tool('client').out)
         self.as_client(self.server, self.folder / 'files', 'backup', self.folder / 'all', code=5)

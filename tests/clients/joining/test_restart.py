@@ -42,7 +42,8 @@ class Restart(MachinesCase):
         self.assertIn('--force', machine.tool('member', 'restart', code=7).err)
         self.assertFalse(
             machine.tool('member', 'restart', '--if-upgraded', '-o', 'json').json['changed'])
-        for line in 'tickTime=soon', f'digestUsersFile={self.folder}/missing':
+        for line in ('tickTime=soon', f'digestUsersFile={self.folder}/missing',
+                     f'dataLogDir={self.folder}/elsewhere'):
             machine.config.write_text(f'{settings}\n{line}\n')
             machine.tool('member', 'restart', code=2)
         self.assertEqual(machine.pids(), before)

@@ -224,6 +224,11 @@ topod::Result<DatedTree> copy_data(const BackupSource& source, const std::string
 
 }  // namespace
 
+std::string_view data_at(const state::State& state, std::string_view path) {
+  const state::NodeSlot slot = state.tree.find(path);
+  return slot == state::kNoNode ? "" : state.tree.data(slot).value_or("");
+}
+
 Json to_json(const Manifest& manifest) {
   Json json;
   json["format"] = kBackupFormat;

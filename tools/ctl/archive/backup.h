@@ -20,6 +20,9 @@
 
 namespace topod::ctl {
 
+// Returns an empty text if the znode does not exist.
+[[nodiscard]] std::string_view data_at(const state::State& state, std::string_view path);
+
 struct Manifest {
   Zxid zxid;
   uint64_t znodes = 0;

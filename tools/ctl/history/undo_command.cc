@@ -22,9 +22,9 @@ struct UndoOptions {
 };
 
 void declare_undo(CLI::App& app, UndoOptions& options) {
-  app.add_option("zxids", options.range,
-                 "a zxid or revision, an inclusive FIRST..LAST, or a list with @ENSEMBLE")
-      ->type_name("ZXID[..ZXID]")
+  app.add_option("zxids-or-path", options.range,
+                 "a zxid, FIRST..LAST or a list with @ENSEMBLE; with --at or --from, a path")
+      ->type_name("")
       ->required();
   ChangeFilter& filter = options.request.filter;
   add_filter_options(app, filter, options.data_dir)
@@ -135,8 +135,9 @@ Result<std::string> carry_out(Context& context, DeploymentUndo& undo, Deployment
 }
 
 Result<int> run_undo(Context& context, const UndoOptions& options) {
-  if (RevertOptions revert = options.revert;
-      revert.past.is_set() || revert.remove || revert.other_ensemble) {
+  if (RevertOptions revert = options.revert; revert.past.is_set() ||
+                                             options.range.starts_with('/') || revert.remove ||
+                                             revert.other_ensemble) {
     revert.path = options.request.filter.path;
     revert.past.data_dir = options.data_dir;
     revert.dry_run = options.dry_run;

@@ -163,8 +163,8 @@ std::string why_not_stop(const std::vector<MemberReport>& reports,
   const auto remains = [&](ServerId id) { return remaining.contains(id.value()); };
   if (quorum_of(members).reached(remains)) return "";
   if (remaining.empty()) return "no voter would remain" + reasons;
-  return fmt::format("the remaining voters ({}) are not a quorum{}", fmt::join(remaining, ", "),
-                     reasons);
+  return fmt::format("the remaining voters (server {}) are not a quorum{}",
+                     fmt::join(remaining, ", "), reasons);
 }
 
 std::vector<MemberReport> poll_members(

@@ -247,8 +247,8 @@ std::vector<Command> maintenance_commands() {
       {"member can-stop", group::kMembers,
        "check that members can be stopped without losing quorum",
        "Considers weights and groups. A voter does not count if it is down, cannot be asked, lags\n"
-       "by over 1 s, does not vote yet, or has a full disk. The exit code is 0 for yes, 7 for "
-       "no.\n\n"
+       "by over 1 s, does not vote yet, or has under 256 MiB free. The exit code is 0 for yes,\n"
+       "and 7 for no.\n\n"
        "A warning names each Vitess lock that a ZooKeeper client of these members holds, because\n"
        "the zk2 plug-in loses its locks with its connection. That does not change the exit code.",
        "topoctl member can-stop && reboot\n"

@@ -7,14 +7,11 @@
 #include <chrono>
 #include <filesystem>
 
-#include <asio/connect.hpp>
-#include <asio/io_context.hpp>
-#include <asio/ip/tcp.hpp>
-
 #include "server/config/config.h"
 #include "server/recovery/forced_recovery.h"
 #include "server/system/entropy.h"
 #include "server/zab/quorum.h"
+#include "tools/client/blocking_connection.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
@@ -84,20 +81,9 @@ bool is_quorum_left(const state::Configuration& agreed, const std::vector<uint32
 
 bool answers(const state::PeerAddress& address) {
   constexpr auto kProbeTimeout = std::chrono::seconds(2);
-  asio::io_context io;
-  asio::ip::tcp::resolver resolver(io);
-  asio::ip::tcp::socket socket(io);
-  bool is_connected = false;
-  resolver.async_resolve(address.host, std::to_string(address.quorum_port),
-                         [&](const asio::error_code& unknown, const auto& found) {
-                           if (unknown) return;
-                           asio::async_connect(socket, found,
-                                               [&](const asio::error_code& error, const auto&) {
-                                                 is_connected = !error;
-                                               });
-                         });
-  io.run_for(kProbeTimeout);
-  return is_connected;
+  return client::BlockingConnection(kProbeTimeout)
+      .connect({address.host, std::to_string(address.quorum_port)})
+      .has_value();
 }
 
 Result<void> check(const recovery::ForcedRecovery& survivor, const std::vector<uint32_t>& lost) {

@@ -8,10 +8,10 @@
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/reports/servers.h"
 #include "tools/ctl/setup/commands.h"
-#include "tools/ctl/setup/registry_sync.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
 #include "tools/ctl/vitess/cell_members.h"
+#include "tools/ctl/vitess/registry_sync.h"
 
 namespace topod::ctl {
 
@@ -243,7 +243,7 @@ Result<int> run_sync(Context& context, const NoOptions& /*options*/) {
       fmt::format("revocations were copied to {}", fmt::join(report.updated, ", "));
   context.out().print_done(
       !report.updated.empty() ? updated
-      : report.missed.empty() ? "all ensembles have the same revocations"
+      : report.missed.empty() ? "all ensembles have the same revocations and registry"
                               : "no revocation was copied",
       {{"updated", report.updated}, {"missed", report.missed}, {"refreshed", refreshed}});
   return report.code;

@@ -14,12 +14,12 @@
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/join_client.h"
-#include "tools/ctl/setup/registry_sync.h"
 #include "tools/ctl/setup/rekeying.h"
 #include "tools/ctl/setup/revocations.h"
 #include "tools/ctl/setup/settings.h"
 #include "tools/ctl/transfer/new_data_dir.h"
 #include "tools/ctl/transfer/restore.h"
+#include "tools/ctl/vitess/registry_sync.h"
 
 namespace topod::ctl {
 
@@ -357,7 +357,7 @@ Result<int> run_init(Context& context, const InitOptions& options) {
   // A script asks for each invitation that it needs, so none is left open.
   Json json = options.server.ensures ? Json{{"changed", true}}
                                      : TRY(invite(context, server, {.machines = 2}));
-  if (!cell) {
+  if (!cell && (has_new_ca || !restored)) {
     context.out().note(fmt::format(
         "Metrics are at https://{}/metrics, for clients with a certificate.{}", clients,
         options.trust_store.empty() ? " To set up Prometheus: topoctl client prometheus --read-only"

@@ -5,16 +5,13 @@
 #include <filesystem>
 #include <thread>
 
-#include <asio/connect.hpp>
-#include <asio/io_context.hpp>
-#include <asio/ip/tcp.hpp>
-
 #include "proto/base/codecs.h"
 #include "server/config/text_file.h"
 #include "server/join/invitations.h"
 #include "server/join/token.h"
 #include "server/tls/secrets.h"
 #include "storage/data_dir.h"
+#include "tools/client/blocking_connection.h"
 #include "tools/ctl/base/moments.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/client_addresses.h"
@@ -160,18 +157,15 @@ Result<state::Configuration> await_peer_port(Context& context, const RunningServ
                    "the configuration has no server.N entry for this server: run this on a member");
   while (true) {
     auto members = TRY(read_members(server.znodes()));
-    asio::io_context io;
-    asio::ip::tcp::socket socket(io);
-    asio::error_code error;
-    const auto ends =
-        asio::ip::tcp::resolver(io).resolve(door->front().host, door->front().port, error);
-    if (!error) asio::connect(socket, ends, error);
+    const auto connected =
+        client::BlockingConnection(std::chrono::milliseconds(context.timeout_ms()))
+            .connect(door->front());
     const bool has_agreed = members.version != Zxid();
-    if (has_agreed && !error) return members;
+    if (has_agreed && connected) return members;
     if (std::chrono::steady_clock::now() > deadline) {
       return failure(ExitCode::kFailed,
                      has_agreed
-                         ? "cannot reach the join port at " + address + ": " + error.message()
+                         ? "cannot reach the join port at " + address + ": " + connected.error().why
                          : fmt::format("the membership of this ensemble cannot change: set "
                                        "featureLevelMax={} on all members and do a rolling restart",
                                        state::kFeatureLevel));

@@ -8,7 +8,6 @@ ctl_sources += files(
   'joining.cc',
   'new_cell.cc',
   'new_server.cc',
-  'registry_sync.cc',
   'rekeying.cc',
   'revocations.cc',
   'running_server.cc',

@@ -10,6 +10,7 @@
 #include "tools/ctl/setup/join_client.h"
 #include "tools/ctl/setup/revocations.h"
 #include "tools/ctl/setup/running_server.h"
+#include "tools/ctl/vitess/registry_sync.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {
@@ -151,6 +152,11 @@ Result<void> NewCell::publish(Context& context, const Installation& place) const
   Znodes global = TRY(connect_global(context, place));
   TRY(create_cell_info(context, global, cell_info_path(plan_.global_root, plan_.name),
                        {{"server_address", plan_.servers}, {"root", plan_.root}}));
+  const auto tls =
+      tls_signed_by(*tls::Authority::parse(authority_), place.new_cell_file(), tls::Access::kAdmin);
+  announce_registry(context, global, plan_.global_root, [&](const auto&, const auto& servers) {
+    return client::Options{.servers = servers, .tls = tls};
+  });
   forget_new_cell(place);
   return {};
 }

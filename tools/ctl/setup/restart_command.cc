@@ -2,10 +2,14 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <filesystem>
 #include <thread>
 
+#include "server/config/machine.h"
+#include "server/recovery/log_place.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/members/held_locks.h"
+#include "tools/ctl/members/losses.h"
 #include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/setup/commands.h"
 
@@ -52,6 +56,42 @@ std::string why_not_restart(const std::vector<MemberReport>& reports, uint32_t i
     return "it would not start again: " + one.restart_error;
   }
   return why_not_stop(reports, {id});
+}
+
+// Waiting cannot help if all other members together are no quorum.
+bool is_indispensable(const std::vector<MemberReport>& reports, uint32_t id) {
+  const std::vector<ConfiguredMember> members = members_in(reports);
+  if (members.empty()) return std::ranges::count(reports, "standalone", &MemberReport::mode) > 0;
+  return !quorum_of(members).reached([&](ServerId other) { return other.value() != id; });
+}
+
+// The output of a loop over many machines must tell them apart.
+std::string server_here(uint32_t id) {
+  return fmt::format("server {} on {}", id, config::machine_name());
+}
+
+// Finds the server, and refuses a machine that has only the package's sample configuration.
+Result<Installation> member_installation(const Context& context) {
+  auto place = installation_meant(context, {});
+  if (!place && place.error().code == ExitCode::kForbidden) place.error().what = "run this as root";
+  TRY(place);
+  std::error_code ignored;
+  if (!place->has_server() && !std::filesystem::exists(place->data_dir + "/identity", ignored)) {
+    return failure(ExitCode::kNotFound, "nothing was restarted, because " + place->config_file +
+                                            " names no member on " + config::machine_name() +
+                                            ". Run this on a member");
+  }
+  TRY(place->must_be_changeable());
+  return place;
+}
+
+// The WAL can be moved only while its server is stopped.
+Result<void> must_keep_wal(const config::Config& settings) {
+  const auto in_use = storage::log_path(storage::posix_file_system(), settings.data_dir);
+  if (!in_use || *in_use == storage::absolute_path(recovery::log_folder(settings))) return {};
+  return failure(ExitCode::kUsage,
+                 "nothing was restarted, because the WAL is in " + *in_use +
+                     ". To change dataLogDir, stop the server and move that directory");
 }
 
 std::vector<MemberReport> ask_members_once(const Servers& servers) {
@@ -104,15 +144,11 @@ Result<void> await_safe_stop(Context& context, uint32_t id, double wait_s) {
       }
       if (why.empty()) return {};
     }
-    // Waiting cannot help if all members are present, and still too few.
-    const bool is_final = why_not_rejoined(reports).empty() &&
-                          !why_not_stop(reports, {id}).empty() &&
-                          std::ranges::none_of(reports, changes_members);
-    if (is_final || waited_s >= wait_s) {
+    if (is_indispensable(reports, id) || waited_s >= wait_s) {
       return failure(ExitCode::kFindings,
-                     fmt::format("server {} was not restarted: {}. Run topoctl doctor, or add "
+                     fmt::format("{} was not restarted: {}. Run topoctl doctor, or add "
                                  "--force to accept an outage",
-                                 id, why));
+                                 server_here(id), why));
     }
     if (waited_s >= next_note_s) {
       context.out().note(fmt::format("Server {} waits: {}", id, why));
@@ -123,8 +159,7 @@ Result<void> await_safe_stop(Context& context, uint32_t id, double wait_s) {
 }
 
 Result<int> run_restart(Context& context, const RestartOptions& options) {
-  auto place = TRY(installation_meant(context, {}));
-  TRY(place.must_be_changeable());
+  auto place = TRY(member_installation(context));
   const config::Config settings = TRY(settings_of(place));
   const uint32_t id = settings.server_id.value();
   place.data_dir = settings.data_dir;
@@ -138,8 +173,10 @@ Result<int> run_restart(Context& context, const RestartOptions& options) {
   const bool restarts = !options.if_upgraded || !service.runs_installed_binary();
   if (restarts && !options.force) {
     TRY(service.check_configuration());
-    if (service.is_active() || service.is_running())
+    if (service.is_active() || service.is_running()) {
+      TRY(must_keep_wal(settings));
       TRY(await_safe_stop(context, id, options.wait_s));
+    }
   }
   if (restarts) TRY(service.restart());
   Result<void> running;
@@ -151,11 +188,11 @@ Result<int> run_restart(Context& context, const RestartOptions& options) {
   TRY(running);
   if (const std::string why = why_not_caught_up(reports, id); !why.empty()) {
     return failure(ExitCode::kFindings,
-                   fmt::format("server {} has not caught up: {}. Run topoctl doctor before you "
+                   fmt::format("{} has not caught up: {}. Run topoctl doctor before you "
                                "restart another member",
-                               id, why));
+                               server_here(id), why));
   }
-  context.out().print_done(fmt::format("server {} {}", id,
+  context.out().print_done(fmt::format("{} {}", server_here(id),
                                        restarts ? "was restarted, and has caught up"
                                                 : "already runs the installed binary"),
                            {{"server", id}, {"changed", restarts}});
@@ -172,9 +209,9 @@ Command restart_command() {
           "server, and waits until it has caught up. Members that run this at the same time take\n"
           "turns. A Vitess lock that a ZooKeeper client of this member holds delays the restart\n"
           "by up to 30 s. A stopped server is started. The exit code is 7 if the stop did not\n"
-          "become safe, or if the server did not catch up.",
+          "become safe, or if the server did not catch up, and 1 if it failed to start.",
           "topoctl member restart\n"
-          "for host in g1 g2 g3; do ssh $host topoctl member restart || break; done",
+          "for host in g1 g2 g3; do ssh $host topoctl member restart || exit; done",
           with_options(declare_restart, run_restart),
           kWithoutCell};
 }

@@ -70,11 +70,6 @@ LaterData later_data_in(const recovery::StoredTree& stored, const std::string& r
 
 }  // namespace
 
-std::string_view data_at(const state::State& state, std::string_view path) {
-  const state::NodeSlot slot = state.tree.find(path);
-  return slot == state::kNoNode ? "" : state.tree.data(slot).value_or("");
-}
-
 Result<LaterData> read_later_data(const std::string& path, const recovery::StoredTree& backup,
                                   const std::string& root) {
   const recovery::StoredTree old = TRY(load_old_tree(path));

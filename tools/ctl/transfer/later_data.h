@@ -12,9 +12,6 @@
 
 namespace topod::ctl {
 
-// Returns an empty text if the znode does not exist.
-[[nodiscard]] std::string_view data_at(const state::State& state, std::string_view path);
-
 struct LaterData {
   std::optional<join::ClientList> clients;
   Epoch epoch;  // The highest epoch that the ensemble is known to have used.

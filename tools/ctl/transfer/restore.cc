@@ -135,6 +135,11 @@ Result<void> must_be_same_cluster(const Context& context, const std::string& sou
 
 void warn_of_revocations(const Context& context, const RestoreReport& report) {
   if (!report.may_lack_revocations) return;
+  if (!report.manifest.cluster.empty()) {
+    return context.warn("clients that were revoked after " + report.manifest.time +
+                        " are accepted until `topoctl cells sync` has run, which global members do "
+                        "every minute. Repeat any later `topoctl rekey --finish`");
+  }
   const std::string names =
       report.authorized.empty() ? "none" : fmt::to_string(fmt::join(report.authorized, ", "));
   context.warn("the backup does not know revocations made after " + report.manifest.time +

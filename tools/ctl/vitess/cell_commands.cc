@@ -11,6 +11,7 @@
 #include "tools/ctl/cli/super_znode.h"
 #include "tools/ctl/reports/servers.h"
 #include "tools/ctl/vitess/cell_members.h"
+#include "tools/ctl/vitess/registry_sync.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {
@@ -314,6 +315,15 @@ Result<bool> follow_in_registry(Context& context, const CellOptions& options) {
   return false;
 }
 
+Result<void> announce_cells(Context& context, Znodes& global) {
+  if (!TRY(context.deployment())->identity.is_global() || !is_superuser(global)) return {};
+  announce_registry(context, global, TRY(context.root()),
+                    [&](const auto& cell, const auto& servers) {
+                      return context.session_options(cell, servers);
+                    });
+  return {};
+}
+
 Result<int> run_cell_add(Context& context, const CellOptions& options) {
   if (options.servers.empty() && options.proxy_port == 0) {
     return failure(ExitCode::kUsage, "--cell-servers or --proxy-port is required");
@@ -332,6 +342,7 @@ Result<int> run_cell_add(Context& context, const CellOptions& options) {
   const bool is_new = TRY(create_cell_info(context, *znodes, path, record));
   if (!is_new && !options.ensure) return exists;
   const bool is_changed = TRY(follow_in_registry(context, options)) || was_registered || is_new;
+  if (is_changed) TRY(announce_cells(context, *znodes));
   const std::string done = is_changed ? "added" : "unchanged";
   Json json = {{"cell", options.name}, {"done", done}, {"record", record}};
   if (options.ensure) json["changed"] = is_changed;
@@ -363,11 +374,12 @@ Result<int> run_cell_update(Context& context, const CellOptions& options) {
   const bool is_rewritten = record != *before;
   if (is_rewritten) {
     version = TRY(znodes->set(path, *bytes, version)).version;
-    context.warn("restart every Vitess process that uses cell " + options.name +
+    context.warn("restart every Vitess process that already uses cell " + options.name +
                  ". When a cell's record changes, a running vtgate stops watching that cell, and "
                  "logs no error");
   }
   const bool is_changed = TRY(follow_in_registry(context, options)) || was_registered;
+  if (is_changed || is_rewritten) TRY(announce_cells(context, *znodes));
   context.out().print_done("cell " + options.name +
                                (is_rewritten ? " updated, version " + std::to_string(version)
                                 : is_changed ? " updated in the registry; its record is unchanged"
@@ -408,6 +420,7 @@ Result<int> run_cell_delete(Context& context, const CellOptions& options) {
   (void)znodes->remove(std::string(parent_of(path)), kAnyVersion);
   if (is_registered && (!has_record || is_superuser(*znodes))) {
     TRY(unregister_cell(*znodes, options.name));
+    TRY(announce_cells(context, *znodes));
   } else if (is_registered) {
     context.warn(
         "the cell stays in the registry of the deployment: repeat this as an administrator");

@@ -2,6 +2,7 @@ ctl_sources += files(
   'cell_members.cc',
   'ensembles.cc',
   'record_kinds.cc',
+  'registry_sync.cc',
   'restore_check.cc',
   'routing_check.cc',
   'serving_check.cc',

@@ -2,11 +2,21 @@
 
 #include <algorithm>
 
+#include "tools/ctl/base/moments.h"
 #include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
 
 namespace {
+
+constexpr const char* kTermStart = "primary_term_start_time";
+
+// A Tablet record can be older than its Shard record after the restore of a cell.
+bool has_earlier_term(const Record& tablet, const Record& shard) {
+  const auto own = parse_time(string_of(tablet.value, kTermStart));
+  const auto latest = parse_time(string_of(shard.value, kTermStart));
+  return own && latest && own->seconds < latest->seconds;
+}
 
 using Severity = Finding::Severity;
 
@@ -183,6 +193,14 @@ class Check {
               "its primary " + primary + " was shut down at " +
                   string_of(tablet->value, "tablet_shutdown_time"),
               "start that tablet, or " + how_to_reparent("Emergency", here));
+    } else if (has_earlier_term(*tablet, record)) {
+      const std::string editor = "sed -i s/" + string_of(tablet->value, kTermStart) + "/" +
+                                 string_of(record.value, kTermStart) + "/";
+      warning(tablet->path,
+              "the record is from an earlier term, so a restart of this vttablet would leave " +
+                  here + " without a primary",
+              "EDITOR=" + shell_word(editor) + " topoctl --cell " + shell_word(cell) + " edit " +
+                  shell_word(tablet->path));
     }
     const std::string end = range_text(record.value);
     if (shard.find('-') != std::string::npos && shard != end && end != "-") {
@@ -230,11 +248,14 @@ class Check {
     }
     const std::string primary = alias_of(shard->value, "primary_alias");
     if (string_of(tablet.value, "type") == "PRIMARY" && primary != alias) {
-      problem(tablet.path,
-              "the tablet claims to be the primary of " + place + ", whose Shard record names " +
-                  (primary.empty() ? "nobody" : primary),
-              "the tablet with the later primary_term_start_time is the real primary; reparent " +
-                  shell_word(place));
+      problem(
+          tablet.path,
+          "the tablet claims to be the primary of " + place + ", whose Shard record names " +
+              (primary.empty() ? "nobody" : primary),
+          has_earlier_term(tablet, *shard)
+              ? "restart that vttablet, because its record is from an earlier term"
+              : "the tablet with the later primary_term_start_time is the real primary; reparent " +
+                    shell_word(place));
     }
   }
 

@@ -9,13 +9,14 @@ namespace {
 
 TEST(CanStop, OneOfThreeButNotTwo) {
   EXPECT_EQ(why_not_stop(healthy(), {1}), "");
-  EXPECT_EQ(why_not_stop(healthy(), {1, 2}), "the remaining voters (3) are not a quorum");
+  EXPECT_EQ(why_not_stop(healthy(), {1, 2}), "the remaining voters (server 3) are not a quorum");
   EXPECT_EQ(why_not_rejoined(healthy()), "");
 }
 
 TEST(CanStop, AMemberThatCannotBeReliedOnDoesNotCountButMayStopItself) {
   const auto check = [](const std::vector<MemberReport>& reports, const std::string& why) {
-    EXPECT_EQ(why_not_stop(reports, {2}), "the remaining voters (1) are not a quorum: " + why);
+    EXPECT_EQ(why_not_stop(reports, {2}),
+              "the remaining voters (server 1) are not a quorum: " + why);
     EXPECT_EQ(why_not_stop(reports, {3}), "");
   };
   const auto with = [](size_t index, const char* key, const char* value) {

@@ -151,6 +151,17 @@ TEST(Validate, FindsAPrimaryThatIsNone) {
   EXPECT_THAT(world.findings(), Contains(HasSubstr("its primary z1-0000000001 has no tablet")));
 }
 
+TEST(Validate, FindsAPrimaryWhoseRecordIsFromAnEarlierTerm) {
+  World world;
+  world.set("/g/keyspaces/k/shards/-80/Shard",
+            R"({"primary_alias": {"cell": "z1", "uid": 1}, "key_range": {"end": "80"},
+                "is_primary_serving": true, "primary_term_start_time": "2026-11-24T00:00:00Z"})");
+  world.set("/z1/tablets/z1-0000000001/Tablet",
+            R"({"alias": {"cell": "z1", "uid": 1}, "keyspace": "k", "shard": "-80",
+                "type": "PRIMARY", "primary_term_start_time": "2026-11-23T00:00:00Z"})");
+  EXPECT_THAT(world.findings(), Contains(HasSubstr("would leave k/-80 without a primary")));
+}
+
 TEST(Validate, FindsASecondPrimary) {
   World world;
   world.set_tablet(3, "-80", "PRIMARY");

@@ -1,15 +1,15 @@
-#include "tools/ctl/setup/registry_sync.h"
+#include "tools/ctl/vitess/registry_sync.h"
 
 #include <future>
 #include <set>
 
 #include "server/join/client_list.h"
 #include "server/state/rewind_mark.h"
+#include "tools/ctl/archive/backup.h"
 #include "tools/ctl/base/message.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/clusters.h"
 #include "tools/ctl/cli/super_znode.h"
-#include "tools/ctl/transfer/later_data.h"
 #include "tools/ctl/vitess/topology.h"
 
 namespace topod::ctl {
@@ -26,7 +26,7 @@ Result<void> write_registry_copy(Znodes& znodes, const RegistryCopy& copy) {
 }
 
 // Returns the registry of the global ensemble with the records of its cells, but without epochs.
-Result<RegistryCopy> copy_registry(Context& context, Znodes& global) {
+Result<RegistryCopy> copy_registry(Znodes& global, const std::string& root) {
   RegistryCopy copy;
   copy.global_id = TRY(read_identity(global)).id;
   if (const auto mark = TRY(global.exists(std::string(state::kRestoredPath)))) {
@@ -38,7 +38,6 @@ Result<RegistryCopy> copy_registry(Context& context, Znodes& global) {
   }
   // Any client can write a record, and must not be able to make the copy too large to store.
   constexpr size_t kRecordBytesMax = 4'096;
-  const std::string root = TRY(context.root());
   for (const auto& [cell, entry] : copy.cells) {
     const auto record = TRY(global.get_if_there(cell_info_path(root, cell)));
     if (record && record->bytes().size() <= kRecordBytesMax) copy.records[cell] = record->bytes();
@@ -92,9 +91,33 @@ std::vector<RegistryCopy> ask_other_ensembles(const Context& context, const stat
   return copies;
 }
 
+void announce_registry(const Context& context, Znodes& global, const std::string& root,
+                       const CellSessionOptions& options_of) {
+  const auto present = copy_registry(global, root);
+  const auto own = read_registry_copy(global);
+  // After a restore, the copies must stay until their cells have been recovered.
+  if (!present || !own || own->restore != present->restore) return;
+  const auto announce = [&](client::Options options, const std::string& id) -> Result<void> {
+    options.call_timeout_ms = static_cast<int32_t>(context.short_timeout_ms());
+    options.fails_if_all_down = true;
+    Znodes cell(options.servers, options.tls, true, TRY(client::Client::connect(options)));
+    if (TRY(read_identity(cell)).id != id) return {};
+    RegistryCopy copy = *present;
+    copy.epochs = TRY(read_registry_copy(cell)).epochs;
+    return write_registry_copy(cell, copy);
+  };
+  std::vector<std::future<Result<void>>> running;
+  for (const auto& [cell, entry] : present->cells) {
+    const auto options = options_of(cell, entry.servers);
+    if (options) running.push_back(std::async(std::launch::async, announce, *options, entry.id));
+  }
+  for (const auto& one : running) one.wait();
+}
+
 Result<void> recover_cells(Context& context, Znodes& global, RegistryCopy later) {
+  const std::string root = TRY(context.root());
   const int64_t handled_restore = TRY(read_registry_copy(global)).restore;
-  const RegistryCopy present = TRY(copy_registry(context, global));
+  const RegistryCopy present = TRY(copy_registry(global, root));
   const auto from = TRY(global.get_if_there(join_path(state::kRestoredPath, "from")));
   if (!from || handled_restore == present.restore ||
       later.zxid <= parse_number(from->bytes()).value_or(INT64_MAX)) {
@@ -141,7 +164,8 @@ Result<bool> sync_registry_copies(Context& context, const std::vector<std::strin
   }
   Znodes& global = *TRY(context.global());
   TRY(recover_cells(context, global, known));
-  RegistryCopy present = TRY(copy_registry(context, global));
+  const std::string root = TRY(context.root());
+  RegistryCopy present = TRY(copy_registry(global, root));
   present.epochs = known.epochs;
   for (size_t i = 0; i < clusters.size(); ++i) {
     if (!copies[i]) continue;

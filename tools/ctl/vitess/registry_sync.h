@@ -14,6 +14,13 @@ namespace topod::ctl {
 [[nodiscard]] std::vector<RegistryCopy> ask_other_ensembles(
     const Context& context, const state::State& backup, const std::shared_ptr<client::Tls>& tls);
 
+// Copies a changed registry to the cells at once. `root` is that of the global topology. Failures
+// are ignored, because the next `cells sync` does the same.
+using CellSessionOptions =
+    std::function<Result<client::Options>(const std::string& cell, const std::string& servers)>;
+void announce_registry(const Context& context, Znodes& global, const std::string& root,
+                       const CellSessionOptions& options_of);
+
 // Registers the cells of `later` if that copy is newer than the backup of the restored `global`.
 // A missing cell also gets its CellInfo. No cell is removed, and no record is overwritten. This
 // happens once for each restore, so a cell that is deleted afterwards stays deleted.
