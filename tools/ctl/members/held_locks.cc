@@ -1,5 +1,6 @@
 #include "tools/ctl/members/held_locks.h"
 
+#include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/members/connections.h"
 

@@ -9,7 +9,6 @@
 #include "server/recovery/log_place.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/members/held_locks.h"
-#include "tools/ctl/members/losses.h"
 #include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/setup/commands.h"
 
