@@ -158,6 +158,9 @@ class LeaderMove(MaintenanceCase):
         self.assertEqual(post(successor, leader.number), (200, None))
         self.assertEqual(leader.mode(), 'leader')
         self.tool('doctor', '--wait')
+        # A follower that freezes before it has acknowledged doctor's session is refused as lagging.
+        self.ensemble.await_that(lambda: leader.figures()[f'learner_lag_{follower.number}'] == '0',
+                                 'the follower has acknowledged every entry')
         self.freeze(follower, leader)
         self.assertEqual(post(leader, follower.number),
                          (503, 'etcdserver: request timed out, leader transfer took too long'))
