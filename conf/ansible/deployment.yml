@@ -5,7 +5,7 @@
 #   ansible-playbook -i inventory.ini deployment.yml
 #   ansible-playbook -i inventory.ini deployment.yml -e topod_package=$PWD/topod_VERSION.deb
 #
-# With topod_package, it first installs or upgrades that package, and restarts one member at a time.
+# With topod_package, the playbook first installs that package, and restarts one member at a time.
 # A reinstalled member fails with instructions, and is never replaced automatically.
 - name: Package
   hosts: topod_global:topod_cells
@@ -45,7 +45,7 @@
         that: shared | length == 0
         quiet: true
         fail_msg: >-
-          Nothing was changed, because these machines are in both topod_global and topod_cells:
+          No server was created, because these machines are in both topod_global and topod_cells:
           {{ shared | join(', ') }}. This playbook sets up one server on each machine. Use separate
           machines, or run topoctl init and join with --instance, as cluster.md describes.
       vars:

@@ -1,4 +1,4 @@
-"""A deployment on loopback, set up with the commands of conf/docs/deployment.md and vitess.md.
+"""A deployment on loopback, set up with the commands of conf/docs/getting-started.md.
 
 The global ensemble and two cells have three members each, and one `topoctl proxy` serves them all.
 """

@@ -9,7 +9,6 @@ from harness.server import topod_binary
 
 SERVER_LINE = re.compile(r'^server\.(\d+)=', re.MULTILINE)
 SERVER_HOST = re.compile(r'^server\.(\d+)=[^:]+', re.MULTILINE)
-KEY_LINE = re.compile(r'^#?([A-Za-z0-9]\S*?)=', re.MULTILINE)
 
 
 def members(text):

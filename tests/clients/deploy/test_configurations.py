@@ -5,7 +5,7 @@ import unittest
 
 from harness.server import REPOSITORY
 
-from .check import KEY_LINE, check, members
+from .check import check, members
 
 CONF = REPOSITORY / 'conf'
 CELLS = CONF / 'cells'
