@@ -290,8 +290,10 @@ class OneServerTest(unittest.TestCase):
         self.assertEqual(self.tool('status', '-o', 'json').json[0]['refusesWrites'],
                          refuses_writes)
         self.assertEqual(', no writes' in self.tool('status').out, refuses_writes)
-        self.assertEqual('refuses all writes except deletes' in self.tool('doctor', code=7).out,
-                         refuses_writes)
+        # While writes are accepted, the exit code depends on how much space is left.
+        findings = self.tool('doctor', code=None)
+        self.assertIn(findings.code, [7] if refuses_writes else [0, 7])
+        self.assertEqual('refuses all writes except deletes' in findings.out, refuses_writes)
 
     def fill_for_good(self, client):
         """As fill_with_data; None if it has found space again, as it may behind a checkpoint."""
