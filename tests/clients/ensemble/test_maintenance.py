@@ -65,7 +65,14 @@ class LeaderMove(MaintenanceCase):
     def freeze(self, follower, leader):
         """Returns when it has been silent for a second, so that the leader has noticed."""
         follower.pause()
-        answer = self.tool('--request-timeout', 1, 'member', 'can-stop', leader.number, code=7)
+
+        def ask():
+            answer = self.tool('--request-timeout', 1, 'member', 'can-stop', leader.number,
+                               code=None)
+            # On a busy machine, the other members can miss that short timeout too.
+            return answer.code != 3 and answer
+        answer = await_that(ask, 'a member answers')
+        self.assertEqual(answer.code, 7, answer.err)
         self.assertIn('must not be stopped', answer.out)
 
     def test_each_member_takes_over_in_one_election_and_no_client_notices(self):
