@@ -113,12 +113,18 @@ class Site(PageCase, ToolCase):
         await_that(lambda: not file.exists(), 'who has come in needs it no more')
         site.close()
 
+    def test_a_long_command_stays_on_one_line(self):
+        server = self.enterContext(Topod())
+        page = self.page(self.site('--servers', ','.join(12 * [server.address])))
+        page.await_text('standalone')
+        server.kill()
+        page.await_text('topoctl doctor --servers')
+        self.assertLess(page.ask('document.querySelector(".incident .command").offsetHeight'), 40)
+
     def test_servers_that_hold_several_topologies_are_shown_once(self):
         page = self.page(self.site('--servers', ','.join(12 * [self.server.address])))
         page.await_text('same servers as global')
-        page.await_text('topoctl doctor --servers')
         self.assertEqual(page.ask('document.querySelectorAll(".member").length'), 1)
-        self.assertLess(page.ask('document.querySelector(".incident .command").offsetHeight'), 40)
         self.go(page, 'servers/zone1')
         page.await_text('global, zone1')
         page.await_that('document.querySelector(".charts ~ .causes") !== null')
