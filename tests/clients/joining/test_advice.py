@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import pathlib
+import shlex
 import shutil
 import ssl
 import subprocess
@@ -33,6 +34,15 @@ class Advice(MachinesCase):
         for plugin in ('Vitess', 'zk2'):
             self.assertIn(' --topo-global-root=/vitess/global ', flags[plugin])
         self.assertIn(f'-server-address=cell.example:{machine.port} ', flags['zk2'])
+
+    def test_the_hint_of_client_leads_to_the_flags_of_each_program(self):
+        machine = self.machine()
+        machine.init()
+        lines = machine.tool('client', 'app', '--out', self.folder / 'my keys').out.splitlines()
+        _, _, programs, command = lines
+        for program in programs.removeprefix('For ').removesuffix(':').split(', '):
+            flags = run_tool(*shlex.split(command.replace('PROGRAM', program))[1:]).out
+            self.assertIn('my keys/app.pem', flags, program)
 
     def test_the_scrape_configuration_leads_to_the_metrics_of_every_member(self):
         first, second = self.machine(), self.machine()
