@@ -174,6 +174,10 @@ class Replacing(ProxiedCase):
 
         fourth.join(second.invite('--replace', 1))
         first.kill()
+        members = self.top.tool('--cell', 'zone1', 'status', '--wait', '-o', 'json').json
+        self.assertEqual([one['id'] for one in members], [2, 3, 4])
+        findings = self.top.tool('doctor', '--cells', '-q', code=None).out
+        self.assertNotIn(first.address, findings)
         self.assertEqual(self.top.tool('validate', '-o', 'json').json, [])
         self.assertEqual([self.refreshed(), self.refreshed()], [['zone1'], []])
         self.assertEqual(self.registered(), [planned[0], third.address, fourth.address])

@@ -229,6 +229,20 @@ void name_silent_members(std::vector<MemberReport>& reports, bool is_for_tls) {
   }
 }
 
+// The registry names a cell's replaced machine until the next `cells sync`.
+void drop_former_members(std::vector<MemberReport>& reports) {
+  const auto leader = std::ranges::find(reports, "leader", &MemberReport::mode);
+  if (leader == reports.end() || leader->configured.size() < kCompleteEnsemble) return;
+  std::set<uint32_t> current;
+  for (const auto* list : {&leader->configured, &leader->guests}) {
+    for (const ConfiguredMember& member : *list) current.insert(member.id);
+  }
+  std::erase_if(reports, [&](const MemberReport& one) {
+    if (one.answers() || one.is_foreign) return false;
+    return one.id ? !current.contains(*one.id) : !one.runs;
+  });
+}
+
 struct Named {
   ConfiguredMember member;
   MemberPlace place;
@@ -663,6 +677,7 @@ std::vector<MemberReport> ask_members(const std::vector<client::Address>& server
     mark_foreign_servers(reports, asking.expected, is_for_tls);
   }
   name_silent_members(reports, is_for_tls);
+  if (asking.expected.is_cell()) drop_former_members(reports);
   compare_links(reports);
   std::stable_sort(reports.begin(), reports.end(),
                    [](const auto& a, const auto& b) { return a.id && (!b.id || *a.id < *b.id); });

@@ -24,6 +24,8 @@ struct LocalServer;
 inline constexpr int64_t kFreeProblemBytes = int64_t{256} * 1024 * 1024;
 // An election is over by then, and clients were held meanwhile.
 inline constexpr int64_t kElectionMs = 3'000;
+// A cell with fewer members is still being set up, so its registry entry may name future members.
+inline constexpr size_t kCompleteEnsemble = 3;
 
 // A member as the configuration of another (or its own) has it.
 struct ConfiguredMember {

@@ -189,8 +189,6 @@ Result<int> run_adopt(Context& context, const AdoptOptions& options) {
 // The addresses that a registry entry should have, if its ensemble has other members by now.
 std::optional<std::string> current_servers(const RegisteredCell& entry,
                                            const state::Configuration& ensemble) {
-  // A cell that is still being set up has fewer members than addresses, and keeps them.
-  constexpr size_t kCompleteEnsemble = 3;
   const size_t listed = split<std::string>(entry.servers, ',').size();
   if (ensemble.members.size() < std::min(listed, kCompleteEnsemble)) return std::nullopt;
   const auto mismatch = compare_with_members(entry.servers, ensemble);
