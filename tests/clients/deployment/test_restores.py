@@ -43,7 +43,9 @@ class Restores(DeploymentCase):
                         '--authority', self.authority, env={'XDG_CACHE_HOME': '/dev/null'})
 
     def test_an_older_cell_gives_back_the_newer_ones(self):
-        self.assertIn('zone2 is newer than the backup', self.restore(self.top, self.backup).err)
+        notes = self.restore(self.top, self.backup).err
+        self.assertIn('also consulted 1 other ensemble.', notes)
+        self.assertIn('zone2 is newer than the backup', notes)
         self.assertEqual(self.cells(), self.before)
         self.top.tool('cells', 'delete', 'zone2')
         self.top.tool('cells', 'sync')
@@ -59,7 +61,8 @@ class Restores(DeploymentCase):
         files = self.files(self.top, 'billing')
         self.top.tool('client', 'billing', '--revoke')
         self.zone1.kill()
-        self.restore(self.top, self.backup, keeps_old_data=True)
+        self.assertIn(f'also consulted {self.top.folder}/data.old.',
+                      self.restore(self.top, self.backup, keeps_old_data=True).err)
         self.assertEqual(self.cells(), self.before)
         self.as_client(self.top, files, 'ls', '/', code=5)
 

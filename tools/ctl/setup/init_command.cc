@@ -159,7 +159,7 @@ Result<Restored> restore_first_tree(Context& context, const InitOptions& options
       fmt::format("Restored {} znodes{} as of {}; {} sessions and leases expired.",
                   report.manifest.znodes, cluster.empty() ? "" : " of " + cluster.full_name(),
                   report.manifest.time, report.manifest.sessions));
-  warn_of_revocations(context, report);
+  print_restore_notes(context, report);
   return report;
 }
 

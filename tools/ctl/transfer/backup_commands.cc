@@ -317,7 +317,7 @@ Result<int> run_restore(Context& context, const RestoreOptions& options) {
       fmt::format("{} restored: {}; {} sessions and leases expired", options.data_dir,
                   manifest_text(report.manifest), report.manifest.sessions),
       to_json(report));
-  warn_of_revocations(context, report);
+  print_restore_notes(context, report);
   return kDone;
 }
 

@@ -52,11 +52,13 @@ std::string lineage_of(const recovery::StoredTree& stored) {
   return fmt::format("{}@{}", tree.fields(witness).czxid.value(), tree.fields(witness).ctime_ms);
 }
 
-LaterData later_data_in(const recovery::StoredTree& stored, const std::string& root) {
+LaterData later_data_in(const recovery::StoredTree& stored, const std::string& path,
+                        const std::string& root) {
   const state::State& state = stored.state;
   LaterData later{join::ClientList::parse(data_at(state, join::kClientsPath)),
                   std::max(stored.meta.accepted_epoch, epoch_of(state.applied)),
-                  {}};
+                  {},
+                  path};
   const state::NodeSlot registry = state.tree.find(kRegistryPath);
   if (registry == state::kNoNode) return later;
   later.registry.zxid = state.tree.fields(registry).mzxid.value();
@@ -88,18 +90,19 @@ Result<LaterData> read_later_data(const std::string& path, const recovery::Store
                                path, hex_number(old.state.applied.value()),
                                hex_number(backup.state.applied.value())));
   }
-  return later_data_in(old, root);
+  return later_data_in(old, path, root);
 }
 
 LaterData find_later_data(const std::string& data_dir, const recovery::StoredTree& backup,
                           const std::string& root) {
   const std::string lineage = lineage_of(backup);
   for (const char* suffix : {"/old", ".old"}) {
-    const auto old = load_old_tree(without_slash(data_dir) + suffix);
+    const std::string path = without_slash(data_dir) + suffix;
+    const auto old = load_old_tree(path);
     if (!old) continue;
     const bool continues_backup = !lineage.empty() && lineage_of(*old) == lineage &&
                                   old->state.applied >= backup.state.applied;
-    LaterData later = later_data_in(*old, root);
+    LaterData later = later_data_in(*old, path, root);
     return continues_backup ? later : LaterData{{}, later.epoch, {}};
   }
   return {};

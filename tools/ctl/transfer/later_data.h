@@ -16,6 +16,7 @@ struct LaterData {
   std::optional<join::ClientList> clients;
   Epoch epoch;  // The highest epoch that the ensemble is known to have used.
   RegistryCopy registry;
+  std::string path = {};  // The data that continues the backup, if any.
 };
 
 // Reads the data directory or backup that the operator has named. `root` is that of the global

@@ -79,8 +79,12 @@ Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget 
   const std::string& id = report.manifest.cluster.id;
   report.registry = later.registry;
   report.registry.global_id = id;
+  if (!later.path.empty()) report.later_sources.push_back(later.path);
   if (source.ask_deployment && !id.empty()) {
-    for (const RegistryCopy& copy : source.ask_deployment(state)) report.registry.merge(copy);
+    const std::vector<RegistryCopy> copies = source.ask_deployment(state);
+    for (const RegistryCopy& copy : copies) report.registry.merge(copy);
+    if (!copies.empty())
+      report.later_sources.push_back(count_text(copies.size(), "other ensemble"));
   }
   auto clients = join::ClientList::parse(data_at(state, join::kClientsPath));
   if (later.clients) {
@@ -133,7 +137,12 @@ Result<void> must_be_same_cluster(const Context& context, const std::string& sou
   return {};
 }
 
-void warn_of_revocations(const Context& context, const RestoreReport& report) {
+void print_restore_notes(Context& context, const RestoreReport& report) {
+  if (!report.later_sources.empty()) {
+    context.out().note(
+        fmt::format("The restore also consulted {}. Later writes of clients were not restored.",
+                    fmt::join(report.later_sources, " and ")));
+  }
   if (!report.may_lack_revocations) return;
   if (!report.manifest.cluster.empty()) {
     return context.warn("clients that were revoked after " + report.manifest.time +

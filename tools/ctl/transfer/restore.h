@@ -37,6 +37,8 @@ struct RestoreReport {
   bool may_lack_revocations = false;
   // For a global ensemble, the newest cells that the old data or another ensemble knows.
   RegistryCopy registry;
+  // The old data and the other ensembles that showed what happened after the backup.
+  std::vector<std::string> later_sources = {};
 };
 
 // Makes the data directory of a single server, or of one voter of an ensemble. Znodes keep their
@@ -58,7 +60,8 @@ inline constexpr const char* kOtherEnsembleHelp =
                                                 bool is_allowed);
 
 [[nodiscard]] Json to_json(const RestoreReport& report);
-// Tells the operator which revoked clients the restore may have authorized again.
-void warn_of_revocations(const Context& context, const RestoreReport& report);
+// Tells the operator what the restore has consulted besides the backup, and which revoked clients
+// it may have authorized again.
+void print_restore_notes(Context& context, const RestoreReport& report);
 
 }  // namespace topod::ctl
