@@ -131,8 +131,9 @@ class Containerfile(unittest.TestCase):
                 for path in paths.split():
                     (source / path).parent.mkdir(parents=True, exist_ok=True)
                     subprocess.run(['cp', '-rT', REPOSITORY / path, source / path], check=True)
-            subprocess.run(['meson', 'setup', built, source], capture_output=True, check=True,
-                           timeout=300)
+            # The container has no GoogleTest. A unity build would hide the names of the sources.
+            subprocess.run(['meson', 'setup', '-Dauto_features=disabled', '-Dunity=off', built,
+                            source], capture_output=True, check=True, timeout=300)
             inputs = output_of('ninja', '-C', built, '-t', 'inputs', 'all').split()
             self.assertNotIn('-Werror', (built / 'compile_commands.json').read_text())
         used = {os.path.relpath(os.path.join(built, path), source) for path in inputs}

@@ -231,5 +231,5 @@ class Tour(unittest.TestCase):
         self.folder.mkdir()
         (self.folder / 'mine').write_text('precious')
         self.assertIn('in use', self.run_tool('up', '--binary', str(topod_binary())).stderr)
-        self.assertIn('no cell', self.run_tool('down').stderr)
+        self.assertIn('no ensemble', self.run_tool('down').stderr)
         self.assertTrue((self.folder / 'mine').exists())
