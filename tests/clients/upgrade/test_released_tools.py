@@ -7,7 +7,7 @@ from harness import earlier
 from harness.awaiting import await_log, await_that
 from harness.proxy import Proxy
 from harness.wire import WireClient
-from joining.machines import MachinesCase
+from joining.machines import Counter, MachinesCase
 
 CONFIG = '/zookeeper/config'
 
@@ -63,6 +63,15 @@ class ReleasedTools(MachinesCase):
             with self.released():
                 self.assertEqual(self.seen_by_topoctl(), before)
         self.assertEqual(self.seen_by_topoctl(), before)
+
+    def test_member_restart_upgrades_released_members_while_a_client_writes(self):
+        counter = Counter(self.kazoo(self.machines, self.app, 'app'))
+        for upgraded, machine in enumerate(self.machines, 1):
+            machine.tool('member', 'restart')
+            versions = [one['version'] for one in machine.tool('status', '-o', 'json').json]
+            self.assertEqual(sum(earlier.VERSION in one for one in versions), upgraded, versions)
+        count = counter.finish()
+        self.assertEqual(self.machines[0].tool('get', '/count').out.strip(), count)
 
     def test_an_older_member_joins_and_leaves_and_the_others_keep_their_lines(self):
         self.upgrade(*self.machines)
