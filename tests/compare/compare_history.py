@@ -128,7 +128,7 @@ def web_ui(setting: Any, server: Any) -> Iterator[Callable[[str], float]]:
 
         def is_connected() -> bool:
             try:
-                return bool(browser.open(f'{base}/api/history-progress?ensemble=global'))
+                return bool(browser.open(f'{base}/api/node?ensemble=global&path=/'))
             except OSError:
                 return False
 
