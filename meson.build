@@ -1,5 +1,5 @@
 project('topod', 'cpp', 'c',
-  version : '0.3.0',
+  version : '0.4.0',
   meson_version : '>=1.0.1',
   license : 'Apache-2.0',
   default_options : [

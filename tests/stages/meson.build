@@ -42,7 +42,7 @@ features = {
   'quick start, status and doctor' : ['deploy.test_quick_start', 'incidents.test_table'],
   'topoctl put and get' : ['topoctl.test_data.Data'],
   'Vitess records' : ['topoctl.test_topology.Topology.test_lists_what_there_is'],
-  'etcd API, and live migration from etcd' : ['etcd.test_etcdctl'],
+  'etcd API, and migration from etcd' : ['etcd.test_etcdctl'],
   'owners of locks and watches' : ['etcd.test_owners'],
   'killed leader' : ['ensemble.test_leader_kill'],
   'silent leader, and two failures of five' : ['ensemble.test_tolerance'],
@@ -67,7 +67,7 @@ features = {
   'mutual TLS and identities' : ['tls.test_clients.Kazoo', 'identity.test_certificates.Enforced'],
   'zoo.cfg' : [
     'deploy.test_configurations.Samples.test_every_ensemble_is_accepted_on_each_of_its_machines'],
-  'live migration from ZooKeeper' : ['topoctl.test_mirror.UnderLoad'],
+  'migration from ZooKeeper' : ['topoctl.test_mirror.UnderLoad'],
   'durable writes' : ['crashes.test_kill.KillTest'],
   'linearizable writes' : [
     'ensemble.test_registers.RegisterTest.test_registers_are_linearizable_over_kills_and_pauses'],

@@ -31,7 +31,7 @@ configMapGenerator:
 
 images:
   - name: topod
-    newTag: 0.3.0
+    newTag: 0.4.0
     # The registry that has the image of ../Containerfile.
     #newName: registry.example.com/topod
 

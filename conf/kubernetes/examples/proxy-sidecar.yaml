@@ -25,7 +25,7 @@ spec:
         - name: topo-proxy
           restartPolicy: Always
           # Use the image of your releases.
-          image: topod:0.3.0
+          image: topod:0.4.0
           command: [topoctl, proxy]
           args:
             # The proxy must know which member it has checked, so it gets pods, not the Service.

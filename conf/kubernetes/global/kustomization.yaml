@@ -21,6 +21,6 @@ configMapGenerator:
 
 images:
   - name: topod
-    newTag: 0.3.0
+    newTag: 0.4.0
     # The registry that has the image of ../Containerfile.
     #newName: registry.example.com/topod

@@ -16,7 +16,7 @@ from .server import REPOSITORY, topod_binary
 
 # What is released: its data, its programs' names and its members must get on with all that follow.
 RELEASES = {'0.1.1': 'e28a8b9', '0.1.2': '0ce911c', '0.1.3': '6e325094', '0.1.4': 'ad9cbd7a',
-            '0.2.0': 'b6df6b15'}
+            '0.2.0': 'b6df6b15', '0.3.0': 'be3bf127'}
 RELEASED = RELEASES['0.1.1']
 VERSION = re.search(r"\bversion : '(.*?)'", (REPOSITORY / 'meson.build').read_text()).group(1)
 TOPOD, TOPOCTL = 'server/topod', 'tools/ctl/topoctl'
