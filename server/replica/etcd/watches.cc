@@ -324,8 +324,9 @@ void EtcdWatches::tell_of_history(const WatchId& id, Watch& watch) {
 
 void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
   if (!watch.missed) {
-    watch.missed = std::make_unique<state::MissedChanges>(state_, watch.subject().range, watch.from,
-                                                          history_.after());
+    watch.missed = std::make_unique<state::MissedChanges>(
+        state_, watch.subject().range, watch.from,
+        [this, key = watch.subject().range.key()] { return last_guess_of(key); });
   }
   const state::MissedChanges& missed = *watch.missed;
   if (missed.is_searching()) {
@@ -355,6 +356,18 @@ void EtcdWatches::tell_of_state(const WatchId& id, Watch& watch) {
   watch.missed.reset();
   // The next entry may already evict the oldest events.
   if (watch.from > history_.after()) tell_of_history(id, watch);
+}
+
+// A key that is gone now may still have existed when the history began. The history then has its
+// real deletion, and an earlier one must not be invented.
+Zxid EtcdWatches::last_guess_of(const std::string& key) {
+  for (auto event = history_.first_after(history_.after()); event != history_.end(); ++event) {
+    answers_.count_work(kEventWorkBytes);
+    if (event->key != key) continue;
+    if (event->is_deletion) return event->zxid;
+    if (event->is_new) break;
+  }
+  return history_.after();
 }
 
 bool EtcdWatches::tell_latest_values(const WatchId& id, Watch& watch, Zxid last) {

@@ -177,6 +177,7 @@ class EtcdWatches {
   void tell_of_history(const WatchId& id, Watch& watch);
   // Searches the state for a turn, or sends at most one response from it.
   void tell_of_state(const WatchId& id, Watch& watch);
+  [[nodiscard]] Zxid last_guess_of(const std::string& key);
   // Sends one response with changes up to `last`, and returns false if more remain.
   [[nodiscard]] bool tell_latest_values(const WatchId& id, Watch& watch, Zxid last);
   // Sends all changes up to `last`, or sends nothing and returns false if some are incomplete.

@@ -37,7 +37,7 @@ size_t MissedChanges::add_deletions() {
     if (!walk_.range().is_single()) {
       compacted_ = Zxid(listed.known_after.value() + 1);
     } else if (listed.found.empty()) {
-      guess_deletion(std::min({last_loss, listed.known_after, last_guess_}));
+      guess_deletion(std::min(last_loss, listed.known_after));
     }
   }
   for (Deletion& one : listed.found) {
@@ -58,7 +58,7 @@ void MissedChanges::guess_deletion(Zxid latest) {
     latest = std::min(latest, Zxid(fields.czxid.value() - 1));
     acl = state_.checked_acl(fields.acl);
   }
-  changes_.push({latest, key, true, std::move(acl)});
+  changes_.push({std::min(latest, last_guess_()), key, true, std::move(acl)});
 }
 
 }  // namespace topod::state

@@ -5,10 +5,12 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <queue>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "proto/ids.h"
@@ -33,14 +35,17 @@ class MissedChanges {
     }
   };
 
-  // `state` must outlive the search. `from` is the first revision that is wanted. The caller knows
-  // all changes after `known_after` from elsewhere, so no deletion is guessed there.
-  MissedChanges(const State& state, const KeyRange& range, Zxid from, Zxid known_after)
+  // Returns the latest revision at which a deletion of the range's single key may be guessed. The
+  // caller knows the key's later changes, and the key must not have existed then.
+  using LastGuess = std::function<Zxid()>;
+
+  // `state` must outlive the search. `from` is the first revision that is wanted.
+  MissedChanges(const State& state, const KeyRange& range, Zxid from, LastGuess last_guess)
       : state_(state),
         walk_(state, range),
         from_(from),
         until_(state.changed),
-        last_guess_(known_after) {}
+        last_guess_(std::move(last_guess)) {}
 
   // Goes on for about as much work as it is to write so many bytes, and returns that work.
   [[nodiscard]] size_t search(size_t work_bytes);
@@ -67,7 +72,7 @@ class MissedChanges {
   KeyWalk walk_;
   Zxid from_;
   Zxid until_;
-  Zxid last_guess_;
+  LastGuess last_guess_;
   Zxid latest_;  // of the changes that were seen or are possible, including those after `until_`
   bool is_searching_ = true;
   bool has_all_deletions_ = true;

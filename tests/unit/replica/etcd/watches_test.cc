@@ -1,4 +1,5 @@
 // Watches of etcd's clients: what they are told, and from when on.
+#include "tests/unit/proto/encode.h"
 #include "tests/unit/replica/etcd/fixture.h"
 #include "tests/unit/state/state_driver.h"
 
@@ -266,6 +267,25 @@ TEST_F(EtcdWatching, ARangeThatMayHaveLostKeysBeforeTheListIsCompacted) {
   EXPECT_THAT(told(stream), IsEmpty());
   EXPECT_THAT(told(watch(client, "/", {.range_end = "0", .start = first})),
               ElementsAre("created", "PUT /after=1"));
+}
+
+TEST_F(EtcdWatching, NoDeletionIsGuessedWhileTheKeyStillExisted) {
+  ensemble_.write(leader_, "/key");
+  const int64_t seen = ensemble_.replica(leader_).state().changed.value();
+  ensemble_.write(leader_, "/other");
+  EnsembleDriver::Client& remover = ensemble_.connect(leader_);
+  ASSERT_TRUE(ensemble_.await_agreement());
+  ensemble_.run();
+  // The first etcd call starts the follower's history, and the list of deletions begins later.
+  ensemble_.set_filter([](int, int, peer::Message& message) { return !message.has_forward(); });
+  Client& client = ensemble_.open_etcd(follower_);
+  watch(client, "/other");
+  ensemble_.request(remover, 1, OpCode::kDelete, encode(PathVersionRequest{"/key"}));
+  ensemble_.run();
+  ensemble_.set_filter({});
+  ensemble_.advance(100);
+  EXPECT_THAT(told(watch(client, "/key", {.start = seen + 1})),
+              ElementsAre("created", "DELETE /key"));
 }
 
 TEST_F(EtcdWatching, WhatAClientMayNotReadIsLeftOutOfWhatItHasMissed) {

@@ -34,7 +34,7 @@ class EtcdMissed : public ::testing::Test {
   // "PUT key" and "DELETE key", or "compacted".
   std::vector<std::string> missed_since(Zxid from, const std::string& key) {
     MissedChanges missed(driver_.state, KeyRange(key, key.ends_with('/') ? end_of_prefix(key) : ""),
-                         from, driver_.state.changed);
+                         from, [this] { return driver_.state.changed; });
     static_cast<void>(missed.search(SIZE_MAX));
     if (missed.compacted()) return {"compacted"};
     std::vector<std::string> told;
@@ -161,7 +161,7 @@ TEST_F(EtcdMissed, AmongEscapedKeysWhatLiesBesideARangeIsNotLookedAt) {
   begin_list();
   const auto is_compacted = [&](const std::string& prefix) {
     MissedChanges missed(driver_.state, KeyRange(prefix, end_of_prefix(prefix)), from,
-                         driver_.state.changed);
+                         [this] { return driver_.state.changed; });
     static_cast<void>(missed.search(SIZE_MAX));
     return missed.compacted().has_value();
   };
@@ -224,7 +224,7 @@ TEST_F(EtcdMissed, WithAShortListWatchersAreToldTheTruthOrThatItIsCompacted) {
     bool is_compacted = false;
     for (bool pauses : {true, false}) {
       MissedChanges missed(driver_.state, KeyRange(watcher.key, watcher.end), watcher.from,
-                           driver_.state.changed);
+                           [this] { return driver_.state.changed; });
       while (static_cast<void>(missed.search(1)), missed.is_searching()) {
         if (pauses && !watcher.end.empty()) change();  // one key takes no more than a turn
       }

@@ -73,8 +73,9 @@ TEST_F(Etcd, WhateverIsAskedForIsAnswered) {
     const etcd::RangeRequest asked = range_of(key, end);
     if (!objection_to(asked, kEtcdLevel)) static_cast<void>(driver_.range(asked));
     const KeyRange range(key, end);
-    static_cast<void>(
-        MissedChanges(driver_.state, range, Zxid(2), driver_.state.changed).search(SIZE_MAX));
+    static_cast<void>(MissedChanges(driver_.state, range, Zxid(2), [this] {
+                        return driver_.state.changed;
+                      }).search(SIZE_MAX));
     etcd::DeleteRangeRequest deletion;
     deletion.set_key(key);
     deletion.set_range_end(end);
