@@ -31,11 +31,14 @@ FailureDetector::Elapsed FailureDetector::tick(int64_t now_ms) {
   return {awake_ms, gap_ms - awake_ms};
 }
 
+int64_t FailureDetector::base_timeout_ms(int64_t period_ms) const {
+  return period_ms == 0 ? config_.sync_limit_ms : std::max(kSilentPeriods * period_ms, kSilenceMs);
+}
+
 int64_t FailureDetector::timeout_ms(int64_t period_ms, int64_t now_ms) const {
-  if (period_ms == 0) return config_.sync_limit_ms;
-  const bool is_recent = now_ms - evicted_ms_ < kEvictionMemoryMs;
+  const bool is_recent = period_ms != 0 && now_ms - evicted_ms_ < kEvictionMemoryMs;
   const int doublings = is_recent ? std::clamp(evictions_ - 1, 0, kDoublingsMax) : 0;
-  return std::max(kSilentPeriods * period_ms, kSilenceMs) << doublings;
+  return base_timeout_ms(period_ms) << doublings;
 }
 
 void FailureDetector::note_eviction(int64_t now_ms) {

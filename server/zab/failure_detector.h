@@ -34,6 +34,8 @@ class FailureDetector {
   [[nodiscard]] Elapsed tick(int64_t now_ms);
   // How long a server with this heartbeat period may be silent. 0 stands for an earlier version,
   // which gets all of syncLimit.
+  [[nodiscard]] int64_t base_timeout_ms(int64_t period_ms) const;
+  // The same after recent evictions. It delays the next election, but not the report of an outage.
   [[nodiscard]] int64_t timeout_ms(int64_t period_ms, int64_t now_ms) const;
   // A leader was given up for its silence. From the second eviction in a minute on, each doubles
   // the timeout: every new leader restarts the session clocks, so dead locks would stay.

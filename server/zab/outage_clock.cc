@@ -22,6 +22,15 @@ void OutageClock::begin_outage(Moment now) {
   outage_since_ms_ = now_ms - contact_ms >= FailureDetector::kSilenceMs ? contact_ms : now_ms;
 }
 
+void OutageClock::set_silent(bool is_silent, bool is_ready, Moment now) {
+  if (std::exchange(is_silent_, is_silent) == is_silent) return;
+  if (is_silent) {
+    begin_outage(now);
+  } else if (is_ready) {
+    end_outage(now);
+  }
+}
+
 void OutageClock::end_outage(Moment now) {
   if (!outage_since_ms_) return;
   OutageStats& outages = stats_.outages;

@@ -28,6 +28,10 @@ class OutageClock {
   // An outage that follows a silence is dated from the last contact, not from its detection.
   void begin_outage(Moment now);
   void end_outage(Moment now);
+  // Reports whether this server is cut off while it keeps its role. The end of such a silence ends
+  // the outage only if the server `is_ready` to commit.
+  void set_silent(bool is_silent, bool is_ready, Moment now);
+  [[nodiscard]] bool is_silent() const { return is_silent_; }
   [[nodiscard]] std::optional<int64_t> outage_since_ms() const { return outage_since_ms_; }
 
  private:
@@ -35,6 +39,7 @@ class OutageClock {
   int64_t contact_us_ = 0;
   int64_t election_began_us_ = 0;
   std::optional<int64_t> outage_since_ms_;
+  bool is_silent_ = false;
 };
 
 }  // namespace topod::zab

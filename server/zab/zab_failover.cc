@@ -19,7 +19,7 @@ void Zab::peer_alive(ServerId server, Moment now) {
   if (!peers_.at(server).is_current() && !MUTANT(OldLeaderForgotten)) {
     old_leader_gone_ms_ = now.monotonic_ms() + config_.sync_limit_ms;
   }
-  if (suspects_since_ms()) update_suspicion();
+  if (outages_.is_silent()) update_suspicion();
 }
 
 void Zab::detect_failures(int64_t paused_ms) {
@@ -30,7 +30,13 @@ void Zab::detect_failures(int64_t paused_ms) {
   }
   if (leader_) {
     leader_->forgive(paused_ms, now_ms);
-    if (leader_->check_quorum(detector_.timeout_ms(config_.heartbeat_ms(), now_ms), now_ms)) {
+    const int64_t timeout_ms = detector_.timeout_ms(config_.heartbeat_ms(), now_ms);
+    const int64_t base_ms = detector_.base_timeout_ms(config_.heartbeat_ms());
+    // The outage begins when this leader would have stepped down without the doubling.
+    if (leader_->established() && (timeout_ms > base_ms || outages_.is_silent())) {
+      outages_.set_silent(!leader_->has_heard_quorum_since(now_ms - 2 * base_ms), true, now_);
+    }
+    if (leader_->check_quorum(timeout_ms, now_ms)) {
       detector_.note_eviction(now_ms);
       ++elections_.evictions;
       lacks_pre_votes_ = !MUTANT(CandidateWithoutQuorum);
@@ -45,16 +51,14 @@ void Zab::update_suspicion() {
   const auto leader = peers_.find(follower_->leader());
   if (leader == peers_.end()) return;
   const int64_t now_ms = now_.monotonic_ms();
-  const bool suspects = now_ms - follower_->last_contact_ms() >
-                        detector_.timeout_ms(leader->second.notification.heartbeat_ms(), now_ms);
+  const int64_t silent_ms = now_ms - follower_->last_contact_ms();
+  const int64_t period_ms = leader->second.notification.heartbeat_ms();
+  outages_.set_silent(silent_ms > detector_.base_timeout_ms(period_ms), follower_->up_to_date(),
+                      now_);
+  const bool suspects = silent_ms > detector_.timeout_ms(period_ms, now_ms);
   if (!detector_.set_suspects(suspects, now_ms)) return;
   status_changed_ = true;
-  if (suspects) {
-    ++elections_.suspicions;
-    outages_.begin_outage(now_);
-  } else if (follower_->up_to_date()) {
-    outages_.end_outage(now_);
-  }
+  if (suspects) ++elections_.suspicions;
 }
 
 // Why this follower must leave its leader now. Empty: it stays.

@@ -193,6 +193,7 @@ void Zab::limit_backlogs() {
 }
 
 void Zab::look(std::string why, std::optional<ServerId> successor) {
+  outages_.set_silent(false, /*is_ready=*/false, now_);
   if (leader()) outages_.begin_outage(now_);
   if (role_ != Role::kLooking) outages_.begin_election(now_);
   static_cast<void>(detector_.set_suspects(false, now_.monotonic_ms()));

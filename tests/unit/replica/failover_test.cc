@@ -95,6 +95,32 @@ TEST_F(Failover, TheSecondEvictionInAMinuteDoublesTheTimeout) {
   EXPECT_EQ(detector.timeout_ms(100, 110'000), 400);
 }
 
+TEST_F(Failover, RecentEvictionsDoNotDelayTheReportOfAnOutage) {
+  start();
+  for (int evictions = 0; evictions < 5; ++evictions) {
+    silence(leader_, first_);
+    silence(leader_, second_);
+    ASSERT_TRUE(ensemble_.await([&] { return epoch(first_) > epoch(leader_); }));
+    silent_.clear();
+    ensemble_.advance(1'000);
+    ASSERT_TRUE(ensemble_.await_agreement());
+    leader_ = ensemble_.leader();
+    first_ = leader_ % 3 + 1;
+    second_ = 6 - leader_ - first_;
+  }
+  silence(leader_, first_);
+  silence(leader_, second_);
+  ensemble_.advance(500);
+  EXPECT_TRUE(zab(first_).outage_since_ms());
+  EXPECT_FALSE(zab(first_).suspects_since_ms());
+  ensemble_.advance(400);
+  EXPECT_TRUE(zab(leader_).outage_since_ms());
+  silent_.clear();
+  ensemble_.advance(200);
+  EXPECT_EQ(ensemble_.leader(), leader_);
+  for (const int member : {leader_, first_, second_}) EXPECT_FALSE(zab(member).outage_since_ms());
+}
+
 TEST_F(Failover, AStoppingLeaderNamesTheNearestFollowerAndWaitsForItsQuorum) {
   start();
   const int near = std::min(first_, second_);  // which would lose an election by its id
