@@ -36,8 +36,8 @@ Readiness::Readiness(const config::Config& config, const replica::Replica& repli
 }
 
 void Readiness::tick(int64_t now_ms) {
-  if (is_ready_) return;
-  if (has_rejoined()) return report_ready();
+  if (is_reported_) return;
+  if (is_ready_ || has_rejoined()) return report_ready();
   // Synchronization may take any time, because a snapshot may have any size.
   if (replica_.zab().role() != zab::Role::kLooking) leaderless_since_ms_ = now_ms;
   if (now_ms - leaderless_since_ms_ >= leader_wait_ms_) {
@@ -61,7 +61,7 @@ bool Readiness::has_rejoined() const {
 
 void Readiness::report_ready() {
   is_ready_ = true;
-  service_manager_.tell("READY=1");
+  is_reported_ = service_manager_.tell("READY=1");
 }
 
 }  // namespace topod::server

@@ -32,6 +32,7 @@ class Readiness {
   int64_t leaderless_since_ms_;
   int64_t next_extension_ms_;
   bool is_ready_ = false;
+  bool is_reported_ = false;
 };
 
 }  // namespace topod::server

@@ -155,10 +155,15 @@ Expected peer_auth(std::string_view value, Config& config) {
 }
 
 Expected advertised_client(std::string_view value, Config& config) {
-  config.hides_client_addresses = value == "none";
+  const std::string word = lower_case(value);
+  config.hides_client_addresses = word == "none";
   config.advertised_client.reset();
   if (config.hides_client_addresses) return std::nullopt;
   const std::string expected = "host or host:port that clients can reach, or none";
+  // These words are valid host names, but are meant as a switch.
+  for (const char* other : {"true", "false", "on", "off", "yes", "no", "null", "disabled"}) {
+    if (word == other) return expected;
+  }
   const std::optional<std::string> host = take_host(value);
   if (!host || is_any_address(*host)) return expected;
   HostPort address{*host, 0};

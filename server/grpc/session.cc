@@ -1,5 +1,6 @@
 #include "server/grpc/session.h"
 
+#include <dlfcn.h>
 #include <nghttp2/nghttp2.h>
 
 #include <algorithm>
@@ -168,6 +169,12 @@ Session::Session(Service& service, const SessionLimits& limits)
   nghttp2_option_set_no_closed_streams(options, 1);
   nghttp2_option_set_user_recv_extension_type(options, kProxyFrameType);
   nghttp2_option_set_stream_reset_rate_limit(options, kResetBurstMax, kResetsPerSecondMax);
+  // The rest of an oversized request arrives on a closed stream, and each frame counts as a glitch.
+  // The function is looked up now, because the library may be newer than its headers were.
+  using SetRateLimit = void (*)(nghttp2_option*, uint64_t burst, uint64_t rate);
+  static const auto kSetGlitchLimit =
+      reinterpret_cast<SetRateLimit>(dlsym(RTLD_DEFAULT, "nghttp2_option_set_glitch_rate_limit"));
+  if (kSetGlitchLimit != nullptr) kSetGlitchLimit(options, kResetBurstMax, kResetsPerSecondMax);
   // What a request must have is looked at below. Older clients of etcd, and those whose endpoint is
   // http://host:port, name a host that HTTP/2 does not permit.
   nghttp2_option_set_no_http_messaging(options, 1);

@@ -15,8 +15,9 @@ class ServiceManager {
   static ServiceManager of_environment();
 
   [[nodiscard]] bool is_present() const { return !socket_.empty(); }
-  // Lines such as READY=1. Never waits; what cannot be delivered is lost.
-  void tell(std::string_view lines) const;
+  // Sends lines such as READY=1, and never waits. Returns false if they were lost, as when the
+  // manager's queue is full.
+  bool tell(std::string_view lines) const;
 
  private:
   std::string socket_;

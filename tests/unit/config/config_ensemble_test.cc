@@ -191,6 +191,9 @@ TEST(Config, TheEnsemblesOwnKeysAreRead) {
   EXPECT_TRUE(config.listen_for_peers_on_all);
   EXPECT_EQ(config.advertised_client, (HostPort{"zk1.example.com", 3181}));
   EXPECT_TRUE(config_of("advertisedClientAddress=none").hides_client_addresses);
+  EXPECT_TRUE(config_of("advertisedClientAddress=None").hides_client_addresses);
+  EXPECT_THAT(errors_of("advertisedClientAddress=false"), SizeIs(1));
+  EXPECT_THAT(errors_of("advertisedClientAddress=Off"), SizeIs(1));
   for (const char* wrong : {"0.0.0.0", "[::]:1", "a:", "a:0", "a:1:2", ":1", "a b"}) {
     EXPECT_THAT(errors_of("advertisedClientAddress=" + std::string(wrong)), SizeIs(1)) << wrong;
   }

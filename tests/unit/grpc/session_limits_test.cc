@@ -36,6 +36,23 @@ TEST_F(GrpcLimits, AMessageThatIsTooLongIsRefusedInEtcdsWords) {
   EXPECT_THAT(service_.messages, IsEmpty());
 }
 
+// A recent nghttp2 limits the frames that arrive for streams which it has reset.
+TEST_F(GrpcLimits, ManyOversizedRequestsKeepTheConnection) {
+  const std::string request = framed(std::string(2 * kMegabyte, 'x'));
+  talk();
+  for (int count = 0; count < 100; ++count) {
+    const int32_t stream = client_.call(kPut, request);
+    const std::string sent = client_.output();
+    server_.receive(sent.substr(0, kMessageBytesMax));
+    std::string refusal;
+    server_.write(refusal, SIZE_MAX);
+    server_.receive(sent.substr(kMessageBytesMax));
+    client_.receive(refusal);
+    talk();
+    ASSERT_EQ(client_.status(stream), "3") << count;
+  }
+}
+
 TEST_F(GrpcLimits, ACallOfOneMessageHasOne) {
   const int32_t none = client_.call(kPut, "");
   const int32_t two = client_.call(kPut, framed("one") + framed("two"));
