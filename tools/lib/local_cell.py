@@ -222,7 +222,7 @@ class Cell:
         members = [Member(folder, member, keys) for member in facts['members']]
         shared = [f'tickTime={tick_ms}', 'initLimit=10', 'syncLimit=5', '4lw.commands.whitelist=*',
                   f'maxSessionTimeout={max(40_000, 20 * tick_ms)}',  # Vitess asks for 30 s.
-                  'featureLevelMax=3', *settings, *(keys.settings() if keys else ()),
+                  *settings, *(keys.settings() if keys else ()),
                   *(line for each in members for line in each.lines_for_all)]
         for member in members:
             (member.folder / 'data').mkdir(parents=True)

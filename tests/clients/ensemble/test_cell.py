@@ -11,6 +11,7 @@ import unittest
 
 from kazoo.client import KazooClient
 
+from etcd.serving import etcdctl
 from harness import burden
 from harness.server import REPOSITORY, topod_binary
 
@@ -66,6 +67,11 @@ class CellTest(unittest.TestCase):
         directory, *config = shown.stdout.splitlines()
         self.assertEqual(directory, str(REPOSITORY / 'build/release/tools/ctl'))
         self.assertIn(f'servers = {up.stdout.strip()}', config)
+
+    def test_etcd_keys_need_not_be_paths(self):
+        hosts = self.cell('up', '--binary', str(topod_binary())).strip()
+        etcdctl(hosts, 'put', 'foo', 'bar', check=True)
+        self.assertEqual(etcdctl(hosts, 'lock', 'mylock', 'echo', 'held').stdout, 'held\n')
 
     def test_a_tour(self):
         hosts = self.cell('up', '3', '--observers', '1', '--binary', str(topod_binary())).strip()
