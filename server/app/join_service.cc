@@ -122,8 +122,8 @@ JoinResponse JoinService::use_invitation(const join::JoinRequest& request,
   LoopbackSession session(config_.data_dir + "/" + kOperatorSocketName);
   const auto use = [&]() -> LoopbackSession::Answer<JoinResponse> {
     // A new cell only connects to the members, but a new member copies their lines.
-    const auto listed =
-        TRY(session.get(request.creates_cell ? state::kClientAddressesPath : state::kConfigPath));
+    const auto listed = TRY(session.get(request.creates_cell ? state::kClientAddressesPath
+                                                             : state::kStoredMembersPath));
     const auto members = state::parse_configuration(listed.data).value_or(state::Configuration{});
     std::vector<uint32_t> numbers;
     for (const auto& member : members.members) numbers.push_back(member.id.value());

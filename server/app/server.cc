@@ -44,6 +44,8 @@ using std::chrono::milliseconds;
 // Some 30 bytes of a multi delete a znode, and its checkpoint may copy a page for that. So fewer
 // bytes may be outstanding while memory is short.
 constexpr size_t kCheckpointBytesPerRequestByte = 64;
+// A stop waits this long for proxies that are distant, busy, or older than 0.4.0.
+constexpr int64_t kProxyNoticeMs = 500;
 constexpr int64_t kTickMsMin = 10;
 constexpr int64_t kTickMsMax = 100;
 // A member of an ensemble must notice a silent leader soon.
@@ -380,7 +382,12 @@ void Server::look_at_memory(int64_t now_ms) {
 int Server::run() {
   const int64_t now_ms = clock_.now().monotonic_ms();
   if (!stopping_) readiness_.emplace(config_, *replica_, service_manager_, now_ms);
-  while (!stopped()) turn();
+  while (!stopping_) turn();
+  dismiss_proxies();
+  stop_serving();
+  do {
+    turn();
+  } while (!stopped());
   finish();
   record_.flush(kRecordMax);
   // All is on disk. Taking the parts down would wait for a name server that may never answer.
@@ -545,11 +552,23 @@ void Server::begin_stop(int signal) {
   stopping_ = true;
   administration_->set_stopping();
   service_manager_.tell("STOPPING=1");
+}
+
+// A proxy cannot know the outcome of a write that this server leaves unread.
+void Server::dismiss_proxies() {
+  const int64_t deadline_ms = clock_.now().monotonic_ms() + kProxyNoticeMs;
+  replica_->etcd(clock_.now()).announce_stop();
+  more_to_do_ = true;
+  while (replica_->etcd().has_proxies() && clock_.now().monotonic_ms() < deadline_ms) turn();
+}
+
+void Server::stop_serving() {
   replica_->etcd(clock_.now()).prepare_stop();
   loop_->end_turn();  // what is unsent when a stream ends is dropped
   listener_->stop_reading();
   // Hands leadership over first, and follows until its clients are answered.
   if (!is_alone()) replica_->hand_over(clock_.now());
+  more_to_do_ = true;
   stop_timer_.expires_after(kStopMax);
   stop_timer_.async_wait([this](const asio::error_code& error) {
     if (!error) stop_overdue_ = true;
@@ -557,7 +576,6 @@ void Server::begin_stop(int signal) {
 }
 
 bool Server::stopped() const {
-  if (!stopping_) return false;
   const bool idle = is_alone()
                         ? loop_->idle()
                         : replica_->clients().outstanding_total() == 0 &&

@@ -80,6 +80,8 @@ class Server {
   void apply_limits();
   void set_restart_error(const std::string& error);
   void begin_stop(int signal);
+  void dismiss_proxies();
+  void stop_serving();
   [[nodiscard]] bool stopped() const;
   [[nodiscard]] bool is_alone() const { return replica_->zab().membership().is_alone(); }
   void note_listed();

@@ -40,11 +40,19 @@ struct MemoryAllowance {
 struct PublishedMembers {
   std::vector<state::ConfiguredMember> members;  // with their real client addresses
   std::string lines;                             // of `members`
-  std::string plain_text;                        // of /zookeeper/config, for clients without TLS
-  std::string secure_text;                       // the same for clients with TLS
+  std::string stored_text;                       // of state::kStoredMembersPath
 
-  [[nodiscard]] const std::string& text(bool is_secure) const {
-    return is_secure ? secure_text : plain_text;
+  // The texts of /zookeeper/config for clients without and with TLS.
+  struct Texts {
+    std::string plain;
+    std::string secure;
+  };
+  Texts ordinary;
+  Texts legacy;
+
+  [[nodiscard]] const std::string& text(bool is_secure, bool is_legacy) const {
+    const Texts& texts = is_legacy ? legacy : ordinary;
+    return is_secure ? texts.secure : texts.plain;
   }
 };
 

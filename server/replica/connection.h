@@ -110,6 +110,7 @@ struct Connection {
   std::vector<state::AuthId> ids;
   bool is_super = false;
   bool is_secure = false;  // the client itself speaks TLS
+  bool is_legacy = false;  // see state/published_members.h
   // The client's certificate forbids every write, whatever other identities it has.
   bool is_restricted = false;
   // The client's certificate confines it to a prefix, whatever other identities it has.

@@ -105,7 +105,8 @@ ConfiguredMember MemberAddresses::resolve(ConfiguredMember line) const {
 
 // Clients may reach the members through translated addresses. As in ZooKeeper, they therefore get
 // addresses only if the server lines have some.
-std::string MemberAddresses::text_for(const state::Configuration& stored, bool is_secure) const {
+std::string MemberAddresses::text_for(const state::Configuration& stored, bool is_secure,
+                                      bool is_legacy) const {
   if (stored.members.empty()) return {};
   const auto is_listed = [&](const ConfiguredMember& line) {
     return line.client || (line.secure_client && is_secure && config_.has_direct_tls_clients);
@@ -117,7 +118,7 @@ std::string MemberAddresses::text_for(const state::Configuration& stored, bool i
       if (address) clients.emplace(member.id, *address);
     }
   }
-  return state::published_text(stored, clients);
+  return state::published_text(stored, clients, is_legacy);
 }
 
 void MemberAddresses::publish() {
@@ -133,8 +134,13 @@ void MemberAddresses::publish() {
   PublishedMembers& published = config_.published;
   published.members = std::move(members);
   published.lines = state::lines_of(published.members);
-  published.plain_text = text_for(stored, false);
-  published.secure_text = text_for(stored, true);
+  published.stored_text = stored.members.empty() ? ""
+                                                 : state::lines_of(stored.members) +
+                                                       state::version_line(stored.version);
+  for (const bool is_legacy : {false, true}) {
+    (is_legacy ? published.legacy : published.ordinary) = {
+        .plain = text_for(stored, false, is_legacy), .secure = text_for(stored, true, is_legacy)};
+  }
 }
 
 }  // namespace topod::replica

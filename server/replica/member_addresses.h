@@ -41,7 +41,8 @@ class MemberAddresses {
   // Null: nothing is known beyond the line.
   [[nodiscard]] const peer::ClientAddresses* told_of(const state::ConfiguredMember& line) const;
   [[nodiscard]] std::string peer_host_of(const state::ConfiguredMember& line) const;
-  [[nodiscard]] std::string text_for(const state::Configuration& stored, bool is_secure) const;
+  [[nodiscard]] std::string text_for(const state::Configuration& stored, bool is_secure,
+                                     bool is_legacy) const;
 
   ReplicaConfig& config_;
   const state::State& state_;

@@ -209,11 +209,12 @@ tl::expected<Configuration, std::string> changed(const Configuration& present,
   auto expected =
       request.members ? take_lines(listed, lines) : change_lines(present, request, lines);
   if (expected) return tl::unexpected(std::move(*expected));
-  lines.erase(std::string(kVersionKey));
+  // The published text ends with its version. topoctl sends the stored lines, without a version.
+  const bool has_version = lines.erase(std::string(kVersionKey)) > 0;
   auto wanted = read_lines(lines);
   if (!wanted) return wanted;
   if (wanted->members.empty()) return tl::unexpected(std::string("at least one server"));
-  const bool is_from_published = request.members && listed != *request.members;
+  const bool is_from_published = request.members && (has_version || listed != *request.members);
   for (ConfiguredMember& member : wanted->members) {
     if (has_only_tls && !member.secure_client) member.secure_client.swap(member.client);
     if (is_from_published) keep_unpublished(present, member);

@@ -13,8 +13,13 @@ namespace {
 constexpr std::string_view kStoredLinesStart = "version=0,";
 }  // namespace
 
-std::string published_text(const Configuration& stored,
-                           const std::map<ServerId, HostPort>& clients) {
+bool is_legacy_client(const ConnectRequest& request) {
+  return request.has_read_only && request.password &&
+         (request.password->empty() || request.password->starts_with(kLegacyPasswordStart));
+}
+
+std::string published_text(const Configuration& stored, const std::map<ServerId, HostPort>& clients,
+                           bool is_for_legacy) {
   const bool has_all = std::ranges::all_of(
       stored.members, [&](const ConfiguredMember& member) { return clients.contains(member.id); });
   std::vector<ConfiguredMember> shown = stored.members;
@@ -26,7 +31,7 @@ std::string published_text(const Configuration& stored,
     if (!member.group) member.weight = 1;
   }
   std::string text = lines_of(shown);
-  if (shown != stored.members) {
+  if (is_for_legacy && shown != stored.members) {
     std::string lines = lines_of(stored.members);
     std::replace(lines.begin(), lines.end() - 1, '\n', ',');
     text.append(kStoredLinesStart).append(lines);

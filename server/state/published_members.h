@@ -1,8 +1,10 @@
 // The text that ZooKeeper clients read in /zookeeper/config, and get from `reconfig`. Pure.
 //
 // ZooKeeper's parser accepts one peer and one client address in a line, no `cell.N`, and no weight
-// without groups. Released versions of topoctl need all of these, because they write back what they
-// have read. The stored lines therefore follow in one more line, if they differ:
+// without groups. The text therefore omits these, and topoctl reads `kStoredMembersPath`.
+//
+// Before 0.4.0, topoctl writes back what it has read in /zookeeper/config. Only such a *legacy*
+// client also gets the stored lines, in one more line, if they differ:
 //
 //   server.1=zk1:2888:3888:participant;zk1:2181
 //   version=0,server.1=zk1:2888:3888:participant;;zk1:2181,cell.1=east
@@ -18,6 +20,7 @@
 
 #include "proto/base/address.h"
 #include "proto/ids.h"
+#include "proto/records.h"
 #include "server/state/configuration.h"
 
 namespace topod::state {
@@ -26,10 +29,19 @@ namespace topod::state {
 // no znode: the serving member answers from what the others have told it.
 inline constexpr std::string_view kClientAddressesPath = "/zookeeper/config/addresses";
 
+// A getData of this path returns the stored lines and their version. It is no znode either.
+inline constexpr std::string_view kStoredMembersPath = "/zookeeper/config/stored";
+
+// A legacy client opens its session with an empty password, where other clients send 16 zeros. The
+// session's password then begins with these bytes, so that every member recognizes it later.
+inline constexpr std::string_view kLegacyPasswordStart = "\xc7\x1e\x9a\x03";
+[[nodiscard]] bool is_legacy_client(const ConnectRequest& request);
+
 // Curator replaces its connection string by the published addresses, so they are left out unless
 // `clients` has one for every member.
 [[nodiscard]] std::string published_text(const Configuration& stored,
-                                         const std::map<ServerId, HostPort>& clients);
+                                         const std::map<ServerId, HostPort>& clients,
+                                         bool is_for_legacy);
 
 // Replaces the data in the body of a reply to getData or reconfig. The body of an error stays.
 [[nodiscard]] std::string with_published_text(std::string_view body, std::string_view text);

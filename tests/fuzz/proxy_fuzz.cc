@@ -32,7 +32,9 @@ void test_input(const uint8_t* data, size_t size) {
         is_connected ? session.disconnected() : session.connected();
         is_connected = !is_connected;
         break;
-      default: CHECK(routes_text(parse_routes(bytes)).size() <= 16 * bytes.size());
+      default:
+        session.report_failures();
+        CHECK(routes_text(parse_routes(bytes)).size() <= 16 * bytes.size());
     }
     take_whole_frames(session.output().to_client);
     take_whole_frames(session.output().to_server);

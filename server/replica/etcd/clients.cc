@@ -188,7 +188,8 @@ void EtcdClients::dispatch(const EtcdStream& stream, EtcdMethod method, std::str
     case EtcdMethod::kLeaseLeases: reads_.wait(stream, method, bytes); break;
     case EtcdMethod::kHealth: {
       const bool is_full = bytes == kReadinessRequest && parts_.zab.is_fuller_than_others();
-      answers_.answer_as_is(stream, std::string(has_quorum() && !is_full ? kServing : kNotServing));
+      const bool serves = has_quorum() && !is_full && !heartbeats_.is_stopping();
+      answers_.answer_as_is(stream, std::string(serves ? kServing : kNotServing));
       calls_.answered(stream);
       break;
     }
@@ -217,6 +218,11 @@ void EtcdClients::dispatch(const EtcdStream& stream, EtcdMethod method, std::str
 // A follower that is cut off keeps its role for a while, but cannot confirm a read.
 bool EtcdClients::has_quorum() const {
   return parts_.forwarding.is_serving() && !parts_.zab.outage_since_ms();
+}
+
+void EtcdClients::announce_stop() {
+  heartbeats_.announce_stop();
+  heartbeats_.tick(has_quorum(), parts_.zab, now_.monotonic_ms());
 }
 
 void EtcdClients::sync_for_backup(const EtcdStream& stream) {

@@ -129,6 +129,10 @@ class EtcdClients {
   [[nodiscard]] HeaviestEntry take_heaviest_txn() { return reads_.take_heaviest_txn(); }
   [[nodiscard]] bool keeps_history() const { return keeps_history_; }
   [[nodiscard]] const ProxyProbes& proxies() const { return proxies_; }
+  // Tells the proxies to send no further requests, because this member is about to stop.
+  void announce_stop();
+  // Returns whether a proxy still follows this member's heartbeats.
+  [[nodiscard]] bool has_proxies() const { return heartbeats_.has_subscribers(); }
   [[nodiscard]] const EtcdWatches& watches() const { return watches_; }
   [[nodiscard]] const std::map<SessionId, LeaseRenewal>& renewals() const {
     return reads_.renewals();

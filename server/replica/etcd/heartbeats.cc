@@ -43,6 +43,11 @@ void ProxyHeartbeats::applied(const state::Effects& effects) {
   }
 }
 
+void ProxyHeartbeats::announce_stop() {
+  is_stopping_ = true;
+  for (auto& [connection, subscriber] : subscribers_) subscriber.sent_ms -= kProxyHeartbeatMs;
+}
+
 void ProxyHeartbeats::tick(bool has_quorum, const zab::Zab& zab, int64_t now_ms) {
   if (subscribers_.empty()) return;
   etcd::MemberListResponse deployment;
@@ -52,17 +57,17 @@ void ProxyHeartbeats::tick(bool has_quorum, const zab::Zab& zab, int64_t now_ms)
   heartbeat.set_status(has_quorum ? etcd::ProxyHeartbeat::SERVING
                                   : etcd::ProxyHeartbeat::NOT_SERVING);
   heartbeat.set_impairment(impairment_of(zab));
+  heartbeat.set_is_stopping(is_stopping_);
   if (!zab.membership().is_alone()) {
     heartbeat.set_contact_age_ms(
         static_cast<uint32_t>(std::clamp<int64_t>(now_ms - zab.contact_us() / 1000, 0, INT32_MAX)));
   }
   heartbeat.set_view(XXH3_64bits_withSeed(view.data(), view.size(), cell_changes_));
   const std::string message = heartbeat.SerializeAsString();
-  // A proxy that has heard of an outage hears of its end at once.
-  const int64_t outage_pause_ms = has_quorum ? 0 : kProxyOutageHeartbeatMs;
+  const int64_t pause_ms = has_quorum ? kProxyHeartbeatMs : kProxyOutageHeartbeatMs;
   for (auto& [connection, subscriber] : subscribers_) {
-    const int64_t pause_ms = subscriber.had_quorum ? kProxyHeartbeatMs : outage_pause_ms;
-    if (now_ms - subscriber.sent_ms < pause_ms) continue;
+    // The start and the end of an outage are reported at once.
+    if (subscriber.had_quorum == has_quorum && now_ms - subscriber.sent_ms < pause_ms) continue;
     subscriber.sent_ms = now_ms;
     subscriber.had_quorum = has_quorum;
     answers_.tell_as_is({connection, subscriber.stream}, ClientBytes(message));

@@ -24,6 +24,10 @@ class ProxyHeartbeats {
   void state_replaced() { ++cell_changes_; }
   // Sends the heartbeats that are due.
   void tick(bool has_quorum, const zab::Zab& zab, int64_t now_ms);
+  // Makes a heartbeat due for every proxy, which says that this member is about to stop.
+  void announce_stop();
+  [[nodiscard]] bool is_stopping() const { return is_stopping_; }
+  [[nodiscard]] bool has_subscribers() const { return !subscribers_.empty(); }
 
  private:
   struct Subscriber {
@@ -37,6 +41,7 @@ class ProxyHeartbeats {
   EtcdAnswers& answers_;
   std::map<ConnectionId, Subscriber> subscribers_;
   uint64_t cell_changes_ = 0;
+  bool is_stopping_ = false;
 };
 
 }  // namespace topod::replica

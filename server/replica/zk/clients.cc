@@ -185,7 +185,8 @@ void Clients::answer_write(const entry::Entry& entry, const state::Effects& effe
   }
   if (entry.has_configuration() && entry.configuration().error() == 0 &&
       !MUTANT(AnswerBeforeConfirm) && !MUTANT(NothingConfirmed)) {
-    const std::string& published = config_.published.text(connection->is_secure);
+    const std::string& published =
+        config_.published.text(connection->is_secure, connection->is_legacy);
     unconfirmed_.push_back({state_.applied, connection->id, effects.error,
                             state::with_published_text(effects.body, published)});
     return;

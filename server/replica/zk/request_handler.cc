@@ -46,8 +46,9 @@ state::Reader RequestHandler::reader_of(const Connection& connection) const {
           .ids = connection.ids,
           .skip_acl = config_.skip_acl || connection.is_super,
           .watch_limit = watch_limit_of(connection),
-          .config_node_data = config_.published.text(connection.is_secure),
-          .client_addresses = config_.published.lines};
+          .config_node_data = config_.published.text(connection.is_secure, connection.is_legacy),
+          .client_addresses = config_.published.lines,
+          .stored_members = config_.published.stored_text};
 }
 
 void RequestHandler::execute(Connection& connection, const RequestHeader& header,

@@ -6,6 +6,7 @@
 #include "proto/jute.h"
 #include "proto/limits.h"
 #include "server/state/etcd/keys.h"
+#include "server/state/published_members.h"
 
 namespace topod::replica {
 
@@ -18,6 +19,10 @@ bool SessionRequests::connect(Connection& connection, std::string_view bytes) {
     return false;
   }
   connection.answers_with_read_only = request.has_read_only;
+  connection.is_legacy = state::is_legacy_client(request);
+  if (connection.is_legacy) {
+    std::ranges::copy(state::kLegacyPasswordStart, connection.fresh_secret.begin());
+  }
   if (!forwarding_.is_serving()) {
     return hold(connection, bytes, request);
   }

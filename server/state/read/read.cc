@@ -83,8 +83,7 @@ ErrorCode exists(const ReadContext& context, JuteReader& in, std::string& out) {
   return ErrorCode::kOk;
 }
 
-ErrorCode get_client_addresses(const ReadContext& context, std::string& out) {
-  const std::string_view lines = context.reader.client_addresses;
+ErrorCode get_member_lines(const ReadContext& context, std::string_view lines, std::string& out) {
   if (lines.empty()) return ErrorCode::kNoNode;
   const ErrorCode error = check_readable(context, context.state.tree.find(kConfigPath));
   if (error != ErrorCode::kOk) return error;
@@ -101,7 +100,10 @@ ErrorCode get_data(const ReadContext& context, JuteReader& in, std::string& out)
   if (const ErrorCode error = read_request(in, request); error != ErrorCode::kOk) return error;
   const NodeSlot slot = context.state.tree.find(*request.path);
   if (slot == kNoNode && *request.path == kClientAddressesPath) {
-    return get_client_addresses(context, out);
+    return get_member_lines(context, context.reader.client_addresses, out);
+  }
+  if (slot == kNoNode && *request.path == kStoredMembersPath) {
+    return get_member_lines(context, context.reader.stored_members, out);
   }
   if (const ErrorCode error = check_readable(context, slot); error != ErrorCode::kOk) return error;
   if (!leave_watch(context, request, Watches::kData)) return ErrorCode::kThrottledOp;

@@ -25,10 +25,11 @@ struct Reader {
   std::span<const AuthId> ids;
   bool skip_acl = false;     // skipACL=yes (a super identity is among the ids)
   uint32_t watch_limit = 0;  // 0: none
-  // What this connection reads in /zookeeper/config and in kClientAddressesPath; empty: the server
-  // is alone.
+  // What this connection reads in /zookeeper/config, kClientAddressesPath and kStoredMembersPath.
+  // All are empty on a standalone server.
   std::string_view config_node_data = {};
   std::string_view client_addresses = {};
+  std::string_view stored_members = {};
 };
 
 // Where a long body goes.

@@ -1,5 +1,6 @@
 """The systemd units: systemd accepts them, and topod says what they wait for."""
 
+import contextlib
 import pathlib
 import re
 import shutil
@@ -12,6 +13,7 @@ from deployment.machines import FILTERED
 from harness.ensemble import Ensemble
 from harness.proxy import Proxy
 from harness.server import REPOSITORY, Topod, topod_binary
+from harness.wire import WireClient
 from topoctl.tool import run_tool, topoctl_binary
 
 UNITS = REPOSITORY / 'conf' / 'systemd'
@@ -149,6 +151,18 @@ class Notifications(unittest.TestCase):
             self.assertEqual(self.told(), 'READY=1')
             server.stop()
             self.assertEqual(self.told(), 'STOPPING=1')
+
+    def test_ready_is_repeated_while_the_queue_is_full(self):
+        def start_with_full_queue(server):
+            with contextlib.suppress(BlockingIOError):
+                for _ in range(100_000):
+                    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as other:
+                        other.sendto(b'other', socket.MSG_DONTWAIT, self.path)
+            WireClient(self.enterContext(server)).close()
+            self.assertEqual(set(iter(self.told, 'READY=1')), {'other'})
+            return server
+        server = start_with_full_queue(Topod(environment={'NOTIFY_SOCKET': self.path}))
+        start_with_full_queue(Proxy(server.address, prefix=('env', f'NOTIFY_SOCKET={self.path}')))
 
     def test_a_member_is_ready_before_the_others_come_and_says_what_it_does(self):
         ensemble = Ensemble(3)

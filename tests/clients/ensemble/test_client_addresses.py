@@ -4,6 +4,7 @@ import unittest
 
 from etcd.serving import JsonCall
 from harness.ensemble import Ensemble, Member
+from harness.proxy import Proxy
 from harness.wire import WireClient
 from topoctl.tool import run_tool
 
@@ -56,3 +57,23 @@ class ClientAddresses(unittest.TestCase):
             text = client.get_data('/zookeeper/config')[0].decode()
         for member in self.ensemble.members:
             self.assertIn(f';localhost:{member.port}\n', text)
+
+
+class StoredLines(unittest.TestCase):
+    """Only a topoctl before 0.4.0 gets a second `version` line, which has the cells."""
+
+    def test_each_client_gets_its_form_at_every_member_and_behind_the_proxy(self):
+        ensemble = self.enterContext(Ensemble(3, config={f'cell.{n}': 'east' for n in (1, 2, 3)}))
+        proxy = self.enterContext(Proxy(ensemble.hosts))
+        ordinary = r'\A(server\.\d=[^,\n]*\n){3}version=[0-9a-f]+\n?\Z'
+        for server in (ensemble[1], proxy):
+            for password, form in ((bytes(16), ordinary), (b'', r'\nversion=0,.*cell.3=east\n')):
+                with WireClient(server, password=password) as client:
+                    self.assertRegex(client.get_data('/zookeeper/config')[0].decode(), form)
+                with WireClient(ensemble[2], **client.credentials) as resumed:
+                    data, stat = resumed.get_data('/zookeeper/config')
+                self.assertRegex(data.decode(), form)
+                self.assertEqual(stat.data_length, len(data))
+            target = ('--servers', server.address)
+            self.assertRegex(run_tool(*target, 'get', '/zookeeper/config').out, ordinary)
+            self.assertIn('cell.3=east', run_tool(*target, 'member', 'list', '--lines').out)

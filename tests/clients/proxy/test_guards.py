@@ -1,13 +1,14 @@
 """Who and what the proxy refuses."""
 
 import os
+import socket
 import subprocess
 import sys
 import unittest
 
 from harness.awaiting import await_log
 from harness.proxy import Proxy
-from harness.server import Topod
+from harness.server import LOOPBACK, Apache, Topod
 from harness.wire import RawConnection, WireClient
 from topoctl.tool import DEADLINE, run_tool
 
@@ -80,3 +81,21 @@ class Guards(unittest.TestCase):
                 self.assertIn('own', client.get_children('/'))
             self.assertNotIn('password', proxy.log_text())
             self.assertIn('name all members in --servers', proxy.log_text())
+
+    def test_a_port_alone_means_loopback_for_clients_and_all_addresses_for_metrics(self):
+        class ShortProxy(Proxy):
+            def _prepare(self):
+                command, environment = super()._prepare()
+                for option in ('--listen', '--metrics'):
+                    place = command.index(option) + 1
+                    command[place] = command[place].removeprefix(LOOPBACK)
+                return command, environment
+        with ShortProxy(self.server.address) as proxy, WireClient(proxy):
+            self.assertEqual(proxy.metric('connections'), 1)
+            socket.create_connection(('127.0.0.2', proxy.metrics_port)).close()
+            self.assertIn(f'address={LOOPBACK}:{proxy.port}', proxy.log_text())
+
+    def test_a_server_without_the_etcd_api_is_named_as_such(self):
+        for server in (Topod(config={'featureLevelMax': 2}), Apache()):
+            with server, Proxy(server.address) as proxy:
+                await_log(proxy, 'The proxy needs the etcd API')

@@ -8,6 +8,7 @@ from harness.awaiting import await_log, await_that
 from harness.proxy import Proxy
 from harness.wire import WireClient
 from joining.machines import Counter, MachinesCase
+from topoctl.tool import run_tool
 
 CONFIG = '/zookeeper/config'
 
@@ -17,10 +18,11 @@ def server_lines(data):
 
 
 class ReleasedTools(MachinesCase):
+    release = '0.3.0'
 
     def setUp(self):
         super().setUp()
-        _, self.programs = earlier.build_or_skip(earlier.RELEASES['0.2.0'])
+        _, self.programs = earlier.build_or_skip(earlier.RELEASES[self.release])
         self.machines = [self.machine() for _ in range(3)]
         with self.released():
             line = self.machines[0].init('--deployment', 'prod', '--in-cell', 'east')
@@ -103,6 +105,17 @@ class ReleasedTools(MachinesCase):
             self.machines[0].kill()
             await_that(lambda: proxy.member() != self.machines[0].address, 'another member')
             client.get_data('/before')
+
+    def test_today_s_topoctl_sees_the_cells_of_older_members_through_the_proxy(self):
+        proxy = self.proxy()
+        self.assertEqual(run_tool('--servers', proxy.address, 'member', 'list', '--lines').out,
+                         self.machines[0].tool('member', 'list', '--lines').out)
+        with WireClient(proxy) as client:
+            self.assertEqual(client.get_data(CONFIG)[0].count(b'server.'), 3)
+
+
+class ToolsBeforeClientAddresses(ReleasedTools):
+    release = '0.2.0'
 
     def test_today_s_proxy_repairs_the_lines_of_older_members_and_warns_of_the_etcd_list(self):
         proxy = self.proxy()

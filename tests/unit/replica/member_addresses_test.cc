@@ -58,7 +58,7 @@ TEST_F(MemberAddressesTest, EveryMemberListsTheRealAddressesOfAll) {
 
 TEST_F(MemberAddressesTest, ZooKeeperClientsGetNoAddressesUnlessTheLinesHaveSome) {
   start_all();
-  EXPECT_EQ(ensemble_.replica(1).published().plain_text.find(';'), std::string::npos);
+  EXPECT_EQ(ensemble_.replica(1).published().ordinary.plain.find(';'), std::string::npos);
 }
 
 TEST_F(MemberAddressesTest, ARestartedMemberLearnsOfOneThatIsDownAndOfOneThatHasMoved) {

@@ -22,7 +22,7 @@ class PublishedMembersTest : public ::testing::Test {
 };
 
 TEST_F(PublishedMembersTest, ZooKeepersParserGetsOneClientAddressAndNoOtherKeys) {
-  EXPECT_EQ(published_text(stored_, clients_),
+  EXPECT_EQ(published_text(stored_, clients_, true),
             "server.1=a:1:2:participant;a:3\n"
             "server.2=b:1:2:participant;b:3\n"
             "version=0,server.1=a:1:2:participant;;a:3,server.2=b:1:2:participant;;b:3,weight.2=5,"
@@ -30,8 +30,16 @@ TEST_F(PublishedMembersTest, ZooKeepersParserGetsOneClientAddressAndNoOtherKeys)
             "version=1f");
 }
 
+TEST_F(PublishedMembersTest, AnOrdinaryClientGetsZooKeepersFormAndCanSendItBack) {
+  const std::string text = published_text(stored_, clients_, false);
+  EXPECT_EQ(text, "server.1=a:1:2:participant;a:3\nserver.2=b:1:2:participant;b:3\nversion=1f");
+  EXPECT_EQ(after_reconfig(text), lines_);
+  EXPECT_EQ(after_reconfig(published_text(stored_, {}, false)), lines_);
+}
+
 TEST_F(PublishedMembersTest, TopodsParserGetsTheStoredMembers) {
-  for (const std::string& text : {published_text(stored_, clients_), published_text(stored_, {})}) {
+  for (const std::string& text :
+       {published_text(stored_, clients_, true), published_text(stored_, {}, true)}) {
     const Configuration read = parse_configuration(text).value();
     EXPECT_EQ(read.members, stored_.members);
     EXPECT_EQ(read.version, stored_.version);
@@ -40,24 +48,25 @@ TEST_F(PublishedMembersTest, TopodsParserGetsTheStoredMembers) {
 
 TEST_F(PublishedMembersTest, OnlyTheFirstPeerAddressIsShownAndTheOthersSurviveAnEdit) {
   const Configuration stored = parse_configuration("server.1=a:1:2|aa:1:2").value();
-  const std::string text = published_text(stored, {});
+  const std::string text = published_text(stored, {}, true);
   EXPECT_TRUE(text.starts_with("server.1=a:1:2:participant\n")) << text;
   EXPECT_EQ(changed(stored, {.members = text}).value().members, stored.members);
 }
 
 TEST_F(PublishedMembersTest, OneUnknownAddressHidesAll) {
-  EXPECT_TRUE(published_text(stored_, {{ServerId(1), {"a", 3}}})
+  EXPECT_TRUE(published_text(stored_, {{ServerId(1), {"a", 3}}}, true)
                   .starts_with("server.1=a:1:2:participant\nserver.2=b:1:2:participant\n"));
 }
 
 TEST_F(PublishedMembersTest, LinesThatZooKeeperCouldHaveWrittenAreNotRepeated) {
   const std::string text =
       "server.1=a:1:2:participant;a:3\nserver.2=b:1:2:observer;b:3\nversion=1f";
-  EXPECT_EQ(published_text(parse_configuration(text).value(), clients_), text);
+  EXPECT_EQ(published_text(parse_configuration(text).value(), clients_, true), text);
 }
 
 TEST_F(PublishedMembersTest, AClientCanEditTheTextAndSendItBack) {
-  for (const std::string& text : {published_text(stored_, clients_), published_text(stored_, {})}) {
+  for (const std::string& text :
+       {published_text(stored_, clients_, true), published_text(stored_, {}, true)}) {
     EXPECT_EQ(after_reconfig(text), lines_);
     std::string edited = text;
     const size_t second = edited.find("server.2");

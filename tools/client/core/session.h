@@ -244,7 +244,7 @@ class Session {
 
   // ---- session -------------------------------------------------------------------------------
   SessionId id_;
-  std::string password_;
+  std::string password_ = std::string(kPasswordBytes, '\0');
   int32_t timeout_ms_;
   bool is_read_only_ = false;
   Zxid last_zxid_;

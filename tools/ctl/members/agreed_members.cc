@@ -1,6 +1,7 @@
 #include "tools/ctl/members/agreed_members.h"
 
 #include "server/state/path.h"
+#include "server/state/published_members.h"
 
 namespace topod::ctl {
 
@@ -8,8 +9,11 @@ Result<state::Configuration> read_members(Znodes& znodes) {
   // The server that answers may have been told of the last change later than others.
   TRY(znodes.sync());
   const std::string path(state::kConfigPath);
-  const auto node = TRY(znodes.get(path));
-  auto members = state::parse_configuration(node.bytes());
+  auto node = znodes.get(std::string(state::kStoredMembersPath));
+  // ZooKeeper and topod before 0.4.0 have the stored lines in the znode itself.
+  if (!node && node.error().code == ExitCode::kNotFound) node = znodes.get(path);
+  TRY(node);
+  auto members = state::parse_configuration(node->bytes());
   if (members) return std::move(*members);
   return failure(ExitCode::kFailed, path + " cannot be read: expected " + members.error());
 }

@@ -12,6 +12,15 @@ namespace {
 // The search begins when a health check has gone so long without a good answer, beyond its usual
 // round trip. A late answer ends the search.
 constexpr auto kSilence = 400ms;
+// A member that reports an outage gets this long, from its last contact with a leader, to find the
+// next one. A search during every election would burden all members with handshakes.
+constexpr auto kElection = 800ms;
+constexpr auto kElectionMin = 200ms;
+// Members that may be nearer are dialled at this interval.
+constexpr auto kSurveyInterval = 5s;
+// A nearer member must have been healthy for this long, or one that keeps failing would attract the
+// clients again and again.
+constexpr auto kSteady = 10s;
 // A member that still answers gets this much longer once a successor is ready. It may be about to
 // join the same leader, or be finishing its last requests before it stops.
 constexpr auto kGrace = 100ms;
@@ -82,6 +91,42 @@ void Cluster::search() {
   handlers_.changed();
 }
 
+void Cluster::search_after(Clock::duration silence) {
+  timer_.start(silence, [this] {
+    is_late_ = true;
+    metrics_.stalls.Increment();
+    if (stalls_.size() == kManyStalls) stalls_.erase(stalls_.begin());
+    stalls_.push_back(Clock::now());
+    search();
+  });
+}
+
+// An impaired member still keeps sessions and leases alive, so it serves until a better one
+// answers.
+bool Cluster::needs_replacement() const {
+  return !is_healthy_ || refuses(member_->target.endpoint) ||
+         known_impairment(*probes_.at(member_->target.endpoint)) != etcd::ProxyHeartbeat::NONE;
+}
+
+bool Cluster::may_be_nearer(const tcp::endpoint& endpoint) const {
+  return distances_.may_be_nearer(endpoint, probes_.at(member_->target.endpoint)->distance(),
+                                  Clock::now());
+}
+
+bool Cluster::needs_probe(const tcp::endpoint& endpoint) const {
+  return is_current(endpoint) || kept_.contains(endpoint) || needs_replacement() ||
+         may_be_nearer(endpoint);
+}
+
+void Cluster::update_probes() {
+  if (needs_replacement()) return probe_all();
+  std::erase_if(probes_, [this](const auto& probe) { return !needs_probe(probe.first); });
+  if (Clock::now() < next_survey_) return;
+  next_survey_ = Clock::now() + kSurveyInterval;
+  // A proxy beside its member does not even resolve the other names.
+  if (may_be_nearer(tcp::endpoint())) probe_all();
+}
+
 void Cluster::try_all() {
   if (Clock::now() - search_began_ > kBriefSearch) report_lateness();
   probe_all();
@@ -120,7 +165,7 @@ void Cluster::resolve(const client::Address& address) {
 void Cluster::try_endpoints(const client::Address& address) {
   const bool is_seed = std::ranges::find(route_.seeds, address) != route_.seeds.end();
   for (const tcp::endpoint& endpoint : (*names_)[address.text()].endpoints) {
-    if (probes_.contains(endpoint)) continue;
+    if (probes_.contains(endpoint) || !needs_probe(endpoint)) continue;
     const auto answer = [this, endpoint, is_seed](bool has_quorum,
                                                   const std::optional<View>& view) {
       const std::string objection = view ? objection_to(*view, is_seed) : "";
@@ -155,7 +200,13 @@ void Cluster::answered(const tcp::endpoint& endpoint, bool has_quorum,
   const Probe& probe = *probes_.at(endpoint);
   // The next probe shows whether the members accept the new certificate.
   if (probe.certificate().number != certificate().number) return failed(endpoint, "");
-  if (is_current(endpoint)) heard_ = Clock::now();
+  distances_.note(endpoint, probe.distance(), Clock::now());
+  if (is_current(endpoint)) {
+    const bool had_quorum = std::exchange(heard_, Clock::now()) == healthy_;
+    if (is_healthy_ && had_quorum && !has_quorum) {
+      search_after(std::max<Clock::duration>(probe.contact() + kElection - heard_, kElectionMin));
+    }
+  }
   if (const auto kept = kept_.find(endpoint); kept != kept_.end() && has_quorum) {
     const bool is_used = kept->second.member.use_count() > 1;
     if (!is_used || known_impairment(probe) != etcd::ProxyHeartbeat::NONE) {
@@ -185,13 +236,22 @@ void Cluster::answered(const tcp::endpoint& endpoint, bool has_quorum,
 // Another member than the one in use has answered, and both have a quorum.
 void Cluster::compare(const tcp::endpoint& endpoint, const std::optional<View>& view) {
   const Probe& other = *probes_.at(endpoint);
-  const Impairment own = known_impairment(*probes_.at(member_->target.endpoint));
+  const Probe& used = *probes_.at(member_->target.endpoint);
+  const Impairment own = known_impairment(used);
   if (refuses(endpoint)) return;
   if (other.impairment().value_or(own) < own) {
     complain(member_->target.text(), own == etcd::ProxyHeartbeat::LAGS
                                          ? "the member is seconds behind its leader"
                                          : "the member refuses writes that other members accept");
   } else if (refuses(member_->target.endpoint) && known_impairment(other) <= own) {
+    keep(member_);
+  } else if (other.steady_for() >= kSteady && may_be_nearer(endpoint) &&
+             Distances<tcp::endpoint>::is_nearer(other.distance(), used.distance())) {
+    system::log_info("proxy", "moving to a nearer member",
+                     {{"cell", route_.cell},
+                      {"roundTripUs", other.distance().count()},
+                      {"beforeUs", used.distance().count()}});
+    member_->is_distant = true;
     keep(member_);
   } else {
     return;
@@ -211,32 +271,18 @@ void Cluster::choose(const tcp::endpoint& endpoint, const std::optional<View>& v
   const Probe& probe = *probes_.at(endpoint);
   if (!is_current(endpoint)) replace_member(probe.target(), view);
   // Members can swap their addresses, and the certificate must have the probe's name.
-  member_->target = probe.target();
-  member_->contact = probe.contact();
+  *member_ = {probe.target(), probe.contact()};
   const Certificate& shown = probe.certificate();
   const bool is_newly_accepted = !accepted_ || accepted_->number != shown.number;
   if (shown.tls && is_newly_accepted && shown.number == shown.tls->renewals()) {
     accepted_ = {shown.tls->frozen(), shown.number};
   }
-  // An impaired member still keeps sessions and leases alive, so it serves until a better one
-  // answers.
-  if (known_impairment(probe) != etcd::ProxyHeartbeat::NONE || refuses(endpoint)) {
-    probe_all();
-  } else {
-    std::erase_if(probes_, [&](const auto& other) {
-      return other.first != endpoint && !kept_.contains(other.first);
-    });
-  }
   healthy_ = heard_ = Clock::now();
-  timer_.start(patience_with(probe), [this] {
-    is_late_ = true;
-    metrics_.stalls.Increment();
-    if (stalls_.size() == kManyStalls) stalls_.erase(stalls_.begin());
-    stalls_.push_back(Clock::now());
-    search();
-  });
+  search_after(patience_with(probe));
   if (view && !view->cluster_id.empty()) follow(*view);
-  if (std::exchange(is_healthy_, true)) return;
+  const bool was_healthy = std::exchange(is_healthy_, true);
+  update_probes();
+  if (was_healthy) return;
   lacks_quorum_ = false;
   metrics_.searching.Set(0);
   handlers_.changed();
@@ -281,6 +327,11 @@ void Cluster::failed(const tcp::endpoint& endpoint, const std::string& why) {
     complain(probes_.at(endpoint)->target().text(), why);
   }
   if (probes_.at(endpoint)->is_refused()) fall_back(*probes_.at(endpoint), why);
+  const bool is_stopping = probes_.at(endpoint)->is_stopping();
+  if (is_stopping) {
+    if (is_current(endpoint)) member_->is_stopping = true;
+    if (kept_.contains(endpoint)) kept_.at(endpoint).member->is_stopping = true;
+  }
   probes_.erase(endpoint);
   if (successor_ == endpoint) {
     successor_.reset();
@@ -289,7 +340,8 @@ void Cluster::failed(const tcp::endpoint& endpoint, const std::string& why) {
   leave_kept(endpoint);
   if (!is_current(endpoint)) return;
   heard_ = Clock::now();
-  if (is_healthy_) search();
+  if (is_healthy_) return search();
+  if (is_stopping) handlers_.changed();
 }
 
 // If the earlier certificate is refused too, the search tries both in turn.
@@ -319,6 +371,7 @@ void Cluster::connection_refused(const Choice& member, const std::string& why) {
   }
   std::erase_if(refusals_, [this](const auto& refusal) { return !refuses(refusal.first); });
   refusals_[member.target.endpoint] = Clock::now();
+  distances_.avoid(member.target.endpoint, Clock::now());
   probe_all();
 }
 

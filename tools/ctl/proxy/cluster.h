@@ -1,8 +1,9 @@
-// Chooses the member of one ensemble that the clients of the proxy use. A healthy member is never
-// left. When it fails, the first other one with a quorum takes its place. One thread.
+// Chooses the member of one ensemble that the clients of the proxy use. When that member fails, the
+// first other one with a quorum takes its place. One thread.
 //
-// A member that refuses new connections, as at its connection limit, is replaced too, but it is
-// *kept*: the connections that it has stay there for as long as it is healthy.
+// A healthy member is replaced if it refuses new connections, as at its connection limit, or if a
+// nearer one has been healthy for a while. It is then *kept*: its connections may stay there for as
+// long as it is healthy.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/proxy/core/distances.h"
 #include "tools/ctl/proxy/metrics.h"
 #include "tools/ctl/proxy/probe.h"
 #include "tools/ctl/proxy/route.h"
@@ -31,6 +33,10 @@ struct Choice {
   Clock::time_point contact = {};
   // The connections to this member must be closed.
   bool is_left = false;
+  // The member has announced its stop. It answers the requests that are on their way.
+  bool is_stopping = false;
+  // A nearer member is in use. The connections follow if that costs their clients nothing.
+  bool is_distant = false;
 };
 
 class Cluster {
@@ -107,6 +113,11 @@ class Cluster {
     return member_ && member_->target.endpoint == endpoint;
   }
   void search();
+  void search_after(Clock::duration silence);
+  [[nodiscard]] bool needs_replacement() const;
+  [[nodiscard]] bool may_be_nearer(const tcp::endpoint& endpoint) const;
+  [[nodiscard]] bool needs_probe(const tcp::endpoint& endpoint) const;
+  void update_probes();
   void try_all();
   void probe_all();
   void resolve(const client::Address& address);
@@ -146,13 +157,15 @@ class Cluster {
   std::optional<tcp::endpoint> successor_;
   std::map<tcp::endpoint, Kept> kept_;
   std::map<tcp::endpoint, Clock::time_point> refusals_;  // the last one of each member
+  Distances<tcp::endpoint> distances_;
+  Clock::time_point next_survey_;  // for a nearer member
 
   std::optional<Certificate> accepted_;  // the last one that a member has accepted
   std::optional<uint64_t> refused_;      // the number of a later one that a member has refused
   std::string why_refused_;
   Timer next_trial_;  // of the refused certificate
 
-  // The member in use and the kept ones have a probe. During a search, all others have one too.
+  // During a search, all members have a probe. Otherwise `needs_probe` decides.
   std::map<tcp::endpoint, std::unique_ptr<Probe>> probes_;
   Clock::time_point search_began_;
   // A search ends when the last client gives up. If a client soon returns, the outage continues.

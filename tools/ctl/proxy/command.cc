@@ -26,15 +26,18 @@ void declare_proxy(CLI::App& app, ProxyOptions& options) {
                  "also admit this local user, by name or number; may be repeated")
       ->type_name("USER")
       ->delimiter(',');
-  app.add_option("--metrics", options.metrics, "serve Prometheus metrics at this address")
+  app.add_option("--metrics", options.metrics,
+                 "serve Prometheus metrics here; :PORT means all addresses")
       ->type_name("IP:PORT");
 }
 
-Result<HostPort> listening_address(const std::string& option, std::string_view text) {
-  const std::optional<std::string> host = take_host(text);
+Result<HostPort> listening_address(const std::string& option, std::string_view text,
+                                   const std::string& default_host) {
+  const std::optional<std::string> host = text.starts_with(':') ? default_host : take_host(text);
   const auto port = text.starts_with(':') ? parse_port(text.substr(1)) : std::nullopt;
   if (!host || !port || *port == 0) {
-    return failure(ExitCode::kUsage, option + " needs an IP address and a port, as IP:PORT");
+    return failure(ExitCode::kUsage,
+                   option + " needs an IP address and a port, as IP:PORT, or :PORT");
   }
   return HostPort{*host == "localhost" ? "127.0.0.1" : *host, *port};
 }
@@ -65,13 +68,14 @@ Result<void> check_servers(const GlobalOptions& given) {
 Result<int> run_proxy(Context& context, const ProxyOptions& given) {
   TRY(check_servers(context.options()));
   proxy::Options options;
-  options.listen = TRY(listening_address("--listen", given.listen));
+  options.listen = TRY(listening_address("--listen", given.listen, "127.0.0.1"));
   if (!is_loopback(options.listen.host)) {
     return failure(ExitCode::kUsage,
                    "--listen must be a loopback address, because every client acts with the "
                    "proxy's certificate: run one proxy on each machine");
   }
-  if (!given.metrics.empty()) options.metrics = TRY(listening_address("--metrics", given.metrics));
+  if (!given.metrics.empty())
+    options.metrics = TRY(listening_address("--metrics", given.metrics, ""));
   options.users = {geteuid()};
   for (const std::string& user : given.users) {
     const uid_t number = TRY(user_number(user));

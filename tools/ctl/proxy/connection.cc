@@ -23,8 +23,10 @@ constexpr auto kMemberTimeout = 60s;
 constexpr auto kRefusedPause = 500ms;
 // A session that no healthy member serves is checked for its deadline at this interval.
 constexpr auto kGuardInterval = 50ms;
-// After a GOAWAY frame, the calls of a gRPC client get this long to finish. Watches never do.
-constexpr auto kGoawayGrace = 2s;
+// The requests on a connection that must end get this long to finish. Watches never do.
+constexpr auto kDrainGrace = 2s;
+// A client that has sent no write for this long is waiting for its replies.
+constexpr auto kClientQuiet = 100ms;
 constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr size_t kCommandBytes = 4;
 // The highest length of an HTTP/2 frame until the server has allowed more.
@@ -52,6 +54,7 @@ Connection::Connection(tcp::socket socket, const Parts& parts)
       retry_(parts.dialer.io),
       guard_(parts.dialer.io),
       renewal_(parts.dialer.io),
+      quiet_(parts.dialer.io),
       requests_(kRequestBytesMax),
       replies_(kReplyBytesMax) {
   deadline_.start(kFirstBytesTimeout, [this] { close("the client has sent no request"); });
@@ -67,7 +70,7 @@ void Connection::close(const std::string& reason) {
   client_.reset();
   member_.reset();
   choice_.reset();
-  for (Timer* timer : {&deadline_, &retry_, &guard_, &renewal_}) timer->cancel();
+  for (Timer* timer : {&deadline_, &retry_, &guard_, &renewal_, &quiet_}) timer->cancel();
   handlers.closed();
 }
 
@@ -144,7 +147,22 @@ void Connection::client_ended() {
   if (session_ && (!is_established_ || parts_.cluster.unserved_since())) {
     return close(session_id() == 0 ? "" : "the client gave up while it waited for a member");
   }
+  if (session_) session_->set_draining(false);
   flush();
+}
+
+// A write that is still on its way would be applied behind the failed ones.
+void Connection::await_quiet_client() {
+  held_failures_ = session_->held_failures();
+  quiet_.start(kClientQuiet, [this] {
+    if (!requests_.pending().empty() || session_->pending_bytes() > kBufferedBytesMax ||
+        client_->unsent_bytes() > 0) {
+      return close("a write was lost in a long pipeline");
+    }
+    held_failures_ = 0;
+    session_->report_failures();
+    flush();
+  });
 }
 
 // ---- the member's side -------------------------------------------------------------------------
@@ -174,25 +192,46 @@ void Connection::renew_after(Clock::duration delay) {
   renewal_.start(delay, [this] { renew(); });
 }
 
+bool Connection::has_old_certificate() const {
+  return certificate_ && *certificate_ != parts_.cluster.certificate().number;
+}
+
+bool Connection::needs_renewal() const {
+  if (!member_) return false;
+  return has_old_certificate() ||
+         (choice_->is_distant && !is_draining_ && (!session_ || session_->can_move()));
+}
+
 // A certificate that the members refuse must not cost the connections that still work.
 void Connection::renew() {
-  if (!has_old_certificate() || !parts_.cluster.accepts_certificate()) return;
-  certificate_.reset();
-  if (is_four_letter_command()) return;
+  if (!needs_renewal() || !parts_.cluster.accepts_certificate() || is_four_letter_command()) return;
+  // Watches and calls that wait for a lock may stay with a member that is merely distant.
+  if (has_old_certificate()) {
+    certificate_.reset();
+    if (!session_ && is_established_) deadline_.start(kDrainGrace, [this] { close(); });
+  }
+  drain();
+}
+
+// A session moves once its requests are answered. A gRPC client opens another connection.
+void Connection::drain() {
+  if (is_four_letter_command() || has_client_ended_ || std::exchange(is_draining_, true)) return;
   if (!is_established_) return drop_member("");
   if (session_) {
-    session_->drain();
+    session_->set_draining(true);
   } else {
     relay_.go_away();
     client_->send(relay_.pass({}));
-    deadline_.start(kGoawayGrace, [this] { close(); });
   }
   flush();
 }
 
 void Connection::cluster_changed() {
   refused_by_.reset();
-  if (member_ && choice_->is_left) {
+  if (member_ && choice_->is_stopping) {
+    if (is_established_) deadline_.start(kDrainGrace, [this] { drop_member(""); });
+    drain();
+  } else if (member_ && choice_->is_left) {
     drop_member("");
   } else if (!session_ && is_established_ && parts_.cluster.lacks_quorum()) {
     // Calls would fail at once. Without a connection, an etcd client waits for the quorum.
@@ -258,6 +297,7 @@ void Connection::drop_member(const std::string& why) {
   const std::shared_ptr<const Choice> choice = std::exchange(choice_, nullptr);
   member_.reset();
   certificate_.reset();
+  is_draining_ = false;
   last_error_ = why;
   if (is_refused) {
     refused_by_ = choice;
@@ -330,10 +370,11 @@ void Connection::flush() {
       if (event == Session::Event::kWriteUnknown) metrics.writes_unknown.Increment();
     }
     if (const auto& reason = session_->close_reason()) return close(*reason);
+    if (session_->held_failures() > held_failures_) await_quiet_client();
     upstream_bytes = session_->pending_bytes();
     if (upstream_bytes == 0) has_large_request_ = false;
     if (has_client_ended_ && upstream_bytes == 0) return close();
-    if (session_->is_drained() && !has_client_ended_) return drop_member("");
+    if (session_->is_drained()) return drop_member("");
   } else if (member_) {
     upstream_bytes += member_->unsent_bytes();
   }

@@ -41,13 +41,11 @@ class Connection {
 
   // Follows the cluster's choice of a member, and its loss of one.
   void cluster_changed();
-  // Replaces the connection to the member after this delay, for the sake of a new certificate.
+  // Replaces the connection to the member after this delay, if `needs_renewal` still holds.
   // Requests that are in flight get their replies first.
   void renew_after(Clock::duration delay);
-  // Returns whether the connection to the member has another certificate than new ones get.
-  [[nodiscard]] bool has_old_certificate() const {
-    return member_ && certificate_ && *certificate_ != parts_.cluster.certificate().number;
-  }
+  // Returns whether a new connection would have a newer certificate or a nearer member.
+  [[nodiscard]] bool needs_renewal() const;
   // Returns whether any member has answered this client.
   [[nodiscard]] bool has_been_served() const { return has_been_served_; }
   // Whether the client has this ZooKeeper session.
@@ -74,7 +72,10 @@ class Connection {
   void reconnect(const std::string& why);
   void await_member();
   void guard_session();
+  [[nodiscard]] bool has_old_certificate() const;
   void renew();
+  void drain();
+  void await_quiet_client();
   void take_frames(FrameReader& reader, std::string_view bytes, bool is_client);
   void flush();
 
@@ -89,11 +90,14 @@ class Connection {
   Timer retry_;
   Timer guard_;
   Timer renewal_;
+  Timer quiet_;
+  int held_failures_ = 0;  // of the session, when `quiet_` was started
   Clock::time_point dialled_;
   Clock::time_point waiting_since_;
   std::string last_error_;
   bool may_dial_ = false;
   bool is_established_ = false;  // the member has answered on this connection
+  bool is_draining_ = false;     // this connection to the member gets no new requests
   bool has_been_served_ = false;
   bool has_client_ended_ = false;
   bool has_large_request_ = false;  // an unanswered one exceeds the default of jute.maxbuffer

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include <asio/ip/v6_only.hpp>
 #include <asio/post.hpp>
 
 #include "tools/client/connection.h"
@@ -13,16 +14,21 @@ namespace {
 
 // The limit for one port. Each connection may buffer one request and one reply of the largest size.
 constexpr size_t kConnectionsMax = 10'000;
-// After the certificate has changed, the connections to members are replaced this far apart.
+// For a new certificate or a nearer member, the connections are replaced this far apart.
 constexpr auto kRenewalSpacing = 20ms;
 
 }  // namespace
 
 Result<void> listen_at(tcp::acceptor& acceptor, const HostPort& address) {
+  if (address.host.empty()) {
+    if (listen_at(acceptor, {"::", address.port})) return {};
+    return listen_at(acceptor, {"0.0.0.0", address.port});
+  }
   asio::error_code error;
   const tcp::endpoint place(asio::ip::make_address(address.host, error), address.port);
   if (!error) acceptor.open(place.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
+  if (!error && address.host == "::") acceptor.set_option(asio::ip::v6_only(false), error);
   if (!error) acceptor.bind(place, error);
   if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
   if (!error) return {};
@@ -129,7 +135,7 @@ void Port::cluster_changed() {
   Clock::duration delay{};
   for (Connection& connection : connections_) {
     connection.cluster_changed();
-    if (!connection.has_old_certificate()) continue;
+    if (!connection.needs_renewal()) continue;
     connection.renew_after(delay);
     delay += kRenewalSpacing;
   }

@@ -26,7 +26,7 @@ struct Shared {
 // The pause after a failed accept, which usually means that the process is out of descriptors.
 inline constexpr auto kAcceptPause = 100ms;
 
-// The acceptor is closed again if this fails.
+// An empty host means all addresses. The acceptor is closed again if this fails.
 [[nodiscard]] Result<void> listen_at(tcp::acceptor& acceptor, const HostPort& address);
 
 // Its handlers only keep weak references, because a port is replaced when it is given to another

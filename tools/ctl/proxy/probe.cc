@@ -77,14 +77,19 @@ Probe::Probe(Dialer& dialer, Target target, Certificate certificate, Handlers ha
                      });
                    },
                .received = [this](std::string_view bytes) { received(bytes); },
-               .ended =
-                   [this](const std::string& why) {
-                     const bool may_need_tls =
-                         !dialer_.uses_tls() && !has_answered_ && next_ != nullptr;
-                     fail(may_need_tls ? client::why_unanswered("") : why);
-                   }}) {
+               .ended = [this](const std::string& why) { fail(why_ended(why)); }}) {
   // The kernel would repeat a lost SYN with ever longer pauses.
   deadline_.start(kProbeTimeout / 3, [this] { fail("connect: timed out"); });
+}
+
+// A server closes the connection without an answer if it does not understand the first bytes.
+std::string Probe::why_ended(const std::string& why) const {
+  if (has_answered_ || next_ == nullptr || is_refused()) return why;
+  return (dialer_.uses_tls() ? why : "the server closed the connection") +
+         ". The proxy needs the etcd API, which Apache ZooKeeper lacks, and which topod serves "
+         "from "
+         "feature level 3 on (featureLevelMax)" +
+         (dialer_.uses_tls() ? "" : ". A TLS port also needs --tls-ca");
 }
 
 void Probe::call(std::string_view path, const std::string& message, Step next) {
@@ -114,6 +119,7 @@ void Probe::received(std::string_view bytes) {
   if (has_heartbeat && !take_heartbeat(*update->message)) {
     return fail("the member's heartbeat cannot be decoded");
   }
+  if (is_stopping_) return fail("the member is stopping");
   // A heartbeat does not show that the member serves while it owes a response.
   if (next_ != nullptr) {
     if (response) (this->*std::exchange(next_, nullptr))(*response);
@@ -154,6 +160,7 @@ bool Probe::take_heartbeat(const std::string& message) {
   round_trip_ = {};
   has_quorum_ = heartbeat.status() == etcd::ProxyHeartbeat::SERVING;
   impairment_ = heartbeat.impairment();
+  is_stopping_ = heartbeat.is_stopping();
   contact_ = Clock::now() - std::chrono::milliseconds(heartbeat.contact_age_ms());
   const std::optional<uint64_t> last_hash = std::exchange(view_hash_, heartbeat.view());
   // The view may also have changed between its reading and the first heartbeat.
@@ -235,6 +242,9 @@ void Probe::report(bool is_served) {
   const bool has_quorum = is_served && has_quorum_;
   const std::optional<View> view = std::exchange(view_, {});
   if (view && !has_quorum) view_due_ = {};
+  const bool was_silent = Clock::now() - healthy_ > 2 * kProbeInterval;
+  if (!has_quorum || was_silent || impairment_ > etcd::ProxyHeartbeat::NONE)
+    steady_since_ = Clock::now();
   if (has_quorum) healthy_ = Clock::now();
   if (has_quorum && grpc_.is_subscribed() && Clock::now() >= view_due_) read_view();
   if (has_quorum && offers_heartbeats_ && !grpc_.is_subscribed()) {

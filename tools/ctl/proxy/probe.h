@@ -96,6 +96,11 @@ class Probe {
   [[nodiscard]] const Target& target() const { return target_; }
   // The duration of the last health check. It is zero after a heartbeat, which needs no request.
   [[nodiscard]] Clock::duration round_trip() const { return round_trip_; }
+  [[nodiscard]] std::chrono::microseconds distance() const { return stream_.distance(); }
+  // Returns for how long the member has had a quorum and no impairment, as far as this probe knows.
+  [[nodiscard]] Clock::duration steady_for() const { return Clock::now() - steady_since_; }
+  // Returns whether the probe has failed because the member has announced its stop.
+  [[nodiscard]] bool is_stopping() const { return is_stopping_; }
   // Returns why another member would serve better. Only a heartbeat tells that.
   [[nodiscard]] std::optional<Impairment> impairment() const { return impairment_; }
   // Returns the time up to which a leader knows of the session activity at this member.
@@ -109,6 +114,7 @@ class Probe {
  private:
   using Step = void (Probe::*)(const GrpcClient::Response&);
 
+  [[nodiscard]] std::string why_ended(const std::string& why) const;
   void call(std::string_view path, const std::string& message, Step next);
   void expect_answer();
   void received(std::string_view bytes);
@@ -144,7 +150,9 @@ class Probe {
   bool offers_heartbeats_ = true;
   Clock::time_point asked_;
   Clock::time_point healthy_ = Clock::now();  // when the member last had a quorum
+  Clock::time_point steady_since_ = Clock::now();
   Clock::duration round_trip_{};
+  bool is_stopping_ = false;
 };
 
 }  // namespace topod::ctl::proxy

@@ -53,6 +53,8 @@ class Proxy {
   std::string cached_;
   int64_t expiry_warning_due_s_ = 0;
   bool has_warned_of_root_ = false;
+  const system::ServiceManager service_manager_ = system::ServiceManager::of_environment();
+  bool is_ready_reported_ = false;
   Timer timer_{shared_.io};
   Worker cache_writer_{"cache-writer"};
 };
@@ -90,7 +92,6 @@ Result<void> Proxy::run() {
   }
   tick();
   system::log_info("proxy", "started");
-  system::ServiceManager::of_environment().tell("READY=1");
   shared_.io.run();
   cache_writer_.drain_and_stop();
   return {};
@@ -219,6 +220,7 @@ void Proxy::save_routes() {
 }
 
 void Proxy::tick() {
+  if (!is_ready_reported_) is_ready_reported_ = service_manager_.tell("READY=1");
   shared_.log.tick(client::monotonic_ms());
   shared_.dialer.reload();
   check_expiry();

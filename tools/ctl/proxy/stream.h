@@ -2,6 +2,7 @@
 // stream, and may call or destroy it.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -46,6 +47,9 @@ class Stream {
   void start_tls(const client::Tls& tls, const std::string& host);
   void send(std::string_view bytes);
   [[nodiscard]] size_t unsent_bytes() const;
+  // The shortest round trip that the kernel has measured, which no busy process can lengthen. It is
+  // zero if it is unknown.
+  [[nodiscard]] std::chrono::microseconds distance() const;
   // A write has failed, and further bytes are discarded.
   [[nodiscard]] bool is_broken() const;
   // The stream has ended because one side does not accept the other's certificate.

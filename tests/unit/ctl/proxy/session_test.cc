@@ -4,9 +4,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -90,6 +92,7 @@ class ProxyRig {
   void settle() {
     do {
       driver.flush();
+      session.report_failures();
     } while (!session.close_reason() && (deliver_request() || deliver_reply()));
   }
 
@@ -128,6 +131,7 @@ class ProxyHistory {
   int run(const std::set<int>& cuts);
   std::map<Session::Event, int> events;
   bool was_closed = false;
+  bool was_closed_for_order = false;  // a release was neither to be applied nor to be dropped
 
  private:
   struct Asked {
@@ -135,7 +139,8 @@ class ProxyHistory {
     std::string path = {};
     bool is_lock = false;  // creates an ephemeral znode
     bool watches = false;
-    int64_t zxid = 0;  // the server's, when the client asked
+    int64_t zxid = 0;     // the server's, when the client asked
+    size_t answered = 0;  // the number of replies that the client had then
     Reply reply = {};
   };
 
@@ -147,6 +152,7 @@ class ProxyHistory {
   void read_event(const Reply& event);
   void read_reply(const Reply& reply);
   void check_log();
+  void check_order(int32_t applied_xid);
   void check_locks();
   void check_watches();
   [[nodiscard]] std::string any_path() { return kPaths[random_.index(kPaths.size())]; }
@@ -158,6 +164,7 @@ class ProxyHistory {
   ProxyRig rig_;
   std::vector<Asked> asked_;  // the xid is the index plus 1
   size_t answered_ = 0;
+  std::set<int32_t> evaluated_;  // the xids of the writes in the log, including refused ones
   int pings_ = 0;
   int ping_replies_ = 0;
   std::set<std::string> held_;  // the locks that the client knows to be its own
@@ -188,7 +195,14 @@ int ProxyHistory::run(const std::set<int>& cuts) {
     const std::string reason = rig_.session.close_reason().value_or("");
     // A stray connect request cuts the connection once more.
     const bool is_exhausted = cuts.size() > 1 && reason.find("member") != std::string::npos;
-    EXPECT_TRUE(is_exhausted || reason.find("of a multi") != std::string::npos) << reason;
+    const auto unanswered = std::span(asked_).subspan(answered_);
+    was_closed_for_order = reason.ends_with("may release a lock") &&
+                           std::ranges::any_of(unanswered.subspan(1), [](const Asked& one) {
+                             return one.op == OpCode::kDelete || one.op == OpCode::kMulti;
+                           });
+    EXPECT_TRUE(is_exhausted || was_closed_for_order ||
+                reason.find("of a multi") != std::string::npos)
+        << reason;
     return steps;
   }
   EXPECT_EQ(ping_replies_, pings_);
@@ -206,6 +220,7 @@ void ProxyHistory::step() {
     disturb();
   } else if (choice < 5) {
     rig_.deliver_stray();
+    rig_.session.report_failures();
   } else if (choice < 8) {
     rig_.driver.flush_some(std::min<size_t>(rig_.driver.unflushed(), 2));
   } else if (choice < 14) {
@@ -253,6 +268,7 @@ void ProxyHistory::ask() {
 // The server ignores the xid at the end of the body, but logs it.
 void ProxyHistory::send(Asked asked, std::string body) {
   asked.zxid = state().applied.value();
+  asked.answered = answered_;
   const OpCode op = asked.op;
   asked_.push_back(std::move(asked));
   const auto xid = static_cast<int32_t>(asked_.size());
@@ -338,14 +354,18 @@ void ProxyHistory::check_log() {
     if (record.kind != LogRecordKind::kTransaction) continue;
     ASSERT_TRUE(entry.ParseFromString(record.payload));
     state::evaluate(replayed, record.zxid, entry, effects);
-    if (!entry.has_write() || effects.error != ErrorCode::kOk) continue;
+    if (!entry.has_write() || effects.error == ErrorCode::kSessionMoved) continue;
     const std::string_view body = entry.write().body();
     if (entry.write().session() == rig_.session.id()) {
       const int32_t xid = JuteReader(body.substr(body.size() - sizeof(int32_t))).read_int();
+      evaluated_.insert(xid);
+      if (effects.error != ErrorCode::kOk) continue;
       EXPECT_TRUE(results.empty() || results.rbegin()->first < xid)
           << "write " << xid << " is applied twice, or out of order";
       results[xid] = effects.body;
-    } else if (entry.write().op() == static_cast<int32_t>(OpCode::kDelete)) {
+      check_order(xid);
+    } else if (effects.error == ErrorCode::kOk &&
+               entry.write().op() == static_cast<int32_t>(OpCode::kDelete)) {
       broken_locks[std::string(JuteReader(body).read_string().value_or(""))] = record.zxid.value();
     }
   }
@@ -357,6 +377,24 @@ void ProxyHistory::check_log() {
     if (asked.op == OpCode::kDelete && broken_locks[asked.path] > asked.zxid) continue;
     ASSERT_EQ(results.contains(reply.xid), reply.error == ErrorCode::kOk) << "write " << reply.xid;
     EXPECT_EQ(results[reply.xid], reply.body) << "write " << reply.xid;
+  }
+}
+
+// The writes in the log are an unbroken prefix of those that the client sent. A new prefix begins
+// when the client gets ConnectionLoss, as it would on a new connection.
+void ProxyHistory::check_order(int32_t applied_xid) {
+  const Asked& applied = asked_[static_cast<size_t>(applied_xid - 1)];
+  const auto is_loss = [](const Asked& one) {
+    return one.reply.error == ErrorCode::kConnectionLoss;
+  };
+  for (size_t i = applied.answered; i + 1 < static_cast<size_t>(applied_xid); ++i) {
+    const Asked& earlier = asked_[i];
+    const auto between = std::span(asked_).first(applied.answered).subspan(earlier.answered);
+    if (!is_write(earlier.op) || std::ranges::any_of(between, is_loss)) continue;
+    // A release also succeeds if another client has broken the lock.
+    if (earlier.op == OpCode::kDelete && !is_loss(earlier)) continue;
+    EXPECT_TRUE(evaluated_.contains(static_cast<int32_t>(i + 1)))
+        << "write " << applied_xid << " is applied behind the lost write " << i + 1;
   }
 }
 
@@ -407,7 +445,7 @@ TEST(ProxySession, SurvivesACutAtEveryStep) {
         ASSERT_FALSE(HasFailure()) << "seed " << seed << ", cuts " << testing::PrintToString(cuts);
         for (const auto& [event, count] : history.events) events[event] += count;
         ++runs;
-        closed += history.was_closed ? 1 : 0;
+        closed += history.was_closed && !history.was_closed_for_order ? 1 : 0;
       }
     }
   }
@@ -458,7 +496,7 @@ TEST_F(ProxySessionCase, ADrainedConnectionIsReplacedWithoutALostWrite) {
   const std::string write = encode(SetDataRequest{"/a", "x"});
   rig.session.from_client(request_frame(1, OpCode::kSetData, write));
   while (rig.driver.unflushed() == 0) ASSERT_TRUE(rig.deliver_request() || rig.deliver_reply());
-  rig.session.drain();
+  rig.session.set_draining(true);
   rig.session.from_client(request_frame(2, OpCode::kSetData, write));
   EXPECT_FALSE(rig.session.is_drained());
   rig.settle();
@@ -469,6 +507,33 @@ TEST_F(ProxySessionCase, ADrainedConnectionIsReplacedWithoutALostWrite) {
   const std::vector<Reply> replies = rig.take_replies();
   ASSERT_EQ(replies.size(), 1);
   EXPECT_EQ(replies[0].error, ErrorCode::kOk);
+}
+
+TEST_F(ProxySessionCase, WritesFailWithALostOneUntilTheClientIsTold) {
+  lose_reply(OpCode::kSetData, encode(SetDataRequest{"/a", "x"}));
+  rig.session.from_client(request_frame(8, OpCode::kExists, encode(PathWatchRequest{"/a"})));
+  for (; rig.session.held_failures() == 0; rig.driver.flush()) {
+    ASSERT_TRUE(rig.deliver_request() || rig.deliver_reply());
+  }
+  const std::string ready = create_body("/a/ready", CreateMode::kEphemeral);
+  rig.session.from_client(request_frame(9, OpCode::kCreate, ready));
+  EXPECT_TRUE(rig.take_replies().empty());
+  rig.settle();
+  const std::vector<Reply> replies = rig.take_replies();
+  ASSERT_EQ(replies.size(), 3);
+  EXPECT_EQ(replies[0].error, ErrorCode::kConnectionLoss);
+  EXPECT_EQ(replies[1].error, ErrorCode::kOk);
+  EXPECT_EQ(replies[2].error, ErrorCode::kConnectionLoss);
+  EXPECT_EQ(rig.call(OpCode::kCreate, ready).error, ErrorCode::kOk);
+}
+
+TEST_F(ProxySessionCase, ALostWriteInALongPipelineCloses) {
+  const std::string write = encode(SetDataRequest{"/a", "x"});
+  lose_reply(OpCode::kSetData, write);
+  for (int i = 0; i < kFailedWritesMax; ++i)
+    rig.session.from_client(request_frame(8 + i, OpCode::kSetData, write));
+  rig.settle();
+  EXPECT_EQ(reason(), "a write was lost in a long pipeline");
 }
 
 TEST_F(ProxySessionCase, ALockThatWasBrokenDuringTheMoveIsNotCreatedAgain) {

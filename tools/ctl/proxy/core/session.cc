@@ -6,6 +6,7 @@
 
 #include "proto/frame.h"
 #include "proto/limits.h"
+#include "server/replica/zk/local_sessions.h"
 #include "server/replica/zk/local_writes.h"
 #include "server/state/path.h"
 #include "server/state/published_members.h"
@@ -47,16 +48,15 @@ bool is_last_reply(OpCode op, ErrorCode error) {
          error == ErrorCode::kAuthFailed || error == ErrorCode::kSessionClosedRequireAuth;
 }
 
-bool returns_members(OpCode op, std::string_view body) {
-  return op == OpCode::kReconfig ||
-         (op == OpCode::kGetData && decoded<PathWatchRequest>(body).path == state::kConfigPath);
+bool gets_data_of(std::string_view path, OpCode op, std::string_view body) {
+  return op == OpCode::kGetData && decoded<PathWatchRequest>(body).path == path;
 }
 
 // Curator would replace the proxy's address by those of the members.
-std::string without_client_addresses(std::string_view reply) {
+std::string without_client_addresses(std::string_view reply, bool keeps_stored_lines) {
   const auto stored = state::parse_configuration(JuteReader(reply).read_buffer().value_or(""));
   if (!stored || stored->members.empty()) return std::string(reply);
-  return state::with_published_text(reply, state::published_text(*stored, {}));
+  return state::with_published_text(reply, state::published_text(*stored, {}, keeps_stored_lines));
 }
 
 // The reply that this create got, given the znode's current Stat.
@@ -89,6 +89,7 @@ void Session::from_client(std::string_view frame) {
     id_ = request.session;
     password_ = request.password.value_or("");
     has_ephemerals_ = id_ != 0;
+    needs_stored_members_ = state::is_legacy_client(request);
     return;
   }
   Request request;
@@ -107,6 +108,7 @@ void Session::from_client(std::string_view frame) {
   request.number = ++last_number_;
   has_ephemerals_ = has_ephemerals_ || replica::makes_ephemeral(request.op(), request.body);
   request_bytes_ += request.body.size() + kBytesPerRequest;
+  if (held_failures_ > 0) fail_write(request);
   waiting_.push_back(std::move(request));
   advance();
 }
@@ -120,7 +122,8 @@ void Session::connected() {
   append_frame(output_.to_server, encoded(ConnectRequest{.last_zxid_seen = zxid_,
                                                          .timeout_ms = timeout_ms_,
                                                          .session = id_,
-                                                         .password = password_}));
+                                                         .password = password_,
+                                                         .has_read_only = true}));
 }
 
 void Session::from_server(std::string_view frame) {
@@ -163,6 +166,20 @@ void Session::disconnected() {
     waiting_.push_front(std::move(request));
   }
 }
+
+void Session::set_draining(bool is_draining) {
+  is_draining_ = is_draining;
+  advance();
+}
+
+void Session::report_failures() {
+  if (std::exchange(held_failures_, 0) == 0 || close_reason_) return;
+  // The next write may be applied, so this reply must not wait for a member.
+  reply_to_first(ErrorCode::kConnectionLoss);
+  advance();
+}
+
+bool Session::can_move() const { return !pin_reason_ && !replica::is_local_id(SessionId(id_)); }
 
 size_t Session::pending_bytes() const { return request_bytes_ + pings_.size() * kBytesPerRequest; }
 
@@ -212,8 +229,8 @@ void Session::restore() {
 void Session::serve() {
   phase_ = Phase::kServing;
   // Such writes precede all other requests, and their outcome is final now.
-  while (!waiting_.empty() && waiting_.front().is_in_doubt &&
-         waiting_.front().kind == RequestKind::kWrite) {
+  if (!waiting_.empty() && waiting_.front().is_in_doubt &&
+      waiting_.front().kind == RequestKind::kWrite) {
     settled(Event::kWriteUnknown);
   }
   const size_t pings = pings_.size();  // the client's; `advance` may add the proxy's own
@@ -245,8 +262,14 @@ void Session::answered(const ReplyHeader& header, std::string_view frame, JuteRe
     request.handler(header.error, in);
   } else {
     request_bytes_ -= request.body.size() + kBytesPerRequest;
-    if (header.error == ErrorCode::kOk && returns_members(request.op(), request.body)) {
-      append_frame(output_.to_client, encoded(header), without_client_addresses(in.rest()));
+    // A member before 0.4.0 lacks that path, so topoctl goes on to read /zookeeper/config.
+    needs_stored_members_ |= header.error == ErrorCode::kNoNode &&
+                             gets_data_of(state::kStoredMembersPath, request.op(), request.body);
+    if (header.error == ErrorCode::kOk &&
+        (request.op() == OpCode::kReconfig ||
+         gets_data_of(state::kConfigPath, request.op(), request.body))) {
+      append_frame(output_.to_client, encoded(header),
+                   without_client_addresses(in.rest(), needs_stored_members_));
     } else {
       append_frame(output_.to_client, frame);
     }
@@ -276,8 +299,12 @@ void Session::remember(const Request& request, ErrorCode error) {
 // ---- sending -----------------------------------------------------------------------------------
 
 void Session::advance() {
-  while (is_serving() && !is_draining_ && !close_reason_ && !waiting_.empty() &&
-         prepare(waiting_.front())) {
+  while (is_serving() && !is_draining_ && !close_reason_ && held_failures_ == 0 &&
+         !waiting_.empty() && prepare(waiting_.front())) {
+    if (waiting_.front().has_failed) {
+      reply_to_first(ErrorCode::kConnectionLoss);
+      continue;
+    }
     Request next = std::move(waiting_.front());
     waiting_.pop_front();
     if (next.kind == RequestKind::kCreateEphemeral) next.zxid = zxid_;
@@ -288,8 +315,9 @@ void Session::advance() {
   }
 }
 
-// Returns whether the request may be sent now. If not, a reply is on its way that calls `advance`.
+// Returns whether the request may proceed now. If not, a reply is on its way that calls `advance`.
 bool Session::prepare(Request& next) {
+  if (next.has_failed) return sent_.empty();
   if (next.kind == RequestKind::kRepeatable || next.kind == RequestKind::kPinning ||
       next.op() == OpCode::kSetWatches) {
     return true;
@@ -401,12 +429,32 @@ void Session::settle_create(Request& create) {
 }
 
 void Session::settled(Event outcome, std::string_view body) {
+  if (outcome == Event::kWriteUnknown) {
+    for (Request& request : waiting_) fail_write(request);
+    return;
+  }
   output_.events.push_back(outcome);
-  Request& write = waiting_.front();
-  write.is_in_doubt = false;
-  if (outcome == Event::kWriteResent) return;
-  const ErrorCode error =
-      outcome == Event::kWriteApplied ? ErrorCode::kOk : ErrorCode::kConnectionLoss;
+  waiting_.front().is_in_doubt = false;
+  if (outcome == Event::kWriteApplied) reply_to_first(ErrorCode::kOk, body);
+}
+
+// ---- failing and closing -----------------------------------------------------------------------
+
+// Leaves a request alone that is no write.
+void Session::fail_write(Request& request) {
+  if (request.kind == RequestKind::kRepeatable || !is_write(request.op())) return;
+  if (std::exchange(request.is_in_doubt, false)) output_.events.push_back(Event::kWriteUnknown);
+  // A client that stays connected does not repeat the release of a lock, which would stay held.
+  if (request.kind == RequestKind::kDelete || request.kind == RequestKind::kUnsettleable) {
+    close("a write was lost, and a request behind it may release a lock");
+  }
+  if (++held_failures_ > kFailedWritesMax) close("a write was lost in a long pipeline");
+  request.has_failed = true;
+  request_bytes_ -= std::exchange(request.body, {}).size();
+}
+
+void Session::reply_to_first(ErrorCode error, std::string_view body) {
+  const Request& write = waiting_.front();
   append_frame(output_.to_client, encoded(ReplyHeader{write.header.xid, zxid_, error}), body);
   request_bytes_ -= write.body.size() + kBytesPerRequest;
   waiting_.pop_front();

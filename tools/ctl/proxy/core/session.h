@@ -8,6 +8,9 @@
 // - A request that creates or deletes an ephemeral znode is the only write in flight.
 // - A write is only sent to a member that has answered since the write arrived. A ping provides
 //   that answer, so that few writes are lost in a member that has already gone silent.
+//
+// No write is applied behind a *lost* one, which is one whose outcome is unknown. The client hears
+// of the loss only when it has stopped sending writes, and all writes up to then fail with it.
 #pragma once
 
 #include <cstddef>
@@ -31,6 +34,9 @@ namespace topod::ctl::proxy {
 inline constexpr size_t kSessionStateBytesMax = size_t{15} * 1024 * 1024;
 // A request that breaks its connection, such as an oversized one, must not be sent for ever.
 inline constexpr int kSendsMax = 3;
+// The most writes that fail together while their client stays connected. Vitess's zk2 has at most
+// this many requests in flight. A longer pipeline may continue in the client's own queue.
+inline constexpr int kFailedWritesMax = 64;
 
 class Session {
  public:
@@ -51,8 +57,11 @@ class Session {
   void connected();
   void from_server(std::string_view frame);
   void disconnected();
-  // Sends no further requests on this connection, so that it can be closed without a loss.
-  void drain() { is_draining_ = true; }
+  // A draining session sends no further requests on its connection, which can then be closed
+  // without a loss.
+  void set_draining(bool is_draining);
+  // The client has stopped sending writes, so it gets the failures that were held back.
+  void report_failures();
 
   [[nodiscard]] Output& output() { return output_; }
   // Once this is set, the caller sends `to_client` and closes both connections. The text is empty
@@ -61,6 +70,10 @@ class Session {
   [[nodiscard]] bool has_connect_request() const { return !connect_request_.empty(); }
   [[nodiscard]] bool is_serving() const { return phase_ == Phase::kServing; }
   [[nodiscard]] bool is_drained() const { return is_draining_ && sent_.empty(); }
+  // Returns whether another member could take the session while its client stays connected.
+  [[nodiscard]] bool can_move() const;
+  // The number of failed writes that wait for `report_failures`.
+  [[nodiscard]] int held_failures() const { return held_failures_; }
   // 0 until the client has its connect response.
   [[nodiscard]] int32_t timeout_ms() const { return timeout_ms_; }
   // The memory of unanswered requests. The caller stops reading from the client when it is large.
@@ -81,6 +94,7 @@ class Session {
     uint64_t number = 0;       // counts the client's requests
     int sends = 0;             // how many connections it was sent on
     bool is_in_doubt = false;  // a write that was sent on a connection that broke
+    bool has_failed = false;   // a write that is lost, or has arrived behind a lost one
     // Of a create, the last zxid before it was sent. Of a delete, the czxid of its znode.
     int64_t zxid = 0;
     bool is_own = false;  // it deletes an ephemeral znode of this session
@@ -98,6 +112,8 @@ class Session {
   void settle_create(Request& create);
   void settle_delete(Request& removal);
   void settled(Event outcome, std::string_view body = {});
+  void fail_write(Request& request);
+  void reply_to_first(ErrorCode error, std::string_view body = {});
   void send(Request request);
   void send_ping();
   void ask(OpCode op, std::string body, Handler handler);
@@ -118,6 +134,7 @@ class Session {
   int32_t timeout_ms_ = 0;
   int64_t zxid_ = 0;  // the client has had all events up to this one
   bool has_ephemerals_ = false;
+  bool needs_stored_members_ = false;  // the client is topoctl, and may write the members back
   Watches watches_;
   std::vector<std::string> credentials_;  // bodies of the auth requests that succeeded
   size_t credential_bytes_ = 0;
@@ -129,6 +146,7 @@ class Session {
   std::deque<bool> pings_;       // unanswered, and true if the client's; they overtake requests
   bool has_own_ping_ = false;
   bool is_draining_ = false;
+  int held_failures_ = 0;
   size_t request_bytes_ = 0;
   uint64_t last_number_ = 0;
   uint64_t heard_number_ = 0;  // `last_number_` when the server last answered
