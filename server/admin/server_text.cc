@@ -236,6 +236,9 @@ std::string status_text(const Stats& stats) {
     if (const auto lost_ms = lost_for_ms(peer, stats.now)) {
       fmt::format_to(std::back_inserter(text), "Lost {}: {} ms ago\n", peer.server.value(),
                      *lost_ms);
+    } else if (peer.is_silent) {
+      fmt::format_to(std::back_inserter(text), "Silent {}: for {} ms\n", peer.server.value(),
+                     stats.now.monotonic_ms() - peer.heard_ms);
     }
   }
   if (stats.is_given_up) {

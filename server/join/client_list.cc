@@ -9,6 +9,8 @@ namespace topod::join {
 namespace {
 
 constexpr std::string_view kPrefixMark = "prefix=";
+constexpr size_t kLongListNames = 1'000;
+constexpr int64_t kExpiredKeptS = int64_t{30} * 86'400;
 
 // Returns nothing unless `suffix`, which follows the slash in a listed name, states a right.
 std::optional<tls::Rights> with_suffix(tls::Rights rights, const std::string& suffix) {
@@ -99,6 +101,16 @@ void ClientList::merge_restrictions(const ClientList& cell) {
     client.until_s = theirs.until_s;
     client.authority = theirs.authority;
   }
+}
+
+void ClientList::drop_expired(int64_t now_s) {
+  if (clients.size() <= kLongListNames) return;
+  std::erase_if(clients, [&](const auto& entry) {
+    const ListedClient& client = entry.second;
+    return client.until_s < now_s - kExpiredKeptS && client.digest.empty() &&
+           client.revoked_s == 0 && !tls::is_restricted(client.rights.access) &&
+           client.rights.prefix.empty();
+  });
 }
 
 int64_t ClientList::revocation_sum() const {

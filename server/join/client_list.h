@@ -69,6 +69,9 @@ struct ClientList {
   // Takes over the restricted and confined certificates that a cell has issued later, for the names
   // that have no credentials here.
   void merge_restrictions(const ClientList& cell);
+  // Shortens a long list by the names whose last certificate expired long ago. Revocations and
+  // restrictions stay, because forgetting either would give a client more rights.
+  void drop_expired(int64_t now_s);
   // The sum of all revocation times. It is lower in an ensemble that has missed a revocation.
   [[nodiscard]] int64_t revocation_sum() const;
 

@@ -40,6 +40,7 @@ struct PeerStats {
   uint64_t bytes_sent = 0;
   size_t queued_bytes = 0;
   int64_t round_trip_us = 0;  // 0: unknown
+  bool is_silent = false;     // the link is still open, but has missed several pings
 };
 
 // Refused connections since start, of members and strangers.

@@ -423,6 +423,7 @@ std::vector<loop::PeerStats> PeerMesh::peers() const {
       stats.state = loop::PeerState::kLinked;
       stats.address = link.address();
       stats.heard_ms = link.heard_ms();
+      stats.is_silent = link_clock_ms() - link.heard_ms() > kPeerAnswersMs;
       stats.bytes_received += link.bytes_received();
       stats.bytes_sent += link.bytes_sent();
       stats.queued_bytes = link.queued_bytes();

@@ -236,6 +236,15 @@ class OneMachine(MachinesCase):
         self.assertEqual(self.active_units('g1'), set())
         self.assertEqual(self.on('g1', 'find /etc/systemd -type l -name "topod*"').out, '')
 
+    def test_wait_limits_a_restart_that_systemd_does_not_finish(self):
+        self.on('g1', """topoctl init
+            mkdir /etc/systemd/system/topod.service.d
+            printf '[Service]\\nExecStartPre=tail -f /dev/null\\n' \\
+              > /etc/systemd/system/topod.service.d/slow.conf
+            systemctl daemon-reload""")
+        self.on('g1', 'topoctl member restart --force --wait 5s', code=7)
+        self.assertEqual(self.show('g1', 'topod', 'ActiveState'), 'activating')
+
     def await_doctor(self, pattern, is_wanted=True):
         def report():
             return self.on('g1', 'topoctl doctor', code=None).out

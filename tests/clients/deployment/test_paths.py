@@ -48,6 +48,23 @@ class Paths(WorkstationCase):
         self.ctl(*self.last_undo('/vitess/global/cells/zone2/CellInfo'), '-y')
         self.ctl('validate')
 
+    def test_a_printed_zxid_names_its_cell(self):
+        def last_zxid(*options):
+            return self.ctl('history', NOTE, '-o', 'text', *options).out.split('\n')[-2].split()[1]
+        self.ctl('put', NOTE, 'good')
+        good = last_zxid()
+        for options in ((), ('--cell', 'zone1')):
+            self.ctl('put', NOTE, 'bad')
+            bad = last_zxid(*options)
+            stat = self.ctl('stat', NOTE, '-o', 'json').json
+            self.assertEqual(bad, f'{stat["mzxid"]}@{stat["ensemble"]}')
+            self.assertEqual(self.ctl('get', NOTE, '--at', good).out, 'good\n')
+            self.assertIn(bad, self.ctl('history', NOTE, '--since', good, *options).out)
+            self.assertIn(bad, self.ctl('undo', good, '--yes', code=6).err)
+            self.ctl('--cell', 'zone2', 'undo', bad, '--yes', code=2)
+            self.ctl('undo', bad, '--yes', *options)
+            self.assertEqual(self.ctl('get', NOTE).out, 'good\n')
+
     def test_every_data_command_reaches_the_cell(self):
         self.ctl('put', NOTE, 'first')
         first = self.ctl('stat', NOTE, '-o', 'json').json['mzxid']

@@ -66,6 +66,14 @@ class Restores(DeploymentCase):
         self.assertEqual(self.cells(), self.before)
         self.as_client(self.top, files, 'ls', '/', code=5)
 
+    def test_corrupt_old_data_is_reported(self):
+        self.assertNotIn('cannot be read', self.restore(self.top, self.backup).err)
+        self.top.kill()
+        for database in self.top.data_dir.rglob('*.mdb'):
+            database.write_bytes(b'corrupt' * 4096)
+        self.assertRegex(self.restore(self.top, self.backup, keeps_old_data=True).err,
+                         'data.old cannot be read.*fencing tokens')
+
     def test_a_cell_that_was_down_gives_them_back_later(self):
         self.top.tool('cells', 'sync')
         files = self.files(self.top, 'billing')

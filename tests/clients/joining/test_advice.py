@@ -13,6 +13,7 @@ import yaml
 
 from harness.server import LOOPBACK
 from topoctl.text import pasted
+from topoctl.text import OnTerminal
 from topoctl.tool import DEADLINE, run_tool
 
 from .machines import MachinesCase
@@ -38,8 +39,12 @@ class Advice(MachinesCase):
     def test_the_hint_of_client_leads_to_the_flags_of_each_program(self):
         machine = self.machine()
         machine.init()
-        lines = machine.tool('client', 'app', '--out', self.folder / 'my keys').out.splitlines()
-        _, _, programs, command = lines
+        client = ('client', 'app', '--out', self.folder / 'my keys')
+        piped = machine.tool(*client).out
+        self.assertIn('scrape_configs', piped)
+        self.assertEqual(piped, machine.tool(*client, '-o', 'text').out)
+        with OnTerminal(None, '--topod-config', machine.config, *client) as terminal:
+            _, _, programs, command = terminal.read().splitlines()
         for program in programs.removeprefix('For ').removesuffix(':').split(', '):
             flags = run_tool(*shlex.split(command.replace('PROGRAM', program))[1:]).out
             self.assertIn('my keys/app.pem', flags, program)

@@ -1,8 +1,10 @@
 """topoctl: no option is without effect; one that would be is refused, with what to write."""
 
+import re
+
 from harness.awaiting import await_that
 
-from .tool import ToolCase, make_path
+from .tool import ToolCase, make_path, run_tool
 
 # Every command with what it needs beside options. A new one has to be added.
 COMMANDS = {
@@ -74,6 +76,39 @@ class Options(ToolCase):
             answer = self.tool(*arguments, code=2)
             self.assertEqual((answer.out, answer.err.count('\n')), ('', 1), arguments)
         self.tool('get', '/x', code=4)
+
+    def test_an_empty_value_selects_no_target(self):
+        self.tool('put', '/kept', 'x')
+        for option in ('--servers', '--context', '--cell', '--config', '--topod-config',
+                       '--endpoints', '--version'):
+            for empty in ([option, ''], [option, ' '], [f'{option}=', '--yes']):
+                self.assertIn('is empty', self.tool('rm', '/kept', *empty, code=2).err, empty)
+        for words in (['leave', '--dir'], ['leave', '--name'], ['init', '--instance'],
+                      ['leader', 'move'], ['member', 'can-stop'], ['invite', '--replace'],
+                      ['undo', '0x100000001', '--by'], ['locks', 'break', '/kept', '--token'],
+                      ['backup', '-', '--data-dir'], ['tablets', '--keyspace']):
+            self.assertIn('is empty', self.tool(*words, '', code=2).err, words)
+        config = self.server.data_dir.with_name('topoctl.conf')
+        config.write_text(f'default = a\n[a]\nservers = {self.server.address}\n')
+        for name in ('TOPOCTL_SERVERS', 'TOPOCTL_CONTEXT'):
+            environment = {'TOPOCTL_CONFIG': str(config), name: ''}
+            self.assertIn(name, run_tool('rm', '/kept', env=environment, code=2).err)
+            run_tool('--context', 'a', 'get', '/kept', env=environment)
+        self.tool('put', '/kept', '')
+
+    def test_every_duration_takes_units(self):
+        for command, arguments in COMMANDS.items():
+            text = self.tool(*command.split(), '--help').out
+            for option in re.findall(r'^  (--[a-z-]+) \[?M?S\b', text, re.MULTILINE):
+                refusal = self.tool(*command.split(), option, 'soon', *arguments, code=2).err
+                self.assertIn("'soon' is not a duration", refusal, (command, option))
+        self.tool('put', '/recent', 'x', '--ttl', '1h')
+        for duration in ('600', '6e2', '10m', '10 M', '0.5h', '1h30m', '600000ms'):
+            self.tool('status', '--wait', duration)
+            self.assertEqual(self.tool('find', '/recent', '--changed-within', duration).out,
+                             '/recent\n')
+        self.assertIn('at most 3600s', self.tool('--request-timeout', '2h', 'ls', '/', code=2).err)
+        self.assertIn('multiple of 1d', self.tool('client', 'a', '--days', '36h', code=2).err)
 
     def test_a_time_to_live_is_enough_to_make_a_znode_that_goes(self):
         self.tool('put', '/passing', 'x', '--ttl', '1')

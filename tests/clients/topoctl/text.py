@@ -46,8 +46,9 @@ class OnTerminal:
         self.terminal, other_end = pty.openpty()
         tty.setraw(other_end)  # so that the kernel adds no carriage returns
         self.shown = b''
+        servers = ['--servers', server.address] if server else []
         self.process = subprocess.Popen(
-            [topoctl_binary(), '--servers', server.address, *PATIENT, *arguments],
+            [topoctl_binary(), *servers, *PATIENT, *arguments],
             stdin=other_end, stdout=other_end, stderr=other_end, env={'HOME': '/nonexistent'})
         os.close(other_end)
 

@@ -280,7 +280,9 @@ Result<HistoryPoint> point_of_option(Context& context, const char* option,
   }
   if (const size_t at = text.find('@'); text.starts_with("0x") && at != std::string::npos) {
     const std::string& cell = context.options().cell;
-    if (text.substr(at + 1) == (cell.empty() ? "global" : cell))
+    const std::string named = text.substr(at + 1);
+    if (!named.empty() &&
+        (named == cell || zxid_suffix(named) == zxid_suffix(context.cell_ensemble())))
       return point_of_option(context, option, text.substr(0, at));
     return refuse(text + " is a zxid of another ensemble: select that with --cell, or give a time");
   }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <ctime>
 #include <utility>
 
@@ -171,21 +172,30 @@ std::optional<TimePoint> parse_time(std::string_view text) {
   return TimePoint{*typed->midnight_s + typed->clock_s - *typed->offset_s, typed->nanoseconds};
 }
 
-std::optional<int64_t> parse_age_ms(std::string_view text) {
-  static constexpr std::pair<std::string_view, int64_t> kUnits[] = {
-      {"s", 1'000}, {"min", kMinuteMs}, {"m", kMinuteMs}, {"h", 60 * kMinuteMs}, {"d", kDayMs}};
-  take_word(text, "-");
+std::optional<double> parse_duration_ms(std::string_view text) {
+  static constexpr std::pair<std::string_view, double> kUnits[] = {
+      {"ms", 1},        {"s", 1'000},          {"min", kMinuteMs},
+      {"m", kMinuteMs}, {"h", 60 * kMinuteMs}, {"d", kDayMs}};
   if (text.empty() || text.size() > kAgeLengthMax) return std::nullopt;
-  int64_t age_ms = 0;
+  double sum_ms = 0;
   while (!text.empty()) {
-    uint32_t count = 0;
-    if (!take_digits(text, 1, kAgeLengthMax, count)) return std::nullopt;
+    const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789."));
+    double count = 0;
+    const auto [end, error] = std::from_chars(digits.begin(), digits.end(), count);
+    if (error != std::errc() || end != digits.end() || count > UINT32_MAX) return std::nullopt;
+    text.remove_prefix(digits.size());
     const auto* unit =
         std::ranges::find_if(kUnits, [&](const auto& one) { return take_word(text, one.first); });
     if (unit == std::end(kUnits)) return std::nullopt;
-    age_ms += count * unit->second;
+    sum_ms += count * unit->second;
   }
-  return age_ms;
+  return sum_ms;
+}
+
+std::optional<int64_t> parse_age_ms(std::string_view text) {
+  take_word(text, "-");
+  const auto age_ms = parse_duration_ms(text);
+  return age_ms ? std::optional<int64_t>(std::llround(*age_ms)) : std::nullopt;
 }
 
 Result<int64_t> parse_moment(std::string_view text, int64_t now_ms) {

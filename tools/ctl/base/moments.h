@@ -30,7 +30,9 @@ struct TimePoint {
 // Parses a time in stored data, which needs its date and its zone, as in RFC 3339.
 [[nodiscard]] std::optional<TimePoint> parse_time(std::string_view text);
 
-// Parses "90s", "5min", "1h30m" or "2d". A minus sign in front changes nothing.
+// Parses "250ms", "1.5s", "5min", "1h30m" or "2d".
+[[nodiscard]] std::optional<double> parse_duration_ms(std::string_view text);
+// Parses a duration. A minus sign in front changes nothing.
 [[nodiscard]] std::optional<int64_t> parse_age_ms(std::string_view text);
 
 // Parses an age, "@1798160400", or "[2026-12-24{T| }]03:00[:15[.5]][Z|+05:30]". Without a date, the

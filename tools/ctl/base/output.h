@@ -65,6 +65,8 @@ class Output {
 
   [[nodiscard]] Format format() const { return format_; }
   [[nodiscard]] bool is_json() const { return format_ == Format::kJson; }
+  // Returns whether a person reads the output. Only then may it differ from that of a release.
+  [[nodiscard]] bool is_for_person() const { return format_ == Format::kTable && is_terminal_; }
 
   // A table, or the JSON that says the same.
   void print(const Table& table, const Json& json);

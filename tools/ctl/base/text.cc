@@ -87,6 +87,10 @@ std::string size_text(uint64_t bytes) {
   return unit == 0 ? fmt::format("{} B", bytes) : fmt::format("{:.1f} {}", amount, kUnits[unit]);
 }
 
+std::string zxid_suffix(const std::string& ensemble) {
+  return ensemble.empty() || ensemble == "global" ? "" : "@" + ensemble;
+}
+
 std::string hex_number(int64_t value) {
   return fmt::format("0x{:x}", static_cast<uint64_t>(value));
 }

@@ -117,6 +117,12 @@ template <class Options>
 // Of an option whose number cannot be less than nothing.
 [[nodiscard]] inline CLI::Validator not_negative() { return CLI::Range(0.0, 1e15).description(""); }
 
+// Transforms a duration, such as 90s or 1h30m, into a number of the option's unit, which a plain
+// number already has. The limits are in that unit too.
+[[nodiscard]] CLI::Validator duration_in_seconds(double least = 0, double most = 1e15);
+// The same for an option that holds a whole number. A fraction of the unit is refused.
+[[nodiscard]] CLI::Validator duration_in_units(int64_t unit_ms, int64_t least, int64_t most);
+
 // Completion of shells: an option whose type name is one of these is completed by what it means.
 inline constexpr const char* kPathType = "PATH";
 inline constexpr const char* kFileType = "FILE";

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <cstdlib>
 #include <iterator>
-#include <map>
 
 #include "server/config/decimal_options.h"
 #include "server/config/version.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/completion.h"
 #include "tools/ctl/cli/connect_string.h"
+#include "tools/ctl/cli/empty_targets.h"
 #include "tools/ctl/cli/habits.h"
 #include "tools/ctl/cli/help_format.h"
 
@@ -144,6 +144,7 @@ CommandLine::CommandLine() : app_(std::make_unique<CLI::App>(kIntroduction, "top
   // Options of the whole program may stand behind the command, as with kubectl.
   app_->fallthrough();
   add_global_options(*app_);
+  refuse_empty_targets(*app_);
   for (const Command& command : all_commands()) add(command);
 }
 
@@ -179,10 +180,7 @@ void CommandLine::add_global_options(CLI::App& app) {
   app.add_option("--request-timeout", options_.timeout_s,
                  "seconds to wait for each response (default: 10), and for a server to start")
       ->type_name("S")
-      ->transform(
-          CLI::AsNumberWithUnit(std::map<std::string, double>{{"ms", 0.001}, {"s", 1}, {"m", 60}})
-              .description(""))
-      ->check(CLI::Range(0.05, 3'600.0).description(""));
+      ->transform(duration_in_seconds(0.05, 3'600));
   app.add_option("-o,--output", options_.output,
                  "table for people, json or text for scripts (default: table)")
       ->type_name("FORMAT")
@@ -228,6 +226,7 @@ void CommandLine::add(const Command& command) {
               "For global options, such as -o json, see topoctl help options\n");
   bound_.push_back({app, command.name, command.configure(*app), command.traits});
   config::use_decimal_numbers(*app);
+  refuse_empty_targets(*app);
 }
 
 int CommandLine::complain(const CLI::ParseError& error, const std::string& unknown_word) const {

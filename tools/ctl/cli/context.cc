@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdlib>
 #include <filesystem>
 #include <utility>
 
@@ -14,6 +15,25 @@
 #include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
+
+namespace {
+
+// An empty variable usually has its value from another one that is not set.
+Result<void> refuse_empty_variables(const GlobalOptions& options) {
+  if (!options.topod_config.empty() || !options.config_file.empty()) return {};
+  for (const char* name :
+       {"TOPOCTL_SERVERS", "TOPOCTL_CONTEXT", "TOPOCTL_SPHERE", "TOPOCTL_CONFIG"}) {
+    const char* const value = std::getenv(name);
+    if (value == nullptr || *value != '\0') continue;
+    return failure(
+        ExitCode::kUsage,
+        fmt::format("{} is set but empty: give it a value, or unset it for the default servers",
+                    name));
+  }
+  return {};
+}
+
+}  // namespace
 
 std::string config_file_of(const GlobalOptions& options) {
   if (!options.config_file.empty()) return options.config_file;
@@ -50,7 +70,10 @@ Result<Sphere> Context::sphere() {
       options_.sphere.empty() ? environment_value("TOPOCTL_CONTEXT") : options_.sphere;
   if (name.empty()) name = environment_value("TOPOCTL_SPHERE");  // its name in release 0.1.0
   // Servers that are named outright belong to no toposphere of the file, unless one is named too.
-  if (name.empty() && servers.empty()) name = file->default_sphere;
+  if (name.empty() && servers.empty()) {
+    TRY(refuse_empty_variables(options_));
+    name = file->default_sphere;
+  }
   Sphere sphere;
   if (!name.empty()) {
     const auto found = file->spheres.find(name);
@@ -79,7 +102,7 @@ void Context::prefer_local_server(bool needs_superuser) {
       !(options_.servers + options_.sphere + environment_value("TOPOCTL_SERVERS") +
         environment_value("TOPOCTL_CONTEXT") + environment_value("TOPOCTL_SPHERE"))
            .empty();
-  if (names_servers || has_credentials()) return;
+  if (names_servers || has_credentials() || !refuse_empty_variables(options_)) return;
   const ConfigFile* file = config().value_or(nullptr);
   if (file == nullptr || file->default_sphere.empty()) return;
   const Sphere& usual = file->spheres.at(file->default_sphere);
@@ -302,6 +325,21 @@ Result<std::vector<CellRoot>> Context::cell_roots() {
   auto roots = TRY(read_cell_roots(znodes, global_root, known.cells));
   if (known.identity.is_global()) cache_cell_roots(servers, roots);
   return cell_roots_.emplace(std::move(roots));
+}
+
+std::string Context::cell_ensemble() {
+  const std::string& cell = options_.cell;
+  if (cell.empty()) return "";
+  const bool is_known = deployment().has_value() && deployment_;
+  if (is_known && deployment_->cells.contains(cell)) {
+    const std::string& name = deployment_->cells.at(cell).cluster;
+    return name == state::kGlobalName ? "" : name;
+  }
+  if (!is_cell_on_global_) {
+    is_cell_on_global_ = is_known && !past_ &&
+                         share_server(addresses().value_or(""), global_addresses().value_or(""));
+  }
+  return *is_cell_on_global_ ? "" : cell;
 }
 
 ClusterIdentity Context::expected_identity() const {

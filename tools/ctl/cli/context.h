@@ -120,6 +120,8 @@ class Context {
   [[nodiscard]] const std::optional<Failure>& global_failure() const { return global_failure_; }
   // The roots are read once, from the same place as the deployment.
   [[nodiscard]] Result<std::vector<CellRoot>> cell_roots();
+  // The name of the ensemble that serves the selected cell, or an empty text for the global one.
+  [[nodiscard]] std::string cell_ensemble();
   // The identity that the selected ensemble must have. It is empty unless --cell is registered.
   [[nodiscard]] ClusterIdentity expected_identity() const;
   // A context with the same options and connections of its own, as if --cell were given and named
@@ -193,7 +195,8 @@ class Context {
   std::optional<Failure> global_failure_;
   std::optional<std::vector<CellRoot>> cell_roots_;
   std::string routing_path_;
-  bool is_routed_ = false;  // the path has set `options_.cell`
+  bool is_routed_ = false;                 // the path has set `options_.cell`
+  std::optional<bool> is_cell_on_global_;  // of a selected cell that is not registered
   bool has_warned_of_root_ = false;
   std::optional<std::string> cell_servers_;  // of --cell, if `for_cell` has named them
 };

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "tools/ctl/base/text.h"
+#include "tools/ctl/cli/empty_targets.h"
 
 namespace topod::ctl {
 
@@ -216,6 +217,12 @@ class Translator {
       const bool is_option = word.size() > 1 && word[0] == '-' &&
                              (word[1] == '-' || std::isalpha(static_cast<uint8_t>(word[1])) != 0);
       if (is_option) {
+        // The parser would take the next word as the value of "--cell=".
+        const CLI::Option* option =
+            word.ends_with('=') ? option_named(word.substr(0, word.size() - 1)) : nullptr;
+        if (option != nullptr && selects_target(*option)) {
+          return failure(ExitCode::kUsage, word.substr(0, word.size() - 1) + ": " + kEmptyTarget);
+        }
         take_option(word);
       } else {
         TRY(take_word(word));

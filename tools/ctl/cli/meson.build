@@ -20,6 +20,8 @@ ctl_sources += files(
 command_sources += files(
   'command_line.cc',
   'completion.cc',
+  'durations.cc',
+  'empty_targets.cc',
   'habits.cc',
   'help_commands.cc',
   'help_format.cc',

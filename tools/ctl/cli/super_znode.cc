@@ -1,6 +1,7 @@
 #include "tools/ctl/cli/super_znode.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "server/state/acl.h"
 #include "server/state/path.h"
@@ -11,6 +12,9 @@ namespace {
 
 // The permissions that everybody else has.
 constexpr int32_t kForSuper = 0;
+constexpr auto kChangePatience = std::chrono::minutes(1);
+// A server closes the connection at a request that is too large, as if it had failed.
+constexpr int kLostWritesMax = 5;
 
 // A client that may delete the znode could create it with any data, so its parent is closed, too.
 Result<void> protect_for_super(Znodes& znodes, const std::string& path) {
@@ -31,7 +35,8 @@ Result<void> protect_for_super(Znodes& znodes, const std::string& path) {
 Result<void> change_znode(Znodes& znodes, const std::string& path, const ZnodeChange& change,
                           int32_t perms) {
   client::Client& client = znodes.client();
-  while (true) {
+  const auto deadline = std::chrono::steady_clock::now() + kChangePatience;
+  for (int losses = 0;;) {
     TRY(znodes.sync());
     const auto node = TRY(znodes.get_if_there(path));
     const std::string_view before = node ? node->bytes() : "";
@@ -42,8 +47,17 @@ Result<void> change_znode(Znodes& znodes, const std::string& path, const ZnodeCh
              : client.create(path, data, {.acls = {{.perms = perms}}}).map([](const auto&) {});
     if (written) return {};
     const client::Error& error = written.error();
-    if (error.failure != client::Failure::kConnectionLost && !error.is(ErrorCode::kBadVersion) &&
-        !error.is(ErrorCode::kNodeExists)) {
+    const bool is_lost = error.failure == client::Failure::kConnectionLost;
+    if (is_lost && ++losses == kLostWritesMax) {
+      return failure(
+          ExitCode::kFailed,
+          "the servers closed the connection at every write of " + path + ", which would have " +
+              std::to_string(data.size()) +
+              " bytes. If that is near jute.maxbuffer, raise that setting on all members");
+    }
+    const bool may_pass =
+        is_lost || error.is(ErrorCode::kBadVersion) || error.is(ErrorCode::kNodeExists);
+    if (!may_pass || std::chrono::steady_clock::now() > deadline) {
       return tl::unexpected(error);
     }
   }

@@ -33,12 +33,13 @@ void declare_ls(CLI::App& app, LsOptions& options) {
                "show the size, child count, version and age of each child");
 }
 
-Json long_json(const Znode& znode) {
+Json long_json(const Znode& znode, const std::string& ensemble) {
   Json json;
   json["name"] = name_in(znode.path);
   json["path"] = znode.path;
   json["kind"] = value_kind(znode.path, znode.data);
   json["stat"] = stat_json(znode.stat);
+  add_ensemble(json, ensemble);
   return json;
 }
 
@@ -68,7 +69,7 @@ Result<int> run_ls(Context& context, const LsOptions& options) {
                std::to_string(stat.num_children), std::to_string(stat.version),
                time_text(stat.mtime_ms / 1000), value_kind(znode.path, znode.data),
                stat.ephemeral_owner == 0 ? "" : hex_number(stat.ephemeral_owner)});
-    json.push_back(long_json(znode));
+    json.push_back(long_json(znode, context.cell_ensemble()));
   }
   context.out().print(table, json);
   if (children.names.empty()) context.out().note(options.path + " has no children");
@@ -214,6 +215,7 @@ Result<int> run_get(Context& context, const GetOptions& options) {
     json["path"] = options.path;
     add_value(json, decoded_as, node.data, true);
     json["stat"] = stat_json(node.stat);
+    add_ensemble(json, context.cell_ensemble());
     context.out().print_json(json);
   } else {
     context.out().print_data(value_text(decoded_as, node.data));
@@ -243,11 +245,16 @@ Result<int> run_stat(Context& context, const PathOptions& options) {
   json.update(stat_json(acls.stat));
   json["acl"] = acls_json(acls.acls);
   Table table({"FIELD", "VALUE"});
+  const std::string ensemble = context.cell_ensemble();
   for (const auto& [key, value] : json.items()) {
     if (key == "acl") continue;
-    table.add({key, value.is_string() ? value.get<std::string>() : value.dump()});
+    std::string text = value.is_string() ? value.get<std::string>() : value.dump();
+    if (key.ends_with("zxid") && context.out().is_for_person()) text += zxid_suffix(ensemble);
+    table.add({key, text});
   }
   for (const client::Acl& acl : acls.acls) table.add({"acl", acl_text(acl)});
+  if (!ensemble.empty()) table.add({"ensemble", ensemble});
+  add_ensemble(json, ensemble);
   context.out().print(table, json);
   if (const std::string trouble = mask_text(acls.acls); !trouble.empty()) {
     context.warn(options.path + ": " + trouble);

@@ -68,7 +68,7 @@ void declare_put(CLI::App& app, PutOptions& options) {
   auto* ttl = app.add_option("--ttl", options.ttl_ms,
                              "delete the new znode after this many milliseconds without a write")
                   ->type_name("MS")
-                  ->check(CLI::Range(int64_t{1}, kTtlMaxMs).description(""));
+                  ->transform(duration_in_units(1, 1, kTtlMaxMs));
   app.add_option("--acl", options.acls,
                  "ACL entry, such as world:anyone:cdrwa or auth::cdrwa; can be repeated")
       ->type_name("SCHEME:ID:PERMS")

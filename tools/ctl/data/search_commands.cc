@@ -53,7 +53,7 @@ void declare_find(CLI::App& app, FindOptions& options) {
   app.add_option("--changed-within", options.changed_within_s,
                  "match znodes whose data changed within this many seconds")
       ->type_name("S")
-      ->check(not_negative());
+      ->transform(duration_in_seconds());
 }
 
 class Filter {
@@ -113,7 +113,9 @@ Result<int> run_find(Context& context, const FindOptions& options) {
     if (!filter.matches(znode, znodes->now_ms())) return {};
     is_found = true;
     if (out.is_json()) {
-      out.print_json_text(json.element({{"path", znode.path}, {"stat", stat_json(znode.stat)}}));
+      Json found = {{"path", znode.path}, {"stat", stat_json(znode.stat)}};
+      add_ensemble(found, context.cell_ensemble());
+      out.print_json_text(json.element(found));
     } else {
       out.print_data(escaped_field(znode.path) + "\n");
     }

@@ -30,7 +30,7 @@ void declare_watch(CLI::App& app, WatchOptions& options) {
       ->check(not_negative());
   app.add_option("--timeout", options.timeout_s, "exit after this many seconds (default: no limit)")
       ->type_name("S")
-      ->check(CLI::Range(0.0, 1e9).description(""));
+      ->transform(duration_in_seconds(0, 1e9));
 }
 
 const char* verb_of(EventType type) {
@@ -66,6 +66,7 @@ Result<void> show_change(Context& context, Znodes& znodes, const client::WatchNe
     json["event"] = verb_of(news.type);
     json["path"] = news.path;
     if (news.zxid.value() > 0) json["zxid"] = hex_number(news.zxid.value());
+    add_ensemble(json, context.cell_ensemble());
     if (node) {
       add_value(json, news.path, node->data, true);
       json["version"] = node->stat.version;
@@ -95,6 +96,7 @@ void show_interruption(Context& context, const std::string& path, Zxid since) {
     json["event"] = "interrupted";
     json["path"] = path;
     json["since"] = hex_number(since.value());
+    add_ensemble(json, context.cell_ensemble());
     out.print_json_line(json);
   } else if (out.format() == Format::kText) {
     out.print_data(at + "\tinterrupted\t" + escaped_field(path) + "\t\n");
@@ -102,7 +104,8 @@ void show_interruption(Context& context, const std::string& path, Zxid since) {
     out.print_coloured_line({at + "  ", Cell("interrupted", Colour::kBad),
                              "  " + path +
                                  "  the connection was lost for a while: znodes changed since " +
-                                 hex_number(since.value()) + " follow, but deletions were missed"});
+                                 hex_number(since.value()) + zxid_suffix(context.cell_ensemble()) +
+                                 " follow, but deletions were missed"});
   }
   out.flush();
 }

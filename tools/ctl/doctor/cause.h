@@ -139,6 +139,7 @@ enum class Cause : uint8_t {
   kServerLags,
   kQuorumThin,
   kQuorumThinFew,
+  kQuorumThinLinks,
   kCellAtRisk,
   kMembersFar,
 

@@ -73,7 +73,7 @@ void declare_doctor(CLI::App& app, DoctorOptions& options) {
       ->type_name("S")
       ->expected(0, 1)
       ->default_str("600")
-      ->check(not_negative())
+      ->transform(duration_in_seconds())
       ->excludes(at, since, between, record)
       ->group("");  // `status --wait` replaces it.
   app.add_flag("--list", options.lists,

@@ -13,7 +13,7 @@
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/causes.h"
 #include "tools/ctl/doctor/members_compared.h"
-#include "tools/ctl/members/losses.h"
+#include "tools/ctl/members/quorum_check.h"
 
 namespace topod::ctl {
 
@@ -41,6 +41,16 @@ Cause cause_of_unasked(const MemberReport& report) {
   // The kernel accepts connections for a process that hangs.
   const bool is_blocked = !report.is_guess && report.is_closed;
   return is_blocked ? Cause::kServerUnaskedPort : Cause::kServerUnaskedLinked;
+}
+
+// Returns the unhealthy voters, or else the ends of the broken links.
+std::vector<int64_t> blamed_by(const QuorumCheck& check) {
+  std::set<int64_t> ids;
+  for (const auto& [id, why] : check.unhealthy()) ids.insert(id);
+  if (ids.empty()) {
+    for (const auto& [one, other] : check.unlinked()) ids.insert({one, other});
+  }
+  return {ids.begin(), ids.end()};
 }
 
 class Diagnosis : doctor::Findings {
@@ -100,28 +110,15 @@ class Diagnosis : doctor::Findings {
   }
   [[nodiscard]] bool is_up(uint32_t id) const { return who_is_up().contains(id); }
 
-  // A follower refuses nothing while it can hand writes on. And where too many disks are full,
-  // those with room refuse them too.
-  [[nodiscard]] bool has_full_disk(const MemberReport& report) const {
-    return is_short_of_space(report) || (report.refuses_writes() && !any(is_short_of_space));
-  }
-  // Returns the members that could replace a failed one: they are up, current, vote and can write.
-  [[nodiscard]] std::set<uint32_t> who_is_able() const {
-    std::set<uint32_t> able = who_is_up();
-    for (const MemberReport& report : reports_) {
-      if (report.id && (has_full_disk(report) || report.has_lost_files() ||
-                        report.number("votes") == 0 || report.lags() || report.stalled_wal_ms)) {
-        able.erase(*report.id);
-      }
-    }
-    return able;
-  }
-  [[nodiscard]] std::vector<int64_t> voters_but(const std::set<uint32_t>& these) const {
-    std::vector<int64_t> others;
+  [[nodiscard]] std::vector<int64_t> voter_ids() const {
+    std::vector<int64_t> ids;
     for (const ConfiguredMember& member : configured_) {
-      if (!member.is_observer && !these.contains(member.id)) others.push_back(member.id);
+      if (!member.is_observer) ids.push_back(member.id);
     }
-    return others;
+    return ids;
+  }
+  [[nodiscard]] QuorumCheck quorum_check() const {
+    return {quorum_of(configured_), reports_, QuorumCheck::Unknown::kHealthy};
   }
 
   // ---- the ensemble ------------------------------------------------------------------------
@@ -262,26 +259,25 @@ class Diagnosis : doctor::Findings {
           kEnsemble, {{"running", running}, {"members", configured_.size()}});
       return;
     }
-    const std::set<uint32_t> able = who_is_able();
-    const auto without = [&](ServerId lost) {
-      return quorum.reached([&](ServerId id) { return id != lost && able.contains(id.value()); });
-    };
+    const QuorumCheck check = quorum_check();
     std::string critical;
     for (const zab::Voter& voter : quorum.voters()) {
-      if (able.contains(voter.id.value()) && !without(voter.id)) {
-        critical += (critical.empty() ? "" : ", ") + std::to_string(voter.id.value());
-      }
+      const uint32_t id = voter.id.value();
+      if (check.unhealthy().contains(id) || check.survives({id})) continue;
+      critical += (critical.empty() ? "" : ", ") + std::to_string(id);
     }
-    if (!critical.empty()) {
-      const std::vector<int64_t> unable = voters_but(able);
-      add(unable.empty() ? Cause::kQuorumThinFew : Cause::kQuorumThin, kEnsemble,
-          {{"critical", critical}, {"unable", fmt::format("{}", fmt::join(unable, ", "))}})
-          .blames = unable;
-    } else if (knows_all() && voters_but(able).size() < voters) {
-      FailingParts parts;
-      for (const zab::Voter& voter : quorum.voters()) parts.push_back({voter.id.value()});
+    const std::vector<int64_t> blamed = blamed_by(check);
+    if (!critical.empty() && check.unhealthy().empty() && !check.unlinked().empty()) {
+      add(Cause::kQuorumThinLinks, kEnsemble,
+          {{"critical", critical}, {"links", check.unlinked_text()}})
+          .blames = blamed;
+    } else if (!critical.empty()) {
+      add(blamed.empty() ? Cause::kQuorumThinFew : Cause::kQuorumThin, kEnsemble,
+          {{"critical", critical}, {"unable", fmt::format("{}", fmt::join(blamed, ", "))}})
+          .blames = blamed;
+    } else if (knows_all() && check.survives()) {
       add(Cause::kGoodQuorum, kEnsemble,
-          {{"losses", losses_text(quorum, parts, able)}, {"voters", voters}});
+          {{"losses", tolerance_text(check.tolerated())}, {"voters", voters}});
     }
     if (voters % 2 == 0)
       add(Cause::kVotersEven, kEnsemble, {{"voters", voters}, {"fewer", voters - 1}});
@@ -323,26 +319,25 @@ class Diagnosis : doctor::Findings {
       return;
     }
     const zab::Quorum quorum = quorum_of(configured_);
-    const std::set<uint32_t> able = who_is_able();
-    const auto serves = [&](ServerId id) { return able.contains(id.value()); };
-    bool survives_all = quorum.reached(serves);
+    const QuorumCheck check = quorum_check();
+    bool survives_all = check.survives();
     for (const auto& [cell, members] : cells) {
-      const auto outside = [&, &lost = members](ServerId id) { return !lost.contains(id.value()); };
-      const auto left = [&](ServerId id) { return outside(id) && serves(id); };
-      if (quorum.reached(outside) && quorum.reached(serves) && !quorum.reached(left)) {
+      const bool is_dispensable = QuorumCheck(quorum).survives(members);
+      if (is_dispensable && check.survives() && !check.survives(members)) {
         survives_all = false;
-        add(Cause::kCellAtRisk, "cell " + cell).blames = voters_but(able);
+        add(Cause::kCellAtRisk, "cell " + cell).blames = blamed_by(check);
       }
-      if (quorum.reached(outside)) continue;
+      if (is_dispensable) continue;
       survives_all = false;
       add(Cause::kCellVital, "cell " + cell,
           {{"inCell", members.size()}, {"voters", quorum.voters().size()}});
     }
     if (survives_all && homeless.empty() && knows_all()) {
-      FailingParts parts;
+      std::vector<ServerIds> parts;
+      parts.reserve(cells.size());
       for (const auto& [cell, members] : cells) parts.push_back(members);
       add(Cause::kGoodCells, "cells",
-          {{"losses", losses_text(quorum, parts, able)}, {"cells", cells.size()}});
+          {{"losses", tolerance_text(check.tolerated(parts))}, {"cells", cells.size()}});
     }
   }
 
@@ -438,11 +433,11 @@ class Diagnosis : doctor::Findings {
   void judge_refusals(const MemberReport& report) {
     if (!report.refuses_writes()) return;
     is_short_of_disk_ = true;
-    if (has_full_disk(report)) {
+    if (has_full_disk(reports_, report)) {
       add(report.number("sessions_refused") > 0 ? Cause::kDiskFullSessions : Cause::kDiskFull,
           report);
     } else {
-      add(Cause::kWritesRefused, report).blames = voters_but(who_is_able());
+      add(Cause::kWritesRefused, report).blames = blamed_by(quorum_check());
     }
   }
 
@@ -555,7 +550,7 @@ class Diagnosis : doctor::Findings {
     if (*report.agreement_ms > kAgreementWarningMs) {
       // Any slow disk may be what it waits for.
       add(Cause::kMembersFar, report, {{"agreementMs", std::round(*report.agreement_ms)}}).blames =
-          voters_but({});
+          voter_ids();
     }
   }
 

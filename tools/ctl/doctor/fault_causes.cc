@@ -598,8 +598,14 @@ constexpr CauseRow kRows[] = {
     {kQuorumThinFew, same_id(kQuorumThin), kWarning,
      "one more voter failure loses quorum (any of servers {critical})",
      "add voters with `topoctl invite`, or even out their weights", CauseSet(kCellAtRisk)},
+    {kQuorumThinLinks, same_id(kQuorumThin), kWarning,
+     "one more voter failure loses quorum (any of servers {critical}), because {links}",
+     "check the firewalls between their peer ports, and their peer secrets; until then, run "
+     "`topoctl member can-stop` before any restart",
+     CauseSet(kCellAtRisk)},
     {kCellAtRisk, own_id("cell.at_risk", "an outage of this cell would stop all writes"), kWarning,
-     "losing this cell would now lose quorum, because other members are unavailable",
+     "losing this cell would now lose quorum, because other members are unavailable or cannot "
+     "reach each other",
      "bring the other members back to health; `topoctl status` shows them"},
     {kMembersFar, own_id("members.far", "every write through this server takes at least that long"),
      kWarning, "a round trip to a quorum takes {agreementMs} from this server",

@@ -105,7 +105,8 @@ UndoRequest DeploymentUndo::request_in(const std::string& ensemble, ChangeFilter
     return name &&
            is_placeholder(name->type, record_in(name->type, &now), record_in(name->type, &deleted));
   };
-  return {std::move(filter), std::move(ranges), options_.skips_changed, may_replace};
+  return {std::move(filter), std::move(ranges), options_.skips_changed, may_replace,
+          zxid_suffix(ensemble)};
 }
 
 void DeploymentUndo::Targets::changed(const PastChange& change) {

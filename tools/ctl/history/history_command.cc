@@ -149,6 +149,7 @@ class HistoryPrinter final : public ChangeSink {
   // The name of the ensemble is empty if it is the only one.
   Result<void> read(Context& context, const std::string& ensemble, HistoryRange range) {
     ensemble_ = ensemble;
+    home_ = ensemble.empty() && options_.data_dir.empty() ? context.cell_ensemble() : ensemble;
     until_ = range.until;
     is_past_until_ = is_after_gap_ = false;
     TRY(read_changes(context, options_.data_dir, options_.filter, range.since, *this));
@@ -182,7 +183,8 @@ class HistoryPrinter final : public ChangeSink {
   }
 
   void begins_late(int64_t time_ms, Zxid zxid) override {
-    context_.warn(label() + "the history begins at " + point_text(time_ms, zxid));
+    context_.warn(label() + "the history begins at " + point_text(time_ms, zxid) +
+                  zxid_suffix(home_));
   }
   void changed(const PastChange& change) override {
     // The listed changes must be all that match in their range, or its undo would take others
@@ -193,7 +195,7 @@ class HistoryPrinter final : public ChangeSink {
     if (matches && is_past_until_ && !is_later && !std::exchange(has_warned_of_step_, true)) {
       out_.flush();
       context_.warn("a server's clock was stepped, so later changes have earlier times, such as " +
-                    point_text(change.time_ms, change.zxid) +
+                    point_text(change.time_ms, change.zxid) + zxid_suffix(home_) +
                     ". To list them, give --until a zxid");
     }
     if (is_past_until_ || !matches)
@@ -207,7 +209,7 @@ class HistoryPrinter final : public ChangeSink {
     all_.try_emplace(ensemble_, 1, ZxidRange{change.zxid, {}}).first->second[0].last = change.zxid;
     if (merger_ != nullptr) return merger_->add(change);
     last_.selection[""] = {{change.zxid, change.zxid}};
-    print(change, "", nullptr);
+    print(change, home_, nullptr);
   }
   void gap(const Error& why, Zxid /*after*/) override {
     is_after_gap_ = true;
@@ -277,9 +279,7 @@ class HistoryPrinter final : public ChangeSink {
   void print(const PastChange& change, const std::string& ensemble, const HistoryEvent* event) {
     context_.show_progress("");
     const std::string time = time_text_ms(change.time_ms);
-    std::string zxid = hex_number(change.zxid.value());
-    // Without its ensemble, a script would pass a cell's zxid to the global ensemble.
-    if (!ensemble.empty() && ensemble != kGlobalEnsemble) zxid += "@" + ensemble;
+    const std::string zxid = hex_number(change.zxid.value()) + zxid_suffix(ensemble);
     const std::string author = change.author();
     const std::string& path = change.znode().path;
     if (out_.is_json()) {
@@ -315,6 +315,7 @@ class HistoryPrinter final : public ChangeSink {
   JsonArrayStream array_{0};
   // The state of the ensemble that is being read.
   std::string ensemble_;
+  std::string home_;  // The zxids carry this name, even if the ensemble is the only one.
   HistoryPoint until_;
   bool is_past_until_ = false;
   bool is_after_gap_ = false;

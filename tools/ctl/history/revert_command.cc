@@ -176,9 +176,10 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
                     backups.empty() ? options.past.data_dir : backups.front(),
                     options.other_ensemble));
   const std::string zxid = hex_number(past.tree.state.applied.value());
+  const std::string named = zxid + zxid_suffix(context.cell_ensemble());
   // An age would name another point when the command is repeated.
   const std::string repeat =
-      "Run the command again" + (options.past.at.empty() ? "" : " with `--at " + zxid + "`");
+      "Run the command again" + (options.past.at.empty() ? "" : " with `--at " + named + "`");
   Ensembles ensembles(context);
   const Revert revert = TRY(plan_revert(ensembles, znodes, past, options));
   const std::string summary = revert_summary(revert, options);
@@ -186,14 +187,15 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
   const auto report = [&](const std::string& outcome, bool is_done) {
     Json json = revert.json(is_done);
     json["zxid"] = zxid;
+    add_ensemble(json, context.cell_ensemble());
     add_verdict(json, revert.verdict);
     out.print_done(options.path + " " + outcome + ": " + summary, json);
     return kDone;
   };
   if (revert.is_empty()) {
-    if (parse_zxid(options.past.at)) {
+    if (parse_zxid(options.past.at.substr(0, options.past.at.find('@')))) {
       const Zxid at = past.tree.state.applied;
-      context.out().note("the tree at zxid " + zxid + " includes that change. To undo it: " +
+      context.out().note("the tree at zxid " + named + " includes that change. To undo it: " +
                          undo_command_text(context, {{"", {{at, at}}}}, {options.path, true},
                                            options.past.data_dir));
     }

@@ -14,11 +14,11 @@ namespace topod::ctl {
 namespace {
 
 // "set by x509:CN=vtctld ip:10.0.3.7 at 2026-12-29T10:08:04.118Z, zxid 0x16a1163b428a8".
-std::string change_text(const PastChange& change) {
+std::string change_text(const PastChange& change, const UndoRequest& request) {
   const std::string author =
       change.identities.empty() ? fmt::format("the server ({})", change.via) : change.author();
   return fmt::format("{} by {} at {}", change.operation(), author,
-                     point_text(change.time_ms, change.zxid));
+                     point_text(change.time_ms, change.zxid) + request.suffix);
 }
 
 // Without the admin permission, the hashes in the present ACL cannot be compared.
@@ -102,7 +102,7 @@ void UndoTargets::resumed(int64_t time_ms, Zxid zxid) {
   if (zxid < request_.first()) {
     missing_.clear();
   } else if (missing_.empty() && !has_begun_) {
-    missing_ = "the history begins at " + point_text(time_ms, zxid);
+    missing_ = "the history begins at " + point_text(time_ms, zxid) + request_.suffix;
   }
   has_begun_ = true;
 }
@@ -243,7 +243,8 @@ class UndoTargets::Planner {
         !(is_half_undone || replaces_placeholder || has_same_content(now, after)) ||
         (needs_same_znode && (now->stat.czxid != after->stat.czxid ||
                               now->stat.ephemeral_owner != after->stat.ephemeral_owner))) {
-      if (target.later) return conflict(path, "has changed since: " + change_text(*target.later));
+      if (target.later)
+        return conflict(path, "has changed since: " + change_text(*target.later, undo_.request_));
       return conflict(path, undo_.has_gap_ ? "has changed since, in a gap of this member's history"
                                            : "has changed since the history was read");
     }
@@ -251,8 +252,9 @@ class UndoTargets::Planner {
       return plan_.skipped.push_back({path, "has a lease, and keys below it"});
     }
     if (const PastChange* parent = now == nullptr ? ephemeral_above(path) : nullptr) {
-      return conflict(path, "cannot be created, because " + parent->znode().path +
-                                " is now an ephemeral or has a lease: " + change_text(*parent));
+      return conflict(
+          path, "cannot be created, because " + parent->znode().path +
+                    " is now an ephemeral or has a lease: " + change_text(*parent, undo_.request_));
     }
     if (now != nullptr) plan_.there.nodes[relative_of(path)] = *now;
     if (before == nullptr) return removals_.push_back(path);
@@ -333,9 +335,10 @@ class UndoTargets::Planner {
     plan_.there.nodes.erase(path);
     if (children.empty() || is_implicit_parent(*undo_.targets_.at(path).after)) return;
     const auto created = undo_.neighbours_.find(children.front());
-    conflict(path,
-             "has the child " + children.front() + ", which stays" +
-                 (created == undo_.neighbours_.end() ? "" : ": " + change_text(created->second)));
+    conflict(path, "has the child " + children.front() + ", which stays" +
+                       (created == undo_.neighbours_.end()
+                            ? ""
+                            : ": " + change_text(created->second, undo_.request_)));
   }
 
   // Raising a sequence counter creates and deletes children, so it is done only for a queue that
@@ -365,7 +368,8 @@ Result<UndoPlan> UndoTargets::plan(Znodes& znodes, Zxid end) const {
     return failure(ExitCode::kNotFound,
                    fmt::format("zxid {} does not exist: the history ends at zxid {}. Check that "
                                "these are the servers whose history you have read",
-                               hex_number(request_.last().value()), hex_number(end.value())));
+                               hex_number(request_.last().value()) + request_.suffix,
+                               hex_number(end.value()) + request_.suffix));
   }
   if (targets_.empty() && has_churn_) {
     return failure(

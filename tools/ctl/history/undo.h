@@ -23,6 +23,7 @@ struct UndoRequest {
   bool skips_changed = false;
   // Says whether the znode that has replaced a deleted one may be overwritten without a conflict.
   std::function<bool(const ExportedNode& now, const ZnodeImage& deleted)> is_placeholder = {};
+  std::string suffix = {};  // follows each zxid in a message
 
   [[nodiscard]] Zxid first() const { return ranges.front().first; }
   [[nodiscard]] Zxid last() const { return ranges.back().last; }

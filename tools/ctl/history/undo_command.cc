@@ -152,6 +152,11 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
   if (has_cell && selection.size() > selection.count("") + selection.count(ensembles.selected())) {
     return failure(ExitCode::kUsage, "the zxids name another ensemble than --cell: remove --cell");
   }
+  if (!has_cell && selection.contains("") && options.request.filter.path == "/" &&
+      std::ranges::any_of(ensembles.roots().all,
+                          [](const auto& root) { return root.ensemble != kGlobalEnsemble; })) {
+    context.out().note("A zxid without @CELL is one of the global ensemble.");
+  }
   const auto read = [&](const std::string& name, const ChangeFilter& filter, HistoryPoint since,
                         ChangeSink& sink) -> Result<Zxid> {
     Context own = ensembles.context_of(name);

@@ -216,7 +216,7 @@ void declare_lock(CLI::App& app, LockCommandOptions& options) {
       ->type_name("TEXT");
   app.add_option("--timeout", options.timeout_s, "seconds to wait for the lock (default: 45)")
       ->type_name("S")
-      ->check(CLI::Range(0.0, 1e6).description(""));
+      ->transform(duration_in_seconds(0, 1e6));
   app.add_option("command", options.command,
                  "command to run while the lock is held; put it after --")
       ->type_name("COMMAND")
@@ -329,7 +329,7 @@ void declare_elect(CLI::App& app, ElectOptions& options) {
       ->excludes(command);
   app.add_option("--timeout", options.timeout_s, "seconds to wait for leadership (default: 86400)")
       ->type_name("S")
-      ->check(CLI::Range(0.0, 1e6).description(""))
+      ->transform(duration_in_seconds(0, 1e6))
       ->needs(command);
 }
 

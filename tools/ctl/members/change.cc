@@ -3,11 +3,10 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "server/zab/quorum.h"
-#include "tools/ctl/members/losses.h"
+#include "tools/ctl/members/quorum_check.h"
 
 namespace topod::ctl {
 
@@ -113,15 +112,6 @@ Result<void> apply(MemberAction action, const Members& present, const ServerWord
   return {};
 }
 
-zab::Quorum voters_of(const state::Configuration& configuration) {
-  std::vector<zab::Voter> voters;
-  for (const state::ConfiguredMember& member : configuration.members) {
-    if (member.role != state::MemberRole::kParticipant) continue;
-    voters.push_back({.id = member.id, .weight = member.weight, .group = member.group.value_or(0)});
-  }
-  return zab::Quorum(std::move(voters));
-}
-
 struct Tolerance {
   size_t voters = 0;
   size_t failures = 0;  // of any voters
@@ -130,13 +120,8 @@ struct Tolerance {
 
 Tolerance tolerance_of(const state::Configuration& configuration) {
   const zab::Quorum quorum = voters_of(configuration);
-  FailingParts parts;
-  std::set<uint32_t> up;
-  for (const zab::Voter& voter : quorum.voters()) {
-    parts.push_back({voter.id.value()});
-    up.insert(voter.id.value());
-  }
-  return {parts.size(), losses_survived(quorum, parts, up), losses_text(quorum, parts, up)};
+  const size_t failures = QuorumCheck(quorum).tolerated();
+  return {quorum.voters().size(), failures, tolerance_text(failures)};
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/change.h"
+#include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/members/newcomers.h"
 #include "tools/ctl/members/operator_login.h"
 #include "tools/ctl/members/standby.h"
@@ -176,10 +177,10 @@ void declare_change(CLI::App& app, ChangeOptions& options, const char* help) {
   app.add_option("--wait", options.wait_s,
                  "seconds to wait for new members to catch up (default: 60)")
       ->type_name("S")
-      ->check(not_negative());
-  app.add_option(
-         "--topod-config", options.topod_config,
-         "authorize with the peer secret of this file (default: " + std::string(kUsualTopodConfig))
+      ->transform(duration_in_seconds());
+  app.add_option("--topod-config", options.topod_config,
+                 "authorize with the peer secret of this file (default: " +
+                     std::string(kUsualTopodConfig) + ")")
       ->type_name(kFileType);
 }
 
@@ -313,6 +314,8 @@ Result<int> run_change(Context& context, const ChangeOptions& options) {
   const bool is_new = lines != state::lines_of(present.members);
   if (is_new) {
     TRY(accept_cost(cost_of(present, wanted), options.yes));
+    TRY(await_safe_change(context, *znodes, present, wanted,
+                          std::chrono::duration<double>(deadline - steady_clock::now()).count()));
     if (before) TRY(record_standby(*znodes, *before, after));
     TRY(change_members(context, *znodes, wanted, context.options().topod_config, deadline));
   }

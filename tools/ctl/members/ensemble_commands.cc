@@ -141,7 +141,7 @@ void declare_status(CLI::App& app, StatusOptions& options) {
       ->type_name("S")
       ->expected(0, 1)
       ->default_str("600")
-      ->check(not_negative());
+      ->transform(duration_in_seconds());
 }
 
 Result<std::vector<MemberReport>> ask_status(Context& context, const StatusOptions& options) {

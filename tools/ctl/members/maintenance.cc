@@ -29,17 +29,6 @@ std::string why_no_members(const std::vector<MemberReport>& reports) {
                                     : serving->withheld);
 }
 
-std::string why_disk_is_unsafe(const MemberReport& report) {
-  const uint32_t id = report.id.value_or(0);
-  if (report.has_lost_files()) return fmt::format("server {} has lost files of its data", id);
-  if (is_short_of_space(report)) return fmt::format("the disk of server {} is nearly full", id);
-  if (report.number("data_files_unusable") > 0) {
-    return fmt::format("server {} cannot use its files ({})", id, report.restart_error);
-  }
-  if (report.unmeasured_disk.empty()) return "";
-  return fmt::format("server {} cannot measure its {} disk", id, report.unmeasured_disk);
-}
-
 // Waits until the member has applied `committed`, which was committed before `since`, or lags.
 void watch_catch_up(MemberReport& member, Zxid committed,
                     std::chrono::steady_clock::time_point since, const Asking& asking) {
@@ -92,41 +81,6 @@ void measure_lag(std::vector<MemberReport>& reports, const Asking& asking) {
 
 }  // namespace
 
-// The hooks in conf/kubernetes look for the word "behind".
-std::string lag_text(const MemberReport& report) {
-  return fmt::format("server {} is {}at least {:.1f} s behind {}", report.id.value_or(0),
-                     report.is_waiting ? "still synchronizing, and " : "",
-                     static_cast<double>(report.lag_ms) / 1000,
-                     report.mode == "leader" ? "its followers" : "the leader");
-}
-
-std::string why_unavailable(const std::vector<MemberReport>& reports,
-                            const ConfiguredMember& member) {
-  const std::string name = fmt::format("server {}", member.id);
-  auto report = std::ranges::find_if(
-      reports, [&](const MemberReport& one) { return one.id == member.id && one.answers(); });
-  if (report == reports.end()) report = std::ranges::find(reports, member.id, &MemberReport::id);
-  if (report == reports.end()) return name + " is unavailable";
-  if (report->stalled_wal_ms) {
-    return fmt::format("{} has been unable to fsync its WAL for {} ms", name,
-                       *report->stalled_wal_ms);
-  }
-  if (report->lags()) return lag_text(*report);
-  if (!report->answers()) return name + " is unavailable (" + report->unreachable + ")";
-  if (!report->has_leader()) return name + " has no leader";
-  if (!member.is_observer && report->number("votes") == 0) return name + " does not vote yet";
-  return "";
-}
-
-std::vector<ConfiguredMember> members_in(const std::vector<MemberReport>& reports) {
-  std::vector<ConfiguredMember> members;
-  for (const MemberReport& report : reports) {
-    if (!report.has_leader() || report.configured.empty()) continue;
-    if (members.empty() || report.mode == "leader") members = report.configured;
-  }
-  return members;
-}
-
 std::string why_not_rejoined(const std::vector<MemberReport>& reports) {
   const std::vector<ConfiguredMember> members = members_in(reports);
   if (members.empty()) return is_standalone(reports) ? "" : why_no_members(reports);
@@ -146,25 +100,39 @@ std::string why_not_stop(const std::vector<MemberReport>& reports,
                                   : why_no_members(reports);
   }
   if (std::ranges::any_of(reports, changes_members)) return "a membership change is in progress";
-  std::set<uint32_t> remaining;
-  std::string reasons;
-  for (const ConfiguredMember& member : members) {
-    if (member.is_observer || stopped.contains(member.id)) continue;
-    std::string why = why_unavailable(reports, member);
-    for (const MemberReport& one : reports) {
-      if (why.empty() && one.id == member.id) why = why_disk_is_unsafe(one);
-    }
-    if (why.empty()) {
-      remaining.insert(member.id);
-    } else {
-      reasons += (reasons.empty() ? ": " : "; ") + why;
-    }
-  }
-  const auto remains = [&](ServerId id) { return remaining.contains(id.value()); };
-  if (quorum_of(members).reached(remains)) return "";
-  if (remaining.empty()) return "no voter would remain" + reasons;
-  return fmt::format("the remaining voters (server {}) are not a quorum{}",
-                     fmt::join(remaining, ", "), reasons);
+  return QuorumCheck(quorum_of(members), reports, QuorumCheck::Unknown::kUnavailable)
+      .why_not(stopped);
+}
+
+std::string why_not_change(const std::vector<MemberReport>& reports,
+                           const state::Configuration& present,
+                           const state::Configuration& wanted) {
+  constexpr auto kUnknown = QuorumCheck::Unknown::kHealthy;
+  // A change may be the cure for an ensemble that fails the check already.
+  if (!QuorumCheck(voters_of(present), reports, kUnknown).survives()) return "";
+  return QuorumCheck(voters_of(wanted), reports, kUnknown).why_not();
+}
+
+Result<void> await_safe_change(Context& context, const Znodes& znodes,
+                               const state::Configuration& present,
+                               const state::Configuration& wanted, double wait_s) {
+  const zab::Quorum before = voters_of(present);
+  const zab::Quorum after = voters_of(wanted);
+  const auto stays = [&](const zab::Voter& voter) { return after.is_voter(voter.id); };
+  const auto addresses = client::parse_addresses(znodes.addresses());
+  if (!addresses || std::ranges::all_of(before.voters(), stays)) return {};
+  // The server that is removed is often a lost machine, which never answers.
+  const Servers servers{*addresses, nullptr, {context.short_timeout_ms(), znodes.tls()}};
+  std::string why;
+  static_cast<void>(poll_members(servers, wait_s, [&](const auto& reports) {
+    const bool is_first = why.empty();
+    why = why_not_change(reports, present, wanted);
+    if (is_first && !why.empty() && wait_s > 0)
+      context.out().note("The change waits, because " + why);
+    return why.empty();
+  }));
+  if (why.empty()) return {};
+  return failure(ExitCode::kUnreachable, "nothing was changed: " + why + ". Run topoctl doctor");
 }
 
 std::vector<MemberReport> poll_members(

@@ -1,5 +1,5 @@
-// Whether members may be stopped, and whether they have rejoined, judged from their reports. Pure,
-// except for `poll_members`. A member that cannot be asked counts as unavailable.
+// Decides from the members' reports whether members may be stopped or removed, and whether they
+// have rejoined. Only `await_safe_change` and `poll_members` ask servers.
 #pragma once
 
 #include <cstdint>
@@ -8,20 +8,11 @@
 #include <string>
 #include <vector>
 
+#include "tools/ctl/members/quorum_check.h"
 #include "tools/ctl/reports/member.h"
 #include "tools/ctl/reports/servers.h"
 
 namespace topod::ctl {
-
-// The members as the leader lists them, else as any server that serves; empty if none does.
-[[nodiscard]] std::vector<ConfiguredMember> members_in(const std::vector<MemberReport>& reports);
-
-// Returns a sentence such as "server 3 is at least 4.2 s behind the leader".
-[[nodiscard]] std::string lag_text(const MemberReport& report);
-
-// Why the ensemble cannot rely on this member now; empty: it can.
-[[nodiscard]] std::string why_unavailable(const std::vector<MemberReport>& reports,
-                                          const ConfiguredMember& member);
 
 // Why not all members serve, vote and are up to date; empty: they do.
 [[nodiscard]] std::string why_not_rejoined(const std::vector<MemberReport>& reports);
@@ -29,6 +20,17 @@ namespace topod::ctl {
 // Why these members must not be stopped together now; empty: the others keep a quorum.
 [[nodiscard]] std::string why_not_stop(const std::vector<MemberReport>& reports,
                                        const std::set<uint32_t>& stopped);
+
+// Returns why the voters of `wanted` would have no quorum, or an empty text.
+[[nodiscard]] std::string why_not_change(const std::vector<MemberReport>& reports,
+                                         const state::Configuration& present,
+                                         const state::Configuration& wanted);
+
+// If the change takes a vote away, waits until `why_not_change` has no objection. The leader cannot
+// check that itself, because it knows only its own links.
+[[nodiscard]] Result<void> await_safe_change(Context& context, const Znodes& znodes,
+                                             const state::Configuration& present,
+                                             const state::Configuration& wanted, double wait_s);
 
 // Asks the members until `is_done` accepts their reports or the time is over; the last reports.
 // Each round also measures their lag, which can take `limits::kMemberLagMs`.

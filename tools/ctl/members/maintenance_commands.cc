@@ -31,7 +31,7 @@ void declare_can_stop(CLI::App& app, CanStopOptions& options) {
       ->type_name("ID");
   app.add_option("--wait", options.wait_s, "seconds to wait for the answer to become yes")
       ->type_name("S")
-      ->check(not_negative());
+      ->transform(duration_in_seconds());
 }
 
 // The servers that the command is about; empty: the local one has not told its id.
@@ -247,8 +247,8 @@ std::vector<Command> maintenance_commands() {
       {"member can-stop", group::kMembers,
        "check that members can be stopped without losing quorum",
        "Considers weights and groups. A voter does not count if it is down, cannot be asked, lags\n"
-       "by over 1 s, does not vote yet, or has under 256 MiB free. The exit code is 0 for yes,\n"
-       "and 7 for no.\n\n"
+       "by over 1 s, does not vote yet, or has under 256 MiB free. One of the others must be\n"
+       "connected to a quorum of them. The exit code is 0 for yes, and 7 for no.\n\n"
        "A warning names each Vitess lock that a ZooKeeper client of these members holds, because\n"
        "the zk2 plug-in loses its locks with its connection. That does not change the exit code.",
        "topoctl member can-stop && reboot\n"

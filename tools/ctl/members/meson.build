@@ -3,11 +3,11 @@ ctl_sources += files(
   'change.cc',
   'connections.cc',
   'held_locks.cc',
-  'losses.cc',
   'maintenance.cc',
   'newcomers.cc',
   'operator_login.cc',
   'owners.cc',
+  'quorum_check.cc',
   'roles.cc',
   'standby.cc',
 )

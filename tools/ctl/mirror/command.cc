@@ -49,18 +49,18 @@ void declare_mirror(CLI::App& app, MirrorCommandOptions& options) {
                "replace or remove znodes in TO that differ, with a warning");
   app.add_flag("--cut-over", options.cut_over,
                "exit once both sides are equal and writes to FROM have stopped");
-  const auto seconds = CLI::Range(0.05, 1e9).description("");
+  const auto seconds = duration_in_seconds(0.05, 1e9);
   app.add_option("--timeout", options.timeout_s,
                  "seconds that a cut-over waits for writes to stop (default: 60)")
       ->type_name("S")
-      ->check(seconds);
+      ->transform(seconds);
   app.add_option("--every", options.every_s, "seconds between progress reports (default: 10)")
       ->type_name("S")
-      ->check(seconds);
+      ->transform(seconds);
   app.add_option("--look-every", options.look_every_s,
                  "seconds between full scans of FROM (default: 60, or 5 without watches)")
       ->type_name("S")
-      ->check(seconds);
+      ->transform(seconds);
   app.add_flag("--poll", options.poll, "do not set watches; rely on scans only");
 }
 
@@ -403,7 +403,7 @@ Result<int> run_mirror(Context& context, const MirrorCommandOptions& options) {
 std::vector<Command> mirror_commands() {
   return {
       {"mirror", group::kCopies,
-       "copy a tree to other servers and keep it in sync, for live migration",
+       "copy a tree to other servers and keep it in sync, for a migration",
        "Migrates from one ensemble to another while both run. To roll back, swap FROM and TO. "
        "Each\n"
        "side can be topod or ZooKeeper. The mirror survives server failures on either side, and\n"

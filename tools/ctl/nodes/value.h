@@ -53,6 +53,10 @@ void add_value(Json& object, std::string_view path, const client::Data& data, bo
 [[nodiscard]] std::string mask_text(const client::Acls& acls);
 
 [[nodiscard]] Json stat_json(const Stat& stat);
+// Names a cell's ensemble beside zxids that scripts read as numbers. An empty name adds nothing.
+inline void add_ensemble(Json& json, const std::string& ensemble) {
+  if (!ensemble.empty()) json["ensemble"] = ensemble;
+}
 // Reads the counts of children, and the fields that identify a version. An invalid field is 0.
 [[nodiscard]] Stat stat_in(const Json& object);
 

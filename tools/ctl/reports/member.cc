@@ -124,6 +124,9 @@ void read_status_line(const std::string& line, MemberReport& report) {
     const auto known = std::ranges::find(report.peers, leading_number(*lost), &PeerReport::id);
     if (known == report.peers.end()) return;
     known->lost_ms_ago = leading_number(lost->substr(lost->find(' ') + 1));
+  } else if (const auto silent = after("Silent ", line)) {
+    const auto known = std::ranges::find(report.peers, leading_number(*silent), &PeerReport::id);
+    if (known != report.peers.end()) known->is_silent = true;
   } else if (const auto own = after("Own data: ", line)) {
     report.own_znodes = leading_number(*own);
   } else if (const auto stalled = after("Stalled WAL: ", line)) {

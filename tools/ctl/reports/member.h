@@ -50,6 +50,7 @@ struct LinkRefusal {
 struct PeerReport {
   int64_t id = 0;
   bool is_linked = false;
+  bool is_silent = false;      // The link is still open, but nothing has arrived for over a second.
   bool is_unresolved = false;  // The server cannot resolve the name of this peer.
   std::optional<LinkRefusal> refusal = {};
   std::optional<int64_t> lost_ms_ago = {};  // set if there was a link before

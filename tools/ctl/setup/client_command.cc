@@ -14,6 +14,7 @@
 #include "server/tls/expiry.h"
 #include "server/tls/secrets.h"
 #include "server/tls/subject.h"
+#include "tools/ctl/base/moments.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/consent.h"
@@ -83,7 +84,7 @@ void declare_client(CLI::App& app, ClientOptions& options) {
   CLI::Option* days =
       app.add_option("--days", options.days, "days until the certificate expires (default: 365)")
           ->type_name("N")
-          ->check(CLI::Range(1, 3'650).description(""));
+          ->transform(duration_in_units(kDayMs, 1, 3'650));
   CLI::Option* out =
       app.add_option("--out", options.out, "directory for the generated files (default: .)")
           ->type_name(kDirectoryType);
@@ -302,8 +303,7 @@ int print_client(Context& context, const ClientOptions& options, const tls::Righ
     json["prometheus"] = scrape;
     text += "\nPrometheus needs read access to both files, and this in prometheus.yml:\n" + scrape;
   }
-  // Scripts can still get the flags of all programs at once, with -o text.
-  if (context.out().format() == Format::kTable) text = client_hint(context, options, target);
+  if (context.out().is_for_person()) text = client_hint(context, options, target);
   say(context, files.own + ", " + files.ca);
   for (const std::string& line : split<std::string>(text, '\n')) say(context, line);
   if (options.ensures) json["changed"] = true;

@@ -54,7 +54,7 @@ void declare_invite(CLI::App& app, InviteOptions& options) {
   CLI::Option* minutes = app.add_option("--minutes", options.who.minutes,
                                         "minutes until the invitation expires (default: 60)")
                              ->type_name("N")
-                             ->check(CLI::Range(1, kMinutesMax).description(""));
+                             ->transform(duration_in_units(kMinuteMs, 1, kMinutesMax));
   CLI::Option* list = app.add_flag("--list", options.lists, "list open invitations");
   CLI::Option* cancel = app.add_flag("--cancel", options.cancels, "cancel all open invitations");
   CLI::Option* machine =

@@ -45,7 +45,7 @@ void declare_join(CLI::App& app, JoinOptions& options) {
   app.add_option("--wait", options.wait_s,
                  "seconds to wait for a quorum and for the initial sync (default: 60)")
       ->type_name("S")
-      ->check(CLI::Range(0, 1'000'000).description(""));
+      ->transform(duration_in_units(1'000, 0, 1'000'000));
   declare_new_server(app, options.server);
 }
 

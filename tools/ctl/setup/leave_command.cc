@@ -8,6 +8,7 @@
 #include "tools/ctl/cli/client_addresses.h"
 #include "tools/ctl/cli/consent.h"
 #include "tools/ctl/members/agreed_members.h"
+#include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/members/standby.h"
 #include "tools/ctl/setup/commands.h"
 #include "tools/ctl/setup/rekeying.h"
@@ -49,6 +50,8 @@ Result<std::string> take_out(Context& context, const RunningServer& server, bool
                                           {std::to_string(self.value())}));
     if (is_first) {
       TRY(accept_cost(cost_of(members, wanted.ensemble), yes));
+      TRY(await_safe_change(context, znodes, members, wanted.ensemble,
+                            std::chrono::duration<double>(kCatchUpPatience).count()));
       began = steady_clock::now();
     }
     changes = role_changes(present, wanted);

@@ -88,6 +88,24 @@ Result<void> must_lead_here(const std::string& host) {
   return failure(ExitCode::kUsage, "--address " + host + " resolves to another machine");
 }
 
+// Binding also accepts a floating address that the kernel allows, unlike a look at the interfaces.
+Result<void> must_be_bindable(const std::string& host) {
+  asio::error_code error;
+  asio::io_context io;
+  for (const auto& entry : asio::ip::tcp::resolver(io).resolve(host, "", {}, error)) {
+    asio::ip::tcp::socket socket(io);
+    socket.open(entry.endpoint().protocol(), error);
+    if (!error) socket.bind(entry.endpoint(), error);
+    if (!error) return {};
+  }
+  std::vector<std::string> own = config::machine_addresses();
+  own.emplace_back("127.0.0.1");
+  return failure(
+      ExitCode::kUsage,
+      fmt::format("--client-address {} is no address of this machine ({}): give one of {}", host,
+                  error.message(), fmt::join(own, ", ")));
+}
+
 }  // namespace
 
 bool leads_here(const std::string& host) {
@@ -106,6 +124,7 @@ bool is_same_host(const std::string& one, const std::string& other) {
 
 Result<void> check_new_server(NewServer& server) {
   if (!server.address.empty()) TRY(must_lead_here(server.address));
+  if (!server.client_address.empty()) TRY(must_be_bindable(server.client_address));
   for (const std::string& name : split<std::string>(server.names, ',')) {
     const std::string_view host = std::string_view(name).substr(name.starts_with("*.") ? 2 : 0);
     if (!server.names.empty() && !is_host(host)) {

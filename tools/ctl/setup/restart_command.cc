@@ -21,6 +21,8 @@ namespace {
 constexpr const char* kRestartLockPath = "/zookeeper/config/restarting";
 // A Vitess command holds its lock for seconds. Another client may hold one for good.
 constexpr double kLockHoldersWaitS = 30;
+// An ordinary restart gets this long even with --wait 0, which only refuses to wait for the others.
+constexpr double kRestartWaitMinS = 5;
 
 struct RestartOptions {
   double wait_s = 600;
@@ -32,7 +34,7 @@ void declare_restart(CLI::App& app, RestartOptions& options) {
   app.add_option("--wait", options.wait_s,
                  "seconds to wait before the stop, and again after it (default: 600)")
       ->type_name("S")
-      ->check(not_negative());
+      ->transform(duration_in_seconds());
   app.add_flag("--if-upgraded", options.if_upgraded,
                "leave the server running if its binary is still the installed one");
   app.add_flag("--force", options.force, "skip all checks, even if that stops the ensemble");
@@ -61,7 +63,7 @@ std::string why_not_restart(const std::vector<MemberReport>& reports, uint32_t i
 bool is_indispensable(const std::vector<MemberReport>& reports, uint32_t id) {
   const std::vector<ConfiguredMember> members = members_in(reports);
   if (members.empty()) return std::ranges::count(reports, "standalone", &MemberReport::mode) > 0;
-  return !quorum_of(members).reached([&](ServerId other) { return other.value() != id; });
+  return !QuorumCheck(quorum_of(members)).survives({id});
 }
 
 // The output of a loop over many machines must tell them apart.
@@ -177,13 +179,16 @@ Result<int> run_restart(Context& context, const RestartOptions& options) {
       TRY(await_safe_stop(context, id, options.wait_s));
     }
   }
-  if (restarts) TRY(service.restart());
+  const auto began = std::chrono::steady_clock::now();
+  if (restarts) TRY(service.restart(std::max(options.wait_s, kRestartWaitMinS)));
+  const std::chrono::duration<double> spent = std::chrono::steady_clock::now() - began;
   Result<void> running;
   const Servers servers = TRY(find_servers(context));
-  const auto reports = poll_members(servers, options.wait_s, [&](const auto& latest) {
-    running = service.must_run();
-    return !running || why_not_caught_up(latest, id).empty();
-  });
+  const auto reports =
+      poll_members(servers, options.wait_s - spent.count(), [&](const auto& latest) {
+        running = service.must_run();
+        return !running || why_not_caught_up(latest, id).empty();
+      });
   TRY(running);
   if (const std::string why = why_not_caught_up(reports, id); !why.empty()) {
     return failure(ExitCode::kFindings,

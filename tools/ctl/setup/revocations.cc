@@ -92,6 +92,7 @@ Result<void> change_clients(Znodes& znodes, const std::function<void(join::Clien
   return change_super_znode(znodes, join::kClientsPath, [&](std::string_view text) {
     auto list = join::ClientList::parse(text);
     change(list);
+    list.drop_expired(wall_ms() / 1'000);
     return list.text();
   });
 }

@@ -9,9 +9,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <csignal>
 #include <cstring>
 #include <filesystem>
+#include <thread>
 #include <vector>
 
 #include "proto/base/local_socket.h"
@@ -33,13 +35,18 @@ void execute(std::vector<std::string> words) {
   execvp(arguments.front(), arguments.data());
 }
 
-// Whether it has worked; it says why not.
-bool run_to_end(std::vector<std::string> words) {
+pid_t start_program(std::vector<std::string> words) {
   const pid_t child = fork();
   if (child == 0) {
     execute(std::move(words));
     _exit(1);
   }
+  return child;
+}
+
+// Whether it has worked; it says why not.
+bool run_to_end(std::vector<std::string> words) {
+  const pid_t child = start_program(std::move(words));
   int status = 1;
   return child > 0 && waitpid(child, &status, 0) == child && status == 0;
 }
@@ -195,9 +202,23 @@ Result<void> Service::check_configuration() const {
   return failure(ExitCode::kUsage, "nothing was restarted: first correct " + place_.config_file);
 }
 
-Result<void> Service::restart() {
+Result<void> Service::restart(double wait_s) {
   if (!has_systemd_) return end_process(process()).and_then([&] { return start(); });
-  if (systemctl({"restart", place_.unit})) return {};
+  // systemctl waits for as long as the server extends its start.
+  const auto began = std::chrono::steady_clock::now();
+  const pid_t child = start_program({"systemctl", "--quiet", "restart", place_.unit});
+  int status = 1;
+  while (child > 0 && waitpid(child, &status, WNOHANG) == 0) {
+    if (std::chrono::steady_clock::now() - began > std::chrono::duration<double>(wait_s)) {
+      kill(child, SIGKILL);
+      waitpid(child, nullptr, 0);
+      return failure(ExitCode::kFindings,
+                     "the server has not caught up within --wait, and its restart continues. Run "
+                     "topoctl status --wait before you restart another member");
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  }
+  if (status == 0) return {};
   return failure(ExitCode::kFailed, "the server failed to start: journalctl -u " +
                                         shell_word(place_.unit) + " shows why");
 }

@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <limits>
 #include <string>
 
 #include "tools/ctl/base/result.h"
@@ -40,8 +41,9 @@ class Service {
   [[nodiscard]] bool runs_installed_binary() const;
   // Runs `topod --check`, which prints its errors.
   [[nodiscard]] Result<void> check_configuration() const;
-  // Restarts a managed server, or starts it if it is stopped.
-  [[nodiscard]] Result<void> restart();
+  // Restarts a managed server, or starts it if it is stopped. If systemd has not finished after
+  // `wait_s`, the call fails, and the restart continues.
+  [[nodiscard]] Result<void> restart(double wait_s = std::numeric_limits<double>::infinity());
   // For good, and it has ended when this returns. `socket`: by it the process is found.
   [[nodiscard]] Result<void> stop(const std::string& socket) const;
 

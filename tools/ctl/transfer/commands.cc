@@ -82,12 +82,15 @@ Result<int> run_export(Context& context, const ExportOptions& options) {
   }
   TRY(writer->finish(result, time_text(time_ms / 1'000), context.out()));
   if (!is_standard_output(options.file)) {
+    Json json = {{"file", options.file},
+                 {"znodes", writer->size()},
+                 {"zxid", hex_number(result.zxid.value())},
+                 {"atOneZxid", result.at_one_zxid}};
+    add_ensemble(json, context.cell_ensemble());
     context.out().print_done(std::to_string(writer->size()) + " znodes of " + options.path +
-                                 " written to " + options.file + ", " + consistency_text(result),
-                             {{"file", options.file},
-                              {"znodes", writer->size()},
-                              {"zxid", hex_number(result.zxid.value())},
-                              {"atOneZxid", result.at_one_zxid}});
+                                 " written to " + options.file + ", " + consistency_text(result) +
+                                 zxid_suffix(context.cell_ensemble()),
+                             json);
   }
   return kDone;
 }

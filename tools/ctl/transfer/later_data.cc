@@ -96,16 +96,26 @@ Result<LaterData> read_later_data(const std::string& path, const recovery::Store
 LaterData find_later_data(const std::string& data_dir, const recovery::StoredTree& backup,
                           const std::string& root) {
   const std::string lineage = lineage_of(backup);
+  LaterData later;
+  std::string unreadable;
   for (const char* suffix : {"/old", ".old"}) {
     const std::string path = without_slash(data_dir) + suffix;
     const auto old = load_old_tree(path);
-    if (!old) continue;
+    if (!old) {
+      std::error_code error;
+      const bool is_absent =
+          std::filesystem::is_empty(path, error) || error == std::errc::no_such_file_or_directory;
+      if (!is_absent) unreadable = path + " cannot be read (" + old.error().what + ")";
+      continue;
+    }
     const bool continues_backup = !lineage.empty() && lineage_of(*old) == lineage &&
                                   old->state.applied >= backup.state.applied;
-    LaterData later = later_data_in(*old, path, root);
-    return continues_backup ? later : LaterData{{}, later.epoch, {}};
+    later = later_data_in(*old, path, root);
+    if (!continues_backup) later = {{}, later.epoch, {}};
+    break;
   }
-  return {};
+  later.unreadable = unreadable;
+  return later;
 }
 
 RestoreNote::RestoreNote(const recovery::StoredTree& backup) : first_restore_ms_(wall_ms()) {

@@ -16,7 +16,8 @@ struct LaterData {
   std::optional<join::ClientList> clients;
   Epoch epoch;  // The highest epoch that the ensemble is known to have used.
   RegistryCopy registry;
-  std::string path = {};  // The data that continues the backup, if any.
+  std::string path = {};        // The data that continues the backup, if any.
+  std::string unreadable = {};  // Names old data that exists but cannot be read, and says why.
 };
 
 // Reads the data directory or backup that the operator has named. `root` is that of the global
@@ -25,7 +26,7 @@ struct LaterData {
                                                 const recovery::StoredTree& backup,
                                                 const std::string& root);
 // Reads DATA_DIR.old or DATA_DIR/old, where the manual keeps the old data. Data that is not known
-// to continue the backup gives only its epoch, and unreadable data gives nothing.
+// to continue the backup gives only its epoch.
 [[nodiscard]] LaterData find_later_data(const std::string& data_dir,
                                         const recovery::StoredTree& backup,
                                         const std::string& root);

@@ -78,6 +78,7 @@ Result<RestoreReport> restore_backup(const RestoreSource& source, RestoreTarget 
   auto& [meta, state] = backup.tree;
   const std::string& id = report.manifest.cluster.id;
   report.registry = later.registry;
+  report.unreadable = later.unreadable;
   report.registry.global_id = id;
   if (!later.path.empty()) report.later_sources.push_back(later.path);
   if (source.ask_deployment && !id.empty()) {
@@ -142,6 +143,12 @@ void print_restore_notes(Context& context, const RestoreReport& report) {
     context.out().note(
         fmt::format("The restore also consulted {}. Later writes of clients were not restored.",
                     fmt::join(report.later_sources, " and ")));
+  }
+  if (!report.unreadable.empty()) {
+    context.warn(
+        "the old data in " + report.unreadable +
+        ". If the ensemble was already restored once after this backup, its zxids may now be lower "
+        "than before: restart all clients, and reset their stored fencing tokens");
   }
   if (!report.may_lack_revocations) return;
   if (!report.manifest.cluster.empty()) {

@@ -39,6 +39,7 @@ struct RestoreReport {
   RegistryCopy registry;
   // The old data and the other ensembles that showed what happened after the backup.
   std::vector<std::string> later_sources = {};
+  std::string unreadable = {};  // as in LaterData
 };
 
 // Makes the data directory of a single server, or of one voter of an ensemble. Znodes keep their

@@ -36,10 +36,7 @@ Ensembles::Ensembles(Context& context) : context_(context) {
   const std::string& chosen = context.options().cell;
   const auto ensemble_of_cell = [&](const std::string& cell) -> std::string {
     if (deployment.cells.contains(cell)) return deployment.cells.at(cell).cluster;
-    const bool has_own_servers =
-        cell == chosen && !share_server(read ? context.addresses().value_or("") : "",
-                                        context.global_addresses().value_or(""));
-    return has_own_servers ? cell : kGlobalEnsemble;
+    return cell == chosen && !context.cell_ensemble().empty() ? cell : kGlobalEnsemble;
   };
   if (!chosen.empty()) selected_ = ensemble_of_cell(chosen);
   cells_.emplace(selected_, chosen);
