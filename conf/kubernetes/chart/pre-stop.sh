@@ -9,20 +9,20 @@ resolve() { nslookup "$1." | sed -n '/^Name:/,$s/^Address: //p; s/.*NXDOMAIN/NXD
 
 is_needed() {
   members=$(topoctl member list --lines) || return 1
-  voters=$(echo "$members" | sed -n '/:observer/!s/^server\.[0-9]*=\([^.:]*\).*/\1/p')
-  echo "$voters" | grep -qxF "$HOSTNAME" || return 1
+  voters=$(echo "$members" | sed -n '/:observer/!s/^server\.\([0-9]*=[^.:]*\).*/\1/p')
+  echo "$voters" | grep -q "=$HOSTNAME\$" || return 1
   ready=$(resolve "${domain%%.*}-ready.${domain#*.}")
   # If no pod stays, the whole ensemble is being deleted.
   [ "$ready" != NXDOMAIN ] || return 1
-  margin=0
-  for pod in $voters; do
-    if [ "$pod" != "$HOSTNAME" ] && resolve "$pod.$domain" | grep -qxF "${ready:-none}"; then
-      margin=$((margin + 1))
-    else
-      margin=$((margin - 1))
+  # Any pod that is not ready may be stopping too.
+  set --
+  for voter in $voters; do
+    pod=${voter#*=}
+    if [ "$pod" = "$HOSTNAME" ] || ! resolve "$pod.$domain" | grep -qxF "${ready:-none}"; then
+      set -- "$@" "${voter%=*}"
     fi
   done
-  [ $margin -le 0 ] || return 1
+  if topoctl member can-stop "$@" > /dev/null; then return 1; fi
   # Pods that were deleted together would all get a yes, so they take turns.
   if why=$(topoctl member can-stop --wait 5 2>&1); then
     turn=$((turn + 1))

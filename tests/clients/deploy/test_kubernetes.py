@@ -176,6 +176,9 @@ class Parts:
         self.assertEqual(self.manifest.budget['spec']['maxUnavailable'], 1)
         self.assertGreaterEqual(self.manifest.pod['terminationGracePeriodSeconds'], 30)
 
+    def test_the_grace_period_is_far_below_that_of_a_karpenter_node(self):
+        self.assertLessEqual(self.manifest.pod['terminationGracePeriodSeconds'], 900)
+
     def test_a_pod_is_not_ready_before_dns_caches_have_its_new_address(self):
         self.assertGreater(self.manifest.container['readinessProbe']['initialDelaySeconds'], 30)
 

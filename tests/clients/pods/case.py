@@ -17,6 +17,7 @@ import unittest
 from deploy.test_image import unpack
 from deploy.test_package import build
 from harness import network
+from harness.proxy import Proxy
 
 from .chart import NAMESPACE
 from .cluster import Cluster
@@ -24,6 +25,7 @@ from .node import secret_files
 from .real_cluster import RealCluster
 
 UPLOAD = ('sh', '-c', 'cat > /tmp/part && mv /tmp/part /tmp/upload.topod')
+KAZOO_TIMEOUT_S = 10
 # Writes until its input closes, and answers each line of input after its next write. It then prints
 # the acknowledged znodes that are missing, the number of acknowledged ones, and the longest pause.
 WRITER = """
@@ -31,7 +33,7 @@ import json, select, sys, time
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 retry = {'max_tries': -1, 'max_delay': 0.5}
-client = KazooClient(connection_retry=retry, command_retry=retry, **json.loads(sys.argv[1]))
+client = KazooClient(sys.argv[1], connection_retry=retry, command_retry=retry)
 client.start(600)
 client.retry(client.ensure_path, '/writer')
 written, longest, last = set(), 0, time.monotonic()
@@ -149,11 +151,13 @@ class Case(unittest.TestCase):
 
     def start_writer(self, name, secret=None):
         hosts = [f'{name}-{index}.{name}.{NAMESPACE}:2181' for index in range(3)]
-        options = {'hosts': ','.join(hosts), 'use_ssl': bool(secret)}
-        if secret:
-            options |= zip(('ca', 'certfile', 'keyfile'), self.credentials(secret))
+        files = self.credentials(secret) if secret else ()
+        options = [f'--tls-{kind}={file}' for kind, file in zip(('ca', 'cert', 'key'), files)]
+        # As the manual advises, only the proxy lists the pods.
+        proxy = self.enterContext(
+            Proxy(','.join(hosts), *options, prefix=self.cluster.node.client()))
         writer = self.enterContext(subprocess.Popen(
-            self.cluster.node.client(sys.executable, '-c', WRITER, json.dumps(options)), text=True,
+            self.cluster.node.client(sys.executable, '-c', WRITER, proxy.address), text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
         self.addCleanup(writer.kill)
         self.await_write(writer)
@@ -168,3 +172,4 @@ class Case(unittest.TestCase):
         lost, written, longest = json.loads(writer.communicate(timeout=600)[0])
         print(f'{written} writes, and the longest pause took {longest:.1f} s', file=sys.stderr)
         self.assertEqual(lost, [])
+        self.assertLess(longest, KAZOO_TIMEOUT_S, 'the client has waited at an outdated address')

@@ -37,11 +37,16 @@ def tasks(objects, hook=''):
 
 class Values(unittest.TestCase):
 
+    def test_the_grace_period_can_be_set(self):
+        members = render(GLOBAL, {'terminationGracePeriodSeconds': 120})['StatefulSet', GLOBAL]
+        self.assertEqual(members['spec']['template']['spec']['terminationGracePeriodSeconds'], 120)
+
     def test_bad_values_are_refused_by_name(self):
         for name, values in {
             'replicas': {'replicas': 4},
             'replica': {'replica': 3},
             'cell': {'cell': 'a\nbeginsEmpty=true'},
+            'terminationGracePeriodSeconds': {'terminationGracePeriodSeconds': 5},
             'spread': {'spread': 'racks'},
             'storage.size': {'storage': {'size': 10}},
             'resources.limits.memory': {'resources': {'limits': {'memory': '2GB'}}},

@@ -46,6 +46,17 @@ class Rollouts(RolloutCase):
         self.await_rollout()
         self.assert_no_write_lost(writer)
 
+    def test_a_deleted_leader_waits_while_its_followers_cannot_reach_each_other(self):
+        self.helm(NAME)
+        leader, one, other = (self.cluster.pods[name] for name in PODS[:3])
+        leader.run('topoctl', 'leader', 'move', '1')
+        self.cluster.node.network.cut_off(one.number, [other.number])
+        self.cluster.kubectl('delete', 'pod', '--wait=false', PODS[0])
+        self.await_waiting(leader)
+        self.assertIn('cannot reach each other', leader.log())
+        self.cluster.node.network.heal()
+        self.await_rollout(lambda: leader not in self.cluster.pods.values())
+
     def test_an_upgrade_repairs_the_last_pod_and_a_forced_one_any_other(self):
         self.helm(NAME)
         self.take_down(PODS[2])

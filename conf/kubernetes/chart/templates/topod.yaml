@@ -107,8 +107,8 @@ spec:
             matchLabels: {{ $labels }}
       {{- end }}
       # A shutdown transfers leadership, answers pending requests (5 s at most), and writes a
-      # checkpoint. The preStop hook can wait a day before that.
-      terminationGracePeriodSeconds: 86400
+      # checkpoint. The preStop hook can use the rest of this time.
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 600 | int }}
       {{- include "topod.pod" . | nindent 6 }}
       initContainers:
         # Completes the configuration for this pod. Pod 0 is server 1.
