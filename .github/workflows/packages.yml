@@ -18,6 +18,8 @@ jobs:
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v7
+        # The stage previous_release takes its tests from the history.
+        with: {fetch-depth: 0}
       - run: git config --global --add safe.directory "$PWD"
       - if: github.ref_type == 'tag'
         run: .ci/check-tag "$GITHUB_REF_NAME"

@@ -49,12 +49,12 @@ features = {
   'silent cell' : ['ensemble.test_dark_cell'],
   'init and join' : [
     'joining.test_joining.Joining.test_three_commands_make_three_voters_while_a_client_writes'],
-  'rolling restart' : ['joining.test_restart'],
+  'rolling restart' : ['joining.test_restart', 'ensemble.test_unlinked'],
   'restores in a deployment' : ['deployment.test_restores'],
   'replacing a server' : [
     'joining.test_joining.Joining.test_a_lost_server_is_replaced_and_another_one_leaves'],
   'a deployment of nine servers' : ['deployment.test_manual.Manual'],
-  'sessions behind the proxy' : ['proxy.test_sessions', 'proxy.test_guards'],
+  'sessions behind the proxy' : ['proxy.test_sessions', 'proxy.test_guards', 'proxy.test_order'],
   'a lock behind the proxy has one holder' : [
     'proxy.test_parity.Parity.test_the_clients_are_cut_off_with_the_member',
     'proxy.test_certificates'],
@@ -199,6 +199,28 @@ foreach name, declared : client_suites
       timeout : declared.get('timeout', 600), is_parallel : not is_alone,
       # The longest suites start first.
       priority : is_alone ? -1 : shards)
+  endforeach
+endforeach
+
+# The previous release's own suites, except for those that build or package its sources, or need
+# programs from outside Debian.
+previous_tests = find_program(root / 'tests/clients/released/previous_tests.py')
+previous_suites = {'toposphere' : {}, 'real clients' : {'run' : real_clients}}
+foreach name : ['transcripts', 'wire', 'ensemble', 'topoctl', 'memory', 'joining', 'deployment',
+                'proxy', 'ui', 'tls', 'identity', 'etcd', 'monitoring', 'crashes', 'locks', 'incidents']
+  previous_suites += {name : client_suites[name]}
+endforeach
+foreach name, declared : previous_suites
+  shards = declared.get('shards', 1)
+  is_alone = declared.get('is_alone', false)
+  foreach shard : range(1, shards + 1)
+    part = '@0@/@1@'.format(shard, shards)
+    test('previous @0@ @1@'.format(name, part), previous_tests,
+      args : [declared.get('run', name), '--shard', part],
+      env : plain_malloc + {'TOPOD' : topod.full_path()},
+      depends : [topod, topoctl, topobench, client_programs],
+      protocol : 'tap', suite : stage['previous_release'], kwargs : script,
+      is_parallel : not is_alone, priority : is_alone ? -1 : shards)
   endforeach
 endforeach
 

@@ -64,6 +64,13 @@ def formats(source=REPOSITORY):
     return {name: int(version) for name, version in map(str.split, lines)}
 
 
+def export(commit, folder):
+    """Writes the sources of the commit into an existing directory."""
+    require(commit)
+    archive = subprocess.check_output(['git', 'archive', commit], cwd=REPOSITORY)
+    subprocess.run(['tar', '-x', '-C', folder], input=archive, check=True)
+
+
 def build(commit=RELEASED):
     """(folder of the sources, folder of the programs) of the commit."""
     require(commit)
@@ -72,9 +79,7 @@ def build(commit=RELEASED):
         draft = source.with_suffix('.new')
         shutil.rmtree(draft, ignore_errors=True)
         draft.mkdir(parents=True)
-        archive = subprocess.run(['git', 'archive', commit], cwd=REPOSITORY, check=True,
-                                 stdout=subprocess.PIPE).stdout
-        subprocess.run(['tar', '-x', '-C', draft], input=archive, check=True)
+        export(commit, draft)
         draft.rename(source)
     # Its objects are those of any other folder with the same sources.
     environment = {**os.environ, 'CCACHE_NOHASHDIR': '1'}

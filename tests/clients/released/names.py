@@ -9,6 +9,7 @@ from beside the server that the environment variable TOPOD names.
 """
 
 import argparse
+import contextlib
 import json
 import pathlib
 import re
@@ -22,11 +23,14 @@ sys.path.insert(0, str(HERE.parent))
 from etcd.serving import etcdctl  # noqa: E402 (the path must be set first)
 from harness.codes import Flags  # noqa: E402 (the path must be set first)
 from harness.ensemble import Ensemble  # noqa: E402
+from harness.proxy import Proxy  # noqa: E402
 from harness.server import (LOOPBACK, REPOSITORY, Server, Topod, free_ports,  # noqa: E402
                             topod_binary)
 from harness.wire import Closed, WireClient, four_letter  # noqa: E402
+from joining.machines import Machine  # noqa: E402
 from monitoring.members import get  # noqa: E402
-from topoctl.tool import run_tool, write_topology  # noqa: E402
+from released import json_names  # noqa: E402
+from topoctl.tool import run_tool  # noqa: E402
 
 LIST = HERE / 'names.txt'
 WORDS = ('conf cons crst dirs dump envi gtmk hash isro mntr ruok srst srvr stat stmk wchc wchp '
@@ -42,10 +46,6 @@ KEYS = ('admin.idleTimeout admin.rateLimiterIntervalInMS authProvider.sasl '
         'observer.reconnectDelayMs quorum.auth.enableSasl request_throttle_max_requests '
         'snapshot.compression.method snapshot.trust.empty ssl.clientAuth '
         'ssl.keyStore.location watcherCleanThreshold X509AuthenticationProvider.superUser').split()
-KEYSPACE = '/vitess/global/keyspaces/commerce'
-JSON_COMMANDS = ['ls -l /vitess', f'stat {KEYSPACE}', f'tree {KEYSPACE}', f'find {KEYSPACE}',
-                 f'du {KEYSPACE}', 'cells', 'keyspaces', 'shards', 'tablets', 'show commerce',
-                 'show commerce/0', 'validate', 'locks', 'status', 'doctor']
 ROUTES = '/healthz /readyz /commands'.split()
 OPTION = re.compile(r'^  (?:(-\w),)?(--[\w-]+)(?: \S*?\{([\w,]+)\})?', re.MULTILINE)
 # Whatever the configuration is asked about, this key must be unknown.
@@ -125,6 +125,15 @@ def answer(port: int, route: str) -> str:
     return text
 
 
+def of_metrics(port: int) -> set[str]:
+    names = set()
+    for metric, labels in re.findall(r'^([a-z]\w+)(?:\{(.*)\})? ', answer(port, '/metrics'),
+                                     re.MULTILINE):
+        names.add(f'metric {metric}')
+        names |= {f'metric {metric} {label}' for label in re.findall(r'(\w+)="', labels)}
+    return names
+
+
 def of_server(server: Server, status_port: int, metrics_port: int) -> set[str]:
     """Words, routes and metrics, and what their answers name."""
     names = {f'route {route}' for route in ROUTES if answer(status_port, route)}
@@ -143,10 +152,7 @@ def of_server(server: Server, status_port: int, metrics_port: int) -> set[str]:
         if word in ('conf', 'envi', 'mntr', 'srvr'):
             names |= {f'field {word} {field}'
                       for field in re.findall(r'^([\w. /]+?)(?:=|\t|: )', text, re.MULTILINE)}
-    for metric, labels in re.findall(r'^([a-z]\w+)(?:\{(.*)\})? ', answer(metrics_port, '/metrics'),
-                                     re.MULTILINE):
-        names.add(f'metric {metric}')
-        names |= {f'metric {metric} {label}' for label in re.findall(r'(\w+)="', labels)}
+    names |= of_metrics(metrics_port)
     # Which members there are to be named depends on who leads.
     return {re.sub(r'^(field .*[ ._])\d$', r'\1N', name) for name in names}
 
@@ -189,20 +195,14 @@ def of_servers() -> set[str]:
         ensemble.close()
 
 
-def of_topoctl_json() -> set[str]:
-    """What scripts find in the answers to -o json."""
-    names = set()
-    with Topod(config={'4lw.commands.whitelist': '*'}) as server, WireClient(server) as holder:
-        write_topology(server)
-        holder.create(f'{KEYSPACE}/locks')
-        holder.create(f'{KEYSPACE}/locks/', b'{}', flags=Flags.EPHEMERAL_SEQUENTIAL)
-        for command in JSON_COMMANDS:
-            holder.ping()
-            answered = run_tool('--servers', server.address, '-o', 'json', *command.split(),
-                                code=None).json
-            for one in answered if isinstance(answered, list) else [answered]:
-                names |= {f'json topoctl {command.split()[0]} {field}' for field in one}
-    return names
+def of_proxy(folder: pathlib.Path) -> set[str]:
+    """The metrics of a proxy with a certificate."""
+    with contextlib.closing(Machine(folder / 'server')) as machine:
+        machine.init()
+        machine.tool('client', 'proxy', '--out', folder)
+        with Proxy(machine.address, '--tls-ca', folder / 'ca.pem',
+                   '--tls-cert', folder / 'proxy.pem') as proxy, WireClient(proxy):
+            return of_metrics(proxy.metrics_port)
 
 
 def listed() -> set[str]:
@@ -212,8 +212,10 @@ def listed() -> set[str]:
 def present() -> set[str]:
     topod = topod_binary()
     findings = run_tool('doctor', '--list', '-o', 'json').json
+    with tempfile.TemporaryDirectory(prefix='names-') as folder:
+        of_topoctl = json_names.present(pathlib.Path(folder)) | of_proxy(pathlib.Path(folder))
     return (of_programs(topod.parents[1]) | of_configuration(topod, listed()) | of_servers()
-            | of_topoctl_json() | {f'id topoctl doctor {one["id"]}' for one in findings})
+            | of_topoctl | {f'id topoctl doctor {one["id"]}' for one in findings})
 
 
 def main() -> None:
