@@ -22,6 +22,14 @@ Member::Member(const Member& original, Place place)
       dictated_(original.config_.members),
       feature_level_(original.feature_level_) {
   world_.note("machine is copied", id_, place_);
+  // Without stored members, an edited file could hide the only running voter from the copy. Nobody
+  // can detect a copy that connects to nobody.
+  const Configuration& today = configurations_.last();
+  if (today.members.empty()) {
+    for (const zab::Voter& voter : today.quorum.voters()) {
+      dictated_ = with_line(*dictated_, voter.id, state::MemberRole::kParticipant);
+    }
+  }
   network_.attach(place_, this);
   config_.data_dir = folder_ / "data";
   std::filesystem::copy(original.config_.data_dir, config_.data_dir,
