@@ -117,6 +117,11 @@ std::string MemberAddresses::text_for(const state::Configuration& stored, bool i
       const std::optional<HostPort>& address = is_secure ? member.secure_client : member.client;
       if (address) clients.emplace(member.id, *address);
     }
+    // A line that has only wildcards is shown as it was added, while nothing better is known.
+    for (const ConfiguredMember& line : stored.members) {
+      const bool is_unknown = told_of(line) == nullptr && is_any_address(peer_host_of(line));
+      if (is_unknown && !is_secure && line.client) clients.emplace(line.id, *line.client);
+    }
   }
   return state::published_text(stored, clients, is_legacy);
 }

@@ -53,6 +53,22 @@ std::string with_published_text(std::string_view body, std::string_view text) {
   return replaced;
 }
 
+std::string marked_if_published(std::string_view body) {
+  JuteReader in(body);
+  ReconfigRequest request;
+  request.read(in);
+  std::string members(request.members.value_or(""));
+  if (!in.ok() || members.find("version=") == std::string::npos ||
+      members.find(kStoredLinesStart) != std::string::npos) {
+    return std::string(body);
+  }
+  request.members = members.append("\n").append(kStoredLinesStart);
+  std::string marked;
+  JuteWriter out(marked);
+  request.write(out);
+  return marked;
+}
+
 std::string without_stored_lines(std::string_view text) {
   const size_t start = text.find(kStoredLinesStart);
   if (start == std::string_view::npos) return std::string(text);

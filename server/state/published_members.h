@@ -46,6 +46,10 @@ inline constexpr std::string_view kLegacyPasswordStart = "\xc7\x1e\x9a\x03";
 // Replaces the data in the body of a reply to getData or reconfig. The body of an error stays.
 [[nodiscard]] std::string with_published_text(std::string_view body, std::string_view text);
 
+// Takes the body of a reconfig request. If its members are an edited copy of the published text, an
+// empty line of stored members is added, because a leader of 0.3.0 knows such a copy only by that.
+[[nodiscard]] std::string marked_if_published(std::string_view body);
+
 // Removes the line with the stored members from a text that a client has read, edited and sent
 // back, because that line would override the edits. It also finds the line between commas.
 [[nodiscard]] std::string without_stored_lines(std::string_view text);

@@ -37,7 +37,9 @@ void fill(entry::ClientWrite& write, const Connection& connection, OpCode op, st
   write.set_skip_acl(config.skip_acl || connection.is_super);
   write.set_enforce_quota(config.enforce_quota);
   write.set_ttl_enabled(config.ttl_nodes_enabled);
-  if (op == OpCode::kReconfig) write.set_reconfig_enabled(config.reconfig_enabled.value_or(false));
+  if (op != OpCode::kReconfig) return;
+  write.set_reconfig_enabled(config.reconfig_enabled.value_or(false));
+  write.set_body(state::marked_if_published(body));
 }
 
 }  // namespace

@@ -113,9 +113,20 @@ class ReleasedTools(MachinesCase):
         with WireClient(proxy) as client:
             self.assertEqual(client.get_data(CONFIG)[0].count(b'server.'), 3)
 
+    def test_an_older_leader_keeps_what_the_published_text_omits(self):
+        first, second, _ = self.machines
+        self.upgrade(first)
+        first.tool('leader', 'move', 2)
+        before = second.tool('member', 'list', '--lines').out
+        admin = self.kazoo([first], self.files(first, 'alice', '--admin'), 'alice')
+        admin.reconfig(None, None, admin.get(CONFIG)[0].decode())
+        self.assertEqual(second.tool('member', 'list', '--lines').out, before)
+
 
 class ToolsBeforeClientAddresses(ReleasedTools):
     release = '0.2.0'
+    # This release takes every list of members literally.
+    test_an_older_leader_keeps_what_the_published_text_omits = None
 
     def test_today_s_proxy_repairs_the_lines_of_older_members_and_warns_of_the_etcd_list(self):
         proxy = self.proxy()

@@ -97,7 +97,7 @@ TEST_F(Failover, TheSecondEvictionInAMinuteDoublesTheTimeout) {
 
 TEST_F(Failover, RecentEvictionsDoNotDelayTheReportOfAnOutage) {
   start();
-  for (int evictions = 0; evictions < 5; ++evictions) {
+  for (int evictions = 0; evictions < 3; ++evictions) {
     silence(leader_, first_);
     silence(leader_, second_);
     ASSERT_TRUE(ensemble_.await([&] { return epoch(first_) > epoch(leader_); }));
@@ -108,17 +108,28 @@ TEST_F(Failover, RecentEvictionsDoNotDelayTheReportOfAnOutage) {
     first_ = leader_ % 3 + 1;
     second_ = 6 - leader_ - first_;
   }
-  silence(leader_, first_);
-  silence(leader_, second_);
-  ensemble_.advance(500);
-  EXPECT_TRUE(zab(first_).outage_since_ms());
-  EXPECT_FALSE(zab(first_).suspects_since_ms());
-  ensemble_.advance(400);
-  EXPECT_TRUE(zab(leader_).outage_since_ms());
-  silent_.clear();
+  // Member 1 has the lowest rank, so it has seen every eviction as a follower.
+  ASSERT_EQ(zab(1).elections().evictions, 3U);
+  const auto expect_outage_after = [&](int64_t ms) {
+    const uint32_t before = epoch(1);
+    ensemble_.advance(ms);
+    EXPECT_TRUE(zab(1).outage_since_ms());
+    EXPECT_FALSE(zab(1).suspects_since_ms());
+    silent_.clear();
+    ensemble_.advance(200);
+    EXPECT_FALSE(zab(1).outage_since_ms());
+    EXPECT_EQ(epoch(1), before);
+  };
+  silence(leader_, 1);
+  expect_outage_after(500);
+
+  set_round_trip(leader_, 1, 20);
+  set_round_trip(leader_, 5 - leader_, 70);
+  ensemble_.replica(leader_).hand_over(ensemble_.now(leader_));
+  ASSERT_TRUE(ensemble_.await([&] { return ensemble_.leader() == 1; }));
   ensemble_.advance(200);
-  EXPECT_EQ(ensemble_.leader(), leader_);
-  for (const int member : {leader_, first_, second_}) EXPECT_FALSE(zab(member).outage_since_ms());
+  silent_ = {{2, 1}, {3, 1}};
+  expect_outage_after(850);
 }
 
 TEST_F(Failover, AStoppingLeaderNamesTheNearestFollowerAndWaitsForItsQuorum) {

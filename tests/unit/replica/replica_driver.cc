@@ -66,7 +66,8 @@ void ReplicaDriver::send_connect(ConnectionId id, int64_t session, const std::st
                                  int64_t last_zxid, int32_t timeout_ms) {
   ConnectRequest request;
   request.session = session;
-  request.password = password;
+  const std::string no_password(kPasswordBytes, '\0');
+  request.password = session == 0 ? std::string_view(no_password) : password;
   request.last_zxid_seen = last_zxid;
   request.timeout_ms = timeout_ms;
   request.has_read_only = true;
