@@ -98,4 +98,4 @@ class Guards(unittest.TestCase):
     def test_a_server_without_the_etcd_api_is_named_as_such(self):
         for server in (Topod(config={'featureLevelMax': 2}), Apache()):
             with server, Proxy(server.address) as proxy:
-                await_log(proxy, 'The proxy needs the etcd API')
+                await_log(proxy, 'the proxy needs the etcd API')

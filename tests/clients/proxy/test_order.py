@@ -26,7 +26,7 @@ class LostWrite(ProxyCase):
         self.assertCountEqual(client.get_children('/'), ['zookeeper', self.lock[1:]])
 
     def test_a_few_writes_behind_it_fail_and_the_client_stays(self):
-        self.send_behind_lost_write([records.exists('/'), records.create('/data'),
+        self.send_behind_lost_write([records.exists('/'), records.delete('/other'),
                                      records.create('/ready', flags=Flags.EPHEMERAL)])
         self.assertEqual([self.client.receive_reply().err for _ in range(4)],
                          [CONNECTION_LOSS, 0, CONNECTION_LOSS, CONNECTION_LOSS])

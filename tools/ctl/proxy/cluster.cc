@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/system/logging.h"
+#include "tools/client/connection.h"
 
 namespace topod::ctl::proxy {
 
@@ -109,8 +110,8 @@ bool Cluster::needs_replacement() const {
 }
 
 bool Cluster::may_be_nearer(const tcp::endpoint& endpoint) const {
-  return distances_.may_be_nearer(endpoint, probes_.at(member_->target.endpoint)->distance(),
-                                  Clock::now());
+  return distances_.may_be_nearer(endpoint, probes_.at(member_->target.endpoint)->distance_us(),
+                                  client::monotonic_ms());
 }
 
 bool Cluster::needs_probe(const tcp::endpoint& endpoint) const {
@@ -200,7 +201,7 @@ void Cluster::answered(const tcp::endpoint& endpoint, bool has_quorum,
   const Probe& probe = *probes_.at(endpoint);
   // The next probe shows whether the members accept the new certificate.
   if (probe.certificate().number != certificate().number) return failed(endpoint, "");
-  distances_.note(endpoint, probe.distance(), Clock::now());
+  distances_.note(endpoint, probe.distance_us(), client::monotonic_ms());
   if (is_current(endpoint)) {
     const bool had_quorum = std::exchange(heard_, Clock::now()) == healthy_;
     if (is_healthy_ && had_quorum && !has_quorum) {
@@ -246,11 +247,11 @@ void Cluster::compare(const tcp::endpoint& endpoint, const std::optional<View>& 
   } else if (refuses(member_->target.endpoint) && known_impairment(other) <= own) {
     keep(member_);
   } else if (other.steady_for() >= kSteady && may_be_nearer(endpoint) &&
-             Distances<tcp::endpoint>::is_nearer(other.distance(), used.distance())) {
+             is_nearer(other.distance_us(), used.distance_us())) {
     system::log_info("proxy", "moving to a nearer member",
                      {{"cell", route_.cell},
-                      {"roundTripUs", other.distance().count()},
-                      {"beforeUs", used.distance().count()}});
+                      {"roundTripUs", other.distance_us()},
+                      {"beforeUs", used.distance_us()}});
     member_->is_distant = true;
     keep(member_);
   } else {
@@ -371,7 +372,7 @@ void Cluster::connection_refused(const Choice& member, const std::string& why) {
   }
   std::erase_if(refusals_, [this](const auto& refusal) { return !refuses(refusal.first); });
   refusals_[member.target.endpoint] = Clock::now();
-  distances_.avoid(member.target.endpoint, Clock::now());
+  distances_.avoid(member.target.endpoint, client::monotonic_ms());
   probe_all();
 }
 

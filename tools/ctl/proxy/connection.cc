@@ -27,6 +27,8 @@ constexpr auto kGuardInterval = 50ms;
 constexpr auto kDrainGrace = 2s;
 // A client that has sent no write for this long is waiting for its replies.
 constexpr auto kClientQuiet = 100ms;
+// A client that goes on writing for this long behind a lost write is disconnected.
+constexpr auto kClientQuietWait = 500ms;
 constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr size_t kCommandBytes = 4;
 // The highest length of an HTTP/2 frame until the server has allowed more.
@@ -153,10 +155,11 @@ void Connection::client_ended() {
 
 // A write that is still on its way would be applied behind the failed ones.
 void Connection::await_quiet_client() {
-  held_failures_ = session_->held_failures();
-  quiet_.start(kClientQuiet, [this] {
-    if (!requests_.pending().empty() || session_->pending_bytes() > kBufferedBytesMax ||
-        client_->unsent_bytes() > 0) {
+  if (std::exchange(held_failures_, session_->held_failures()) == 0) held_since_ = Clock::now();
+  const bool is_overdue = Clock::now() - held_since_ > kClientQuietWait;
+  quiet_.start(is_overdue ? 0ms : kClientQuiet, [this, is_overdue] {
+    if (is_overdue || !requests_.pending().empty() ||
+        session_->pending_bytes() > kBufferedBytesMax || client_->unsent_bytes() > 0) {
       return close("a write was lost in a long pipeline");
     }
     held_failures_ = 0;

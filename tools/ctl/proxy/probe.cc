@@ -86,9 +86,8 @@ Probe::Probe(Dialer& dialer, Target target, Certificate certificate, Handlers ha
 std::string Probe::why_ended(const std::string& why) const {
   if (has_answered_ || next_ == nullptr || is_refused()) return why;
   return (dialer_.uses_tls() ? why : "the server closed the connection") +
-         ". The proxy needs the etcd API, which Apache ZooKeeper lacks, and which topod serves "
-         "from "
-         "feature level 3 on (featureLevelMax)" +
+         ". It may be stopping. Otherwise, note that the proxy needs the etcd API, which Apache "
+         "ZooKeeper lacks, and which topod serves from feature level 3 on (featureLevelMax)" +
          (dialer_.uses_tls() ? "" : ". A TLS port also needs --tls-ca");
 }
 

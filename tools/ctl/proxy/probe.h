@@ -96,7 +96,7 @@ class Probe {
   [[nodiscard]] const Target& target() const { return target_; }
   // The duration of the last health check. It is zero after a heartbeat, which needs no request.
   [[nodiscard]] Clock::duration round_trip() const { return round_trip_; }
-  [[nodiscard]] std::chrono::microseconds distance() const { return stream_.distance(); }
+  [[nodiscard]] int64_t distance_us() const { return stream_.distance_us(); }
   // Returns for how long the member has had a quorum and no impairment, as far as this probe knows.
   [[nodiscard]] Clock::duration steady_for() const { return Clock::now() - steady_since_; }
   // Returns whether the probe has failed because the member has announced its stop.

@@ -151,13 +151,13 @@ void Stream::send(std::string_view bytes) {
 
 size_t Stream::unsent_bytes() const { return state_->sending.size() + state_->output().size(); }
 
-std::chrono::microseconds Stream::distance() const {
+int64_t Stream::distance_us() const {
   // glibc's tcp_info ends before this field, and the kernel's header conflicts with glibc's.
   constexpr size_t kMinRttOffset = 148;
   std::array<uint32_t, kMinRttOffset / sizeof(uint32_t) + 1> info{};
   socklen_t size = sizeof info;
   getsockopt(state_->socket.native_handle(), IPPROTO_TCP, TCP_INFO, info.data(), &size);
-  return std::chrono::microseconds(info.back() == UINT32_MAX ? 0 : info.back());
+  return info.back() == UINT32_MAX ? 0 : info.back();
 }
 
 bool Stream::is_broken() const { return state_->is_broken; }

@@ -2,8 +2,8 @@
 // stream, and may call or destroy it.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -49,7 +49,7 @@ class Stream {
   [[nodiscard]] size_t unsent_bytes() const;
   // The shortest round trip that the kernel has measured, which no busy process can lengthen. It is
   // zero if it is unknown.
-  [[nodiscard]] std::chrono::microseconds distance() const;
+  [[nodiscard]] int64_t distance_us() const;
   // A write has failed, and further bytes are discarded.
   [[nodiscard]] bool is_broken() const;
   // The stream has ended because one side does not accept the other's certificate.

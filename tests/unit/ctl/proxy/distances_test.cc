@@ -6,18 +6,17 @@ namespace topod::ctl::proxy {
 namespace {
 
 TEST(ProxyDistances, OnlyMembersThatMayBeClearlyNearerAreProbed) {
-  using namespace std::chrono_literals;
   Distances<int> distances;
-  const Distances<int>::Time now;
-  EXPECT_FALSE(distances.may_be_nearer(1, 300us, now));
-  EXPECT_TRUE(distances.may_be_nearer(1, 2ms, now));
-  distances.note(1, 30ms, now);
-  EXPECT_FALSE(distances.may_be_nearer(1, 33ms, now));
-  EXPECT_TRUE(distances.may_be_nearer(1, 60ms, now));
+  const int64_t now = 0;
+  EXPECT_FALSE(distances.may_be_nearer(1, 300, now));
+  EXPECT_TRUE(distances.may_be_nearer(1, 2'000, now));
+  distances.note(1, 30'000, now);
+  EXPECT_FALSE(distances.may_be_nearer(1, 33'000, now));
+  EXPECT_TRUE(distances.may_be_nearer(1, 60'000, now));
   distances.avoid(1, now);
-  distances.note(1, 30ms, now);
-  EXPECT_FALSE(distances.may_be_nearer(1, 60ms, now));
-  EXPECT_TRUE(distances.may_be_nearer(1, 60ms, now + Distances<int>::kMemory));
+  distances.note(1, 30'000, now);
+  EXPECT_FALSE(distances.may_be_nearer(1, 60'000, now));
+  EXPECT_TRUE(distances.may_be_nearer(1, 60'000, now + Distances<int>::kMemoryMs));
 }
 
 }  // namespace

@@ -197,7 +197,7 @@ int ProxyHistory::run(const std::set<int>& cuts) {
     const bool is_exhausted = cuts.size() > 1 && reason.find("member") != std::string::npos;
     const auto unanswered = std::span(asked_).subspan(answered_);
     was_closed_for_order = reason.ends_with("may release a lock") &&
-                           std::ranges::any_of(unanswered.subspan(1), [](const Asked& one) {
+                           std::ranges::any_of(unanswered, [](const Asked& one) {
                              return one.op == OpCode::kDelete || one.op == OpCode::kMulti;
                            });
     EXPECT_TRUE(is_exhausted || was_closed_for_order ||

@@ -317,7 +317,7 @@ void Session::advance() {
 
 // Returns whether the request may proceed now. If not, a reply is on its way that calls `advance`.
 bool Session::prepare(Request& next) {
-  if (next.has_failed) return sent_.empty();
+  if (next.has_failed) return may_fail(next);
   if (next.kind == RequestKind::kRepeatable || next.kind == RequestKind::kPinning ||
       next.op() == OpCode::kSetWatches) {
     return true;
@@ -444,13 +444,23 @@ void Session::settled(Event outcome, std::string_view body) {
 void Session::fail_write(Request& request) {
   if (request.kind == RequestKind::kRepeatable || !is_write(request.op())) return;
   if (std::exchange(request.is_in_doubt, false)) output_.events.push_back(Event::kWriteUnknown);
-  // A client that stays connected does not repeat the release of a lock, which would stay held.
-  if (request.kind == RequestKind::kDelete || request.kind == RequestKind::kUnsettleable) {
-    close("a write was lost, and a request behind it may release a lock");
-  }
   if (++held_failures_ > kFailedWritesMax) close("a write was lost in a long pipeline");
   request.has_failed = true;
-  request_bytes_ -= std::exchange(request.body, {}).size();
+  if (request.op() != OpCode::kDelete) request_bytes_ -= std::exchange(request.body, {}).size();
+}
+
+// Returns whether the failed write may get its reply now. A client that stays connected does not
+// repeat the release of a lock, which would stay held.
+bool Session::may_fail(Request& write) {
+  if (!sent_.empty()) return false;
+  if (write.kind == RequestKind::kDelete) {
+    find_owner(write);
+    return false;
+  }
+  if (write.is_own || write.kind == RequestKind::kUnsettleable) {
+    close("a write was lost, and a request behind it may release a lock");
+  }
+  return !close_reason_;
 }
 
 void Session::reply_to_first(ErrorCode error, std::string_view body) {

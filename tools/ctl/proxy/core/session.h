@@ -113,6 +113,7 @@ class Session {
   void settle_delete(Request& removal);
   void settled(Event outcome, std::string_view body = {});
   void fail_write(Request& request);
+  [[nodiscard]] bool may_fail(Request& write);
   void reply_to_first(ErrorCode error, std::string_view body = {});
   void send(Request request);
   void send_ping();
