@@ -65,6 +65,26 @@ class Paths(WorkstationCase):
             self.ctl('undo', bad, '--yes', *options)
             self.assertEqual(self.ctl('get', NOTE).out, 'good\n')
 
+    def test_a_cell_knows_its_own_zxids_from_those_of_others(self):
+        self.ctl('put', NOTE, 'good')
+        self.ctl('put', NOTE, 'bad')
+        listing = ('history', NOTE, '-o', 'json')
+        good, bad = (change['zxid'] for change in self.ctl(*listing).json)
+        foreign = bad.replace('@zone1', '@global')
+        for source in ((), ('--data-dir', self.zone1.data_dir)):
+            tool = self.ctl if source else self.zone1.tool
+            self.assertEqual(tool(*listing, *source).json[-1]['zxid'], bad)
+            self.assertEqual(tool('get', NOTE, '--at', good, *source).out, 'good\n')
+            tool('get', NOTE, '--at', foreign, *source, code=2)
+        self.zone1.tool('undo', foreign, '--yes', code=4)
+        self.zone1.tool('undo', NOTE, '--at', foreign, '--yes', code=2)
+        for words in (['rm', NOTE], listing, ['undo', bad.partition('@')[0], '--yes']):
+            self.zone1.tool('--cell', 'global', *words, code=2)
+        self.zone1.tool('undo', bad, '--yes')
+        self.assertEqual(self.ctl('get', NOTE).out, 'good\n')
+        self.zone1.kill()
+        self.assertEqual(self.zone1.tool('get', NOTE, '--at', bad).out, 'bad\n')
+
     def test_every_data_command_reaches_the_cell(self):
         self.ctl('put', NOTE, 'first')
         first = self.ctl('stat', NOTE, '-o', 'json').json['mzxid']

@@ -36,6 +36,7 @@ class Unlinked(unittest.TestCase):
         why = f'servers {one} and {other} cannot reach each other'
         self.assertEqual(self.await_output(why, 'member', 'can-stop', leader.number).code, 7)
         self.assertNotIn('good.quorum', self.await_output(why, 'doctor', '-o', 'json').out)
+        self.await_output('link.lost', 'doctor', '-o', 'json')
         for change in ('remove', 'demote'):
             self.tool('member', change, leader.number, '--yes', '--wait', 0, code=3)
         self.assertEqual(self.tool('member', 'list').out.count('voter'), 3)

@@ -10,7 +10,7 @@ from harness.awaiting import await_log, await_that
 from java_cli.cli import JavaCli
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
-from topoctl.text import pasted
+from topoctl.text import OnTerminal, pasted
 from topoctl.tool import DEADLINE, run_tool
 
 from .machines import Counter, MachinesCase
@@ -38,7 +38,8 @@ class Clients(MachinesCase):
         machine.init()
         client = ('client', 'app', '--prefix', '/app', '--out', self.folder / 'my files')
         everything = printed(machine.tool(*client, '-o', 'text').out)
-        hint = machine.tool(*client).out.splitlines()
+        with OnTerminal(None, '--topod-config', machine.config, *client) as terminal:
+            hint = [line for line in terminal.read().splitlines() if not line.startswith('app ')]
         self.assertEqual(len(hint), 4)
         issued = (self.folder / 'my files/app.pem').read_text()
         for program, flags in everything.items():

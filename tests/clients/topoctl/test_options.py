@@ -86,7 +86,7 @@ class Options(ToolCase):
         for words in (['leave', '--dir'], ['leave', '--name'], ['init', '--instance'],
                       ['leader', 'move'], ['member', 'can-stop'], ['invite', '--replace'],
                       ['undo', '0x100000001', '--by'], ['locks', 'break', '/kept', '--token'],
-                      ['backup', '-', '--data-dir'], ['tablets', '--keyspace']):
+                      ['backup', '-', '--data-dir']):
             self.assertIn('is empty', self.tool(*words, '', code=2).err, words)
         config = self.server.data_dir.with_name('topoctl.conf')
         config.write_text(f'default = a\n[a]\nservers = {self.server.address}\n')

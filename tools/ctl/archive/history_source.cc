@@ -191,25 +191,48 @@ Result<HistorySource> open_local_history(Context& context, std::string data_dir)
   return source;
 }
 
-// The history needs no session, so servers that have no cells, or are down, are not asked for one.
-bool may_have_cells(Context& context) {
+struct ReportedIdentity {
+  std::optional<ClusterIdentity> identity;
+  bool may_serve = false;  // a server that gave no identity is not known to be down
+};
+
+// The history needs no session, so the servers are asked without one.
+ReportedIdentity reported_identity(Context& context) {
+  ReportedIdentity reported;
   const auto servers = find_servers(context);
-  if (!servers) return false;
+  if (!servers) return reported;
   const std::chrono::milliseconds timeout(context.short_timeout_ms());
-  bool is_unknown = false;
   for (const client::Address& address : servers->addresses) {
     const auto mntr = client::four_letter_command(address, "mntr", timeout, servers->tls.get());
     MemberReport report;
-    if (mntr && read_mntr(*mntr, report)) {
-      const ClusterIdentity identity = report.cluster();
-      if (identity.is_cell())
-        context.out().note("only the history of " + identity.full_name() + " is read");
-      return identity.is_global();
-    }
-    is_unknown = is_unknown || (mntr ? !is_not_serving(*mntr)
-                                     : mntr.error().kind != client::ConnectionError::kConnect);
+    if (mntr && read_mntr(*mntr, report)) return {report.cluster()};
+    reported.may_serve |=
+        mntr ? !is_not_serving(*mntr) : mntr.error().kind != client::ConnectionError::kConnect;
   }
-  return is_unknown || cached_deployment(context.addresses().value_or(""));
+  return reported;
+}
+
+Result<bool> may_have_cells(Context& context) {
+  const auto [identity, may_serve] = reported_identity(context);
+  if (!identity) return may_serve || cached_deployment(context.addresses().value_or(""));
+  TRY(context.must_match_cell_option(*identity));
+  if (identity->is_cell())
+    context.out().note("only the history of " + identity->full_name() + " is read");
+  return identity->is_global();
+}
+
+// Returns whether the history that will be read is that of this ensemble.
+Result<bool> is_history_of(Context& context, const std::string& data_dir, const std::string& name) {
+  if (const std::string& cell = context.options().cell; !cell.empty()) {
+    return name == cell || zxid_suffix(name) == zxid_suffix(context.cell_ensemble());
+  }
+  auto identity = data_dir.empty() ? reported_identity(context).identity : std::nullopt;
+  if (!identity) {
+    const HistorySource source = TRY(open_history(context, data_dir, {}));
+    const Past last = TRY(replay_to(source, {source.log.applied}, {"/", 0}));
+    identity = ClusterIdentity::of(last.tree.state);
+  }
+  return identity->is_cell() ? name == identity->name : name == state::kGlobalName;
 }
 
 // Returns the seconds since 1970 if this number is a recent time in a smaller unit, and is not near
@@ -230,7 +253,7 @@ std::optional<int64_t> seconds_in_timestamp(Context& context, int64_t number) {
 }  // namespace
 
 Result<bool> route_history(Context& context) {
-  if (context.options().cell.empty() && !may_have_cells(context)) {
+  if (context.options().cell.empty() && !TRY(may_have_cells(context))) {
     context.route_by("");
     return false;
   }
@@ -263,8 +286,8 @@ std::optional<Zxid> parse_zxid(const std::string& text) {
   return zxid;
 }
 
-Result<HistoryPoint> point_of_option(Context& context, const char* option,
-                                     const std::string& text) {
+Result<HistoryPoint> point_of_option(Context& context, const std::string& data_dir,
+                                     const char* option, const std::string& text) {
   const auto refuse = [&](const std::string& why) {
     return failure(ExitCode::kUsage, option + (" " + why));
   };
@@ -279,11 +302,8 @@ Result<HistoryPoint> point_of_option(Context& context, const char* option,
                     text, *seconds, time_text(*seconds), hex_number(zxid->value())));
   }
   if (const size_t at = text.find('@'); text.starts_with("0x") && at != std::string::npos) {
-    const std::string& cell = context.options().cell;
-    const std::string named = text.substr(at + 1);
-    if (!named.empty() &&
-        (named == cell || zxid_suffix(named) == zxid_suffix(context.cell_ensemble())))
-      return point_of_option(context, option, text.substr(0, at));
+    if (TRY(is_history_of(context, data_dir, text.substr(at + 1))))
+      return point_of_option(context, data_dir, option, text.substr(0, at));
     return refuse(text + " is a zxid of another ensemble: select that with --cell, or give a time");
   }
   if (zxid && (text.starts_with("0x") || epoch_of(*zxid) != Epoch())) return HistoryPoint{*zxid};

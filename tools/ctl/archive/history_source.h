@@ -31,7 +31,7 @@ struct HistoryNeed {
 // Parses "0x16a1163b42899", or the same number as etcd's decimal revision.
 [[nodiscard]] std::optional<Zxid> parse_zxid(const std::string& text);
 // Parses the value of an option such as --at.
-[[nodiscard]] Result<HistoryPoint> point_of_option(Context& context, const char* option,
-                                                   const std::string& text);
+[[nodiscard]] Result<HistoryPoint> point_of_option(Context& context, const std::string& data_dir,
+                                                   const char* option, const std::string& text);
 
 }  // namespace topod::ctl

@@ -87,7 +87,7 @@ class PastEnsembles {
       add(std::move(past), options_.from.size() > 1 ? file + ": " : "");
     }
     if (options_.from.empty()) {
-      point_ = TRY(point_of_option(context_, "--at", options_.at));
+      point_ = TRY(point_of_option(context_, options_.data_dir, "--at", options_.at));
       if (selects_deleted_cell()) selected_.clear();
       Context present = context_.for_cell(selected_, "");
       Past past = TRY(read_history(present, options_.data_dir, point_, scope_));
@@ -233,7 +233,8 @@ void add_past_options(CLI::App& app, PastOptions& options) {
 Result<Past> load_past(Context& context, const PastOptions& options, const PastScope& scope) {
   HistoryPoint point;
   if (options.from.empty() && options.data_dir.empty()) TRY(route_history(context));
-  if (options.from.empty()) point = TRY(point_of_option(context, "--at", options.at));
+  if (options.from.empty())
+    point = TRY(point_of_option(context, options.data_dir, "--at", options.at));
   Past past = TRY(options.from.empty() ? read_history(context, options.data_dir, point, scope)
                                        : read_backup(options.from.front()));
   context.warn(as_of(past));

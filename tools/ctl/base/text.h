@@ -38,7 +38,7 @@ namespace topod::ctl {
 // "0x1f".
 [[nodiscard]] std::string hex_number(int64_t value);
 // Returns "@zone1", which follows a zxid of that ensemble, because ensembles use the same numbers.
-// A zxid of the servers that topoctl connects to by default has no suffix.
+// A zxid of the global ensemble, or of a single one, has no suffix.
 [[nodiscard]] std::string zxid_suffix(const std::string& ensemble);
 // "0x1f" or "31".
 [[nodiscard]] std::optional<int64_t> parse_number(std::string_view text);

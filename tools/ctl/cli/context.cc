@@ -329,7 +329,8 @@ Result<std::vector<CellRoot>> Context::cell_roots() {
 
 std::string Context::cell_ensemble() {
   const std::string& cell = options_.cell;
-  if (cell.empty()) return "";
+  if (cell.empty())
+    return deployment_ && deployment_->identity.is_cell() ? deployment_->identity.name : "";
   const bool is_known = deployment().has_value() && deployment_;
   if (is_known && deployment_->cells.contains(cell)) {
     const std::string& name = deployment_->cells.at(cell).cluster;
@@ -422,11 +423,23 @@ Result<void> Context::route() {
 
 Result<Znodes*> Context::znodes_at(const std::string& path) {
   const std::string name = TRY(cell_of(path));
+  if (name.empty() && options_.names_global) return znodes();
   return name.empty() ? global() : cell(name);
+}
+
+Result<void> Context::must_match_cell_option(const ClusterIdentity& found) const {
+  if (!options_.names_global || !found.is_cell()) return {};
+  return failure(ExitCode::kUsage,
+                 "--cell names the global ensemble, but these are the servers of " +
+                     found.full_name() + ": connect to the global servers");
 }
 
 Result<Znodes*> Context::znodes() {
   TRY(route());
+  if (options_.names_global && !past_) {
+    Znodes& connected = *TRY(global());
+    TRY(must_match_cell_option(read_identity(connected).value_or(ClusterIdentity())));
+  }
   return options_.cell.empty() ? global() : cell(options_.cell);
 }
 

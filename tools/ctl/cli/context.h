@@ -120,7 +120,10 @@ class Context {
   [[nodiscard]] const std::optional<Failure>& global_failure() const { return global_failure_; }
   // The roots are read once, from the same place as the deployment.
   [[nodiscard]] Result<std::vector<CellRoot>> cell_roots();
-  // The name of the ensemble that serves the selected cell, or an empty text for the global one.
+  // Fails if --cell global was given, and the connected servers, which have this identity, are a
+  // cell's.
+  [[nodiscard]] Result<void> must_match_cell_option(const ClusterIdentity& found) const;
+  // The name of the selected ensemble if it is known to be a cell's, and otherwise an empty text.
   [[nodiscard]] std::string cell_ensemble();
   // The identity that the selected ensemble must have. It is empty unless --cell is registered.
   [[nodiscard]] ClusterIdentity expected_identity() const;

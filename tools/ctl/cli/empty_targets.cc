@@ -18,7 +18,7 @@ bool selects_target(const CLI::Option& option) {
       "--data-dir", "--from", "--from-backup", "--revocations-from", "--record", "--out", "from",
       "to",
       // Znodes, locks and changes
-      "--keyspace", "--shard", "--session", "--token", "--version", "--by", "keyspace"};
+      "--token", "--version", "--by"};
   // `get_name` is empty for a hidden option.
   const std::string name = (option.get_lnames().empty() ? "" : "--") + option.get_single_name();
   // The hidden --name is the earlier name of --instance.

@@ -350,12 +350,22 @@ class Diagnosis : doctor::Findings {
     });
   }
 
+  // If only one end hears nothing, the other one may just have been paused.
+  [[nodiscard]] bool is_mutually_silent(const MemberReport& report, const PeerReport& peer) const {
+    const auto is_silent_too = [&](const PeerReport& back) {
+      return back.is_silent && report.id == back.id;
+    };
+    return peer.is_silent && any([&](const MemberReport& other) {
+             return other.id == peer.id && std::ranges::any_of(other.peers, is_silent_too);
+           });
+  }
+
   void judge_links(const MemberReport& report) {
     judge_refused_links(report);
     for (const PeerReport& peer : report.peers) {
-      if (peer.is_linked || peer.refusal) continue;
+      if ((peer.is_linked && !is_mutually_silent(report, peer)) || peer.refusal) continue;
       add(peer.is_unresolved ? Cause::kLinkLostName : Cause::kLinkLost, report,
-          {{"member", peer.id}, {"line", peer.line}})
+          {{"member", peer.id}, {"line", peer.line + (peer.is_linked ? ", but silent" : "")}})
           .servers.push_back(peer.id);
     }
   }

@@ -599,7 +599,7 @@ constexpr CauseRow kRows[] = {
      "one more voter failure loses quorum (any of servers {critical})",
      "add voters with `topoctl invite`, or even out their weights", CauseSet(kCellAtRisk)},
     {kQuorumThinLinks, same_id(kQuorumThin), kWarning,
-     "one more voter failure loses quorum (any of servers {critical}), because {links}",
+     "one more voter failure loses quorum (server {critical}), because {links}",
      "check the firewalls between their peer ports, and their peer secrets; until then, run "
      "`topoctl member can-stop` before any restart",
      CauseSet(kCellAtRisk)},

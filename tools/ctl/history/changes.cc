@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "server/state/cluster_identity.h"
 #include "server/state/path.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/nodes/value.h"
@@ -261,6 +262,7 @@ void ChangeTracker::evaluated(const state::State& state, const entry::Entry& ent
     if (!is_internal(change.znode().path)) {
       change.identities = identities_of(entry);
       change.lock = lock_over(state.tree, change.znode().path);
+      if (const auto own = state::ClusterIdentity::of(state); own.is_cell()) change.cell = own.name;
       held_.push_back(std::move(change));
     }
     if (after) {

@@ -32,6 +32,7 @@ struct PastChange {
   std::shared_ptr<const ZnodeImage> before;     // null for a create
   std::shared_ptr<const ZnodeImage> after;      // null for a delete
   std::shared_ptr<const VitessLock> lock = {};  // null unless Vitess held one over this record
+  std::string cell = {};  // the name of the ensemble, if that was a cell of a deployment
 
   [[nodiscard]] const ZnodeImage& znode() const { return after ? *after : *before; }
   // create, set, set-acl or delete.

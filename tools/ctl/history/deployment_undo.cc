@@ -106,7 +106,8 @@ UndoRequest DeploymentUndo::request_in(const std::string& ensemble, ChangeFilter
            is_placeholder(name->type, record_in(name->type, &now), record_in(name->type, &deleted));
   };
   return {std::move(filter), std::move(ranges), options_.skips_changed, may_replace,
-          zxid_suffix(ensemble)};
+          zxid_suffix(ensemble == ensembles_.selected() ? ensembles_.context().cell_ensemble()
+                                                        : ensemble)};
 }
 
 void DeploymentUndo::Targets::changed(const PastChange& change) {

@@ -81,9 +81,10 @@ Result<HistoryRange> range_of(Context& context, const HistoryOptions& options,
                               bool are_zxids_comparable) {
   HistoryRange range;
   auto& [since, until] = range;
-  if (!options.since.empty()) since = TRY(point_of_option(context, "--since", options.since));
+  if (!options.since.empty())
+    since = TRY(point_of_option(context, options.data_dir, "--since", options.since));
   if (options.until.empty()) return range;
-  const auto last = point_of_option(context, "--until", options.until);
+  const auto last = point_of_option(context, options.data_dir, "--until", options.until);
   // After an age, a time of day means its last occurrence, as long as that lies in the range.
   const bool takes_next =
       since.is_time() && !(since.now_ms && last && last->time_ms >= since.time_ms);
@@ -209,7 +210,7 @@ class HistoryPrinter final : public ChangeSink {
     all_.try_emplace(ensemble_, 1, ZxidRange{change.zxid, {}}).first->second[0].last = change.zxid;
     if (merger_ != nullptr) return merger_->add(change);
     last_.selection[""] = {{change.zxid, change.zxid}};
-    print(change, home_, nullptr);
+    print(change, home_.empty() ? change.cell : home_, nullptr);
   }
   void gap(const Error& why, Zxid /*after*/) override {
     is_after_gap_ = true;

@@ -145,9 +145,21 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
     revert.force = options.request.force;
     return run_revert(context, revert);
   }
-  const Selection selection = TRY(parse_selection(options.range));
+  Selection selection = TRY(parse_selection(options.range));
   if (selection.contains("")) TRY(context.route());
   Ensembles ensembles(context);
+  // `Ensembles` calls the connected servers global, even if they are a cell's.
+  if (const std::string own = context.cell_ensemble();
+      context.options().cell.empty() && !own.empty()) {
+    const Deployment* const known = TRY(context.deployment());
+    TRY(context.must_match_cell_option(known->identity));
+    if (selection.size() > selection.count("") + selection.count(own)) {
+      return failure(ExitCode::kNotFound,
+                     "these are the servers of cell " + own +
+                         ", which know no other ensemble. Connect to the global ensemble");
+    }
+    selection = {{"", selection.begin()->second}};
+  }
   const bool has_cell = !context.options().cell.empty() || context.options().names_global;
   if (has_cell && selection.size() > selection.count("") + selection.count(ensembles.selected())) {
     return failure(ExitCode::kUsage, "the zxids name another ensemble than --cell: remove --cell");

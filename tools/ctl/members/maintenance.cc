@@ -109,8 +109,20 @@ std::string why_not_change(const std::vector<MemberReport>& reports,
                            const state::Configuration& wanted) {
   constexpr auto kUnknown = QuorumCheck::Unknown::kHealthy;
   // A change may be the cure for an ensemble that fails the check already.
-  if (!QuorumCheck(voters_of(present), reports, kUnknown).survives()) return "";
-  return QuorumCheck(voters_of(wanted), reports, kUnknown).why_not();
+  const QuorumCheck before(voters_of(present), reports, kUnknown);
+  if (!before.survives()) return "";
+  const zab::Quorum voters = voters_of(wanted);
+  // A removal can turn another voter into an observer, which still needs a leader.
+  for (const state::ConfiguredMember& member : wanted.members) {
+    const auto is_unlinked = [&](const zab::Voter& voter) {
+      return before.unlinked().contains(std::minmax({voter.id.value(), member.id.value()}));
+    };
+    if (std::ranges::all_of(voters.voters(), is_unlinked)) {
+      return fmt::format("server {} would have no leader: {}", member.id.value(),
+                         before.unlinked_text());
+    }
+  }
+  return QuorumCheck(voters, reports, kUnknown).why_not();
 }
 
 Result<void> await_safe_change(Context& context, const Znodes& znodes,

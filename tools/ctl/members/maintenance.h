@@ -21,7 +21,8 @@ namespace topod::ctl {
 [[nodiscard]] std::string why_not_stop(const std::vector<MemberReport>& reports,
                                        const std::set<uint32_t>& stopped);
 
-// Returns why the voters of `wanted` would have no quorum, or an empty text.
+// Returns why the voters of `wanted` would have no quorum, or why a remaining member could reach
+// none of them, or an empty text.
 [[nodiscard]] std::string why_not_change(const std::vector<MemberReport>& reports,
                                          const state::Configuration& present,
                                          const state::Configuration& wanted);

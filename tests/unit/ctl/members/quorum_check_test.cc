@@ -96,6 +96,10 @@ TEST(QuorumCheck, ARemovalNeedsALinkedQuorumOfTheNewVoters) {
             "the remaining voters (server 2, 3) are not a quorum: servers 2 and 3 cannot reach "
             "each other");
   EXPECT_EQ(why_not_change(reports, all, members({1, 2})), "");
+  state::Configuration demoting = members({2, 3});
+  demoting.members.back().role = state::MemberRole::kObserver;
+  EXPECT_EQ(why_not_change(reports, all, demoting),
+            "server 3 would have no leader: servers 2 and 3 cannot reach each other");
   EXPECT_EQ(why_not_change({}, all, members({2, 3})), "") << "no member can be asked";
 }
 
