@@ -138,6 +138,7 @@ namespace topod {
   X(DeafNewLeaderStays, "a leader that turns deaf before it is established does not step down") \
   X(StopAbandonsLaggard, "a stopping leader exits while the link to a lagging voter is made anew") \
   X(StalledMemberVotes, "a member votes though its stalled disk keeps it from following")       \
+  X(BacklogHidesStall, "a prospective leader stays while its epoch waits behind many fsyncs")   \
   X(EvictionOutlivesWin, "an evicted leader is passed over after its successor has failed")     \
   X(LateSessionServed, "a lagging member serves a new session that has expired on the way")     \
   X(EtcdKeyLostBetweenBlocks, "a range skips the first name of a block of the index")           \

@@ -60,6 +60,9 @@ class Journal {
   [[nodiscard]] uint64_t durable() const { return durable_; }
   [[nodiscard]] bool is_durable(uint64_t number) const { return number <= durable_; }
   [[nodiscard]] bool all_durable() const { return appended_ == durable_; }
+  [[nodiscard]] bool is_accepted_epoch_durable() const {
+    return epochs_.front().accepted == promises_.accepted_epoch;
+  }
   void finish_turn() { payloads_.clear(); }
 
  private:

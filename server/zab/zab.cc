@@ -64,6 +64,10 @@ void Zab::durable(uint64_t record_number, Moment now) {
   journal_.durable(record_number);
   history_.durable(record_number);
   bootstrap_.durable(record_number);
+  // A new leader cannot serve before its log is on disk, up to the record of its epoch. The fsyncs
+  // of a backlog ahead of that record therefore count as one.
+  const bool awaits_epoch = !follower_ && !journal_.is_accepted_epoch_durable();
+  if (awaits_epoch && !MUTANT(BacklogHidesStall)) return;
   const bool was_slow = flushes_.is_slow();
   flushes_.durable(journal_.all_durable());
   status_changed_ |= was_slow != flushes_.is_slow();

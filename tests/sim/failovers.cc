@@ -52,6 +52,7 @@ std::vector<Failovers::Scenario> Failovers::scenarios() {
       {"slowing-links", &Failovers::slow_down_links},
       {"one-disk-stall", &Failovers::stall_one_disk, 15},
       {"stalled-voter", &Failovers::elect_beside_stalled_voter, 15},
+      {"unflushed-winner", &Failovers::elect_member_with_unflushed_log, 15},
       {"busy-greeting", &Failovers::pause_in_greeting},
       {"re-election", &Failovers::elect_twice},
       {"bad-minority", &Failovers::degrade_minority, 15},

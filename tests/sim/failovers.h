@@ -77,6 +77,7 @@ class Failovers {
   void slow_down_links();
   void stall_one_disk();
   void elect_beside_stalled_voter();
+  void elect_member_with_unflushed_log();
   void degrade_minority();
   void degrade(Member& member, int64_t for_us);
   // Chooses a client of the leader as the writer, and one of this member as the probe. Returns

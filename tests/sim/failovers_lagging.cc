@@ -220,6 +220,31 @@ void Failovers::elect_beside_stalled_voter() {
          "a stalled voter keeps the others from electing a leader");
 }
 
+// The leader has the longest log and wins again. No single fsync of its disk is slow, but it needs
+// 8 s of them before it can apply what its followers have applied.
+void Failovers::elect_member_with_unflushed_log() {
+  if (!is_quorum_without(*leader_) || !take_writer_and_probe(*followers_[0])) return;
+  healthy_.clear();
+  const DiskSpeed speed =
+      std::exchange(leader_->disk_speed(), {350 * kMillisecond, 400 * kMillisecond});
+  writer_->write_burst(24, 40'000);
+  pass(200 * kMillisecond);
+  writer_->write_burst(1, 100);  // With this entry, the followers log that the burst is committed.
+  pass(100 * kMillisecond);
+  for (Member* const follower : followers_) follower->pause();
+  writer_->write_burst(1, 100);
+  pass(200 * kMillisecond);
+  for (Member* const follower : followers_) follower->crash(Stop::kProcess);
+  pass(200 * kMillisecond);
+  for (Member* const follower : followers_) {
+    follower->start();
+    await(kSecond, [&] { return zab_of(leader_).promises().accepted_epoch > epoch_; });
+  }
+  expect(await(5 * kSecond, [&] { return has_new_leader(); }),
+         "the unflushed log of one member keeps the others from electing a leader");
+  leader_->disk_speed() = speed;
+}
+
 // Lasting faults hit a minority at any moment of an election. The rule of liveness.h is the judge.
 void Failovers::degrade_minority() {
   constexpr int64_t kLastsUs = 9 * kSecond;

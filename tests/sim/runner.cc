@@ -291,6 +291,7 @@ const std::vector<Aim> kAims = {
     {Mutant::kDeafNewLeaderStays, {"failovers", "distances"}, 3, "", "bad-minority"},
     {Mutant::kStopAbandonsLaggard, {"failovers"}, 3, "", "lag-stop"},
     {Mutant::kStalledMemberVotes, {"failovers"}, 3, "", "stalled-voter"},
+    {Mutant::kBacklogHidesStall, {"failovers"}, 3, "", "unflushed-winner"},
     {Mutant::kEvictionOutlivesWin, {"failovers", "distances"}, 3, "", "lag-stuck"},
     {Mutant::kLateSessionServed, {"changes", "slow-applies", "slow-disks"}},
     {Mutant::kEtcdExpiringRenewed, {"disk-stalls", "slow-disks", "client-cuts"}, 3},
