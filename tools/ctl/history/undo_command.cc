@@ -146,7 +146,9 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
     return run_revert(context, revert);
   }
   Selection selection = TRY(parse_selection(options.range));
-  if (selection.contains("")) TRY(context.route());
+  if (selection.contains("") || (selection.size() == 1 && !options.data_dir.empty())) {
+    TRY(context.route());
+  }
   Ensembles ensembles(context);
   // `Ensembles` calls the connected servers global, even if they are a cell's.
   if (const std::string own = context.cell_ensemble();
