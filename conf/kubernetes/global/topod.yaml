@@ -176,7 +176,8 @@ spec:
                           set -- "$@" "${voter%=*}"
                         fi
                       done
-                      if topoctl member can-stop "$@" > /dev/null; then return 1; fi
+                      # A ready pod counts even if it cannot be asked, as while TLS is being enabled.
+                      if topoctl member can-stop --trust-unknown "$@" > /dev/null; then return 1; fi
                       # Pods that were deleted together would all get a yes, so they take turns.
                       if why=$(topoctl member can-stop --wait 5 2>&1); then
                         turn=$((turn + 1))

@@ -93,15 +93,14 @@ std::string why_not_rejoined(const std::vector<MemberReport>& reports) {
 }
 
 std::string why_not_stop(const std::vector<MemberReport>& reports,
-                         const std::set<uint32_t>& stopped) {
+                         const std::set<uint32_t>& stopped, QuorumCheck::Unknown unknown) {
   const std::vector<ConfiguredMember> members = members_in(reports);
   if (members.empty()) {
     return is_standalone(reports) ? "a standalone server has no other member to take over"
                                   : why_no_members(reports);
   }
   if (std::ranges::any_of(reports, changes_members)) return "a membership change is in progress";
-  return QuorumCheck(quorum_of(members), reports, QuorumCheck::Unknown::kUnavailable)
-      .why_not(stopped);
+  return QuorumCheck(quorum_of(members), reports, unknown).why_not(stopped);
 }
 
 std::string why_not_change(const std::vector<MemberReport>& reports,

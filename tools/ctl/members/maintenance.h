@@ -18,8 +18,9 @@ namespace topod::ctl {
 [[nodiscard]] std::string why_not_rejoined(const std::vector<MemberReport>& reports);
 
 // Why these members must not be stopped together now; empty: the others keep a quorum.
-[[nodiscard]] std::string why_not_stop(const std::vector<MemberReport>& reports,
-                                       const std::set<uint32_t>& stopped);
+[[nodiscard]] std::string why_not_stop(
+    const std::vector<MemberReport>& reports, const std::set<uint32_t>& stopped,
+    QuorumCheck::Unknown unknown = QuorumCheck::Unknown::kUnavailable);
 
 // Returns why the voters of `wanted` would have no quorum, or why a remaining member could reach
 // none of them, or an empty text.

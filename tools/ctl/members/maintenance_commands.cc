@@ -24,6 +24,7 @@ namespace {
 struct CanStopOptions {
   std::vector<uint32_t> servers;
   double wait_s = 0;
+  bool trusts_unknown = false;
 };
 
 void declare_can_stop(CLI::App& app, CanStopOptions& options) {
@@ -32,6 +33,8 @@ void declare_can_stop(CLI::App& app, CanStopOptions& options) {
   app.add_option("--wait", options.wait_s, "seconds to wait for the answer to become yes")
       ->type_name("S")
       ->transform(duration_in_seconds());
+  app.add_flag("--trust-unknown", options.trusts_unknown,
+               "count the voters whose state `status` shows as unknown");
 }
 
 // The servers that the command is about; empty: the local one has not told its id.
@@ -57,7 +60,9 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
   }
   const auto why_not = [&](const std::vector<MemberReport>& reports) -> std::string {
     const std::set<uint32_t> ids = servers_to_stop(options, servers, reports);
-    std::string why = why_not_stop(reports, ids);
+    std::string why = why_not_stop(reports, ids,
+                                   options.trusts_unknown ? QuorumCheck::Unknown::kHealthy
+                                                          : QuorumCheck::Unknown::kUnavailable);
     return why.empty() && ids.empty() ? "it has not told its id, so give that" : why;
   };
   const auto reports = poll_members(servers, options.wait_s,
