@@ -600,7 +600,7 @@ constexpr CauseRow kRows[] = {
      "add voters with `topoctl invite`, or even out their weights", CauseSet(kCellAtRisk)},
     {kQuorumThinLinks, same_id(kQuorumThin), kWarning,
      "one more voter failure loses quorum (server {critical}), because {links}",
-     "check the firewalls between their peer ports, and their peer secrets; until then, run "
+     "restore their peer connection; until then, run "
      "`topoctl member can-stop` before any restart",
      CauseSet(kCellAtRisk)},
     {kCellAtRisk, own_id("cell.at_risk", "an outage of this cell would stop all writes"), kWarning,

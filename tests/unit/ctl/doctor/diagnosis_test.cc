@@ -551,8 +551,9 @@ TEST(Doctor, ANameThatAFollowerCannotResolveIsNoLostVoter) {
       "Peer 1: linked (h1:2888)\nPeer 3: waiting (cannot resolve h3: not found)\n");
   reports[2].is_guess = false;
   reports[2].is_unresolved = true;
-  EXPECT_THAT(told_once(reports),
-              testing::ElementsAre("server.unasked 0", "server.unasked 0", "link.lost 0"));
+  EXPECT_THAT(told_once(reports), testing::ElementsAre("server.unasked 0", "server.unasked 0",
+                                                       "link.lost 0", "quorum.thin 1"));
+  EXPECT_THAT(troubles(reports), Contains(HasSubstr("(server 1), because servers 2 and 3 cannot")));
   EXPECT_THAT(advice(reports), Contains(HasSubstr("/etc/hosts")).Times(2));
 }
 
