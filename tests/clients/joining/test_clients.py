@@ -39,8 +39,9 @@ class Clients(MachinesCase):
         client = ('client', 'app', '--prefix', '/app', '--out', self.folder / 'my files')
         everything = printed(machine.tool(*client, '-o', 'text').out)
         with OnTerminal(None, '--topod-config', machine.config, *client) as terminal:
-            hint = [line for line in terminal.read().splitlines() if not line.startswith('app ')]
-        self.assertEqual(len(hint), 4)
+            lines = terminal.read().splitlines()
+        hint = [line for line in lines if not line.startswith('topoctl: ')]
+        self.assertEqual(len(hint), 4, hint)
         issued = (self.folder / 'my files/app.pem').read_text()
         for program, flags in everything.items():
             self.assertIn(program.lower(), hint[1] + hint[2])

@@ -136,7 +136,10 @@ class RealCluster(Cluster):
         output = (self.directory / f'{command[0]}.log').read_text()
         if program.returncode:
             raise Refused(output)
-        assert 'warning' not in output.lower(), output
+        # Helm cancels its watch of a finished Job, and logs that if an event was being read.
+        lines = [line for line in output.lower().splitlines()
+                 if 'watch stream: context canceled' not in line]
+        assert not any('warning' in line for line in lines), output
         return output
 
     def run_helm(self, *words):
