@@ -66,7 +66,8 @@ bool Liveness::is_sound(const Member& one, const Member& other) const {
 // choices.
 void Liveness::note_links() {
   const auto is_fit = [&](const Member& member) {
-    return member.is_healthy() && lives_[member.place()] == member.life() &&
+    return member.is_healthy() && member.log_backlog_us() < kResumesWithinUs &&
+           lives_[member.place()] == member.life() &&
            member.replica()->zab().membership().votes() && !member.replica()->zab().diverged();
   };
   for (const auto& one : mischief_.members()) {

@@ -3,6 +3,9 @@
 //
 // The bound allows for one failover. It begins again when a further fault hits a member that has
 // led during the outage, and it does not run while writes must cross a leader's narrow link.
+//
+// A member acknowledges nothing new before its earlier records are on disk. It therefore does not
+// count as healthy while their fsyncs alone can exceed the bound.
 #pragma once
 
 #include <cstdint>

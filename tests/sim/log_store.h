@@ -54,6 +54,10 @@ class LogStore final : public loop::LogStore {
   [[nodiscard]] size_t flushing_bytes() const { return flushing_ ? batch_.bytes().size() : 0; }
   // Returns true if the log waits for space, or for an fsync that ends after that time.
   [[nodiscard]] bool is_blocked_until(int64_t us) const { return no_space_ || flush_ends_us_ > us; }
+  // Returns the longest time that the fsyncs of the queued records can take.
+  [[nodiscard]] int64_t backlog_us() const {
+    return static_cast<int64_t>(queue_.size() / batch_records_) * speed_.flush_max_us;
+  }
 
  private:
   void begin_flush();

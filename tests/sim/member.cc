@@ -175,6 +175,8 @@ bool Member::is_healthy() const {
          !process_->log.is_blocked_until(world_.now_us() + kFlushMaxUs);
 }
 
+int64_t Member::log_backlog_us() const { return process_ ? process_->log.backlog_us() : 0; }
+
 void Member::stop_disk(Stop kind) {
   if (kind == Stop::kPower) {
     disk_->restart();

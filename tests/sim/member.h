@@ -154,6 +154,7 @@ class Member final : public StreamHandler, private system::Clock, private system
   [[nodiscard]] bool is_running() const { return process_ != nullptr; }
   // The process runs at full speed, and neither its disk nor its clock has a fault.
   [[nodiscard]] bool is_healthy() const;
+  [[nodiscard]] int64_t log_backlog_us() const;
   [[nodiscard]] bool is_stopping() const;
   [[nodiscard]] bool is_paused() const { return is_paused_; }
   [[nodiscard]] bool has_stopped_clock() const { return world_.now_us() < clock_resumes_us_; }
