@@ -85,6 +85,17 @@ class Paths(WorkstationCase):
         self.zone1.kill()
         self.assertEqual(self.zone1.tool('get', NOTE, '--at', bad).out, 'bad\n')
 
+    def test_undo_reads_the_data_directory_of_the_cell_that_a_zxid_names(self):
+        self.ctl('put', NOTE, 'good')
+        self.ctl('put', NOTE, 'bad')
+        bad = self.ctl('history', NOTE, '-o', 'json').json[-1]['zxid']
+        for path in ([NOTE], []):
+            undo = ('undo', bad, *path, '--yes', '--data-dir')
+            self.assertIn('is from', self.ctl(*undo, self.zone2.data_dir, code=6).err)
+            self.assertIn(NOTE, self.ctl(*undo, self.zone1.data_dir, '--dry-run').out)
+        self.ctl(*undo, self.zone1.data_dir)
+        self.assertEqual(self.ctl('get', NOTE).out, 'good\n')
+
     def test_every_data_command_reaches_the_cell(self):
         self.ctl('put', NOTE, 'first')
         first = self.ctl('stat', NOTE, '-o', 'json').json['mzxid']

@@ -146,9 +146,7 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
     return run_revert(context, revert);
   }
   Selection selection = TRY(parse_selection(options.range));
-  if (selection.contains("") || (selection.size() == 1 && !options.data_dir.empty())) {
-    TRY(context.route());
-  }
+  if (selection.contains("")) TRY(context.route());
   Ensembles ensembles(context);
   // `Ensembles` calls the connected servers global, even if they are a cell's.
   if (const std::string own = context.cell_ensemble();
@@ -171,10 +169,13 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
                           [](const auto& root) { return root.ensemble != kGlobalEnsemble; })) {
     context.out().note("A zxid without @CELL is one of the global ensemble.");
   }
+  // The data directory belongs to the ensemble that the zxids name, if they name exactly one.
+  const bool names_one = selection.size() == 1 && !selection.contains("");
+  const std::string local = names_one ? selection.begin()->first : ensembles.selected();
   const auto read = [&](const std::string& name, const ChangeFilter& filter, HistoryPoint since,
                         ChangeSink& sink) -> Result<Zxid> {
     Context own = ensembles.context_of(name);
-    const std::string data_dir = name == ensembles.selected() ? options.data_dir : "";
+    const std::string data_dir = name == local ? options.data_dir : "";
     const auto last = TRY(read_changes(own, data_dir, filter, since, sink));
     if (!last) return Zxid();
     Znodes& znodes = *TRY(ensembles.znodes(name));
