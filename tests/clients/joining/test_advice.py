@@ -12,8 +12,7 @@ import unittest
 import yaml
 
 from harness.server import LOOPBACK
-from topoctl.text import pasted
-from topoctl.text import OnTerminal
+from topoctl.text import OnTerminal, pasted
 from topoctl.tool import DEADLINE, run_tool
 
 from .machines import MachinesCase

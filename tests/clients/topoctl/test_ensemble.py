@@ -14,7 +14,7 @@ import time
 import unittest
 
 from harness import records
-from harness.awaiting import await_that
+from harness.awaiting import DEADLINE_S, await_that
 from harness.ensemble import READ_ONLY_CONFIG, Ensemble
 from harness.server import LOOPBACK, REPOSITORY, Topod, free_port
 from harness.slow_disk import slow_disk_variables
@@ -206,6 +206,19 @@ class PlainLines(unittest.TestCase):
             shown = run_tool('--servers', server.address, 'status', code=7).out
             self.assertEqual((shown.count(' unknown'), shown.count(' down')), (2, 0), shown)
             self.assertEqual(self.problems(server), [])
+
+    def test_can_stop_trusts_unknown_voters_on_request_but_never_a_dead_one(self):
+        ensemble = self.start({'advertisedClientAddress': f'{LOOPBACK}:{free_port()}'})
+        leader = ensemble.leader()
+        can_stop = ('--servers', leader.address, 'member', 'can-stop', leader.number)
+        run_tool(*can_stop, code=7)
+        run_tool(*can_stop, '--trust-unknown', '--wait', DEADLINE_S)
+        dead = ensemble.others(leader)[0]
+        dead.kill()
+        await_that(lambda: ' down' in run_tool('--servers', leader.address, 'status', code=7).out,
+                   'the leader has lost the link')
+        self.assertIn(f'server {dead.number} is unavailable',
+                      run_tool(*can_stop, '--trust-unknown', code=7).out)
 
 
 class WithoutQuorum(unittest.TestCase):
