@@ -7,12 +7,12 @@
 
 namespace topod::replica {
 
-void SessionActivity::began(Connection& connection) {
+void SessionActivity::began(Connection& connection, Moment now) {
   const bool was_reported = resuming_.erase(connection.id) > 0 || tracker_.is_active();
   connection.report = {contact_us_, contact_us_};
   if (was_reported || connection.is_local || MUTANT(LateSessionServed)) return;
   // A lagging server learns of a new session so late that the leader may have expired it already.
-  if ((contact_us_ - connection.asked_us) / 1000 > connection.timeout_ms)
+  if ((now.monotonic_us - connection.asked_us) / 1000 > connection.timeout_ms)
     overdue_.insert(connection.id);
 }
 

@@ -23,7 +23,7 @@ class SessionActivity {
   void set_contact(int64_t contact_us) { contact_us_ = contact_us; }
   // The connection has its session. The leader evaluated the entry that gave it after what it is
   // known to have heard.
-  void began(Connection& connection);
+  void began(Connection& connection, Moment now);
   // The client has shown the password of its session, and waits until its attachment is applied.
   // That can take longer than the timeout on a slow link, so the session is active meanwhile.
   void resuming(const Connection& connection, SessionId session) {

@@ -109,6 +109,23 @@ void Failovers::move_beside_lag() {
   expect(zab_of(lagging_[0]).leader() != leader_->id(), "a lagging member follows a former leader");
 }
 
+// A new session expires before the lagging member applies its creation, and the expiry waits
+// behind a second burst. The member's own oracle finds a connection that is served in between.
+void Failovers::open_sessions_beside_lag() {
+  if (!make_minority_lag()) return;
+  pass(mischief_.random().between(0, 4) * kSecond);
+  for (const auto& client : mischief_.clients()) {
+    if (client.get() == writer_) continue;
+    client->die(1);
+    pass(10 * kMillisecond);
+    // A running client would give up before its reply arrives.
+    client->freeze(13 * kSecond);
+  }
+  pass(500 * kMillisecond);
+  if (writer_->is_live()) writer_->write_burst(kBurstWrites, kBurstWriteBytes);
+  pass(20 * kSecond);
+}
+
 // A proxy between the members holds the whole backlog, and delivers it while the leader is frozen.
 void Failovers::depose_beside_full_buffers() {
   const Member* const far = followers_[0];

@@ -293,7 +293,7 @@ const std::vector<Aim> kAims = {
     {Mutant::kStalledMemberVotes, {"failovers"}, 3, "", "stalled-voter"},
     {Mutant::kBacklogHidesStall, {"failovers"}, 3, "", "unflushed-winner"},
     {Mutant::kEvictionOutlivesWin, {"failovers", "distances"}, 3, "", "lag-stuck"},
-    {Mutant::kLateSessionServed, {"changes", "slow-applies", "slow-disks"}},
+    {Mutant::kLateSessionServed, {"failovers"}, 3, "", "lag-session"},
     {Mutant::kEtcdExpiringRenewed, {"disk-stalls", "slow-disks", "client-cuts"}, 3},
     {Mutant::kCopyKeepsVote, {"copies"}, 3},
     {Mutant::kCopyForgotten, {"copies"}, 3},

@@ -206,7 +206,7 @@ Connection* SessionRequests::upgraded(Connection& connection, SessionId id) {
   local_.remove(connection.session);
   connection.is_local = false;
   connection.session = id;
-  activity_.began(connection);
+  activity_.began(connection, now_);
   connection.touched_ms = -1;  // the leader has heard nothing of it
   activity_.touch(connection, now_);
   return &connection;
@@ -237,7 +237,7 @@ void SessionRequests::go_live(Connection& connection, SessionId session, int32_t
   connection.phase = Connection::Phase::kLive;
   connection.session = session;
   connection.timeout_ms = timeout_ms;
-  activity_.began(connection);
+  activity_.began(connection, now_);
   activity_.touch(connection, now_);
   replies_.accept_session(connection, secret);
 }
