@@ -21,8 +21,10 @@ void SessionActivity::touch(Connection& connection, Moment now) {
   if (connection.touched_ms == now_ms) return;
   const int64_t last_ms = std::exchange(connection.touched_ms, now_ms);
   if (connection.is_local) return;
-  // The time in which this server had no contact with a leader does not count.
-  const bool is_overdue = last_ms >= 0 && contact_us_ / 1000 - last_ms > connection.timeout_ms;
+  // A leader commits no expiry after its last contact with a quorum. A follower must count the
+  // whole silence, because its last confirmed contact can be a second old on a narrow link.
+  const int64_t until_ms = tracker_.is_active() ? contact_us_ / 1000 : now_ms;
+  const bool is_overdue = last_ms >= 0 && until_ms - last_ms > connection.timeout_ms;
   if (is_overdue && !MUTANT(SilentClientStays)) overdue_.insert(connection.id);
   tracker_.touch(connection.session, connection.timeout_ms, now);
   if (!tracker_.is_active()) list(connection);

@@ -46,6 +46,7 @@ std::vector<Failovers::Scenario> Failovers::scenarios() {
       {"lag-stuck", &Failovers::freeze_beside_stuck_member},
       {"lag-move", &Failovers::move_beside_lag},
       {"lag-session", &Failovers::open_sessions_beside_lag},
+      {"lag-silence", &Failovers::freeze_clients_beside_lag},
       {"full-buffers", &Failovers::depose_beside_full_buffers},
       {"backlog-stop", &Failovers::stop_with_backlog},
       {"lag-stop", &Failovers::stop_beside_lag},

@@ -71,6 +71,7 @@ class Failovers {
   void freeze_beside_stuck_member();
   void move_beside_lag();
   void open_sessions_beside_lag();
+  void freeze_clients_beside_lag();
   void depose_beside_full_buffers();
   void stop_with_backlog();
   void stop_beside_lag();

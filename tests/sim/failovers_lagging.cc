@@ -126,6 +126,17 @@ void Failovers::open_sessions_beside_lag() {
   pass(20 * kSecond);
 }
 
+// Clients speak again at about the time at which the leader expires their sessions. The lagging
+// member applies those expiries only seconds later.
+void Failovers::freeze_clients_beside_lag() {
+  if (!make_minority_lag()) return;
+  for (const auto& client : mischief_.clients()) {
+    if (client.get() == writer_ || !client->is_live()) continue;
+    client->freeze(client->timeout_us() + mischief_.random().between(-500, 1'500) * kMillisecond);
+  }
+  pass(12 * kSecond);
+}
+
 // A proxy between the members holds the whole backlog, and delivers it while the leader is frozen.
 void Failovers::depose_beside_full_buffers() {
   const Member* const far = followers_[0];

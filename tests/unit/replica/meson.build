@@ -25,6 +25,7 @@ replica_tests = files(
   'reconfiguration_test.cc',
   'replica_test.cc',
   'restored_ensemble_test.cc',
+  'session_activity_test.cc',
   'session_life_test.cc',
   'voters_test.cc',
   'write_times_test.cc',
