@@ -93,6 +93,7 @@ class Paths(WorkstationCase):
             undo = ('undo', bad, *path, '--yes', '--data-dir')
             self.assertIn('is from', self.ctl(*undo, self.zone2.data_dir, code=6).err)
             self.assertIn(NOTE, self.ctl(*undo, self.zone1.data_dir, '--dry-run').out)
+        self.assertIn(NOTE, self.ctl(*undo, self.top.data_dir, '--dry-run').out)
         self.ctl(*undo, self.zone1.data_dir)
         self.assertEqual(self.ctl('get', NOTE).out, 'good\n')
 

@@ -221,20 +221,6 @@ Result<bool> may_have_cells(Context& context) {
   return identity->is_global();
 }
 
-// Returns whether the history that will be read is that of this ensemble.
-Result<bool> is_history_of(Context& context, const std::string& data_dir, const std::string& name) {
-  if (const std::string& cell = context.options().cell; !cell.empty()) {
-    return name == cell || zxid_suffix(name) == zxid_suffix(context.cell_ensemble());
-  }
-  auto identity = data_dir.empty() ? reported_identity(context).identity : std::nullopt;
-  if (!identity) {
-    const HistorySource source = TRY(open_history(context, data_dir, {}));
-    const Past last = TRY(replay_to(source, {source.log.applied}, {"/", 0}));
-    identity = ClusterIdentity::of(last.tree.state);
-  }
-  return identity->is_cell() ? name == identity->name : name == state::kGlobalName;
-}
-
 // Returns the seconds since 1970 if this number is a recent time in a smaller unit, and is not near
 // the servers' own revision.
 std::optional<int64_t> seconds_in_timestamp(Context& context, int64_t number) {
@@ -260,6 +246,19 @@ Result<bool> route_history(Context& context) {
   const auto routed = context.route();
   if (!routed && routed.error().code == ExitCode::kUsage) return tl::unexpected(routed.error());
   return routed || context.global_failure();
+}
+
+Result<bool> is_history_of(Context& context, const std::string& data_dir, const std::string& name) {
+  if (const std::string& cell = context.options().cell; !cell.empty()) {
+    return name == cell || zxid_suffix(name) == zxid_suffix(context.cell_ensemble());
+  }
+  auto identity = data_dir.empty() ? reported_identity(context).identity : std::nullopt;
+  if (!identity) {
+    const HistorySource source = TRY(open_history(context, data_dir, {}));
+    const Past last = TRY(replay_to(source, {source.log.applied}, {"/", 0}));
+    identity = ClusterIdentity::of(last.tree.state);
+  }
+  return identity->is_cell() ? name == identity->name : name == state::kGlobalName;
 }
 
 Result<std::string> local_data_dir(Context& context) {

@@ -1,4 +1,5 @@
 // topoctl undo: takes back the changes that `history` has listed.
+#include "tools/ctl/archive/history_source.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/command.h"
 #include "tools/ctl/cli/consent.h"
@@ -134,6 +135,19 @@ Result<std::string> carry_out(Context& context, DeploymentUndo& undo, Deployment
   return options.range + " was undone: " + summary;
 }
 
+// Returns the ensemble whose history is read from --data-dir. If the zxids name exactly one cell,
+// the directory may be that cell's or the global ensemble's.
+Result<std::string> owner_of_data_dir(Ensembles& ensembles, const Selection& selection,
+                                      const std::string& data_dir) {
+  if (data_dir.empty() || selection.size() != 1 || selection.contains("")) {
+    return ensembles.selected();
+  }
+  const std::string& named = selection.begin()->first;
+  if (named == kGlobalEnsemble || named == ensembles.selected()) return named;
+  Context global = ensembles.context_of(kGlobalEnsemble);
+  return TRY(is_history_of(global, data_dir, kGlobalEnsemble)) ? kGlobalEnsemble : named;
+}
+
 Result<int> run_undo(Context& context, const UndoOptions& options) {
   if (RevertOptions revert = options.revert; revert.past.is_set() ||
                                              options.range.starts_with('/') || revert.remove ||
@@ -169,9 +183,7 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
                           [](const auto& root) { return root.ensemble != kGlobalEnsemble; })) {
     context.out().note("A zxid without @CELL is one of the global ensemble.");
   }
-  // The data directory belongs to the ensemble that the zxids name, if they name exactly one.
-  const bool names_one = selection.size() == 1 && !selection.contains("");
-  const std::string local = names_one ? selection.begin()->first : ensembles.selected();
+  const std::string local = TRY(owner_of_data_dir(ensembles, selection, options.data_dir));
   const auto read = [&](const std::string& name, const ChangeFilter& filter, HistoryPoint since,
                         ChangeSink& sink) -> Result<Zxid> {
     Context own = ensembles.context_of(name);
