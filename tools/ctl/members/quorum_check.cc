@@ -21,11 +21,22 @@ const MemberReport* report_of_member(const std::vector<MemberReport>& reports, u
   return report == reports.end() ? nullptr : &*report;
 }
 
+// The link to a frozen member stays open until syncLimit, so only its silence shows the fault.
+std::string why_silent(const std::vector<MemberReport>& reports, uint32_t id) {
+  for (const MemberReport& report : reports) {
+    const auto peer = std::ranges::find(report.peers, int64_t{id}, &PeerReport::id);
+    if (report.id && peer != report.peers.end() && peer->is_silent) {
+      return fmt::format("server {} does not answer server {}", id, *report.id);
+    }
+  }
+  return "";
+}
+
 std::string why_unhealthy(const std::vector<MemberReport>& reports, uint32_t id,
                           bool trusts_unknown) {
   const MemberReport* const report = report_of_member(reports, id);
   const bool is_unknown = report == nullptr || (report->is_unknown() && !report->lags());
-  if (is_unknown && trusts_unknown) return "";
+  if (is_unknown && trusts_unknown) return why_silent(reports, id);
   // A server that is about to become a voter need not vote yet.
   ConfiguredMember member;
   member.id = id;

@@ -21,7 +21,8 @@ using ServerIds = std::set<uint32_t>;
 
 class QuorumCheck {
  public:
-  // Says how a member counts whose state cannot be determined from this machine.
+  // Says how a member counts whose state cannot be determined from this machine. Such a member
+  // is never healthy while another member finds it silent.
   enum class Unknown { kUnavailable, kHealthy };
 
   // All voters are healthy and linked.

@@ -84,6 +84,16 @@ TEST(QuorumCheck, AgreesWithRealReplicasOnEveryGraphOfThreeAndFiveVoters) {
   }
 }
 
+TEST(QuorumCheck, AnUnknownVoterIsNotTrustedIfTheStoppingMemberFindsItSilent) {
+  std::vector<MemberReport> reports = {reports_with(3, {}).front()};
+  reports[0].peers = {{.id = 2, .is_linked = true}, {.id = 3, .is_linked = true}};
+  EXPECT_EQ(why_not_stop(reports, {1}, QuorumCheck::Unknown::kHealthy), "");
+  reports[0].peers[1].is_silent = true;
+  EXPECT_EQ(why_not_stop(reports, {1}, QuorumCheck::Unknown::kHealthy),
+            "the remaining voters (server 2) are not a quorum: server 3 does not answer server 1");
+  EXPECT_EQ(why_not_stop(reports, {3}, QuorumCheck::Unknown::kHealthy), "");
+}
+
 TEST(QuorumCheck, ARemovalNeedsALinkedQuorumOfTheNewVoters) {
   const auto members = [](const ServerIds& ids) {
     std::string lines;
