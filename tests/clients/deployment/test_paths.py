@@ -91,9 +91,14 @@ class Paths(WorkstationCase):
         bad = self.ctl('history', NOTE, '-o', 'json').json[-1]['zxid']
         for path in ([NOTE], []):
             undo = ('undo', bad, *path, '--yes', '--data-dir')
-            self.assertIn('is from', self.ctl(*undo, self.zone2.data_dir, code=6).err)
-            self.assertIn(NOTE, self.ctl(*undo, self.zone1.data_dir, '--dry-run').out)
-        self.assertIn(NOTE, self.ctl(*undo, self.top.data_dir, '--dry-run').out)
+            for data_dir in (self.zone1.data_dir, self.zone2.data_dir, self.top.data_dir,
+                             self.folder / 'missing'):
+                shown = self.ctl(*undo, data_dir, '--dry-run')
+                self.assertIn(NOTE, shown.out)
+                self.assertEqual('is read from its servers' in shown.err,
+                                 data_dir != self.zone1.data_dir, shown.err)
+        self.assertIn('or remove --data-dir',
+                      self.ctl('--cell', 'zone1', *undo, self.zone2.data_dir, code=6).err)
         self.ctl(*undo, self.zone1.data_dir)
         self.assertEqual(self.ctl('get', NOTE).out, 'good\n')
 

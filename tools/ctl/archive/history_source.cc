@@ -184,10 +184,7 @@ Result<HistorySource> open_local_history(Context& context, std::string data_dir)
   source.log.identity = {(*owner)->instance, (*owner)->server};
   source.log.dir = TRY(storage::log_path(*source.files, source.data_dir));
   source.is_current = ask_any_server(context, source);
-  if (source.is_current) return source;
-  read_stopped_checkpoint(source);
-  context.warn("the server of " + source.data_dir +
-               " was not reached or has no quorum, so its history may lack the latest writes");
+  if (!source.is_current) read_stopped_checkpoint(source);
   return source;
 }
 
@@ -254,7 +251,7 @@ Result<bool> is_history_of(Context& context, const std::string& data_dir, const 
   }
   auto identity = data_dir.empty() ? reported_identity(context).identity : std::nullopt;
   if (!identity) {
-    const HistorySource source = TRY(open_history(context, data_dir, {}));
+    const HistorySource source = TRY(open_history(context, data_dir, {.wants_latest = false}));
     const Past last = TRY(replay_to(source, {source.log.applied}, {"/", 0}));
     identity = ClusterIdentity::of(last.tree.state);
   }
@@ -271,6 +268,10 @@ Result<HistorySource> open_history(Context& context, std::string data_dir,
   const bool is_remote = data_dir.empty();
   HistorySource source = TRY(is_remote ? download_history(context, need)
                                        : open_local_history(context, std::move(data_dir)));
+  if (!is_remote && !source.is_current && need.wants_latest) {
+    context.warn("the server of " + source.data_dir +
+                 " was not reached or has no quorum, so its history may lack the latest writes");
+  }
   source.show_progress = [&context](const std::string& text) { context.show_progress(text); };
   source.check_memory = MemoryGuard(
       is_remote ? "Use a machine with more memory"

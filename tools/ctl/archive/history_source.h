@@ -14,7 +14,8 @@ namespace topod::ctl {
 // The part of the history that a download must bring. It always reaches the present.
 struct HistoryNeed {
   HistoryPoint point = {};
-  bool continues = false;  // the caller has the state at that zxid, and needs no base
+  bool continues = false;    // the caller has the state at that zxid, and needs no base
+  bool wants_latest = true;  // The user is warned if the latest writes may be missing.
 };
 
 // An empty `data_dir` means the servers that topoctl connects to. The source refers to `context`.

@@ -174,7 +174,7 @@ Result<int> run_revert(Context& context, const RevertOptions& options) {
   const auto& backups = options.past.from;
   TRY(check_cluster(context, znodes, past,
                     backups.empty() ? options.past.data_dir : backups.front(),
-                    options.other_ensemble));
+                    options.other_ensemble, kOtherEnsembleAdvice));
   const std::string zxid = hex_number(past.tree.state.applied.value());
   const std::string named = zxid + zxid_suffix(context.cell_ensemble());
   // An age would name another point when the command is repeated.

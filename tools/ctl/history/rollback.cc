@@ -167,10 +167,11 @@ Result<void> refuse_lock(const Result<std::string>& held) {
 }
 
 Result<void> check_cluster(Context& context, Znodes& znodes, const Past& past,
-                           const std::string& source, bool allows_other_ensemble) {
+                           const std::string& source, bool allows_other_ensemble,
+                           const char* advice) {
   if (source.empty()) return {};
   if (const auto named = ClusterIdentity::of(past.tree.state); !named.empty()) {
-    return must_be_same_cluster(context, source, named, znodes, allows_other_ensemble);
+    return must_be_same_cluster(context, source, named, znodes, allows_other_ensemble, advice);
   }
   // Outside a deployment there is only the ensemble id, which a restore changes.
   if (past.tree.meta.ensemble == EnsembleId()) return {};

@@ -52,7 +52,8 @@ void print_plan_table(Context& context, const Table& table, bool asks);
 
 // `source` names the backup or the data directory from which `past` came.
 [[nodiscard]] Result<void> check_cluster(Context& context, Znodes& znodes, const Past& past,
-                                         const std::string& source, bool allows_other_ensemble);
+                                         const std::string& source, bool allows_other_ensemble,
+                                         const char* advice);
 
 // `again` tells the user how to repeat the command.
 [[nodiscard]] Result<void> execute_rollback(Context& context, Znodes& znodes,

@@ -135,17 +135,21 @@ Result<std::string> carry_out(Context& context, DeploymentUndo& undo, Deployment
   return options.range + " was undone: " + summary;
 }
 
-// Returns the ensemble whose history is read from --data-dir. If the zxids name exactly one cell,
-// the directory may be that cell's or the global ensemble's.
-Result<std::string> owner_of_data_dir(Ensembles& ensembles, const Selection& selection,
-                                      const std::string& data_dir) {
+// Returns the ensemble whose history is read from --data-dir. That is the selected ensemble, unless
+// the zxids name exactly one other ensemble, and the directory belongs to it.
+std::string owner_of_data_dir(const Context& context, Ensembles& ensembles,
+                              const Selection& selection, const std::string& data_dir) {
   if (data_dir.empty() || selection.size() != 1 || selection.contains("")) {
     return ensembles.selected();
   }
   const std::string& named = selection.begin()->first;
-  if (named == kGlobalEnsemble || named == ensembles.selected()) return named;
+  if (named == ensembles.selected()) return named;
   Context global = ensembles.context_of(kGlobalEnsemble);
-  return TRY(is_history_of(global, data_dir, kGlobalEnsemble)) ? kGlobalEnsemble : named;
+  const auto is_own = is_history_of(global, data_dir, named);
+  if (is_own.value_or(false)) return named;
+  context.warn("the history of " + named + " is read from its servers: " +
+               (is_own ? data_dir + " belongs to another ensemble" : is_own.error().what));
+  return ensembles.selected();
 }
 
 Result<int> run_undo(Context& context, const UndoOptions& options) {
@@ -183,7 +187,7 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
                           [](const auto& root) { return root.ensemble != kGlobalEnsemble; })) {
     context.out().note("A zxid without @CELL is one of the global ensemble.");
   }
-  const std::string local = TRY(owner_of_data_dir(ensembles, selection, options.data_dir));
+  const std::string local = owner_of_data_dir(context, ensembles, selection, options.data_dir);
   const auto read = [&](const std::string& name, const ChangeFilter& filter, HistoryPoint since,
                         ChangeSink& sink) -> Result<Zxid> {
     Context own = ensembles.context_of(name);
@@ -191,7 +195,8 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
     const auto last = TRY(read_changes(own, data_dir, filter, since, sink));
     if (!last) return Zxid();
     Znodes& znodes = *TRY(ensembles.znodes(name));
-    TRY(check_cluster(context, znodes, *last, data_dir, false));
+    TRY(check_cluster(context, znodes, *last, data_dir, false,
+                      "Give a data directory of that ensemble, or remove --data-dir"));
     return last->tree.state.applied;
   };
   DeploymentUndo undo(ensembles, read, options.request);

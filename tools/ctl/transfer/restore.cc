@@ -122,8 +122,8 @@ Json to_json(const RestoreReport& report) {
 }
 
 Result<void> must_be_same_cluster(const Context& context, const std::string& source,
-                                  const ClusterIdentity& of_source, Znodes& target,
-                                  bool is_allowed) {
+                                  const ClusterIdentity& of_source, Znodes& target, bool is_allowed,
+                                  const char* advice) {
   if (of_source.empty()) return {};
   const ClusterIdentity of_target = TRY(read_identity(target));
   if (of_target.id == of_source.id) return {};
@@ -131,8 +131,7 @@ Result<void> must_be_same_cluster(const Context& context, const std::string& sou
       fmt::format("{} is from {}, but {} belongs to {}", source, name_beside(of_source, of_target),
                   target.addresses(), name_beside(of_target, of_source));
   if (!is_allowed && !of_target.empty()) {
-    return failure(ExitCode::kConflict, "nothing was changed: " + what +
-                                            ". Choose another --cell, or add --other-ensemble");
+    return failure(ExitCode::kConflict, "nothing was changed: " + what + ". " + advice);
   }
   context.warn(what);
   return {};

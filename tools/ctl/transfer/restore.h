@@ -54,11 +54,14 @@ void write_system_znode(state::State& state, std::string_view path, std::string_
 
 inline constexpr const char* kOtherEnsembleHelp =
     "accept a backup of another ensemble of a deployment";
+inline constexpr const char* kOtherEnsembleAdvice =
+    "Choose another --cell, or add --other-ensemble";
 // Before data of `source` is written to running servers. If it is from another ensemble, both are
 // named. That is an error if both belong to a deployment, unless `is_allowed`.
 [[nodiscard]] Result<void> must_be_same_cluster(const Context& context, const std::string& source,
                                                 const ClusterIdentity& of_source, Znodes& target,
-                                                bool is_allowed);
+                                                bool is_allowed,
+                                                const char* advice = kOtherEnsembleAdvice);
 
 [[nodiscard]] Json to_json(const RestoreReport& report);
 // Tells the operator what the restore has consulted besides the backup, and which revoked clients
