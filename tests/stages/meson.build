@@ -131,7 +131,7 @@ client_suites = {
   'topoctl' : {'suites' : [stage['topoctl'], sanitized], 'shards' : 2},
   'memory' : {'suites' : stage['memory']},
   'joining' : {'suites' : stage['joining']},
-  'deployment' : {'suites' : stage['deployment']},
+  'deployment' : {'suites' : stage['deployment'], 'shards' : 2},
   'booted' : {'suites' : stage['systemd'], 'shards' : 2, 'timeout' : 1200,
               'depends' : [client_archive, generated_documents]},
   'workflows' : {'suites' : stage['workflows'], 'timeout' : 1200,
