@@ -3,6 +3,7 @@
 import json
 import re
 import shlex
+import shutil
 
 from harness.awaiting import await_that
 from topoctl.tool import run_tool
@@ -85,21 +86,44 @@ class Paths(WorkstationCase):
         self.zone1.kill()
         self.assertEqual(self.zone1.tool('get', NOTE, '--at', bad).out, 'bad\n')
 
+    def copy_of_data_dir(self, machine, name):
+        """The server is stopped, so that no file changes during the copy."""
+        machine.kill()
+        copy = shutil.copytree(machine.data_dir, self.folder / name,
+                               ignore=shutil.ignore_patterns('operator'))
+        machine.start()
+        machine.await_serving()
+        return copy
+
     def test_undo_reads_the_data_directory_of_the_cell_that_a_zxid_names(self):
         self.ctl('put', NOTE, 'good')
+        stale = self.copy_of_data_dir(self.zone1, 'stale')
         self.ctl('put', NOTE, 'bad')
         bad = self.ctl('history', NOTE, '-o', 'json').json[-1]['zxid']
         for path in ([NOTE], []):
             undo = ('undo', bad, *path, '--yes', '--data-dir')
-            for data_dir in (self.zone1.data_dir, self.zone2.data_dir, self.top.data_dir,
+            for data_dir in (self.zone1.data_dir, self.zone2.data_dir, self.top.data_dir, stale,
                              self.folder / 'missing'):
                 shown = self.ctl(*undo, data_dir, '--dry-run')
                 self.assertIn(NOTE, shown.out)
                 self.assertEqual('is read from its servers' in shown.err,
                                  data_dir != self.zone1.data_dir, shown.err)
-        self.assertIn('or remove --data-dir',
-                      self.ctl('--cell', 'zone1', *undo, self.zone2.data_dir, code=6).err)
+        self.assertRegex(self.ctl('--cell', 'zone1', *undo, self.zone2.data_dir, code=6).err,
+                         r'but (\S+) belongs to .* of a server at \1, or remove --data-dir')
         self.ctl(*undo, self.zone1.data_dir)
+        self.assertEqual(self.ctl('get', NOTE).out, 'good\n')
+
+    def test_undo_ignores_the_data_directory_of_another_deployments_cell_with_the_same_name(self):
+        self.ctl('put', NOTE, 'good')
+        self.ctl('put', NOTE, 'bad')
+        self.top = self.machine()
+        self.top.init('--deployment', 'staging')
+        other = self.cell('zone1')
+        await_that(lambda: not other.tool('get', '/', '--at=0s', code=None).code,
+                   'the member has a history')
+        bad = self.ctl('history', NOTE, '-o', 'json').json[-1]['zxid']
+        said = self.ctl('undo', bad, '--yes', '--data-dir', other.data_dir)
+        self.assertIn('the directory belongs to another ensemble', said.err)
         self.assertEqual(self.ctl('get', NOTE).out, 'good\n')
 
     def test_every_data_command_reaches_the_cell(self):

@@ -233,18 +233,7 @@ std::optional<int64_t> seconds_in_timestamp(Context& context, int64_t number) {
   return std::nullopt;
 }
 
-}  // namespace
-
-Result<bool> route_history(Context& context) {
-  if (context.options().cell.empty() && !TRY(may_have_cells(context))) {
-    context.route_by("");
-    return false;
-  }
-  const auto routed = context.route();
-  if (!routed && routed.error().code == ExitCode::kUsage) return tl::unexpected(routed.error());
-  return routed || context.global_failure();
-}
-
+// Returns whether the history that will be read is that of this ensemble.
 Result<bool> is_history_of(Context& context, const std::string& data_dir, const std::string& name) {
   if (const std::string& cell = context.options().cell; !cell.empty()) {
     return name == cell || zxid_suffix(name) == zxid_suffix(context.cell_ensemble());
@@ -256,6 +245,18 @@ Result<bool> is_history_of(Context& context, const std::string& data_dir, const 
     identity = ClusterIdentity::of(last.tree.state);
   }
   return identity->is_cell() ? name == identity->name : name == state::kGlobalName;
+}
+
+}  // namespace
+
+Result<bool> route_history(Context& context) {
+  if (context.options().cell.empty() && !TRY(may_have_cells(context))) {
+    context.route_by("");
+    return false;
+  }
+  const auto routed = context.route();
+  if (!routed && routed.error().code == ExitCode::kUsage) return tl::unexpected(routed.error());
+  return routed || context.global_failure();
 }
 
 Result<std::string> local_data_dir(Context& context) {

@@ -26,10 +26,6 @@ struct HistoryNeed {
 // known. Servers that give no session are no error, because the history can be read without one.
 [[nodiscard]] Result<bool> route_history(Context& context);
 
-// Returns whether the history that will be read is that of this ensemble.
-[[nodiscard]] Result<bool> is_history_of(Context& context, const std::string& data_dir,
-                                         const std::string& name);
-
 // The dataDir of the server that --topod-config names, or of the usual local server.
 [[nodiscard]] Result<std::string> local_data_dir(Context& context);
 

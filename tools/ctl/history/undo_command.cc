@@ -135,21 +135,59 @@ Result<std::string> carry_out(Context& context, DeploymentUndo& undo, Deployment
   return options.range + " was undone: " + summary;
 }
 
-// Returns the ensemble whose history is read from --data-dir. That is the selected ensemble, unless
-// the zxids name exactly one other ensemble, and the directory belongs to it.
-std::string owner_of_data_dir(const Context& context, Ensembles& ensembles,
-                              const Selection& selection, const std::string& data_dir) {
-  if (data_dir.empty() || selection.size() != 1 || selection.contains("")) {
-    return ensembles.selected();
+// Returns whether all zxids belong to one running cell that neither --cell nor a path selects.
+bool names_unselected_cell(Ensembles& ensembles, const Selection& selection) {
+  if (selection.size() != 1 || selection.contains("")) return false;
+  const std::string& name = selection.begin()->first;
+  return name != ensembles.selected() && ensembles.contains(name) && ensembles.znodes(name);
+}
+
+// Reads the history of the selected ensemble from `data_dir`, and all others from their servers.
+ReadChanges history_reader(Ensembles& ensembles, const std::string& data_dir) {
+  return [&ensembles, data_dir](const std::string& name, const ChangeFilter& filter,
+                                HistoryPoint since, ChangeSink& sink) -> Result<Zxid> {
+    Context own = ensembles.context_of(name);
+    const std::string source = name == ensembles.selected() ? data_dir : "";
+    const auto last = TRY(read_changes(own, source, filter, since, sink));
+    if (!last) return Zxid();
+    Znodes& znodes = *TRY(ensembles.znodes(name));
+    const std::string advice =
+        "Give the data directory of a server at " + znodes.addresses() + ", or remove --data-dir";
+    TRY(check_cluster(ensembles.context(), znodes, *last, source, false, advice.c_str()));
+    return last->tree.state.applied;
+  };
+}
+
+// Reads a cell's history from `data_dir`, and fails unless the directory belongs to that cell.
+ReadChanges cell_directory_reader(Ensembles& ensembles, const std::string& data_dir) {
+  return [&ensembles, data_dir](const std::string& name, const ChangeFilter& filter,
+                                HistoryPoint since, ChangeSink& sink) -> Result<Zxid> {
+    Context own = ensembles.context_of(name);
+    const auto last = TRY(read_changes(own, data_dir, filter, since, sink));
+    if (!last) return failure(ExitCode::kNotFound, "the directory's history ends with a gap");
+    Znodes& znodes = *TRY(ensembles.znodes(name));
+    const ClusterIdentity cell = TRY(read_identity(znodes));
+    if (cell.empty() || ClusterIdentity::of(last->tree.state).id != cell.id) {
+      return failure(ExitCode::kConflict, "the directory belongs to another ensemble");
+    }
+    return last->tree.state.applied;
+  };
+}
+
+Result<DeploymentPlan> read_and_plan(DeploymentUndo& undo, const Selection& selection) {
+  TRY(undo.read(selection));
+  return undo.plan();
+}
+
+Result<int> show_and_carry_out(Context& context, DeploymentUndo& undo, DeploymentPlan& plan,
+                               const UndoOptions& options) {
+  print_plan_table(context, undo_table(plan), !options.yes && !options.dry_run);
+  const auto outcome = carry_out(context, undo, plan, options);
+  if (outcome || context.out().is_json()) {
+    context.out().print_done(outcome.value_or(""), undo_json(plan, outcome && !options.dry_run));
   }
-  const std::string& named = selection.begin()->first;
-  if (named == ensembles.selected()) return named;
-  Context global = ensembles.context_of(kGlobalEnsemble);
-  const auto is_own = is_history_of(global, data_dir, named);
-  if (is_own.value_or(false)) return named;
-  context.warn("the history of " + named + " is read from its servers: " +
-               (is_own ? data_dir + " belongs to another ensemble" : is_own.error().what));
-  return ensembles.selected();
+  TRY(outcome);
+  return kDone;
 }
 
 Result<int> run_undo(Context& context, const UndoOptions& options) {
@@ -187,28 +225,19 @@ Result<int> run_undo(Context& context, const UndoOptions& options) {
                           [](const auto& root) { return root.ensemble != kGlobalEnsemble; })) {
     context.out().note("A zxid without @CELL is one of the global ensemble.");
   }
-  const std::string local = owner_of_data_dir(context, ensembles, selection, options.data_dir);
-  const auto read = [&](const std::string& name, const ChangeFilter& filter, HistoryPoint since,
-                        ChangeSink& sink) -> Result<Zxid> {
-    Context own = ensembles.context_of(name);
-    const std::string data_dir = name == local ? options.data_dir : "";
-    const auto last = TRY(read_changes(own, data_dir, filter, since, sink));
-    if (!last) return Zxid();
-    Znodes& znodes = *TRY(ensembles.znodes(name));
-    TRY(check_cluster(context, znodes, *last, data_dir, false,
-                      "Give a data directory of that ensemble, or remove --data-dir"));
-    return last->tree.state.applied;
-  };
-  DeploymentUndo undo(ensembles, read, options.request);
-  TRY(undo.read(selection));
-  DeploymentPlan plan = TRY(undo.plan());
-  print_plan_table(context, undo_table(plan), !options.yes && !options.dry_run);
-  const auto outcome = carry_out(context, undo, plan, options);
-  if (outcome || context.out().is_json()) {
-    context.out().print_done(outcome.value_or(""), undo_json(plan, outcome && !options.dry_run));
+  // Scripts for 0.3.0 may pass any directory here, so an unusable one is not an error.
+  if (!options.data_dir.empty() && names_unselected_cell(ensembles, selection)) {
+    DeploymentUndo undo(ensembles, cell_directory_reader(ensembles, options.data_dir),
+                        options.request);
+    auto plan = read_and_plan(undo, selection);
+    if (plan) return show_and_carry_out(context, undo, *plan, options);
+    context.warn("the history of " + selection.begin()->first +
+                 " is read from its servers, and not from " + options.data_dir + ": " +
+                 plan.error().what);
   }
-  TRY(outcome);
-  return kDone;
+  DeploymentUndo undo(ensembles, history_reader(ensembles, options.data_dir), options.request);
+  DeploymentPlan plan = TRY(read_and_plan(undo, selection));
+  return show_and_carry_out(context, undo, plan, options);
 }
 
 }  // namespace
