@@ -27,7 +27,8 @@ from .real_cluster import RealCluster
 UPLOAD = ('sh', '-c', 'cat > /tmp/part && mv /tmp/part /tmp/upload.topod')
 KAZOO_TIMEOUT_S = 10
 # Writes until its input closes, and answers each line of input after its next write. It then prints
-# the acknowledged znodes that are missing, the number of acknowledged ones, and the longest pause.
+# the acknowledged writes that are missing, the number of acknowledged ones, and the longest pause.
+# A hundred writes append to one znode, because doctor warns about a client that adds thousands.
 WRITER = """
 import json, select, sys, time
 from kazoo.client import KazooClient
@@ -39,17 +40,22 @@ client.retry(client.ensure_path, '/writer')
 written, longest, last = set(), 0, time.monotonic()
 while True:
     is_asked = select.select([sys.stdin], [], [], 0.05)[0]
+    path = f'/writer/{len(written) // 100}'
     try:
-        written.add(client.create('/writer/', sequence=True).split('/')[2])
+        client.ensure_path(path)
+        numbers, stat = client.get(path)
+        client.set(path, numbers + b' %d' % len(written), stat.version)
     except KazooException:
         continue
+    written.add(len(written))
     longest, last = max(longest, time.monotonic() - last), time.monotonic()
     if is_asked:
         if not sys.stdin.readline():
             break
         print(flush=True)
 client.retry(client.sync, '/writer')
-lost = written - set(client.retry(client.get_children, '/writer'))
+lost = written - {int(number) for name in client.retry(client.get_children, '/writer')
+                  for number in client.retry(client.get, f'/writer/{name}')[0].split()}
 print(json.dumps([sorted(lost), len(written), longest]))
 """
 
