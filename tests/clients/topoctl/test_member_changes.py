@@ -2,15 +2,17 @@
 they are, and one goes on alone when a majority is gone."""
 
 import re
+import subprocess
 import unittest
 
 from ensemble.changing import CONFIG_PATH, ChangingEnsemble
 from ensemble.changing_server import await_changeable
+from harness.awaiting import DEADLINE_S
 from harness.ensemble import Ensemble
 from harness.server import REPOSITORY
 from harness.wire import WireClient
 
-from .tool import run_tool
+from .tool import PATIENT, run_tool, topoctl_binary
 
 
 class ChangesCase(unittest.TestCase):
@@ -88,6 +90,19 @@ class OnAMachineOfAMember(ChangesCase):
         refused = self.member('add', 7, '--wait', 1, code=3)
         self.assertIn('does not know the address of server 7', refused.err)
         self.assertEqual(self.ensemble.voters(), [1])
+
+    def test_the_wait_for_a_server_ends_when_another_client_adds_it(self):
+        """The chart's Job and its keeper both add the new pods."""
+        self.begin()
+        newcomer = self.ensemble.newcomer(4)
+        waiting = self.enterContext(subprocess.Popen(
+            [topoctl_binary(), *PATIENT, '--servers', self.ensemble[1].address, 'member', 'add',
+             '4', '--wait', str(DEADLINE_S)], stderr=subprocess.PIPE, text=True))
+        self.addCleanup(waiting.kill)
+        self.assertIn('Waiting until server 4 is connected', waiting.stderr.readline())
+        self.member('add', newcomer.line.replace(':participant', ':observer'), through=2)
+        self.assertIn('another client changed the membership', waiting.stderr.read())
+        self.assertEqual(waiting.wait(), 6)
 
     def test_a_single_server_gets_an_address(self):
         self.ensemble = ChangingEnsemble(1)

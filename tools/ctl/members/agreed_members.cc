@@ -18,6 +18,11 @@ Result<state::Configuration> read_members(Znodes& znodes) {
   return failure(ExitCode::kFailed, path + " cannot be read: expected " + members.error());
 }
 
+Failure concurrent_member_change() {
+  return {ExitCode::kConflict,
+          "another client changed the membership in the meantime: see `topoctl member list`"};
+}
+
 client::Result<client::Reply> ask_for_members(Znodes& znodes, const state::Configuration& wanted) {
   const std::string lines = state::lines_of(wanted.members);
   client::Request request{.op = OpCode::kReconfig};

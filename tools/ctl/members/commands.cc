@@ -215,9 +215,7 @@ Failure refusal_of(const client::Error& error) {
       return {ExitCode::kFailed,
               "a standalone server has no peer address, so other servers cannot reach it: set one "
               "first, as in topoctl member move 1=host:2888:3888"};
-    case ErrorCode::kBadVersion:
-      return {ExitCode::kConflict,
-              "another client changed the membership in the meantime: see `topoctl member list`"};
+    case ErrorCode::kBadVersion: return concurrent_member_change();
     case ErrorCode::kBadArguments:
       return {ExitCode::kUsage, "the servers rejected this membership: their logs have the reason"};
     default: return error;

@@ -5,6 +5,8 @@
 #include <thread>
 #include <utility>
 
+#include "tools/ctl/members/agreed_members.h"
+
 namespace topod::ctl {
 
 namespace {
@@ -90,6 +92,10 @@ Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
     const auto missing = std::find_if(words.begin(), words.end(), is_unknown);
     if (missing == words.end() || std::none_of(reports.begin(), reports.end(), serves_guests)) {
       break;
+    }
+    // A server that another client has added is no longer reported as a guest.
+    if (const auto latest = read_members(znodes); latest && latest->version != present.version) {
+      return tl::unexpected(concurrent_member_change());
     }
     if (std::chrono::steady_clock::now() >= deadline) {
       return failure(ExitCode::kUnreachable,

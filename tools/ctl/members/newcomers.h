@@ -18,7 +18,7 @@ namespace topod::ctl {
                                     const std::vector<MemberReport>& reports);
 
 // The same for all words that name no member, each followed by the cell that its own file names.
-// Waits for those that have not been heard of yet.
+// Waits for those that have not been heard of yet, and fails as soon as `present` is outdated.
 [[nodiscard]] Result<std::vector<std::string>> with_lines(
     Context& context, Znodes& znodes, const state::Configuration& present,
     std::vector<std::string> words, std::chrono::steady_clock::time_point deadline);
