@@ -1,5 +1,7 @@
 """After servers join and leave, the number of voters is the largest odd number possible."""
 
+import concurrent.futures
+
 from harness.awaiting import await_that
 
 from .machines import MachinesCase
@@ -45,6 +47,14 @@ class Voters(MachinesCase):
             leaver = min(voters_seen_by(machines[max(machines)]))
             machines.pop(leaver).tool('leave', '--yes')
             self.assertEqual(len(voters_seen_by(machines[max(machines)])), wanted)
+
+    def test_of_two_servers_that_leave_at_once_the_second_needs_consent(self):
+        machines = self.grown_to(4)
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            answers = list(threads.map(lambda number: machines[number].tool('leave', code=None),
+                                       (1, 2)))
+        self.assertEqual(sorted(one.code for one in answers), [0, 2], [one.err for one in answers])
+        self.assertEqual(len(voters_seen_by(machines[3])), 3)
 
     def test_a_server_that_is_down_is_the_one_that_stops_voting(self):
         machines = self.grown_to(5)

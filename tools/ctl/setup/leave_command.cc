@@ -2,7 +2,9 @@
 #include <fmt/format.h>
 
 #include <filesystem>
+#include <optional>
 #include <thread>
+#include <utility>
 
 #include "server/join/messages.h"
 #include "tools/ctl/cli/client_addresses.h"
@@ -39,7 +41,8 @@ Result<std::string> take_out(Context& context, const RunningServer& server, bool
   Znodes& znodes = server.znodes();
   auto began = steady_clock::now();
   std::string changes;
-  for (bool is_first = true;; is_first = false) {
+  std::optional<Zxid> checked_version;
+  while (true) {
     const auto members = TRY(read_members(znodes));
     if (members.members.size() < 2 && (members.members.empty() || member_of(members, self))) {
       return failure(ExitCode::kUsage, "this is the only server: there is no ensemble to leave");
@@ -48,7 +51,8 @@ Result<std::string> take_out(Context& context, const RunningServer& server, bool
     const auto present = TRY(read_roster(znodes, members));
     const auto wanted = TRY(wanted_roster(context, znodes, present, MemberAction::kRemove,
                                           {std::to_string(self.value())}));
-    if (is_first) {
+    // Another server may have left since the last attempt.
+    if (std::exchange(checked_version, members.version) != members.version) {
       TRY(accept_cost(cost_of(members, wanted.ensemble), yes));
       TRY(await_safe_change(context, znodes, members, wanted.ensemble,
                             std::chrono::duration<double>(kCatchUpPatience).count()));
