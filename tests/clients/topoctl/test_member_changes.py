@@ -2,12 +2,13 @@
 they are, and one goes on alone when a majority is gone."""
 
 import re
+import socket
 import subprocess
 import unittest
 
 from ensemble.changing import CONFIG_PATH, ChangingEnsemble
 from ensemble.changing_server import await_changeable
-from harness.awaiting import DEADLINE_S
+from harness.awaiting import DEADLINE_S, await_that
 from harness.ensemble import Ensemble
 from harness.server import REPOSITORY
 from harness.wire import WireClient
@@ -91,18 +92,43 @@ class OnAMachineOfAMember(ChangesCase):
         self.assertIn('does not know the address of server 7', refused.err)
         self.assertEqual(self.ensemble.voters(), [1])
 
+    def start_adding(self, number):
+        """Returns once `member add` waits for this server."""
+        server = self.ensemble[1]
+        waiting = self.enterContext(subprocess.Popen(
+            [topoctl_binary(), *PATIENT, '--servers', server.address, 'member', 'add', str(number),
+             '--wait', str(DEADLINE_S), '--topod-config', server.folder / 'zoo.cfg'],
+            stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
+        self.addCleanup(waiting.kill)
+        self.assertIn(f'Waiting until server {number} is connected', waiting.stderr.readline())
+        return waiting
+
     def test_the_wait_for_a_server_ends_when_another_client_adds_it(self):
         """The chart's Job and its keeper both add the new pods."""
         self.begin()
         newcomer = self.ensemble.newcomer(4)
-        waiting = self.enterContext(subprocess.Popen(
-            [topoctl_binary(), *PATIENT, '--servers', self.ensemble[1].address, 'member', 'add',
-             '4', '--wait', str(DEADLINE_S)], stderr=subprocess.PIPE, text=True))
-        self.addCleanup(waiting.kill)
-        self.assertIn('Waiting until server 4 is connected', waiting.stderr.readline())
+        waiting = self.start_adding(4)
         self.member('add', newcomer.line.replace(':participant', ':observer'), through=2)
         self.assertIn('another client changed the membership', waiting.stderr.read())
         self.assertEqual(waiting.wait(), 6)
+
+    def test_the_wait_for_a_server_outlasts_a_restart_of_the_asked_member(self):
+        self.begin()
+        newcomer, asked = self.ensemble.newcomer(4), self.ensemble[1]
+        waiting = self.start_adding(4)
+        asked.kill()
+        with socket.create_server((asked.host, asked.port)) as listener:
+            listener.settimeout(DEADLINE_S)
+
+            def is_asked():
+                with listener.accept()[0] as connection:
+                    return connection.recv(4) == b'srvr'
+            await_that(is_asked, 'topoctl asks the absent member')
+        asked.start()
+        newcomer.launch()
+        errors = waiting.stderr.read()
+        self.assertEqual(waiting.wait(), 0, errors)
+        self.assertEqual(self.ensemble.voters(), [1, 2, 3, 4])
 
     def test_a_single_server_gets_an_address(self):
         self.ensemble = ChangingEnsemble(1)

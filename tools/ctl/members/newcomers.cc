@@ -79,7 +79,7 @@ Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
   };
   const auto servers = client::parse_addresses(znodes.addresses());
   if (!servers) return failure(ExitCode::kUsage, servers.error());
-  bool has_told = false;
+  bool is_waiting = false;
   while (std::any_of(words.begin(), words.end(), is_unknown)) {
     const auto reports = ask_members(*servers, {context.timeout_ms(), znodes.tls()});
     for (auto word = words.begin(); word != words.end(); ++word) {
@@ -90,9 +90,9 @@ Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
       if (!cell.empty() && !is_unknown(*word)) word = words.insert(word + 1, cell);
     }
     const auto missing = std::find_if(words.begin(), words.end(), is_unknown);
-    if (missing == words.end() || std::none_of(reports.begin(), reports.end(), serves_guests)) {
+    // Once the wait has begun, an election or a restart of the asked member does not end it.
+    if (missing == words.end() || (!is_waiting && std::ranges::none_of(reports, serves_guests)))
       break;
-    }
     // A server that another client has added is no longer reported as a guest.
     if (const auto latest = read_members(znodes); latest && latest->version != present.version) {
       return tl::unexpected(concurrent_member_change());
@@ -105,7 +105,7 @@ Result<std::vector<std::string>> with_lines(Context& context, Znodes& znodes,
                          "the address here: '" +
                          *missing + "=host:2888:3888;2181'" + refusals_in(reports));
     }
-    if (!std::exchange(has_told, true)) {
+    if (!std::exchange(is_waiting, true)) {
       context.out().note("Waiting until server " + *missing + " is connected.");
     }
     std::this_thread::sleep_for(kAskAgainAfter);
