@@ -247,6 +247,22 @@ class Stopping(MaintenanceCase):
             self.assertEqual(process.wait(DEADLINE_S), 0)
             self.assertEqual((first.mode(), first.figures()['votes']), ('follower', '1'))
 
+    def test_a_member_that_dies_while_another_is_awaited_does_not_count(self):
+        leader = self.begin()
+        dying = self.ensemble.others(leader)[0]
+        silent = self.enterContext(socket.create_server((leader.host, 0)))
+        silent.settimeout(DEADLINE_S)
+        servers = f'{self.ensemble.hosts},{leader.host}:{silent.getsockname()[1]}'
+        asking = self.enterContext(subprocess.Popen(
+            [topoctl_binary(), *PATIENT, '--servers', servers, 'member', 'can-stop',
+             str(leader.number)], stdout=subprocess.PIPE, text=True))
+        self.addCleanup(asking.kill)
+        with silent, silent.accept()[0]:
+            self.tool('member', 'can-stop', leader.number, '--wait', DEADLINE_S)
+            dying.kill()
+        self.assertIn(f'server {dying.number} is unavailable', asking.stdout.read())
+        self.assertEqual(asking.wait(), 7)
+
     def test_status_shows_the_round_trips(self):
         self.begin()
         await_that(lambda: [sorted(one.get('roundTripsMs', {})) for one in self.tool(

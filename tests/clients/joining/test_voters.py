@@ -1,6 +1,8 @@
 """After servers join and leave, the number of voters is the largest odd number possible."""
 
 import concurrent.futures
+import os
+import signal
 
 from harness.awaiting import await_that
 
@@ -55,6 +57,32 @@ class Voters(MachinesCase):
                                        (1, 2)))
         self.assertEqual(sorted(one.code for one in answers), [0, 2], [one.err for one in answers])
         self.assertEqual(len(voters_seen_by(machines[3])), 3)
+
+    def test_the_server_list_after_two_leaves_at_once_has_only_members(self):
+        machines = self.grown_to(3)
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            notes = ''.join(threads.map(lambda number: machines[number].tool('leave', '--yes').err,
+                                        (1, 2)))
+        self.assertIn(f'Prometheus: {machines[3].address}\n', notes)
+
+    def test_a_frozen_standby_replaces_no_voter_without_consent(self):
+        machines = self.grown_to(4)
+        os.kill(*machines[4].pids(), signal.SIGSTOP)
+        await_that(lambda: any(f'{word} 4: ' in machines[1].tool('four', 'srvr').out
+                               for word in ('Silent', 'Lost')), 'the silence is noticed')
+        refused = machines[2].tool('--request-timeout', 20, 'leave', code=2)
+        self.assertIn('fault tolerance drops', refused.err)
+        self.assertEqual(voters_seen_by(machines[1]), {1, 2, 3})
+
+    def test_the_last_voter_stays_while_its_standby_is_down(self):
+        machines = self.grown_to(3)
+        machines[3].tool('leave', '--yes')
+        (voter,) = voters_seen_by(machines[1])
+        machines[3 - voter].kill()
+        await_that(lambda: f'Lost {3 - voter}: ' in machines[voter].tool('four', 'srvr').out,
+                   'the loss is noticed')
+        self.assertIn(f'server {3 - voter}, the standby, is down',
+                      machines[voter].tool('leave', '--yes', code=2).err)
 
     def test_a_server_that_is_down_is_the_one_that_stops_voting(self):
         machines = self.grown_to(5)

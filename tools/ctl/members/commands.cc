@@ -12,7 +12,6 @@
 #include "storage/identity.h"
 #include "tools/client/four_letter.h"
 #include "tools/ctl/cli/command.h"
-#include "tools/ctl/cli/consent.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/change.h"
 #include "tools/ctl/members/maintenance.h"
@@ -311,8 +310,7 @@ Result<int> run_change(Context& context, const ChangeOptions& options) {
   const std::string lines = state::lines_of(wanted.members);
   const bool is_new = lines != state::lines_of(present.members);
   if (is_new) {
-    TRY(accept_cost(cost_of(present, wanted), options.yes));
-    TRY(await_safe_change(context, *znodes, present, wanted,
+    TRY(await_safe_change(context, *znodes, present, wanted, options.yes,
                           std::chrono::duration<double>(deadline - steady_clock::now()).count()));
     if (before) TRY(record_standby(*znodes, *before, after));
     TRY(change_members(context, *znodes, wanted, context.options().topod_config, deadline));

@@ -8,6 +8,8 @@
 #include <thread>
 
 #include "tools/client/four_letter.h"
+#include "tools/ctl/cli/consent.h"
+#include "tools/ctl/members/change.h"
 
 namespace topod::ctl {
 
@@ -79,6 +81,22 @@ void measure_lag(std::vector<MemberReport>& reports, const Asking& asking) {
   }
 }
 
+// Asks again, without the servers that have failed to answer, until no further one fails.
+std::vector<MemberReport> fresh_reports(const Servers& servers) {
+  Asking asking = servers.asking;
+  while (true) {
+    std::vector<MemberReport> reports = ask_members(servers.addresses, asking);
+    const size_t known = asking.unanswered.size();
+    for (const MemberReport& report : reports) {
+      if (report.runs) continue;
+      // The next answers of the other members decide about its links.
+      asking.unanswered.try_emplace(report.endpoint(), report).first->second.link =
+          MemberReport::Link::kUntold;
+    }
+    if (asking.unanswered.size() == known) return reports;
+  }
+}
+
 }  // namespace
 
 std::string why_not_rejoined(const std::vector<MemberReport>& reports) {
@@ -124,9 +142,23 @@ std::string why_not_change(const std::vector<MemberReport>& reports,
   return QuorumCheck(voters, reports, kUnknown).why_not();
 }
 
+std::string actual_cost_of(const std::vector<MemberReport>& reports,
+                           const state::Configuration& present,
+                           const state::Configuration& wanted) {
+  constexpr auto kUnknown = QuorumCheck::Unknown::kHealthy;
+  const size_t before = QuorumCheck(voters_of(present), reports, kUnknown).tolerated();
+  const QuorumCheck after(voters_of(wanted), reports, kUnknown);
+  if (after.tolerated() >= before) return "";
+  return fmt::format("fault tolerance drops from {} to {}: {}", tolerance_text(before),
+                     tolerance_text(after.tolerated()), after.faults_text());
+}
+
 Result<void> await_safe_change(Context& context, const Znodes& znodes,
                                const state::Configuration& present,
-                               const state::Configuration& wanted, double wait_s) {
+                               const state::Configuration& wanted, bool yes, double wait_s) {
+  const std::string planned_cost = cost_of(present, wanted);
+  TRY(accept_cost(planned_cost, yes));
+  const bool has_consent = yes || !planned_cost.empty();
   const zab::Quorum before = voters_of(present);
   const zab::Quorum after = voters_of(wanted);
   const auto stays = [&](const zab::Voter& voter) { return after.is_voter(voter.id); };
@@ -135,23 +167,30 @@ Result<void> await_safe_change(Context& context, const Znodes& znodes,
   // The server that is removed is often a lost machine, which never answers.
   const Servers servers{*addresses, nullptr, {context.short_timeout_ms(), znodes.tls()}};
   std::string why;
-  static_cast<void>(poll_members(servers, wait_s, [&](const auto& reports) {
-    const bool is_first = why.empty();
+  std::string cost;
+  const auto is_safe = [&](const std::vector<MemberReport>& reports) {
+    const bool is_first = why.empty() && cost.empty();
     why = why_not_change(reports, present, wanted);
-    if (is_first && !why.empty() && wait_s > 0)
-      context.out().note("The change waits, because " + why);
-    return why.empty();
-  }));
-  if (why.empty()) return {};
+    cost = has_consent ? "" : actual_cost_of(reports, present, wanted);
+    if (why.empty() && cost.empty()) return true;
+    if (is_first && wait_s > 0) {
+      context.out().note("The change waits, because " + (why.empty() ? cost : why));
+    }
+    return false;
+  };
+  static_cast<void>(poll_members(servers, wait_s, is_safe, Answers::kFresh));
+  if (why.empty()) return accept_cost(cost, yes);
   return failure(ExitCode::kUnreachable, "nothing was changed: " + why + ". Run topoctl doctor");
 }
 
 std::vector<MemberReport> poll_members(
     const Servers& servers, double wait_s,
-    const std::function<bool(const std::vector<MemberReport>&)>& is_done) {
+    const std::function<bool(const std::vector<MemberReport>&)>& is_done, Answers answers) {
   const auto began = std::chrono::steady_clock::now();
   while (true) {
-    std::vector<MemberReport> reports = ask_members(servers.addresses, servers.asking);
+    std::vector<MemberReport> reports = answers == Answers::kFresh
+                                            ? fresh_reports(servers)
+                                            : ask_members(servers.addresses, servers.asking);
     measure_lag(reports, servers.asking);
     const std::chrono::duration<double> waited = std::chrono::steady_clock::now() - began;
     if (is_done(reports) || waited.count() >= wait_s) return reports;

@@ -28,16 +28,29 @@ namespace topod::ctl {
                                          const state::Configuration& present,
                                          const state::Configuration& wanted);
 
-// If the change takes a vote away, waits until `why_not_change` has no objection. The leader cannot
-// check that itself, because it knows only its own links.
+// Returns why the voters of `wanted` would tolerate fewer failures than the present ones do with
+// their actual health and links, or an empty text.
+[[nodiscard]] std::string actual_cost_of(const std::vector<MemberReport>& reports,
+                                         const state::Configuration& present,
+                                         const state::Configuration& wanted);
+
+// Gets consent to any loss of fault tolerance, unless `yes` has given it. If the change takes a
+// vote away, also waits until `why_not_change` has no objection. The leader cannot check that
+// itself, because it knows only its own links.
 [[nodiscard]] Result<void> await_safe_change(Context& context, const Znodes& znodes,
                                              const state::Configuration& present,
-                                             const state::Configuration& wanted, double wait_s);
+                                             const state::Configuration& wanted, bool yes,
+                                             double wait_s);
+
+// While topoctl waits for a silent member, the answers of the others grow old. With `kFresh`, the
+// others are asked again afterwards, as a decision to stop a voter requires.
+enum class Answers { kFirst, kFresh };
 
 // Asks the members until `is_done` accepts their reports or the time is over; the last reports.
 // Each round also measures their lag, which can take `limits::kMemberLagMs`.
 [[nodiscard]] std::vector<MemberReport> poll_members(
     const Servers& servers, double wait_s,
-    const std::function<bool(const std::vector<MemberReport>&)>& is_done);
+    const std::function<bool(const std::vector<MemberReport>&)>& is_done,
+    Answers answers = Answers::kFirst);
 
 }  // namespace topod::ctl

@@ -65,8 +65,9 @@ Result<int> run_can_stop(Context& context, const CanStopOptions& options) {
                                                           : QuorumCheck::Unknown::kUnavailable);
     return why.empty() && ids.empty() ? "it has not told its id, so give that" : why;
   };
-  const auto reports = poll_members(servers, options.wait_s,
-                                    [&](const auto& latest) { return why_not(latest).empty(); });
+  const auto reports = poll_members(
+      servers, options.wait_s, [&](const auto& latest) { return why_not(latest).empty(); },
+      Answers::kFresh);
   if (nobody_runs(reports)) {
     return failure(ExitCode::kUnreachable,
                    reports.front().address + ": " + reports.front().unreachable);

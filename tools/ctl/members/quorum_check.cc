@@ -106,16 +106,21 @@ std::string QuorumCheck::why_not(const ServerIds& lost) const {
   for (const zab::Voter& voter : quorum_.voters()) {
     if (remains(voter.id.value(), lost)) remaining.insert(voter.id.value());
   }
+  const std::string faults = faults_text(lost);
+  const std::string verdict = remaining.empty()
+                                  ? "no voter would remain"
+                                  : fmt::format("the remaining voters (server {}) are not a quorum",
+                                                fmt::join(remaining, ", "));
+  return faults.empty() ? verdict : verdict + ": " + faults;
+}
+
+std::string QuorumCheck::faults_text(const ServerIds& lost) const {
   std::vector<std::string> reasons;
   for (const auto& [id, why] : unhealthy_) {
     if (!lost.contains(id)) reasons.push_back(why);
   }
   if (std::string links = unlinked_text(lost); !links.empty()) reasons.push_back(std::move(links));
-  const std::string verdict = remaining.empty()
-                                  ? "no voter would remain"
-                                  : fmt::format("the remaining voters (server {}) are not a quorum",
-                                                fmt::join(remaining, ", "));
-  return reasons.empty() ? verdict : fmt::format("{}: {}", verdict, fmt::join(reasons, "; "));
+  return fmt::format("{}", fmt::join(reasons, "; "));
 }
 
 std::string QuorumCheck::unlinked_text(const ServerIds& lost) const {

@@ -49,6 +49,8 @@ class QuorumCheck {
   }
   // Describes those pairs among the remaining voters.
   [[nodiscard]] std::string unlinked_text(const ServerIds& lost = {}) const;
+  // Describes the unhealthy voters and the broken links, apart from those of `lost`.
+  [[nodiscard]] std::string faults_text(const ServerIds& lost = {}) const;
 
  private:
   [[nodiscard]] bool remains(uint32_t id, const ServerIds& lost) const;

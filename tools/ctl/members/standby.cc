@@ -9,6 +9,7 @@
 #include "server/join/invitations.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/super_znode.h"
+#include "tools/ctl/members/quorum_check.h"
 #include "tools/ctl/reports/member.h"
 
 namespace topod::ctl {
@@ -128,6 +129,12 @@ Result<Roster> wanted_roster(Context& context, Znodes& znodes, const Roster& pre
   if (balances && balanced(wanted, balancing).standby != wanted.standby) {
     look_at_servers(context, znodes, balancing);
     wanted = balanced(std::move(wanted), balancing);
+    if (!wanted.standby.empty() && voters_of(wanted.ensemble).voters().empty()) {
+      return failure(ExitCode::kUsage,
+                     fmt::format("nothing was changed: no voter would remain, because server {}, "
+                                 "the standby, is down. Start it first",
+                                 wanted.standby.begin()->value()));
+    }
   }
   wanted.ensemble = TRY(checked_members(present.ensemble, wanted.ensemble));
   return wanted;

@@ -157,6 +157,9 @@ void ask_clock(const std::string& text, int64_t sent_us, int64_t received_us,
 
 MemberReport ask(const client::Address& server, const Asking& asking) {
   using std::chrono::steady_clock;
+  if (const auto known = asking.unanswered.find(server.text()); known != asking.unanswered.end()) {
+    return known->second;
+  }
   const auto timeout = std::chrono::milliseconds(asking.timeout_ms);
   MemberReport report;
   report.address = server.text();

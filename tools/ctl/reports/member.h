@@ -204,6 +204,8 @@ struct Asking {
   // If set, the only server to ask is this one, and its files name the others if it cannot.
   const LocalServer* local = nullptr;
   state::ClusterIdentity expected = {};  // empty: that of most servers
+  // These endpoints have just failed to answer. Their reports are used again instead of asking.
+  std::map<std::string, MemberReport> unanswered = {};
 };
 // Marks the servers that answer in the place of a member, but have another ensemble id or are not
 // of the expected cluster. That happens when `init` is repeated on a reinstalled machine.

@@ -2,13 +2,11 @@
 #include <fmt/format.h>
 
 #include <filesystem>
-#include <optional>
 #include <thread>
 #include <utility>
 
 #include "server/join/messages.h"
 #include "tools/ctl/cli/client_addresses.h"
-#include "tools/ctl/cli/consent.h"
 #include "tools/ctl/members/agreed_members.h"
 #include "tools/ctl/members/maintenance.h"
 #include "tools/ctl/members/standby.h"
@@ -34,37 +32,44 @@ void declare_leave(CLI::App& app, LeaveOptions& options) {
   declare_where(app, options.where);
 }
 
-// Returns the sentences on roles that have changed.
-Result<std::string> take_out(Context& context, const RunningServer& server, bool yes) {
+struct Departure {
+  std::string role_changes;   // as sentences for the user
+  state::Configuration rest;  // the remaining members, with their client addresses
+};
+
+Result<Departure> take_out(Context& context, const RunningServer& server, bool yes) {
   using std::chrono::steady_clock;
   const ServerId self = server.settings().server_id;
   Znodes& znodes = server.znodes();
   auto began = steady_clock::now();
-  std::string changes;
-  std::optional<Zxid> checked_version;
+  Departure departure;
+  std::string checked_plan;
   while (true) {
     const auto members = TRY(read_members(znodes));
     if (members.members.size() < 2 && (members.members.empty() || member_of(members, self))) {
       return failure(ExitCode::kUsage, "this is the only server: there is no ensemble to leave");
     }
-    if (member_of(members, self) == nullptr) return changes;
+    departure.rest = TRY(read_client_addresses(znodes));
+    std::erase_if(departure.rest.members, [&](const auto& one) { return one.id == self; });
+    if (member_of(members, self) == nullptr) return departure;
     const auto present = TRY(read_roster(znodes, members));
     const auto wanted = TRY(wanted_roster(context, znodes, present, MemberAction::kRemove,
                                           {std::to_string(self.value())}));
-    // Another server may have left since the last attempt.
-    if (std::exchange(checked_version, members.version) != members.version) {
-      TRY(accept_cost(cost_of(members, wanted.ensemble), yes));
-      TRY(await_safe_change(context, znodes, members, wanted.ensemble,
+    // The plan changes if another server has left or failed since the last attempt.
+    const std::string plan =
+        state::version_line(members.version) + state::lines_of(wanted.ensemble.members);
+    if (std::exchange(checked_plan, plan) != plan) {
+      TRY(await_safe_change(context, znodes, members, wanted.ensemble, yes,
                             std::chrono::duration<double>(kCatchUpPatience).count()));
       began = steady_clock::now();
     }
-    changes = role_changes(present, wanted);
+    departure.role_changes = role_changes(present, wanted);
     const bool has_standby = !present.standby.empty() || !wanted.standby.empty();
     if (has_standby) TRY(record_standby(znodes, present, wanted));
     const auto asked = ask_for_members(znodes, wanted.ensemble);
     if (asked) {
       if (has_standby) static_cast<void>(prune_standby(znodes, present, wanted));  // only tidies up
-      return changes;
+      return departure;
     }
     const auto waited = steady_clock::now() - began;
     const bool lacks_quorum = asked.error().is(ErrorCode::kNewConfigNoQuorum);
@@ -86,9 +91,7 @@ Result<int> run_leave(Context& context, const LeaveOptions& options) {
   TRY(place.must_be_changeable());
   const auto server = TRY(RunningServer::open(context, place));
   const config::Config& settings = server.settings();
-  auto rest = TRY(read_client_addresses(server.znodes()));
-  const auto changes = TRY(take_out(context, server, options.yes));
-  std::erase_if(rest.members, [&](const auto& one) { return one.id == settings.server_id; });
+  const Departure departure = TRY(take_out(context, server, options.yes));
   server.znodes().client().close();
   // Before the stop, which ends a container and this program with it. Without its file nothing can
   // start it again, and the machine is free for another one.
@@ -112,8 +115,8 @@ Result<int> run_leave(Context& context, const LeaveOptions& options) {
   say(context,
       fmt::format("Server {} has left and is stopped. Its secrets are deleted; its data is in {}.",
                   number, settings.data_dir));
-  if (!changes.empty()) say(context, changes);
-  tell_new_addresses(context, settings, rest);
+  if (!departure.role_changes.empty()) say(context, departure.role_changes);
+  tell_new_addresses(context, settings, departure.rest);
   return done_with(context, {{"server", number}, {"dataDir", settings.data_dir}});
 }
 

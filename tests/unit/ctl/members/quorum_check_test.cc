@@ -94,12 +94,29 @@ TEST(QuorumCheck, AnUnknownVoterIsNotTrustedIfTheStoppingMemberFindsItSilent) {
   EXPECT_EQ(why_not_stop(reports, {3}, QuorumCheck::Unknown::kHealthy), "");
 }
 
-TEST(QuorumCheck, ARemovalNeedsALinkedQuorumOfTheNewVoters) {
-  const auto members = [](const ServerIds& ids) {
-    std::string lines;
-    for (const uint32_t id : ids) lines += fmt::format("server.{0}=h{0}:1:2\n", id);
-    return state::parse_configuration(lines).value();
+state::Configuration members(const ServerIds& ids) {
+  std::string lines;
+  for (const uint32_t id : ids) lines += fmt::format("server.{0}=h{0}:1:2\n", id);
+  return state::parse_configuration(lines).value();
+}
+
+TEST(QuorumCheck, ANewVoterThatIsUnlinkedOrSilentCostsFaultTolerance) {
+  const auto cost = [](const std::vector<MemberReport>& reports) {
+    return actual_cost_of(reports, members({1, 2, 3}), members({2, 3, 4}));
   };
+  const std::string drop = "fault tolerance drops from one to none: ";
+  EXPECT_EQ(cost(reports_with(4, {})), "");
+  EXPECT_EQ(cost(reports_with(4, {{1, 4}})), "");
+  EXPECT_EQ(cost(reports_with(4, {{2, 3}})), "") << "no failure is tolerated before either";
+  EXPECT_EQ(cost(reports_with(4, {{3, 4}})), drop + "servers 3 and 4 cannot reach each other");
+  auto reports = reports_with(4, {});
+  reports.pop_back();
+  EXPECT_EQ(cost(reports), "") << "only this machine cannot ask server 4";
+  reports[0].peers = {{.id = 4, .is_linked = true, .is_silent = true}};
+  EXPECT_EQ(cost(reports), drop + "server 4 does not answer server 1");
+}
+
+TEST(QuorumCheck, ARemovalNeedsALinkedQuorumOfTheNewVoters) {
   const auto reports = reports_with(3, {{2, 3}});
   const state::Configuration all = members({1, 2, 3});
   EXPECT_EQ(why_not_change(reports, all, members({2, 3})),
