@@ -62,8 +62,13 @@ def send(pid, signal_number):
 
 
 def is_paused(pid):
-    """Whether the test itself wants it to stand still; Member.pause leaves that file."""
-    return pathlib.Path(f'/proc/{pid}/cwd/paused').exists()
+    """A test that pauses a server leaves a file in its directory, or beside its configuration."""
+    try:
+        words = os.fsdecode(pathlib.Path(f'/proc/{pid}/cmdline').read_bytes()).split('\0')
+    except OSError:
+        return False
+    folders = [os.path.dirname(word) for word in words if word.endswith('.cfg')]
+    return any(os.path.exists(f'{folder}/paused') for folder in (f'/proc/{pid}/cwd', *folders))
 
 
 def let_go(pid):

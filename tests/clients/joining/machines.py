@@ -90,6 +90,14 @@ class Machine:
                 found.append(int(process.name))
         return found
 
+    def pause(self):
+        (self.folder / 'paused').touch()  # This file keeps --burdened from resuming the server.
+        os.kill(*self.pids(), signal.SIGSTOP)
+
+    def resume(self):
+        (self.folder / 'paused').unlink()
+        os.kill(*self.pids(), signal.SIGCONT)
+
     def kill(self):
         for pid in self.rekey_pids() + self.pids():
             try:

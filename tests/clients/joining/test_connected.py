@@ -1,8 +1,6 @@
 """The certificates of connected clients: their revocation, their expiry, and their old CAs."""
 
 import http.client
-import os
-import signal
 import socket
 import ssl
 import subprocess
@@ -98,12 +96,11 @@ class Revoking(ConnectedCase):
         first.tool('leader', 'move', 1)
         files = self.files(first, 'app')
         sessions = self.sessions(third, files, 'app')
-        (pid,) = third.pids()
-        os.kill(pid, signal.SIGSTOP)
+        third.pause()
         revoked = first.tool('--request-timeout', 10, 'client', 'app', '--revoke', '--cells',
                              code=7)
         self.assertEqual(revoked.out, 'app is revoked, but may still be served by server 3.\n')
-        os.kill(pid, signal.SIGCONT)
+        third.resume()
         sessions[0].receive_until_closed()
         third.kill()
         self.assertRegex(first.tool('client', 'app', '--revoke', '--cells').err,

@@ -1,8 +1,6 @@
 """After servers join and leave, the number of voters is the largest odd number possible."""
 
 import concurrent.futures
-import os
-import signal
 
 from harness.awaiting import await_that
 
@@ -67,7 +65,7 @@ class Voters(MachinesCase):
 
     def test_a_frozen_standby_replaces_no_voter_without_consent(self):
         machines = self.grown_to(4)
-        os.kill(*machines[4].pids(), signal.SIGSTOP)
+        machines[4].pause()
         await_that(lambda: any(f'{word} 4: ' in machines[1].tool('four', 'srvr').out
                                for word in ('Silent', 'Lost')), 'the silence is noticed')
         refused = machines[2].tool('--request-timeout', 20, 'leave', code=2)
