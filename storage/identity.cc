@@ -33,10 +33,10 @@ std::optional<std::string_view> take_line(std::string_view& text, std::string_vi
   const size_t end = text.find('\n');
   if (end == std::string_view::npos) return std::nullopt;
   const std::string_view line = text.substr(0, end);
-  text.remove_prefix(end + 1);
   if (!line.starts_with(name) || line.size() <= name.size() || line[name.size()] != ' ') {
     return std::nullopt;
   }
+  text.remove_prefix(end + 1);
   return line.substr(name.size() + 1);
 }
 
@@ -57,6 +57,10 @@ std::string encode(const DirectoryIdentity& identity) {
   text += "\nserver_id " + std::to_string(identity.server.value());
   text += "\ninstance " + topod::to_hex(identity.instance) + "\n";
   if (identity.replaces_lost) text += "replaces_lost 1\n";
+  if (identity.takeover.attempt != 0) {
+    text += "takeover_attempt " + hex64(identity.takeover.attempt);
+    text += "\ntakeover_epoch " + std::to_string(identity.takeover.epoch.value()) + "\n";
+  }
   return text + hash_line(text);
 }
 
@@ -90,6 +94,14 @@ Result<DirectoryIdentity> decode_identity(std::string_view text, const std::stri
     return broken("no instance");
   }
   identity.replaces_lost = take_line(rest, "replaces_lost").has_value();
+  if (const auto attempt = take_line(rest, "takeover_attempt")) {
+    uint32_t epoch = 0;
+    if (!parse_integer(*attempt, identity.takeover.attempt, 16) ||
+        !parse_integer(take_line(rest, "takeover_epoch").value_or(""), epoch)) {
+      return broken("its takeover lines are invalid");
+    }
+    identity.takeover.epoch = Epoch(epoch);
+  }
   identity.ensemble = EnsembleId(ensemble);
   identity.server = ServerId(server);
   return identity;

@@ -8,8 +8,9 @@
 //   instance 000102030405060708090a0b0c0d0e0f
 //   hash 0123456789abcdef
 //
-// and, if it is so, with "replaces_lost 1" before the hash. The first two lines and the last one,
-// XXH3-64 of all before it, are the same in every version. Plain values; one thread.
+// The lines "replaces_lost 1", "takeover_attempt HEX" and "takeover_epoch N" come before the hash
+// where they apply. The first two lines and the last one, XXH3-64 of all before it, are the same in
+// every version. Plain values; one thread.
 #pragma once
 
 #include <array>
@@ -37,6 +38,7 @@ struct DirectoryIdentity {
   // them, but not found one, which would be empty. It stays so; once the log names the founders of
   // the ensemble that was joined, it no longer matters.
   bool replaces_lost = false;
+  TakeoverOrigin takeover = {};
   bool operator==(const DirectoryIdentity&) const = default;
 };
 

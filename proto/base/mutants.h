@@ -14,7 +14,8 @@
 //   history before a quorum has promised.
 // - PromisesDoNotTell. Who looks for a leader tells others, too, what it has applied.
 // Those from AnswerBeforeConfirm to LevelRisesAtOnce need members that change while they serve,
-// those that begin with Etcd clients of etcd's API: the simulator makes such worlds for them.
+// those that begin with Etcd clients of etcd's API, and those that begin with Takeover converted
+// founders: the simulator makes such worlds for them.
 // One rule has no mutant: that a promise which was given before does not count again. To do harm,
 // two leaders must be promised the same epoch by one server while each keeps a quorum of links, one
 // of them with links whose other ends are gone; no world has come to that.
@@ -141,6 +142,10 @@ namespace topod {
   X(BacklogHidesStall, "a prospective leader stays while its epoch waits behind many fsyncs")   \
   X(EvictionOutlivesWin, "an evicted leader is passed over after its successor has failed")     \
   X(LateSessionServed, "a lagging member serves a new session that has expired on the way")     \
+  X(TakeoverEpochIgnored, "a conversion ranks ZooKeeper's servers by their last zxids alone")   \
+  X(TakeoverAttemptIgnored, "a founder from an earlier attempt of a takeover is accepted")      \
+  X(TakeoverRivalsFound, "two founders with different states at one zxid are accepted")         \
+  X(TakeoverTailIsLoss, "the uncommitted tail of a converted state is reported as a loss")      \
   X(EtcdKeyLostBetweenBlocks, "a range skips the first name of a block of the index")           \
   X(EtcdKeysStay, "keys outlive their lease")                                                   \
   X(EtcdComparesLate, "a transaction has written before it compares")                           \

@@ -204,9 +204,11 @@ void Server::serve() {
   warn_of_what_keeps_it_from_voting();
 }
 
-// Only a server with secrets has anything to do there.
+// topoctl needs the socket of a server with secrets, and of one whose file it has written.
 void Server::serve_operator() {
-  if (config_.peer_secret_file.empty() && config_.client_tls.authority_file.empty()) return;
+  const bool has_secrets =
+      !config_.peer_secret_file.empty() || !config_.client_tls.authority_file.empty();
+  if (!has_secrets && (config_.begins_empty || config_.own_id < 0)) return;
   const auto served = listener_->serve_operator(config_.data_dir + "/" + kOperatorSocketName);
   if (served) return;
   system::log_warn("start",

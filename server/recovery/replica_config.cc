@@ -32,6 +32,7 @@ replica::ReplicaConfig replica_config(const config::Config& config,
   replica.instance = identity.instance;
   replica.fresh_ensemble = identity.ensemble;
   replica.only_joins = identity.replaces_lost;
+  replica.takeover = identity.takeover;
   replica.can_be_called = !config.peer_secret.empty();
   for (const state::ConfiguredMember& member : config::published_members(config)) {
     // All files agree about groups, and a line of these names several members.

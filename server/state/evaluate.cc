@@ -14,6 +14,7 @@
 #include "server/state/etcd/evaluate.h"
 #include "server/state/etcd/requests.h"
 #include "server/state/evaluation.h"
+#include "server/state/takeover.h"
 
 namespace topod::state {
 
@@ -164,6 +165,9 @@ void EntryEvaluation::create_session(const entry::CreateSession& request) {
   const std::string& secret = request.secret();
   std::copy_n(secret.begin(), std::min(secret.size(), session.secret.size()),
               session.secret.begin());
+  if (!request.is_upgrade() && issues_zookeeper_passwords(state_)) {
+    session.secret = zookeeper_password(session.id);
+  }
   begin_session(std::move(session));
 }
 

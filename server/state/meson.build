@@ -20,6 +20,7 @@ state_sources = files(
   'server_lines.cc',
   'sessions.cc',
   'state.cc',
+  'takeover.cc',
   'tree.cc',
   'tree_writer.cc',
   'etcd/changes.cc',

@@ -20,7 +20,7 @@ namespace topod::state {
 
 // The newest feature level that this binary knows. A new ensemble starts at it, and an upgraded one
 // rises to it with featureLevelMax. A state with a higher one is refused.
-inline constexpr uint32_t kFeatureLevel = 6;
+inline constexpr uint32_t kFeatureLevel = 7;
 // What every ensemble begins with, for ever: old and new binaries may found one together. It rises
 // by an entry, once all members understand more.
 inline constexpr uint32_t kFirstFeatureLevel = 1;

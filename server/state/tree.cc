@@ -364,6 +364,17 @@ void Tree::reserve(uint64_t znodes) {
   impl_->by_id.reserve(slots);
 }
 
+void Tree::renumber(const std::vector<NodeSlot>& order) {
+  CHECK(order.size() == impl_->size);
+  impl_->by_id = SlotIndex(Impl::ById{&impl_->slab});
+  impl_->by_id.reserve(static_cast<uint32_t>(order.size()));
+  impl_->next_node_id = 1;
+  for (const NodeSlot slot : order) {
+    impl_->slab[slot].id = NodeId(impl_->next_node_id++);
+    impl_->by_id.insert(slot);
+  }
+}
+
 NodeSlot Tree::insert(NodeSlot parent, std::string_view name, NullableBytes data,
                       const NodeFields& fields) {
   CHECK((parent == kNoNode) == (impl_->root == kNoNode));

@@ -157,6 +157,8 @@ class Tree {
   void set_data(NodeSlot slot, NullableBytes data);
   // All fields may be changed except for `id`.
   void set_fields(NodeSlot slot, const NodeFields& fields);
+  // Gives the znodes the ids from 1 on, in this order. It must list all of them, parents first.
+  void renumber(const std::vector<NodeSlot>& order);
   // Builds all indices again.
   void set_index_options(const IndexOptions& options);
 

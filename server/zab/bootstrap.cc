@@ -104,7 +104,10 @@ peer::Founded Bootstrap::status_message() const {
   *peer_status.mutable_succeeds() = founding().succeeds();
   peer_status.set_given_up(is_given_up_);
   peer_status.set_votes(membership_.votes());
-  if (!membership_.has_founders()) peer_status.set_digest(membership_.applied().digest);
+  if (!membership_.has_founders()) {
+    peer_status.set_digest(membership_.applied().digest);
+    peer_status.set_takeover(config_.takeover.attempt);
+  }
   for (const Voter& voter : voters()) {
     if (voter.instance == InstanceId{}) continue;
     peer::Admitted* row = peer_status.add_admitted();
@@ -145,6 +148,13 @@ std::string Bootstrap::on_peer_status(ServerId peer, const peer::Founded& peer_s
                           !membership_.has_founders() && membership_.is_voter(config_.self) &&
                           !config_.only_joins;
   if (both_found && !begins_like_this(peer_status)) {
+    if (config_.takeover.attempt != 0) {
+      return peer_status.takeover() == config_.takeover.attempt
+                 ? "its ZooKeeper had the same zxid as this server's, but other data: let one of "
+                   "the two resynchronize in ZooKeeper, and repeat the takeover"
+                 : "its data are not from this takeover: run topoctl takeover abort and then "
+                   "topoctl takeover start on every voter";
+    }
     return "it would found an ensemble with other data than this server's: restore the same backup "
            "on every voter, or start all of them with empty data directories";
   }
@@ -183,8 +193,22 @@ bool Bootstrap::may_found() const {
 }
 
 bool Bootstrap::begins_like_this(const peer::Founded& peer_status) const {
-  return Zxid(static_cast<int64_t>(peer_status.as_of())) == membership_.applied().zxid &&
-         peer_status.digest() == membership_.applied().digest;
+  const uint64_t attempt = config_.takeover.attempt;
+  // A founder of an earlier attempt lacks what ZooKeeper has committed with its vote since.
+  if (peer_status.takeover() != attempt && !MUTANT(TakeoverAttemptIgnored)) return false;
+  if (Zxid(static_cast<int64_t>(peer_status.as_of())) != membership_.applied().zxid) {
+    return attempt != 0;
+  }
+  return peer_status.digest() == membership_.applied().digest;
+}
+
+// Two other founders have different states at one zxid, so the election could not rank them.
+bool Bootstrap::has_rival(const peer::Founded& peer_status) const {
+  return !MUTANT(TakeoverRivalsFound) && std::ranges::any_of(voters(), [&](const Voter& voter) {
+    const auto other = peer_statuses_.find(voter.id);
+    return other != peer_statuses_.end() && other->second.as_of() == peer_status.as_of() &&
+           other->second.digest() != peer_status.digest();
+  });
 }
 
 // One that names founders has learned them from a server that votes already: so will this one.
@@ -210,7 +234,8 @@ void Bootstrap::found_if_due() {
   }
   const bool all_agree = std::ranges::all_of(voters(), [&](const Voter& voter) {
     return voter.id == config_.self ||
-           (would_found_too(voter.id) && peer_statuses_.at(voter.id).ensemble() == mine);
+           (would_found_too(voter.id) && peer_statuses_.at(voter.id).ensemble() == mine &&
+            !has_rival(peer_statuses_.at(voter.id)));
   });
   if (all_agree) log_founding(mine, true);
 }

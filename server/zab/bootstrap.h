@@ -6,7 +6,8 @@
 // has received it from all others logs FOUNDING again with the instances of all, and votes once
 // that is durable. A server that hears from one that already votes does the same, and votes if that
 // server names its data directory. All founders must start with the same data: none, or the same
-// restored backup.
+// restored backup. The founders of one takeover from ZooKeeper are the exception: their zxids may
+// differ, and are in ZooKeeper's order, so the election chooses a state with all committed writes.
 //
 // A directory that replaces lost data takes no part, because otherwise several of them could
 // bootstrap an empty ensemble in place of theirs. Neither does an empty directory that a member of
@@ -92,6 +93,7 @@ class Bootstrap {
   [[nodiscard]] bool may_be_called() const;
   [[nodiscard]] bool would_found_too(ServerId peer) const;
   [[nodiscard]] bool begins_like_this(const peer::Founded& peer_status) const;
+  [[nodiscard]] bool has_rival(const peer::Founded& peer_status) const;
   [[nodiscard]] bool may_join(ServerId peer, const peer::Founded& peer_status) const;
   void adopt(const peer::Founded& peer_status);
   void look_at_answers();

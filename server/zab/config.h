@@ -39,6 +39,7 @@ struct Config {
   Zxid first_zxid = make_zxid(Epoch(1), 0);
   // Its data were lost: it joins the ensemble that has them and founds none, which would be empty.
   bool only_joins = false;
+  TakeoverOrigin takeover;
   // Servers that its file does not name can prove that they are of its ensemble, and so call it.
   bool can_be_called = true;
   // What this server understands.

@@ -180,9 +180,10 @@ void Leader::plan(Learner& learner) {
                 {ends, Zxid(ack.last_zxid()), Zxid(ack.applied_zxid())});
   const bool has_diverged = plan.diverged && !learner.wants_snapshot;
   if (has_diverged && phase_ < Phase::kSynchronising) return;
+  const bool loses_commits = has_diverged && (!ack.is_unconfirmed() || MUTANT(TakeoverTailIsLoss));
   learner.phase = Learner::Phase::kSyncing;
   learner.answer.Clear();
-  if (has_diverged) {
+  if (loses_commits) {
     // It puts its tree aside and connects again for a snapshot.
     learner.snapshotting = true;
     send_to(learner.link).mutable_diverged();

@@ -41,8 +41,9 @@ class DurableLogs {
     Zxid tree;                // everything up to here is in it
     std::vector<Zxid> zxids;  // of the transactions above
   };
-  // This data directory has these epochs from elsewhere.
-  void comes_with(const InstanceId& directory, Epoch accepted, Epoch current) {
+  // This data directory has these epochs, and a tree at this zxid, from elsewhere.
+  void comes_with(const InstanceId& directory, Epoch accepted, Epoch current, Zxid tree = {}) {
+    logs_[directory].tree = tree;
     logs_[directory].accepted = accepted;
     logs_[directory].current = current;
   }

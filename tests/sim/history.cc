@@ -17,15 +17,21 @@ std::string text_of(Zxid zxid) {
 }
 
 History::History(World& world, Configurations& configurations)
-    : world_(world), configurations_(configurations), reference_(state::State::initial()) {
+    : world_(world), configurations_(configurations) {
+  begin_with(state::State::initial());
+}
+
+void History::begin_with(state::State state) {
+  reference_ = std::move(state);
   reference_.changes.clear();
+  witness_ = {};
   witness_.start(reference_);
 }
 
 Zxid History::last_zxid() const { return committed_.empty() ? Zxid{} : committed_.back().zxid; }
 
 std::optional<size_t> History::count_at(Zxid zxid) const {
-  if (zxid == Zxid{}) return 0;
+  if (beginnings_.contains(zxid)) return 0;
   const Committed* found = find(zxid);
   if (found == nullptr) return std::nullopt;
   return static_cast<size_t>(found - committed_.data()) + 1;

@@ -35,6 +35,10 @@ class History {
   History(World& world, Configurations& configurations);
 
   // ---- members -------------------------------------------------------------------------------
+  // A founder starts at this zxid, with a state that was converted from ZooKeeper's files.
+  void converted(Zxid zxid) { beginnings_.insert(zxid); }
+  // Replaces the empty state to which the first entry is applied.
+  void begin_with(state::State state);
   // A member applies this entry after `count` others. `count` goes up.
   void applied(ServerId member, size_t& count, Zxid zxid, std::string_view bytes);
   // A member that has applied so many entries is in this state.
@@ -133,6 +137,7 @@ class History {
   state::State reference_;
   Witness witness_;
   EtcdOracle etcd_{world_, witness_};
+  std::set<Zxid> beginnings_ = {Zxid()};  // A state at one of these has applied no entry.
   std::vector<Committed> committed_;
   std::map<SessionId, SessionPast> sessions_;
   std::map<state::Secret, SessionId> local_ids_;

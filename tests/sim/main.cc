@@ -75,6 +75,8 @@ int run(int argc, char** argv) {
   app.add_flag("--replays", runs.options.replays,
                "members archive and replay their logs in every world");
   app.add_flag("--etcd", runs.options.etcd, "clients of etcd's API take part");
+  app.add_flag("--takeover", runs.options.takeover,
+               "the founders of every world are converted from ZooKeeper's files");
   app.add_option("--always", runs.options.always, "a family of faults that every world has")
       ->check(CLI::IsMember(FaultMenu::names()));
   app.add_option("--epilogue", runs.options.epilogue, "what every world with changes ends with")

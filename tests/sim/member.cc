@@ -11,6 +11,7 @@
 #include "server/replica/known_members.h"
 #include "storage/wal/log_segment.h"
 #include "tests/sim/process.h"
+#include "tests/sim/takeover.h"
 #include "tests/unit/replica/invariants.h"
 
 namespace topod::sim {
@@ -538,6 +539,7 @@ void Member::observe_leader() {
   if (!leader.established() || established_ == leader.epoch()) return;
   established_ = leader.epoch();
   history_.leads(id_, leader.epoch());
+  if (ensemble_.takeover != nullptr) ensemble_.takeover->established(process_->replica.state());
   durable_logs_.established(id_, leader.epoch(), history_.last_zxid());
 }
 

@@ -40,6 +40,8 @@
 
 namespace topod::sim {
 
+class Takeover;
+
 enum class Stop : uint8_t {
   kProcess,  // the kernel goes on and keeps what was written
   kPower,
@@ -55,7 +57,8 @@ struct Ensemble {
   // Files say beginsEmpty=false from when a server has data. A single founder has them before its
   // first start, and others join it as topoctl join does it.
   bool has_key = false;
-  bool serves_etcd = false;  // all members know etcd's API
+  Takeover* takeover = nullptr;  // The founders were converted from ZooKeeper's files.
+  bool serves_etcd = false;      // all members know etcd's API
   int32_t tick_ms = 1'000;
   size_t segment_bytes = size_t{256} * 1024;
   size_t retain_bytes = size_t{1} * 1024 * 1024;
@@ -92,6 +95,8 @@ class Member final : public StreamHandler, private system::Clock, private system
   void install_foreign(std::optional<EnsembleId> succeeded);
   // It comes with a disk that holds nothing but a promise, as to a candidate that failed.
   void install_with_promise(Epoch epoch);
+  // Fills its empty disk as this attempt of a takeover does.
+  void convert(const state::State& state, uint64_t attempt);
 
   // ---- faults --------------------------------------------------------------------------------
   void start();

@@ -1,5 +1,6 @@
 // From a data directory and a simulated log to a running member.
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
 #include "server/recovery/listed_members.h"
@@ -175,7 +176,8 @@ void Member::install() {
   if (ensemble_.changes && (!is_founder || world_.random().chance(kFoundsNewPerMille))) {
     feature_level_ = state::kFeatureLevel;
   }
-  if (ensemble_.serves_etcd) feature_level_ = state::kFeatureLevel;
+  if (ensemble_.serves_etcd || ensemble_.takeover != nullptr) feature_level_ = state::kFeatureLevel;
+  if (ensemble_.takeover != nullptr) config_.begins_empty = false;
   const bool is_made_first = ensemble_.has_key && is_founder && ensemble_.founders == 1;
   if (is_made_first) CHECK(open_data().has_value());
   if (is_made_first || (ensemble_.has_key && !is_founder)) config_.begins_empty = false;
@@ -210,6 +212,31 @@ void Member::install_with_promise(Epoch epoch) {
     durable_logs_.comes_with(identity.instance, epoch, Epoch());
   });
   install();
+}
+
+void Member::convert(const state::State& state, uint64_t attempt) {
+  recovery::OpenedData data = open_data().value();
+  const Epoch current = epoch_of(state.applied);
+  const auto skipped = limits::kRestoredEpochs + static_cast<uint32_t>(world_.random().index(2));
+  const zab::Promises promises{Epoch(current.value() + skipped), current, {}};
+  storage::RecordBatch batch;
+  batch.add(LogRecordKind::kSnapshot, state.applied, data.generation, {});
+  batch.add(LogRecordKind::kAcceptedEpoch, Zxid(), promises.accepted_epoch.value(), {});
+  batch.add(LogRecordKind::kCurrentEpoch, Zxid(), current.value(), {});
+  const std::string_view piece = batch.bytes();
+  const storage::LogPosition end = data.log->append({&piece, 1}).value();
+
+  storage::DirectoryIdentity identity = data.identity;
+  identity.replaces_lost = false;
+  identity.takeover = {attempt, current};
+  CHECK(data.dir.replace_identity(identity) && storage::name_owner(*disk_, data.log_dir, identity));
+  data.store.reset();
+  const std::string tree = data.dir.tree_path(data.generation);
+  std::filesystem::remove_all(tree);
+  CHECK(recovery::create_stored_tree(tree, {.map_bytes = config_.map_bytes}, state,
+                                     recovery::checkpoint_meta(state, promises, identity, end))
+            .has_value());
+  durable_logs_.comes_with(identity.instance, promises.accepted_epoch, current, state.applied);
 }
 
 void Member::start() {

@@ -311,6 +311,7 @@ const std::vector<Aim> kAims = {
 
 void aim_at(const MutantText& text, SimulationOptions& options) {
   if (text.name.starts_with("Etcd")) options.etcd = true;
+  if (text.name.starts_with("Takeover")) options.takeover = true;
   if (needs_changes(text.mutant)) options.always.emplace_back("changes");
   const auto aim = std::ranges::find(kAims, text.mutant, &Aim::mutant);
   if (aim == kAims.end()) return;

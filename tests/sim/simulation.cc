@@ -21,6 +21,7 @@
 #include "tests/sim/member.h"
 #include "tests/sim/network.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/takeover.h"
 
 namespace topod::sim {
 
@@ -91,7 +92,8 @@ struct Shape {
     faults = FaultMenu::draw(random);
     for (const std::string& family : options.always) faults.turn_on(family);
     if (faults.slow_applies && !apply_budget) apply_budget = 1;
-    faults.changes &= !options.locks;
+    faults.changes &= !options.locks && !options.takeover;
+    faults.old_members &= !options.takeover;
     // A world has one ending, and the one that was asked for comes first.
     if (faults.copies && std::ranges::count(options.always, "failovers") == 0)
       faults.failovers = false;
@@ -173,6 +175,7 @@ class Simulation {
     }
     if (options.replays || seed % kReplaysEvery == 0) ensemble_.replay_seed = seed;
     ensemble_.serves_etcd = options.etcd || seed % kEtcdEvery == 0;
+    if (options.takeover) ensemble_.takeover = &takeover_.emplace(world_, history_, shape_.voters);
     const size_t machines = ensemble_.changes ? kMachines : ensemble_.founders;
     for (uint32_t i = 0; i < machines; ++i) {
       ensemble_.machines.emplace_back(shape_.first_id + i);
@@ -214,8 +217,12 @@ class Simulation {
     history_.set_calm(shape_.faults.is_empty());
     Faults faults(mischief_, shape_.faults);
     if (shape_.has_no_lines) members_.front()->dictate({});
-    for (size_t i = 0; i < ensemble_.founders; ++i) members_[i]->install();
-    const bool may_wait = ensemble_.changes || ensemble_.serves_etcd;
+    if (takeover_) {
+      takeover_->install(members_);
+    } else {
+      for (size_t i = 0; i < ensemble_.founders; ++i) members_[i]->install();
+    }
+    const bool may_wait = !takeover_ && (ensemble_.changes || ensemble_.serves_etcd);
     if (may_wait && world_.random().chance(kFoundersLeftAlone)) world_.run_until(kFoundersWaitUs);
     for (const auto& client : clients_) client->start();
     for (const auto& client : lock_clients_) client->start();
@@ -463,7 +470,7 @@ class Simulation {
         std::to_string(shape_.members) + " members, " + std::to_string(shape_.observers) +
         " observers" + (is_plain() ? "" : ", weighted") +
         (shape_.has_key ? ", beginsEmpty=false" : "") + (shape_.has_no_lines ? ", no lines" : "") +
-        (ensemble_.local_sessions ? ", local sessions" : "") +
+        (ensemble_.local_sessions ? ", local sessions" : "") + (takeover_ ? ", takeover" : "") +
         ", faults: " + shape_.faults.describe();
     outcome.trace_hash = world_.trace().hash();
     outcome.events = world_.events();
@@ -488,6 +495,7 @@ class Simulation {
   Configurations configurations_;
   History history_;
   DurableLogs durable_logs_;
+  std::optional<Takeover> takeover_;
   Ensemble ensemble_;
   std::vector<std::unique_ptr<Member>> members_;
   std::vector<Place> servers_;  // where clients look for one

@@ -34,7 +34,8 @@ struct SimulationOptions {
   bool local_sessions = false;  // until they write
   // Clients of etcd's API take part, whether or not a released topod serves them.
   bool etcd = false;
-  bool replays = false;             // in this world, whatever its seed: see replays.h
+  bool takeover = false;  // The founders are converted from ZooKeeper's files: see takeover.h.
+  bool replays = false;   // in this world, whatever its seed: see replays.h
   std::vector<std::string> always;  // families of faults that every world has
   std::string epilogue;             // of a world with changes; empty: drawn
   std::string failover;             // of a world with failovers; empty: drawn

@@ -85,7 +85,7 @@ run_seed() {
   printf '%s\n' "dataDir=$seed" "serverId=$seed_id" "server.$seed_id=$address:2888:3888" \
     logLevel=error >> /tmp/seed.cfg
   # An old backup may have a feature level without membership changes, or without etcd's writes.
-  grep -q '^featureLevelMax=' /tmp/seed.cfg || echo featureLevelMax=6 >> /tmp/seed.cfg
+  grep -q '^featureLevelMax=' /tmp/seed.cfg || echo featureLevelMax=7 >> /tmp/seed.cfg
   topod --config /tmp/seed.cfg &
   until members=$(topoctl --topod-config /tmp/seed.cfg member list --lines 2> /dev/null); do
     kill -0 $! 2> /dev/null || fail "The temporary server has stopped. Its error is above."

@@ -64,6 +64,7 @@ void SessionRequests::ask_for_session(Connection& connection) {
   create->set_connection(connection.id.value());
   create->set_timeout_ms(connection.timeout_ms);
   create->set_secret(connection.fresh_secret.data(), connection.fresh_secret.size());
+  create->set_is_upgrade(connection.is_local);
   submit(connection);
 }
 

@@ -112,7 +112,7 @@ class Lag(LagCase):
 
 class LagBehindProxy(LagCase):
     # The proxy needs gRPC. The links of the first leader still pass through the relays.
-    config = {'featureLevelMax': 6}
+    config = {'featureLevelMax': 7}
 
     def test_a_proxy_takes_its_sessions_to_a_current_member(self):
         proxy = self.enterContext(Proxy(self.far.address))
