@@ -77,6 +77,7 @@ class Loader {
   void settle_members();
   [[nodiscard]] bool add_guest();
   void read_server_id();
+  void keep_id_of_data();
   [[nodiscard]] std::string listed_ids() const;
   void settle_client_port();
   void tell(std::vector<Fault> faults);
@@ -248,7 +249,7 @@ void Loader::settle_members() {
     return;
   }
   config_.members = std::move(*members);
-  if (config_.members.empty()) return;
+  if (config_.members.empty()) return keep_id_of_data();
   read_server_id();
   if (config_.members.size() < 2) return;
   if (config_.init_limit_ticks == 0) config_.init_limit_ticks = kInitLimitTicks;
@@ -304,6 +305,15 @@ void Loader::read_server_id() {
     remark(system::LogLevel::kError, path, 1, "",
            "expected the id of a server.N entry (" + ids + "), not " + std::to_string(*id) +
                ": add a line server." + std::to_string(*id) + ", or correct the id");
+  }
+}
+
+// Without server lines, a server is server 1, unless a restore has made its data for another id.
+void Loader::keep_id_of_data() {
+  const auto known = id_of_data(tl::unexpected(std::string()), config_.data_dir, read_file_);
+  const auto id = known ? parse_whole_number(*known) : std::nullopt;
+  if (id && trimmed(read_file_(config_.data_dir + "/myid").value_or("")) == *known) {
+    config_.server_id = ServerId(static_cast<uint32_t>(*id));
   }
 }
 

@@ -37,6 +37,7 @@ Result<> apply_log(const storage::DataDir& dir, StoppedData& data, bool without_
   promises.accepted_epoch = std::max(tree.meta.accepted_epoch, scan.contents.accepted_epoch());
   promises.current_epoch = std::max(tree.meta.current_epoch, scan.contents.current_epoch());
   if (!promises.founding.ParseFromString(scan.contents.founding())) promises.founding.Clear();
+  data.has_diverged = scan.contents.diverged().has_value();
   data.has_undecided_change =
       TRY(apply_whole_log(files, log_dir, identity, scan, from, tree.state));
   return {};

@@ -27,6 +27,7 @@ struct StoppedData {
   std::string log_dir;
   // The last change of the members is logged, and perhaps not committed.
   bool has_undecided_change = false;
+  bool has_diverged = false;  // The server knows that its state differs from the ensemble's.
 };
 // `without_damaged` and `log_dir` as below.
 [[nodiscard]] Result<StoppedData> read_stopped(const storage::DataDir& stopped,

@@ -67,7 +67,8 @@ features = {
   'mutual TLS and identities' : ['tls.test_clients.Kazoo', 'identity.test_certificates.Enforced'],
   'zoo.cfg' : [
     'deploy.test_configurations.Samples.test_every_ensemble_is_accepted_on_each_of_its_machines'],
-  'migration from ZooKeeper' : ['topoctl.test_mirror.UnderLoad'],
+  'migration from ZooKeeper' : ['topoctl.test_mirror.UnderLoad',
+    'takeover.test_installations.Standalone.test_kafkas_properties_go_to_topod_and_back'],
   'durable writes' : ['crashes.test_kill.KillTest'],
   'linearizable writes' : [
     'ensemble.test_registers.RegisterTest.test_registers_are_linearizable_over_kills_and_pauses'],
@@ -131,6 +132,8 @@ client_suites = {
   'topoctl' : {'suites' : [stage['topoctl'], sanitized], 'shards' : 2},
   'memory' : {'suites' : stage['memory']},
   'joining' : {'suites' : stage['joining']},
+  'takeover' : {'suites' : stage['takeover'], 'shards' : 2, 'timeout' : 1200, 'run' : [
+    'takeover', '--without', 'takeover.test_round_trip', '--without', 'takeover.test_kafka']},
   'deployment' : {'suites' : stage['deployment'], 'shards' : 2},
   'booted' : {'suites' : stage['systemd'], 'shards' : 2, 'timeout' : 1200,
               'depends' : [client_archive, generated_documents]},
@@ -162,6 +165,8 @@ client_suites = {
                    'timeout' : 1200, 'run' : 'vitess.test_undo'},
   'current_java_and_kazoo' : {'suites' : stage['current_clients'], 'run' : [
     'programs.test_zookeeper', 'programs.test_curator', 'programs.test_kazoo']},
+  'takeover_round_trip' : {'suites' : stage['current_clients'], 'run' : 'takeover.test_round_trip'},
+  'takeover_under_kafka' : {'suites' : stage['programs'], 'run' : 'takeover.test_kafka'},
   'current_etcd' : {'suites' : stage['current_clients'], 'run' : 'programs.test_etcd'},
   'programs' : {'suites' : stage['programs'],
                 'run' : ['programs.test_flink', 'programs.test_kafka', 'programs.test_pulsar']},
@@ -229,7 +234,10 @@ worlds = find_program('worlds')
 foreach runs : [
   [stage['sim'], 1, 250, 50, []],
   [stage['sim'], 1, 30, 30, ['--locks']],
+  [stage['sim'], 1, 30, 30, ['--takeover']],
   [stage['more_worlds'], 251, 500, 50, []],
+  [stage['takeover'], 31, 120, 30, ['--takeover']],
+  [['takeover', full_size], 121, 1200, 120, ['--takeover']],
   [['more_worlds', full_size], 501, 7500, 250, []],
   [stage['locks'], 31, 120, 30, ['--locks']],
   [['locks', full_size], 121, 2400, 120, ['--locks']],

@@ -6,11 +6,13 @@
 #include <algorithm>
 #include <array>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "proto/limits.h"
 #include "server/state/path.h"
+#include "server/state/takeover.h"
 
 namespace topod::zookeeper {
 
@@ -37,12 +39,16 @@ int64_t unstuck(int64_t counter) {
 
 class Conversion {
  public:
-  Conversion(Rebuilt rebuilt, const Report& report) : report_(report), zxid_(rebuilt.zxid) {
+  Conversion(Rebuilt rebuilt, const Report& report, int32_t max_frame_bytes)
+      : report_(report),
+        zxid_(rebuilt.zxid),
+        max_frame_bytes_(static_cast<size_t>(max_frame_bytes)) {
     state_.tree = std::move(rebuilt.tree.tree);
     state_.acls = std::move(rebuilt.tree.acls);
     for (const auto& [id, timeout_ms] : rebuilt.tree.sessions()) {
       if (id > 0)
-        state_.sessions.insert({SessionId(id), timeout_ms, secret_of(id), {}, {}});
+        state_.sessions.insert(
+            {SessionId(id), timeout_ms, state::zookeeper_password(SessionId(id)), {}, {}});
       else
         lost_sessions_.push_back(id);
     }
@@ -52,11 +58,10 @@ class Conversion {
   Result<state::State> run() {
     if (zxid_ <= Zxid{}) return damaged("the ZooKeeper data contains no transactions");
     make_permanent_nodes();
-    std::vector<NodeSlot> slots;
-    state_.tree.for_each_in_subtree(state_.tree.root(), [&](NodeSlot slot) {
-      convert(slot);
-      return true;
-    });
+    const std::vector<NodeSlot> order = sorted_slots();
+    state_.tree.renumber(order);
+    old_acls_ = std::exchange(state_.acls, {});
+    for (const NodeSlot slot : order) convert(slot);
     report_findings();
     if (orphans_count_ > 0) {
       state_.sessions.insert({orphans_, kOrphansTimeoutMs, orphans_secret(), {}, {}});
@@ -102,6 +107,30 @@ class Conversion {
     if (tree.find(state::kConfigPath) == kNoNode) make_node(state::kConfigPath, -1, kPermRead);
   }
 
+  // The ids of znodes and ACLs are part of the digest. They follow this order, because the order in
+  // ZooKeeper's files differs between servers that have the same tree.
+  [[nodiscard]] std::vector<NodeSlot> sorted_slots() const {
+    const state::Tree& tree = state_.tree;
+    std::vector<NodeSlot> order = {tree.root()};
+    order.reserve(tree.size());
+    std::vector<std::string_view> names;
+    for (size_t i = 0; i < order.size(); ++i) {
+      const NodeSlot parent = order[i];
+      if (tree.child_count(parent) == 0) continue;
+      names.clear();
+      tree.children(parent, names);
+      for (const std::string_view name : names) order.push_back(tree.child(parent, name));
+    }
+    return order;
+  }
+
+  AclId acquire_renumbered(AclId old) {
+    const auto [known, is_new] = new_acl_ids_.try_emplace(old);
+    if (is_new) return known->second = acquire(old_acls_.get(old));
+    state_.acls.acquire(known->second);
+    return known->second;
+  }
+
   void convert(NodeSlot slot) {
     NodeFields fields = state_.tree.fields(slot);
     const int64_t owner = std::exchange(fields.owner_or_ttl_ms, 0);
@@ -124,6 +153,8 @@ class Conversion {
     if (fields.acl == AclId{}) {
       fields.acl = acquire(state::world_acl(0));
       if (closed_count_++ == 0) first_closed_ = state_.tree.path(slot);
+    } else {
+      fields.acl = acquire_renumbered(fields.acl);
     }
     fields.children_created = unstuck(fields.children_created);
     state_.tree.set_fields(slot, fields);
@@ -160,7 +191,7 @@ class Conversion {
                       "access them until they get new ACLs",
                       closed_count_, first_closed_));
     }
-    if (longest_bytes_ + kRequestBytes > limits::kMaxFrameBytes) {
+    if (longest_bytes_ + kRequestBytes > max_frame_bytes_) {
       report_(
           fmt::format("{} holds {} bytes: to write that much again, raise jute.maxbuffer in "
                       "topod's configuration",
@@ -191,7 +222,10 @@ class Conversion {
 
   const Report& report_;
   const Zxid zxid_;
+  const size_t max_frame_bytes_;
   state::State state_;
+  state::AclTable old_acls_;
+  std::unordered_map<AclId, AclId> new_acl_ids_;
   std::vector<int64_t> lost_sessions_;  // topod's ids are positive
   SessionId orphans_{1};                // older than any that topod will make
   uint64_t orphans_count_ = 0;
@@ -204,24 +238,8 @@ class Conversion {
 
 }  // namespace
 
-Result<state::State> convert(Rebuilt rebuilt, const Report& report) {
-  return Conversion(std::move(rebuilt), report).run();
-}
-
-// As Java's generator of random numbers yields it, which ZooKeeper seeds with the session's id.
-state::Secret secret_of(int64_t session) {
-  constexpr uint64_t kSeed = 0xB341'5C00;
-  constexpr uint64_t kMultiplier = 0x5'DEEC'E66D;
-  constexpr uint64_t kMask = (uint64_t{1} << 48) - 1;
-  uint64_t x = static_cast<uint64_t>(session) ^ kSeed ^ kMultiplier;
-  state::Secret secret;
-  for (size_t at = 0; at < secret.size(); at += sizeof(uint32_t)) {
-    x = (x * kMultiplier + 11) & kMask;
-    for (size_t byte = 0; byte < sizeof(uint32_t); ++byte) {
-      secret[at + byte] = static_cast<uint8_t>(x >> (16 + 8 * byte));
-    }
-  }
-  return secret;
+Result<state::State> convert(Rebuilt rebuilt, const Report& report, int32_t max_frame_bytes) {
+  return Conversion(std::move(rebuilt), report, max_frame_bytes).run();
 }
 
 }  // namespace topod::zookeeper

@@ -7,18 +7,16 @@
 #include <cstdint>
 
 #include "proto/base/error.h"
-#include "proto/ids.h"
-#include "server/state/sessions.h"
+#include "proto/limits.h"
 #include "server/state/state.h"
 #include "tools/zookeeper/rebuild.h"
 #include "tools/zookeeper/replay.h"
 
 namespace topod::zookeeper {
 
-// Has no members yet; ready to be stored. kDamaged: what cannot be.
-[[nodiscard]] Result<state::State> convert(Rebuilt rebuilt, const Report& report);
-
-// The password that ZooKeeper gave to this session's client.
-[[nodiscard]] state::Secret secret_of(int64_t session);
+// Has no members yet; ready to be stored. kDamaged: what cannot be. A znode that is too large for
+// `max_frame_bytes` is reported.
+[[nodiscard]] Result<state::State> convert(Rebuilt rebuilt, const Report& report,
+                                           int32_t max_frame_bytes = limits::kMaxFrameBytes);
 
 }  // namespace topod::zookeeper

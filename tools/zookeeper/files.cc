@@ -5,21 +5,19 @@
 #include <optional>
 #include <string_view>
 
-#include "storage/file.h"
-
 #include "proto/base/text.h"
+#include "storage/atomic_file.h"
 
 namespace topod::zookeeper {
 
 namespace {
 
-constexpr std::string_view kVersionFolder = "version-2";
 constexpr std::string_view kSnapshotPrefix = "snapshot.";
 constexpr std::string_view kLogPrefix = "log.";
 
 // "snapshot.1a", "snapshot.1a.gz", "log.1b"; nothing else, such as unfinished ones.
 std::optional<Zxid> zxid_in(std::string_view name, std::string_view prefix) {
-  if (!name.starts_with(prefix)) return std::nullopt;
+  if (!name.starts_with(prefix) || name == kFenceName) return std::nullopt;
   name.remove_prefix(prefix.size());
   if (prefix == kSnapshotPrefix) {
     for (const std::string_view ending : {".gz", ".snappy"}) {
@@ -67,6 +65,7 @@ Result<DataFiles> find_files(const std::string& data_dir, const std::string& log
   }
   const auto folder = TRY(folder_of_files(data_dir));
   files.log_dir = TRY(folder_of_files(log_dir.empty() ? data_dir : log_dir));
+  files.snapshot_dir = folder;
   files.snapshots = TRY(files_named(folder, kSnapshotPrefix));
   files.logs = TRY(files_named(files.log_dir, kLogPrefix));
   if (files.snapshots.empty() && files.logs.empty()) {
@@ -81,6 +80,22 @@ Result<DataFiles> find_files(const std::string& data_dir, const std::string& log
     return failure(Error::kMissing, why);
   }
   return files;
+}
+
+Result<uint32_t> read_epoch(const std::string& directory, std::string_view name) {
+  const std::string path = directory + "/" + std::string(name);
+  if (!TRY(storage::posix_file_system().exists(path))) return 0;
+  const std::string text = TRY(storage::read_small_file(storage::posix_file_system(), path));
+  int32_t epoch = 0;
+  if (parse_integer(trimmed(text), epoch) && epoch >= 0) return static_cast<uint32_t>(epoch);
+  return damaged(path + " does not contain an epoch");
+}
+
+Result<> write_epoch(const std::string& directory, std::string_view name, uint32_t epoch,
+                     const storage::FileOwner& owner) {
+  return storage::write_whole_file(storage::posix_file_system(),
+                                   directory + "/" + std::string(name), std::to_string(epoch),
+                                   {.owner = owner});
 }
 
 }  // namespace topod::zookeeper

@@ -1,5 +1,7 @@
 zookeeper_sources = files(
   'conversion.cc',
+  'directories.cc',
+  'export.cc',
   'files.cc',
   'log.cc',
   'rebuild.cc',

@@ -11,6 +11,7 @@
 #include "tools/zookeeper/files.h"
 #include "tools/zookeeper/snapshot.h"
 #include "tools/zookeeper/streams.h"
+#include "tools/zookeeper/zxids.h"
 
 namespace topod::zookeeper {
 
@@ -183,7 +184,11 @@ Result<Rebuilt> rebuild(const Source& source, const Report& report) {
                                           own + " if there is no log");
     }
   }
-  return Rebuilder(source, std::move(files), report).run();
+  auto rebuilt = TRY(Rebuilder(source, files, report).run());
+  if (rebuilt.may_lack_writes || files.snapshot_dir.empty()) return rebuilt;
+  const uint32_t epoch = TRY(read_epoch(files.snapshot_dir, kCurrentEpochName));
+  rebuilt.zxid = ranked_zxid(rebuilt.zxid, epoch);
+  return rebuilt;
 }
 
 }  // namespace topod::zookeeper

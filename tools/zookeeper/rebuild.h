@@ -23,7 +23,9 @@ struct Source {
 
 struct Rebuilt {
   RebuiltTree tree;
-  Zxid zxid;            // of the last change of which it shows anything
+  // This is the zxid of the last change, or the start of the server's current epoch if that is
+  // later. Among the servers of an ensemble, the highest one marks the newest state.
+  Zxid zxid;
   int64_t time_ms = 0;  // of the last transaction in the log; 0: there was none
   // Acknowledged writes may be missing: there is no log, or damaged files were left out.
   bool may_lack_writes = false;

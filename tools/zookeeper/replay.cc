@@ -4,16 +4,16 @@
 
 #include <algorithm>
 
+#include "tools/zookeeper/zxids.h"
+
 namespace topod::zookeeper {
 
 namespace {
 
-constexpr int kEpochShift = 32;
-
 // ZooKeeper counts from 1 in each epoch.
 bool follows(Zxid zxid, Zxid last) {
-  const bool begins_epoch = zxid.value() >> kEpochShift > last.value() >> kEpochShift &&
-                            static_cast<uint32_t>(zxid.value()) == 1;
+  const bool begins_epoch =
+      epoch_in(zxid) > epoch_in(last) && static_cast<uint32_t>(zxid.value()) == 1;
   return zxid.value() == last.value() + 1 || begins_epoch;
 }
 

@@ -13,8 +13,6 @@ namespace topod::zookeeper {
 
 namespace {
 
-constexpr std::string_view kSnapshotBeginning("ZKSN\0\0\0\2\xff\xff\xff\xff\xff\xff\xff\xff", 16);
-constexpr std::string_view kEndOfNodes = "/";
 constexpr size_t kNodeNumbersBytes = 68;  // all but path and data
 constexpr size_t kSealBytes = 13;
 constexpr size_t kDigestPartBytes = 20;

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <memory>
+#include <string_view>
 
 #include "proto/base/error.h"
 #include "proto/ids.h"
@@ -19,6 +20,10 @@
 #include "tools/zookeeper/streams.h"
 
 namespace topod::zookeeper {
+
+inline constexpr std::string_view kSnapshotBeginning("ZKSN\0\0\0\2\xff\xff\xff\xff\xff\xff\xff\xff",
+                                                     16);
+inline constexpr std::string_view kEndOfNodes = "/";
 
 // Adds it to an empty tree. The last change of which it shows anything: the tree is complete when
 // the log has got there. kDamaged: what, and at which byte; then the tree is of no use.

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "server/recovery/stored_tree.h"
+#include "server/state/takeover.h"
 #include "tests/unit/storage/temporary_folder.h"
 #include "tests/unit/zookeeper/written_files.h"
 #include "tools/zookeeper/snapshot.h"
@@ -64,7 +65,8 @@ TEST_F(ConversionOf, EphemeralsWithoutASessionThatCanBeKeptGetOneThatNobodyCanTa
   EXPECT_EQ(owner, 2);  // the first free one
   EXPECT_EQ(fields(state, "/negative").owner_or_ttl_ms, owner);
   EXPECT_EQ(state.sessions.size(), 2);
-  EXPECT_NE(state.sessions.find(SessionId(owner))->secret, secret_of(owner));
+  EXPECT_NE(state.sessions.find(SessionId(owner))->secret,
+            state::zookeeper_password(SessionId(owner)));
   EXPECT_THAT(said_, Contains(HasSubstr("2 ephemeral znodes have no session")));
   // Each voter of an ensemble makes its own copy, and they must agree.
   EXPECT_EQ(state.digest, converted(written).digest);
@@ -126,7 +128,7 @@ TEST_F(ConversionOf, NothingAtAllIsRefused) {
 TEST(Secret, ItIsTheOneThatZooKeeperGaveToTheClient) {
   const state::Secret expected = {0x68, 0x29, 0xd1, 0xa5, 0xc3, 0xf9, 0x6e, 0x81,
                                   0x32, 0xb6, 0xa5, 0x4c, 0xdd, 0xf6, 0xc7, 0xb3};
-  EXPECT_EQ(secret_of(0x100007312940002), expected);
+  EXPECT_EQ(state::zookeeper_password(SessionId(0x100007312940002)), expected);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 ctl_sources += files(
   'files.cc',
   'finding.cc',
+  'listeners.cc',
   'message.cc',
   'message_json.cc',
   'moments.cc',

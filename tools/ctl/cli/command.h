@@ -151,6 +151,7 @@ CLI::Option* add_path_or_key(CLI::App& app, std::string& path);
 [[nodiscard]] std::vector<Command> ui_commands();
 [[nodiscard]] std::vector<Command> lock_commands();
 [[nodiscard]] std::vector<Command> setup_commands();
+[[nodiscard]] std::vector<Command> takeover_commands();
 [[nodiscard]] std::vector<Command> ensemble_commands();
 [[nodiscard]] Command doctor_command();
 [[nodiscard]] Command record_command();

@@ -120,6 +120,7 @@ std::vector<Command> all_commands() {
   all.push_back(history_command());
   all.push_back(undo_command());
   all.push_back(revert_command());
+  add_group(all, takeover_commands());
   add_group(all, mirror_commands());
   add_group(all, cell_commands());
   add_group(all, topology_commands());

@@ -31,13 +31,9 @@ namespace {
 constexpr uint16_t kUsualClientPort = 2181;
 constexpr auto kLocalProbeTimeout = std::chrono::seconds(1);
 
-constexpr std::array<std::string_view, 7> kKeysThatLocate = {"dataDir",
-                                                             "serverId",
-                                                             "clientPort",
-                                                             "clientPortAddress",
-                                                             "secureClientPort",
-                                                             "authorityFile",
-                                                             "secureClientPortAddress"};
+constexpr std::array<std::string_view, 8> kKeysThatLocate = {
+    "dataDir",           "dataLogDir",       "serverId",      "clientPort",
+    "clientPortAddress", "secureClientPort", "authorityFile", "secureClientPortAddress"};
 
 // Ignores every line that is invalid, and reads no secret.
 config::Config locating_settings(const std::string& file, const std::string& bytes) {
@@ -156,12 +152,27 @@ std::string socket_of(const config::Config& server) {
 std::shared_ptr<client::Tls> tls_of(const config::Config& server, tls::Access access) {
   if (server.client_port >= 0) return nullptr;
   const config::TlsOptions& files = server.client_tls;
-  if (!files.trusted.path.empty()) {
-    return client::Tls::load({files.trusted.path, files.keys.path}).value_or(nullptr);
-  }
+  if (!files.trusted.path.empty()) return tls_with_stores(files);
   const std::string& path = files.authority_file;
   const auto authority = tls::read_authority(path);
   return authority ? tls_signed_by(*authority, path, access) : nullptr;
+}
+
+std::shared_ptr<client::Tls> tls_with_stores(const config::TlsOptions& port) {
+  const client::TlsFiles files{port.trusted.path, port.keys.path};
+  // Without passwords, the client can also reload the files.
+  if (auto loaded = client::Tls::load(files)) return std::move(*loaded);
+  const auto pem_of = [](const config::StoreFile& store, const auto& parse) {
+    const std::string password =
+        store.password_path.empty()
+            ? store.password.reveal()
+            : std::string(trimmed(config::read_small_file(store.password_path).value_or("")));
+    const auto parsed = parse(config::read_small_file(store.path).value_or(""), password);
+    return parsed ? tls::to_pem(*parsed) : "";
+  };
+  return client::Tls::of(files, pem_of(port.trusted, tls::parse_trust_store),
+                         pem_of(port.keys, tls::parse_key_store))
+      .value_or(nullptr);
 }
 
 std::shared_ptr<client::Tls> tls_signed_by(const tls::Authority& authority, const std::string& file,
@@ -203,7 +214,7 @@ std::vector<state::ConfiguredMember> LocalServer::last_members() const {
 }
 
 Result<std::optional<LocalServer>> find_local_server(const std::string& topod_config) {
-  const bool is_named = !topod_config.empty();
+  bool is_named = !topod_config.empty();
   const std::string file = is_named ? topod_config : usual_topod_config();
   const auto bytes = config::read_small_file(file);
   if (!bytes) {
@@ -222,6 +233,9 @@ Result<std::optional<LocalServer>> find_local_server(const std::string& topod_co
     }
     return std::nullopt;
   }
+  // After a takeover, the usual port is this server's, and root must not be refused by its ACLs.
+  is_named |=
+      access((std::filesystem::path(file).parent_path() / kTakeoverPhaseName).c_str(), F_OK) == 0;
   const std::string socket = socket_of(server);
   const int socket_error = access(socket.c_str(), W_OK) == 0 ? 0 : errno;
   const auto port = own_client_port(server);

@@ -14,7 +14,8 @@
 
 namespace topod::config {
 struct Config;
-}
+struct TlsOptions;
+}  // namespace topod::config
 namespace topod::tls {
 class Authority;
 }
@@ -22,6 +23,8 @@ class Authority;
 namespace topod::ctl {
 
 inline constexpr const char* kUsualTopodConfig = "/etc/topod/topod.cfg";
+// This file is beside the configuration while `topoctl takeover` keeps ZooKeeper stopped.
+inline constexpr const char* kTakeoverPhaseName = "takeover.phase";
 
 // That, or this user's file in /run/topod (a pod) or in /var/lib/topod (a container).
 [[nodiscard]] std::string usual_topod_config();
@@ -31,7 +34,10 @@ inline constexpr const char* kUsualTopodConfig = "/etc/topod/topod.cfg";
 // CA signs now, or the server's own. Null: they speak plain text, or there is none.
 [[nodiscard]] std::shared_ptr<client::Tls> tls_of(const config::Config& server,
                                                   tls::Access access = tls::Access::kReadWrite);
-// The same for any CA. `file` is named in errors.
+// Returns the key and the trust store of a server's port for a client, or null if they are
+// unusable.
+[[nodiscard]] std::shared_ptr<client::Tls> tls_with_stores(const config::TlsOptions& port);
+// Like `tls_of`, for any CA. `file` is named in errors.
 [[nodiscard]] std::shared_ptr<client::Tls> tls_signed_by(const tls::Authority& authority,
                                                          const std::string& file,
                                                          tls::Access access);

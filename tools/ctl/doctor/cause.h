@@ -171,6 +171,7 @@ enum class Cause : uint8_t {
   kSecretDiffers,
   kRekeyUnfinished,
   kRekeyUnfinishedTrusted,
+  kTakeoverUnfinished,
   kRevocationsEnd,
   kQuotaNear,
   kBackupOld,

@@ -7,6 +7,7 @@
 
 #include "server/config/config.h"
 #include "server/state/path.h"
+#include "server/state/takeover.h"
 #include "tools/client/four_letter.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/clusters.h"
@@ -125,6 +126,8 @@ void measure_agreement(MemberReport& report, const Servers& servers) {
   if (!report.read_ms) return;
   const auto sync_ms = quickest_ms([&] { return (*client)->sync("/"); }, report.agreement_error);
   if (sync_ms) report.agreement_ms = std::max(0.0, *sync_ms - *report.read_ms);
+  report.is_taken_over =
+      sync_ms && (*client)->exists(state::kTakeoverPath).value_or(std::nullopt).has_value();
 }
 
 // Of those that it has made since `report` was asked for.
@@ -289,6 +292,9 @@ Result<Examination> examine(Context& context, const DoctorOptions& options) {
       doctor::judge(records, reports, span, context.options().cell.empty());
   findings.insert(findings.end(), of_rekey.begin(), of_rekey.end());
   findings.insert(findings.end(), of_superuser.begin(), of_superuser.end());
+  if (std::ranges::any_of(reports, &MemberReport::is_taken_over)) {
+    findings.push_back(doctor::finding_of(Cause::kTakeoverUnfinished, kEnsemble));
+  }
   if (takes_sessions)
     add_abandoned_locks(context, ask_owners(reports, servers.asking, false), findings);
   if (!options.when.is_given()) findings = doctor::as_of_now(std::move(findings));

@@ -98,6 +98,9 @@ constexpr CauseRow kRows[] = {
      "the CA was replaced, but the old one is still trusted ({clients} clients have its "
      "certificates)",
      "renew the clients that `topoctl client` marks as old, then run `topoctl rekey --finish`"},
+    {kTakeoverUnfinished, own_id("takeover.unfinished"), kNote,
+     "the takeover from ZooKeeper is not finished, so a session's password follows from its id",
+     "once you no longer plan to return, run `topoctl takeover finish` on one member"},
     {kRevocationsEnd,
      own_id("revocations.end", "once the list expires, all certificates from its CA are refused"),
      kWarning, "a revocation list of the {port} port expires in {leftMs}", kNextList},

@@ -110,6 +110,7 @@ struct MemberReport {
   std::optional<double> read_ms;
   std::optional<double> agreement_ms;
   std::string agreement_error;
+  bool is_taken_over = false;  // Doctor has found the znode of an unfinished takeover.
   // Where that is long: the mean of its flushes meanwhile, which it may have waited for.
   std::optional<double> flush_ms;
   // Why it could not start with its present files, as it says or as doctor finds on its machine.

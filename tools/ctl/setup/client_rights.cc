@@ -1,4 +1,5 @@
 #include "tools/ctl/setup/client_rights.h"
+#include "server/state/takeover.h"
 
 #include <fmt/format.h>
 
@@ -216,6 +217,11 @@ Result<void> ClientRecords::update(bool is_shared,
 }
 
 Result<void> check_ports_for_prefix(const Context& context, const RunningServer& server) {
+  if (TRY(server.znodes().is_there(std::string(state::kTakeoverPath)))) {
+    return failure(ExitCode::kConflict,
+                   "nothing was issued, because a confined client could compute the passwords of "
+                   "other clients' sessions, as in ZooKeeper. Run topoctl takeover finish first");
+  }
   const config::Config& settings = server.settings();
   std::string open;
   if (settings.client_tls.peer_certificate != config::PeerCertificate::kNeeded &&

@@ -7,8 +7,6 @@
 
 #include <array>
 
-#include "proto/base/codecs.h"
-#include "server/tls/secrets.h"
 #include "tools/ctl/base/text.h"
 
 namespace topod::ctl {
@@ -18,8 +16,6 @@ std::vector<Command> setup_commands() {
           client_command(), leave_command(), rekey_command(),
           adopt_command(),  sync_command(),  save_context_command()};
 }
-
-namespace {
 
 std::array<CLI::Option*, 2> declare_instance(CLI::App& app, Where& where, const char* option) {
   CLI::Option* name =
@@ -33,8 +29,6 @@ std::array<CLI::Option*, 2> declare_instance(CLI::App& app, Where& where, const 
           ->excludes(name);
   return {name, dir};
 }
-
-}  // namespace
 
 void declare_where(CLI::App& app, Where& where) {
   for (CLI::Option* option : declare_instance(app, where, "--name")) option->group("");
@@ -115,11 +109,6 @@ void tell_if_unmanaged(Context& context, const Installation& place, const Servic
   if (service.has_systemd()) return;
   context.out().note("No service manages this server. To restart it: topod --config " +
                      shell_word(place.config_file) + " (its log is " + place.log_file + ")");
-}
-
-std::string new_secret() {
-  constexpr size_t kSecretBytes = 32;
-  return to_hex(tls::random_bytes(kSecretBytes)) + "\n";
 }
 
 std::string peer_address_of(const config::Config& settings) {

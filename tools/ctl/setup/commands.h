@@ -1,6 +1,7 @@
 // The commands that make an ensemble and change it by one line each, and what they have in common.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -25,6 +26,8 @@ namespace topod::ctl {
 [[nodiscard]] Command sync_command();
 [[nodiscard]] Command save_context_command();
 
+// Declares --dir, and the option with this name that selects an instance.
+std::array<CLI::Option*, 2> declare_instance(CLI::App& app, Where& where, const char* option);
 // The hidden options --name and --dir, which select an existing server as --topod-config does.
 void declare_where(CLI::App& app, Where& where);
 void declare_new_server(CLI::App& app, NewServer& server);
@@ -55,8 +58,6 @@ using ServerCheck = std::function<Result<bool>(const RunningServer&)>;
 // section exists.
 [[nodiscard]] Result<bool> save_context(const std::string& path, Sphere sphere);
 
-// Of members, for a file.
-[[nodiscard]] std::string new_secret();
 // Where other members reach this one. Empty: its file does not say it.
 [[nodiscard]] std::string peer_address_of(const config::Config& settings);
 

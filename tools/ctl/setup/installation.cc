@@ -9,7 +9,9 @@
 #include <cstring>
 #include <filesystem>
 
+#include "proto/base/codecs.h"
 #include "server/config/text_file.h"
+#include "server/tls/secrets.h"
 #include "storage/atomic_file.h"
 #include "storage/data_dir.h"
 #include "storage/foreign_data.h"
@@ -36,6 +38,11 @@ Result<void> write_owned(const std::string& path, std::string_view bytes, const 
                                                  {storage::FileUse::kUser, owner});
   if (!written) return not_written(path, written.error().code);
   return {};
+}
+
+std::string new_secret() {
+  constexpr size_t kSecretBytes = 32;
+  return to_hex(tls::random_bytes(kSecretBytes)) + "\n";
 }
 
 std::string own_folder() {

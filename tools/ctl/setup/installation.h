@@ -54,6 +54,9 @@ struct Installation {
   [[nodiscard]] Result<void> hand_over_data() const;
 };
 
+// Returns the content of a new file for the peer secret.
+[[nodiscard]] std::string new_secret();
+
 // The folder of this program.
 [[nodiscard]] std::string own_folder();
 

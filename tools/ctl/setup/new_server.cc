@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <sstream>
 #include <vector>
 
 #include <asio/io_context.hpp>
@@ -13,6 +12,7 @@
 
 #include "proto/base/address.h"
 #include "server/config/machine.h"
+#include "tools/ctl/base/listeners.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/cli/context.h"
 
@@ -20,45 +20,22 @@ namespace topod::ctl {
 
 namespace {
 
-// As /proc calls the socket that listens there: "socket:[1234]".
-std::string listener_at(uint16_t port) {
-  constexpr size_t kLocalColumn = 1;
-  constexpr size_t kStateColumn = 3;
-  constexpr size_t kInodeColumn = 9;
-  for (const char* table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
-    for (const std::string& line : split<std::string>(read_file(table).value_or(""), '\n')) {
-      std::istringstream in(line);
-      const std::vector<std::string> columns{std::istream_iterator<std::string>(in), {}};
-      if (columns.size() > kInodeColumn && columns[kStateColumn] == "0A" &&
-          columns[kLocalColumn].ends_with(fmt::format(":{:04X}", port))) {
-        return "socket:[" + columns[kInodeColumn] + "]";
-      }
-    }
-  }
-  return "";
-}
-
 // " by java (process 812)"; empty: we may not know.
 std::string by_whom(const std::string& socket) {
-  using Files = std::filesystem::directory_iterator;
-  std::error_code gone;
-  for (Files process("/proc", gone); process != Files(); process.increment(gone)) {
-    const std::string number = process->path().filename();
-    if (!parse_number(number)) continue;
-    for (Files file(process->path() / "fd", gone); file != Files(); file.increment(gone)) {
-      if (std::filesystem::read_symlink(file->path(), gone) != socket) continue;
-      const std::string name = read_file(process->path() / "comm").value_or("");
-      return fmt::format(" by {} (process {})", trimmed(name), number);
-    }
+  for (const pid_t process : all_processes()) {
+    if (!open_files_of(process).contains(socket)) continue;
+    const std::string name = read_file(fmt::format("/proc/{}/comm", process)).value_or("");
+    return fmt::format(" by {} (process {})", trimmed(name), process);
   }
   return "";
 }
 
 Result<void> must_be_unused(uint16_t port, const char* option) {
-  const std::string socket = listener_at(port);
-  if (socket.empty()) return {};
+  const std::vector<Listener> listeners = tcp_listeners();
+  const auto found = std::ranges::find(listeners, port, &Listener::port);
+  if (found == listeners.end()) return {};
   return failure(ExitCode::kFailed, fmt::format("port {} is in use{}: choose another with {}", port,
-                                                by_whom(socket), option));
+                                                by_whom(found->socket), option));
 }
 
 // Its addresses, or why it has none.

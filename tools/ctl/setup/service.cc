@@ -136,6 +136,13 @@ Result<void> Service::start() {
   return started_ > 0 ? Result<void>() : failure(ExitCode::kFailed, "cannot start a process");
 }
 
+Result<void> Service::launch() {
+  if (!has_systemd_) return start();
+  if (systemctl({"start", "--no-block", place_.unit}) && systemctl({"enable", place_.unit}))
+    return {};
+  return failure(ExitCode::kFailed, "systemctl cannot start and enable " + place_.unit);
+}
+
 // The instance is the data directory below /var/lib, escaped as by systemd-escape.
 std::string Service::backup_timer() const {
   std::string instance;
@@ -225,7 +232,9 @@ Result<void> Service::restart(double wait_s) {
 
 Result<void> Service::stop(const std::string& socket) const {
   if (has_systemd_) systemctl({"disable", "--now", backup_timer(), sync_timer()});
-  if (is_active() && !systemctl({"disable", "--now", place_.unit})) {
+  // A unit that is starting or has failed is not active, but would start with the machine.
+  const bool is_used = is_active() || (has_systemd_ && systemctl({"is-enabled", place_.unit}));
+  if (is_used && !systemctl({"disable", "--now", place_.unit})) {
     return failure(ExitCode::kFailed, "systemctl cannot stop " + place_.unit);
   }
   return end_process(process_at(socket));

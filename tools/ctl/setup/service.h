@@ -23,6 +23,8 @@ class Service {
   // It will start with the machine.
   [[nodiscard]] bool has_systemd() const { return has_systemd_; }
   [[nodiscard]] Result<void> start();
+  // Like `start`, but does not wait until the server has joined its ensemble.
+  [[nodiscard]] Result<void> launch();
   // The systemd timer of the nightly backup. `stop` disables it.
   [[nodiscard]] std::string backup_timer() const;
   // The timer that runs `topoctl cells sync` on a global member. `stop` disables it, too.

@@ -22,6 +22,7 @@
 #include "tools/ctl/transfer/backup_download.h"
 #include "tools/ctl/transfer/from_zookeeper.h"
 #include "tools/ctl/transfer/restore.h"
+#include "tools/ctl/transfer/to_zookeeper.h"
 
 namespace topod::ctl {
 
@@ -242,15 +243,15 @@ struct RestoreOptions {
   std::optional<uint32_t> server_id;
   bool check = false;
   bool from_zookeeper = false;
+  bool to_zookeeper = false;
   std::string zookeeper_log_dir;
   std::string revocations_from;
   bool discard_damaged = false;
 };
 
 void declare_restore(CLI::App& app, RestoreOptions& options) {
-  takes_folder(
-      app.add_option("backup", options.backup,
-                     "backup file or directory, - for a pipe, or the data for --from-zookeeper"))
+  takes_folder(app.add_option("backup", options.backup,
+                              "backup file or directory, - for a pipe, or the data to convert"))
       ->type_name(kFileType)
       ->required();
   auto* check = app.add_flag("--check", options.check, "only verify the backup");
@@ -260,7 +261,7 @@ void declare_restore(CLI::App& app, RestoreOptions& options) {
       app.add_option("--data-log-dir", options.log_dir, "dataLogDir, if the configuration has one"))
       ->excludes(check);
   app.add_option("--server-id", options.server_id,
-                 "id of the restored server (default: from myid in that directory, or 1)")
+                 "id of the restored server (default: from myid there or in the source, or 1)")
       ->type_name("N")
       ->check(CLI::Range(0U, state::kServerIdMax).description(""))
       ->excludes(check);
@@ -273,8 +274,12 @@ void declare_restore(CLI::App& app, RestoreOptions& options) {
   app.add_flag("--discard-damaged", options.discard_damaged,
                "skip corrupt or missing parts of the ZooKeeper files")
       ->needs(from_zookeeper);
+  auto* to_zookeeper =
+      app.add_flag("--to-zookeeper", options.to_zookeeper,
+                   "write ZooKeeper's files, from a stopped topod's data directory or a backup")
+          ->excludes(from_zookeeper);
   takes_folder(app.add_option("--revocations-from", options.revocations_from, kRevocationsHelp))
-      ->excludes(check, from_zookeeper);
+      ->excludes(check, from_zookeeper, to_zookeeper);
 }
 
 std::string text_of(const ZookeeperData& data) {
@@ -288,13 +293,43 @@ Result<int> run_from_zookeeper(Context& context, const RestoreOptions& options) 
   const zookeeper::Source source{without_slash(options.backup),
                                  without_slash(options.zookeeper_log_dir), options.discard_damaged};
   const zookeeper::Report report = [&](const std::string& what) { context.warn(what); };
-  const auto data = TRY(
-      options.check ? check_zookeeper(source, report)
-                    : restore_zookeeper(
-                          source, {options.data_dir, options.log_dir, options.server_id}, report));
-  const std::string what =
-      options.check ? options.backup + " can be restored" : options.data_dir + " restored";
-  context.out().print_done(what + ": " + text_of(data), to_json(data));
+  auto converted =
+      TRY(options.check ? read_zookeeper(source, report) : read_stopped_zookeeper(source, report));
+  const ZookeeperData data = converted.data;
+  if (options.check) {
+    context.out().print_done(options.backup + " can be restored: " + text_of(data), to_json(data));
+    return kDone;
+  }
+  TRY(store_converted(std::move(converted), {options.data_dir, options.log_dir, options.server_id,
+                                             id_of_zookeeper(source)}));
+  Json json = to_json(data);
+  json["serverId"] = TRY(read_my_id(options.data_dir)).value_or(1);
+  context.out().print_done(options.data_dir + " restored: " + text_of(data), json);
+  context.out().note(fmt::format("The directory belongs to server {}.", json["serverId"].dump()));
+  return kDone;
+}
+
+Result<int> run_to_zookeeper(Context& context, const RestoreOptions& options) {
+  const ExportSource source = TRY(read_export_source(without_slash(options.backup)));
+  const auto summary = zookeeper::summarize_export(source.state, limits::kMaxFrameBytes);
+  for (const std::string& loss : summary.losses) context.warn(loss);
+  if (!summary.first_ttl_node.empty()) {
+    context.warn("ZooKeeper needs extendedTypesEnabled=true, because there are TTL nodes such as " +
+                 summary.first_ttl_node);
+  }
+  if (!options.check) {
+    TRY(install_export(source, {options.data_dir, options.log_dir, options.server_id}));
+  }
+  const std::string zxid =
+      hex_number(zookeeper::exported_zxid(source.state, source.promises).value());
+  context.out().print_done(fmt::format("{} {}: {} znodes, {} sessions, as of zxid {}",
+                                       options.check ? options.backup : options.data_dir,
+                                       options.check ? "can be converted" : "written for ZooKeeper",
+                                       summary.znodes, summary.sessions, zxid),
+                           {{"zxid", zxid},
+                            {"znodes", summary.znodes},
+                            {"sessions", summary.sessions},
+                            {"losses", summary.losses}});
   return kDone;
 }
 
@@ -305,6 +340,7 @@ Result<int> run_restore(Context& context, const RestoreOptions& options) {
                    "backup into running servers, use import");
   }
   if (options.from_zookeeper) return run_from_zookeeper(context, options);
+  if (options.to_zookeeper) return run_to_zookeeper(context, options);
   if (options.check) {
     const auto manifest = TRY(check_backup(options.backup));
     context.out().print_done(options.backup + " is intact: " + manifest_text(manifest),
@@ -342,7 +378,7 @@ std::vector<Command> backup_commands() {
        "topoctl restore --check /backup/2026-11-23.topod",
        with_options(declare_backup, run_backup)},
       {"restore", group::kRecovery,
-       "create a data directory from a backup or from ZooKeeper's files",
+       "create a data directory from a backup, or from or for ZooKeeper",
        "Znodes get the data, ACLs, versions and timestamps of the backup. All sessions and leases\n"
        "expire, and etcd watches are cancelled as compacted. Stop lock holders first. For an\n"
        "ensemble, restore the same backup for each voter, into a directory that holds its myid or\n"
@@ -350,19 +386,26 @@ std::vector<Command> backup_commands() {
        "start all voters. Observers start with empty directories. For an ensemble made by topoctl\n"
        "init, use topoctl init --from-backup. To load a backup into running servers, use "
        "import.\n\n"
-       "--from-zookeeper migrates a ZooKeeper server (3.4 to 3.9) without modifying its snapshots\n"
-       "and logs. Znodes keep their data, ACLs, versions, timestamps and zxids, and sessions keep\n"
-       "their ephemerals. Clients that find topod at the old addresses resume their sessions; the\n"
-       "other sessions expire. Stop all old servers first. For an ensemble, use --check to find\n"
-       "the directory with the highest zxid, and restore a copy of it for each voter. A single\n"
-       "snapshot file works too, under any name. It may lack the last writes, so all sessions\n"
-       "expire, as they do with --discard-damaged. Missing or unreadable data is reported with "
-       "its\n"
-       "file and position.",
+       "--from-zookeeper converts the files of a stopped ZooKeeper server (3.4 to 3.9), and does "
+       "not\n"
+       "modify them. Znodes keep their data, ACLs, versions, timestamps and zxids, and clients "
+       "that\n"
+       "find topod at the old addresses resume their sessions. To replace a running ensemble, use\n"
+       "topoctl takeover. By hand, stop all servers, and run --check on each whole dataDir: the\n"
+       "zxid that it prints includes the server's epoch, so the highest one marks the newest "
+       "state.\n"
+       "Restore a copy of that directory for each voter, with --server-id. A single snapshot file\n"
+       "works too. It may lack the last writes, so all sessions expire, as with "
+       "--discard-damaged.\n\n"
+       "--to-zookeeper is the inverse. Stop all members, and convert each voter's own data\n"
+       "directory: ZooKeeper's election then chooses the newest. Files that --data-dir already "
+       "has\n"
+       "move to version-2/before-topod-N. From a backup, all sessions expire.",
        "topoctl restore /backup/2026-11-23.topod --data-dir /var/lib/topod\n"
        "topoctl restore /backup/2026-11-23.topod --data-dir /var/lib/topod --server-id 2\n"
        "topoctl restore --from-zookeeper /var/lib/zookeeper --check\n"
        "topoctl restore --from-zookeeper /var/lib/zookeeper --data-dir /var/lib/topod\n"
+       "topoctl restore --to-zookeeper /var/lib/topod --data-dir /var/lib/zookeeper\n"
        "topoctl import /backup/2026-11-23.topod / --dry-run\n"
        "topoctl diff file:/backup/2026-11-23.topod production:/",
        with_options(declare_restore, run_restore), kWithoutCell},

@@ -1,11 +1,13 @@
-// What `restore --from-zookeeper` does: examines the data directory of a ZooKeeper server that has
-// ended, and makes one of topod that goes on from it. One thread.
+// Converts the files of a ZooKeeper server into a data directory of topod, for
+// `restore --from-zookeeper` and `takeover`.
 #pragma once
 
 #include <cstdint>
 #include <string>
 
 #include "proto/ids.h"
+#include "proto/limits.h"
+#include "server/state/state.h"
 #include "tools/ctl/base/json.h"
 #include "tools/ctl/base/result.h"
 #include "tools/ctl/transfer/new_data_dir.h"
@@ -16,7 +18,7 @@ namespace topod::ctl {
 // What was found, and is moved.
 struct ZookeeperData {
   std::string snapshot;  // the file that it begins with; empty: there is none
-  Zxid zxid;             // of the last change
+  Zxid zxid;             // as in zookeeper::Rebuilt
   uint64_t znodes = 0;
   uint64_t data_bytes = 0;
   uint64_t sessions = 0;
@@ -25,13 +27,22 @@ struct ZookeeperData {
 };
 [[nodiscard]] Json to_json(const ZookeeperData& data);
 
-// Writes nothing.
-[[nodiscard]] Result<ZookeeperData> check_zookeeper(const zookeeper::Source& source,
-                                                    const zookeeper::Report& report);
+struct ConvertedTree {
+  ZookeeperData data;
+  state::State state;
+  int64_t time_ms = 0;  // The last change has this time, or 0 if it is unknown.
+};
+// Writes nothing, and is safe while the server runs. Equal trees at one zxid give equal states.
+[[nodiscard]] Result<ConvertedTree> read_zookeeper(
+    const zookeeper::Source& source, const zookeeper::Report& report,
+    int32_t max_frame_bytes = limits::kMaxFrameBytes);
+// The same for files that must be final. Fails if a server runs on them.
+[[nodiscard]] Result<ConvertedTree> read_stopped_zookeeper(const zookeeper::Source& source,
+                                                           const zookeeper::Report& report);
+// Creates the data directory. The state is rewound first if it may lack writes.
+[[nodiscard]] Result<void> store_converted(ConvertedTree converted, RestoreTarget target);
 
-// Equal files make equal trees, so each voter of an ensemble can be made from its own copy of them.
-[[nodiscard]] Result<ZookeeperData> restore_zookeeper(const zookeeper::Source& source,
-                                                      RestoreTarget target,
-                                                      const zookeeper::Report& report);
+// Returns the id in the file `myid` of ZooKeeper's dataDir, or else 1.
+[[nodiscard]] uint32_t id_of_zookeeper(const zookeeper::Source& source);
 
 }  // namespace topod::ctl

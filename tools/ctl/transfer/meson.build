@@ -10,6 +10,8 @@ ctl_sources += files(
   'restore.cc',
   'source.cc',
   'spool.cc',
+  'to_zookeeper.cc',
+  'zookeeper_process.cc',
 )
 command_sources += files(
   'backup_commands.cc',

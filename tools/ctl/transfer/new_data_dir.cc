@@ -42,21 +42,6 @@ std::set<fs::path> contents(const RestoreTarget& target) {
   return found;
 }
 
-// The server that the file `myid` names, if there is one.
-Result<std::optional<uint32_t>> named_server(const std::string& my_id) {
-  std::error_code error;
-  const bool exists = fs::exists(my_id, error);
-  if (error) return failure(ExitCode::kFailed, my_id + ": " + error.message());
-  if (!exists) return std::nullopt;
-  const auto text = TRY(read_file(my_id).and_then(
-      [&](const std::string& bytes) { return written_text(bytes, my_id); }));
-  const auto id = parse_number(trimmed(text));
-  if (!id || *id < 0 || *id > state::kServerIdMax) {
-    return failure(ExitCode::kConflict, my_id + " does not contain a server id");
-  }
-  return static_cast<uint32_t>(*id);
-}
-
 // Finds out which server it is for, and leaves nothing that exists in danger.
 Result<void> prepare_target(RestoreTarget& target) {
   const fs::path my_id = fs::path(target.data_dir) / "myid";
@@ -70,8 +55,8 @@ Result<void> prepare_target(RestoreTarget& target) {
       return failure(ExitCode::kConflict, ours.error().what);
     }
   }
-  const auto named = TRY(named_server(my_id.string()));
-  if (!target.server_id) target.server_id = named.value_or(1);
+  const auto named = TRY(read_my_id(target.data_dir));
+  if (!target.server_id) target.server_id = named.value_or(target.default_id);
   if (named == target.server_id) return {};
   if (named) {
     return failure(ExitCode::kConflict, fmt::format("{} names server {}, not {}", my_id.string(),
@@ -82,8 +67,10 @@ Result<void> prepare_target(RestoreTarget& target) {
 }
 
 Result<void> fill(const RestoreTarget& target, const state::State& state, uint32_t skipped_epochs) {
-  const auto directory = TRY(storage::DataDir::open_or_create(
-      storage::posix_file_system(), target.data_dir, fresh_identity(*target.server_id)));
+  storage::DirectoryIdentity identity = fresh_identity(*target.server_id);
+  if (target.takeover != 0) identity.takeover = {target.takeover, epoch_of(state.applied)};
+  const auto directory = TRY(
+      storage::DataDir::open_or_create(storage::posix_file_system(), target.data_dir, identity));
   // Durable before the long writing: where topod sees it, it does not begin.
   const std::string draft = target.data_dir + "/" + std::string(storage::kRestoredDraftName);
   std::error_code error;
@@ -111,6 +98,21 @@ Result<void> make_data_dir(RestoreTarget target, const state::State& state,
     }
   }
   return filled;
+}
+
+Result<std::optional<uint32_t>> read_my_id(const std::string& directory) {
+  const std::string my_id = fs::path(directory) / "myid";
+  std::error_code error;
+  const bool exists = fs::exists(my_id, error);
+  if (error) return failure(ExitCode::kFailed, my_id + ": " + error.message());
+  if (!exists) return std::nullopt;
+  const auto text = TRY(read_file(my_id).and_then(
+      [&](const std::string& bytes) { return written_text(bytes, my_id); }));
+  const auto id = parse_number(trimmed(text));
+  if (!id || *id < 0 || *id > state::kServerIdMax) {
+    return failure(ExitCode::kConflict, my_id + " does not contain a server id");
+  }
+  return static_cast<uint32_t>(*id);
 }
 
 uint32_t epochs_since(int64_t time_ms) {

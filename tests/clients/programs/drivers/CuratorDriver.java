@@ -16,6 +16,7 @@ import org.apache.curator.framework.recipes.leader.LeaderLatch;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.RetryUntilElapsed;
+import org.apache.zookeeper.Watcher.Event.EventType;
 
 /**
  * Curator with its default settings. The argument has the hosts. Like Flink, the process ends on
@@ -30,6 +31,7 @@ final class CuratorDriver extends Driver {
     private final CuratorCache cache;
     private final ExecutorService mutexOwner = Executors.newSingleThreadExecutor();
     private final AtomicInteger reconnections = new AtomicInteger();
+    private final AtomicInteger changes = new AtomicInteger();
 
     private CuratorDriver(String hosts) throws Exception {
         client = CuratorFrameworkFactory.newClient(hosts, RETRY);
@@ -80,6 +82,19 @@ final class CuratorDriver extends Driver {
 
     void put(String path, String value) throws Exception {
         client.create().orSetData().creatingParentsIfNeeded().forPath(path, value.getBytes());
+    }
+
+    /** Sets a one-time watch, whose event `changes` counts. */
+    void watch(String path) throws Exception {
+        client.getZookeeperClient().getZooKeeper().getData(path, event -> {
+            if (event.getType() == EventType.NodeDataChanged) {
+                changes.incrementAndGet();
+            }
+        }, null);
+    }
+
+    int changes() {
+        return changes.get();
     }
 
     int countChildren(String path) throws Exception {

@@ -1,0 +1,1 @@
+"""topoctl takeover, with real ZooKeeper servers."""
