@@ -17,7 +17,7 @@ constexpr const char* kExamples =
     "  topod --data-dir /var/lib/topod --client-port 2181\n"
     "      run a standalone server without a configuration file\n"
     "  topod --config /etc/topod/topod.cfg\n"
-    "      run with a configuration file; ZooKeeper's zoo.cfg works unchanged\n"
+    "      run with a configuration file in the format of ZooKeeper's zoo.cfg\n"
     "  topod --config zoo.cfg --check --strict\n"
     "      validate a configuration without starting the server\n"
     "  topod --verify --data-dir /var/lib/topod\n"

@@ -22,6 +22,7 @@ fuzz_sources = [
   'proxy_fuzz.cc',
   'record_fuzz.cc',
   'snapshot_rows_fuzz.cc',
+  'takeover_settings_fuzz.cc',
   'tls_fuzz.cc',
   'zookeeper_log_fuzz.cc',
   'zookeeper_snapshot_fuzz.cc',

@@ -58,6 +58,7 @@ VITESS, ETCD, MYSQL = module_home('vitess'), module_home('etcd'), cache() / f'my
 # The jars or Python packages of each of these are in its directory `lib`.
 ZOOKEEPER, FLINK, KAFKA, PULSAR = (module_home(module, 'pom.xml')
                                    for module in ('zookeeper', 'flink', 'kafka', 'pulsar'))
+ZOOKEEPER_HTTP = module_home('zookeeper_http', 'pom.xml')
 KAZOO = module_home('kazoo', 'requirements.txt')
 
 
@@ -189,6 +190,7 @@ def main() -> int:
             build_tools('Vitess', 'vitess')
         if sets & {'clients', 'programs'}:
             fetch_jars('ZooKeeper and Curator', 'zookeeper')
+            fetch_jars("ZooKeeper's HTTP servers", 'zookeeper_http')
             fetch_python_packages('kazoo', 'kazoo')
         if 'programs' in sets:
             fetch_jars('Flink', 'flink')

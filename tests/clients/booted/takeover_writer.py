@@ -17,6 +17,8 @@ client.create('/protected', b'secret', acl=[make_digest_acl('app', 'x', all=True
 client.create('/held', ephemeral=True)
 writer = Writer(client, interval_s=0.05)
 for _ in sys.stdin:
+    # A machine that has lost power resets the connection only when it receives something.
+    client.exists_async('/')
     writer.await_more()
     written = [path.removeprefix('/load/') for path, _ in writer.acknowledged]
     lost = set(written) - set(client.retry(client.get_children, '/load'))

@@ -125,17 +125,18 @@ class Manual(TakeoverCase):
 
 class PowerFailures(TakeoverCase):
 
+    def begin(self, host, verb, within=''):
+        return self.site.start('ssh', host, f'{within} topoctl takeover {verb}', stdin=subprocess.DEVNULL,
+                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
     def cut_power_at(self, verb, path, hosts):
         """The command runs on all machines, and `hosts` lose power when it reaches the path."""
         print(f'{hosts} lose power in {verb}, at {path}')
         trace = f'strace -o /dev/null -P {path} -e trace=%file -e inject=%file:signal=KILL'
-        running = {host: self.site.start(
-            'ssh', host, f'{trace if host in hosts else ""} topoctl takeover {verb}',
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-            for host in HOSTS}
+        running = {host: self.begin(host, verb, trace if host in hosts else '') for host in HOSTS}
         for host in hosts:
-            said = running[host].communicate()[0]
-            self.assertIn(running[host].returncode, (137, 255), said)
+            said = running[host].stdout.read()
+            self.assertIn(running[host].wait(), (137, 255), said)
         self.reboot(*hosts)
         for command in running.values():
             command.wait()
@@ -144,9 +145,9 @@ class PowerFailures(TakeoverCase):
         self.assertFalse({'topod', 'zookeeper'} <= set(self.products()))
 
     def on_all(self, verb, product):
-        said = self.site.run('exec 2>&1; for host in "${@:2}"; do ssh $host topoctl takeover $1 & done; wait',
-                             verb, *HOSTS).out
-        self.assertNotIn('topoctl: ', said)
+        running = [self.begin(host, verb) for host in HOSTS]
+        said = [command.stdout.read() for command in running]
+        self.assertEqual([command.wait() for command in running], [0] * len(HOSTS), said)
         self.await_products(product)
         self.assert_nothing_lost()
 

@@ -11,11 +11,12 @@ from harness.codes import Flags
 from harness.server import LOOPBACK, Topod
 from harness.wire import WireClient
 from joining.machines import Machine
+from takeover import machines as zookeeper_machines
 from topoctl.tool import DEADLINE, PATIENT, make_path, run_tool, topoctl_binary, write_topology
 
 KEYSPACE = '/vitess/global/keyspaces/commerce'
 # These print no JSON, or are only groups of other commands.
-WITHOUT_JSON = {'acl', 'cell', 'leader', 'member', 'completion', 'help', 'lock', 'proxy'}
+WITHOUT_JSON = {'acl', 'cell', 'leader', 'member', 'takeover', 'completion', 'help', 'lock', 'proxy'}
 # The nested fields of these commands depend on the machine's load.
 OPAQUE = {'doctor', 'record', 'top'}
 
@@ -155,6 +156,18 @@ def record_setup(recorder):
     on(first, 'member recover', '--show')
 
 
+def record_takeover(recorder):
+    machine = zookeeper_machines.Machine(recorder.folder, 1)
+    recorder.callback(machine.close)
+    machine.configure({})
+    machine.start_zookeeper()
+    machine.await_product('zookeeper')
+    recorder.add('takeover prepare', machine.prepare('-o', 'json').out)
+    for verb in ('abort', 'start', 'finish', 'back'):
+        words = ['--yes'] if verb == 'back' else []
+        recorder.add(f'takeover {verb}', machine.takeover(verb, '-o', 'json', *words).out)
+
+
 def present(folder):
     with Recorder(folder) as recorder:
         with Topod(config={'4lw.commands.whitelist': '*', 'maxSessionTimeout': 60_000}) as server:
@@ -162,4 +175,5 @@ def present(folder):
             record_topology(run, server)
             record_data(recorder, run, server)
         record_setup(recorder)
+        record_takeover(recorder)
         return recorder.names

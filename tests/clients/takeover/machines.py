@@ -32,6 +32,8 @@ SETTINGS = {'tickTime': 2000, 'initLimit': 60, 'syncLimit': 15, 'maxSessionTimeo
             'maxClientCnxns': 0, 'admin.enableServer': 'false'}
 SESSION_TIMEOUT_S = 120
 POLL_S = 0.05
+# A standalone ZooKeeper may never answer a connection that arrives while it starts.
+UNANSWERED_S = 4
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
@@ -93,16 +95,16 @@ class Machine:
     def start_zookeeper(self):
         subprocess.run(['sh', self.home / 'start'], check=True, stdin=subprocess.DEVNULL)
 
-    def product(self):
+    def product(self, deadline_s=DEADLINE):
         """The product that serves on the client port, or None."""
         try:
-            answer = four_letter(self, 'srvr')
+            answer = four_letter(self, 'srvr', deadline_s=deadline_s)
         except OSError:
             return None
         return None if 'Mode: ' not in answer else 'topod' if 'topod' in answer else 'zookeeper'
 
     def await_product(self, product):
-        await_that(lambda: self.product() == product,
+        await_that(lambda: self.product(UNANSWERED_S) == product,
                    lambda: f'{product} serves on machine {self.number}: {self.logs()}', poll_s=POLL_S)
 
     def logs(self):
@@ -245,7 +247,10 @@ class TakeoverCase(unittest.TestCase):
             machine.await_product('zookeeper')
 
     def kazoo(self, machines, timeout_s=SESSION_TIMEOUT_S, **named):
-        client = KazooClient(','.join(one.address for one in machines), timeout=timeout_s,
+        # kazoo waits for an answer for the session timeout divided by the number of addresses.
+        copies = max(1, timeout_s // UNANSWERED_S) if len(machines) == 1 else 1
+        addresses = [one.address for one in machines] * copies
+        client = KazooClient(','.join(addresses), timeout=timeout_s,
                              connection_retry=KazooRetry(max_tries=-1, backoff=1), **named)
         client.start(timeout=DEADLINE)
         self.addCleanup(client.close)

@@ -6,7 +6,7 @@ import signal
 from harness.awaiting import await_that
 from topoctl.tool import DEADLINE
 
-from .machines import POLL_S, TakeoverCase
+from .machines import POLL_S, UNANSWERED_S, TakeoverCase
 
 
 class KilledAtEachStep(TakeoverCase):
@@ -31,8 +31,9 @@ class KilledAtEachStep(TakeoverCase):
         server.kill('java')
         server.kill('topod')
         server.start_zookeeper()
-        await_that(lambda: server.product() or not server.pids('java'), server.logs, poll_s=POLL_S)
-        if server.product():
+        await_that(lambda: server.product(UNANSWERED_S) or not server.pids('java'), server.logs,
+                   poll_s=POLL_S)
+        if server.pids('java'):
             self.assertFalse((server.topod / 'topod.cfg').exists())
             self.assertFalse((server.topod / 'data/identity').exists())
             self.load.await_more()

@@ -1,9 +1,12 @@
 """ZooKeeper as it is really installed: standalone, with dynamic members, TLS, SASL and ports."""
 
 import json
+import pathlib
 import subprocess
+import tarfile
 import urllib.request
 
+from external_programs import ZOOKEEPER_HTTP
 from harness.awaiting import await_that
 from harness.server import LOOPBACK, free_ports
 from harness.wire import WireClient, four_letter
@@ -38,6 +41,20 @@ class Standalone(TakeoverCase):
         self.assertEqual(len(writer.client.get('/large')[0]), 1_600_000)
         self.assert_nothing_lost(writer)
 
+    def test_a_takeover_by_the_first_version_is_handed_back(self):
+        """The sample has a machine after `start`, with placeholders in its settings and its plan."""
+        server = self.machine()
+        server.configure({})
+        with tarfile.open(pathlib.Path(__file__).with_name('sample.tar.xz')) as archive:
+            archive.extractall(self.folder)
+        for path in filter(pathlib.Path.is_file, server.topod.iterdir()):
+            path.write_text(path.read_text().replace('PORT', str(server.port))
+                            .replace('FOLDER', str(self.folder)))
+        self.go_back([server])
+        with WireClient(server) as client:
+            self.assertEqual([client.get_data(path)[0] for path in ('/before', '/after')],
+                             [b'by ZooKeeper', b'by topod'])
+
     def test_a_ttl_node_needs_extended_types(self):
         server = self.standalone()
         overrides = self.folder / 'overrides'
@@ -68,24 +85,29 @@ class Standalone(TakeoverCase):
         server.tool(*issue)
         self.assertRegex(server.takeover('back', code=2).err, "revocations.*topod's CA")
 
-    def test_the_admin_server_stays_and_other_ports_are_listed(self):
-        admin, jmx = free_ports(2)
+    def test_the_http_ports_of_the_tarball_stay_and_jmx_is_listed(self):
+        admin, metrics, jmx = free_ports(3)
         server = self.machine()
-        server.class_path = '/usr/share/java/zookeeper.jar:' + server.class_path
+        server.class_path = f'{CURRENT}:{ZOOKEEPER_HTTP}/lib/*'
         server.jvm += [f'-Dcom.sun.management.jmxremote.{option}' for option in (
             f'port={jmx}', f'host={LOOPBACK}', 'authenticate=false', 'ssl=false')]
-        server.configure({'admin.enableServer': None, 'admin.serverPort': admin,
-                          'admin.serverAddress': LOOPBACK})
+        server.configure({
+            'admin.enableServer': None, 'admin.serverPort': admin, 'metricsProvider.httpPort': metrics,
+            'metricsProvider.className':
+                'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider'})
         self.boot([server])
 
-        def state():
+        def check_ports():
             with urllib.request.urlopen(f'http://{LOOPBACK}:{admin}/commands/mntr') as answer:
-                return json.load(answer)['server_state']
+                self.assertEqual(json.load(answer)['server_state'], 'standalone')
+            with urllib.request.urlopen(f'http://{LOOPBACK}:{metrics}/metrics') as answer:
+                self.assertIn(b'\nznode_count ', answer.read())
         await_that(lambda: 'Started AdminServer' in (server.home / 'log').read_text(), server.logs)
-        self.assertEqual(state(), 'standalone')
-        self.assertRegex(server.prepare().out, f'(?s)AdminServer stays on port {admin}.*close: .*{jmx}')
+        check_ports()
+        self.assertRegex(server.prepare().out,
+                         f'(?s)AdminServer stays on port {admin}.*port {metrics} stays.*close: .*{jmx}')
         self.switch([server])
-        self.assertEqual(state(), 'standalone')
+        check_ports()
 
 
 class LargeEnsemble(TakeoverCase):

@@ -20,6 +20,8 @@ COMMANDS = {
     'ui': [], 'proxy': [], 'member list': [], 'member can-stop': ['1'], 'leader move': [],
     'elect': ['x'], 'status': [], 'doctor': [], 'record': [], 'top': [],
     'sessions': [], 'watches': [], 'history': ['/x'], 'revert': ['/x', '--at', '5m'],
+    'takeover prepare': [], 'takeover start': [], 'takeover abort': [], 'takeover back': [],
+    'takeover finish': [],
     'undo': ['0x100000001'], 'member restart': [], 'cells delete': ['z'],
     'backup': ['/tmp/x', '--data-dir', '/nonexistent'],
     'restore': ['/nonexistent', '--check'], 'four': ['ruok'], 'help': [], 'completion': ['bash'],

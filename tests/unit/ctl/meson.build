@@ -27,6 +27,7 @@ ctl_tests = files(
   'proxy/route_test.cc',
   'proxy/session_deadline_test.cc',
   'proxy/session_test.cc',
+  'takeover/translation_test.cc',
   'top/view_test.cc',
   'transfer/compare_test.cc',
   'transfer/etcd_export_test.cc',

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "server/state/takeover.h"
 #include "tests/unit/state/state_driver.h"
 
 namespace topod::state {
@@ -157,6 +158,25 @@ TEST_F(Evaluate, WrongSecretMovesNothing) {
   EXPECT_EQ(attach(SessionId(4711), ConnectionId(5), "0123456789abcdef").error,
             ErrorCode::kSessionExpired);
   EXPECT_EQ(write(create("/a")), ErrorCode::kOk);
+}
+
+TEST_F(Evaluate, AnUnfinishedTakeoverGivesNewSessionsThePasswordsOfZookeeper) {
+  const auto gets_that_password = [&](bool is_upgrade) {
+    entry::Entry entry;
+    entry.mutable_create_session()->set_secret("0123456789abcdef");
+    entry.mutable_create_session()->set_is_upgrade(is_upgrade);
+    const SessionId id = evaluate(entry).session;
+    return state.sessions.find(id)->secret == zookeeper_password(id);
+  };
+  skip_acl = true;
+  ASSERT_EQ(write(create(kTakeoverPath)), ErrorCode::kOk);
+  state.feature_level = kTakeoverLevel - 1;
+  EXPECT_FALSE(gets_that_password(false));
+  state.feature_level = kTakeoverLevel;
+  EXPECT_TRUE(gets_that_password(false));
+  EXPECT_FALSE(gets_that_password(true));
+  ASSERT_EQ(write(remove(kTakeoverPath)), ErrorCode::kOk);
+  EXPECT_FALSE(gets_that_password(false));
 }
 
 TEST_F(Evaluate, ClosingDeletesEphemeralsInTheOrderOfTheirCreation) {

@@ -246,6 +246,15 @@ TEST_F(DataDirTest, AReplacedIdentityIsFoundAtTheNextStart) {
   EXPECT_EQ(open()->identity(), joined);
 }
 
+TEST_F(DataDirTest, TheIdentityKeepsTheOriginOfATakeover) {
+  DirectoryIdentity converted = kIdentity;
+  converted.takeover = {0xfedc'ba98'7654'3211, Epoch(1'001)};
+  ASSERT_TRUE(open()->replace_identity(converted));
+  EXPECT_THAT(read_file(dir_ + "/identity"),
+              HasSubstr("\ntakeover_attempt fedcba9876543211\ntakeover_epoch 1001\nhash "));
+  EXPECT_EQ(open()->identity(), converted);
+}
+
 TEST_F(DataDirTest, OnlyTheCurrentGenerationIsKept) {
   auto dir = open();
   ASSERT_TRUE(dir);

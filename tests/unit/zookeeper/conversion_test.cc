@@ -119,6 +119,20 @@ TEST_F(ConversionOf, WhatIsStoredIsTheSameState) {
   EXPECT_EQ(stored->state.applied, Zxid(5));
 }
 
+// Each ZooKeeper server writes its snapshots in the order of its own hash tables.
+TEST_F(ConversionOf, TheOrderOfTheSnapshotAndTheNumbersOfItsAclsDoNotMatter) {
+  const state::Acl reads = state::world_acl(kPermRead);
+  const state::Acl writes = state::world_acl(kPermWrite);
+  const state::State one = converted({{{"/a", 5, 0, 1}, {"/a/x", 5, 77}, {"/b", 5, 77, 2}},
+                                      {{77, 4'000}},
+                                      {{1, reads}, {2, writes}}});
+  const state::State other = converted({{{"/b", 5, 77, 3}, {"/a", 5, 0, 8}, {"/a/x", 5, 77}},
+                                        {{77, 4'000}},
+                                        {{3, writes}, {8, reads}}});
+  EXPECT_EQ(one.digest, other.digest);
+  EXPECT_EQ(one.tree.id(one.tree.find("/b")), other.tree.id(other.tree.find("/b")));
+}
+
 TEST_F(ConversionOf, NothingAtAllIsRefused) {
   Rebuilt nothing;
   nothing.tree = RebuiltTree::blank();

@@ -68,6 +68,14 @@ TEST_F(Rebuild, TheNewestSnapshotAndAllThatWasLoggedAfterIt) {
   EXPECT_THAT(said_, IsEmpty());
 }
 
+TEST_F(Rebuild, AnEpochWithoutWritesRaisesTheZxid) {
+  write_snapshot("snapshot.2", {1, 2});
+  write_log("log.1", {1, 2, 3});
+  write_bytes(folder_ / "version-2" + "/currentEpoch", "2");
+  EXPECT_THAT(rebuilt(), ElementsAre("1", "2", "3"));
+  EXPECT_EQ(zxid_, Zxid(kSecondEpoch));
+}
+
 TEST_F(Rebuild, ASnapshotThatCannotBeReadGivesWayToTheOneBefore) {
   write_snapshot("snapshot.1", {1});
   write_bytes(folder_ / "version-2/snapshot.2", "");

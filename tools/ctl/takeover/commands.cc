@@ -205,8 +205,8 @@ std::vector<Command> takeover_commands() {
        "do, and the stop command must also keep a supervisor from restarting it.",
        "topoctl takeover prepare\n"
        "ssh zk1 cat /etc/topod/peer.secret | topoctl takeover prepare --secret-file -\n"
-       "topoctl takeover prepare --stop-command 'bin/zkServer.sh stop' --start-command "
-       "'bin/zkServer.sh start'",
+       "topoctl takeover prepare --stop-command 'zkServer.sh stop' --start-command 'zkServer.sh "
+       "start'",
        with_options(declare_takeover_prepare, run_takeover_prepare), kWithoutCell},
       {"takeover start", group::kCopies, "replace the running ZooKeeper, and keep all sessions",
        "Run it on every machine, in any order. Nothing stops until it waits on all voters. Then "

@@ -127,12 +127,12 @@ class KeyFiles {
     std::string directory = temporary_directory() + "/topoctl-XXXXXX";
     if (mkdtemp(directory.data()) == nullptr)
       return tl::unexpected(storage::io_failure("mkdir", directory).value());
-    Invocation run{.words = {keytool, "-importkeystore", "-noprompt", "-srckeystore", "old",
-                             "-destkeystore", "new", "-deststoretype", "PKCS12",
-                             "-deststorepass:env", "NEW"},
-                   .directory = directory,
-                   .environment = {{"OLD", password}, {"NEW", settings_[store + "password"]}},
-                   .user = user};
+    Invocation run{
+        .words = {keytool, "-importkeystore", "-noprompt", "-srckeystore", "old", "-destkeystore",
+                  "new", "-deststoretype", "PKCS12", "-deststorepass:env", "NEW"},
+        .directory = directory,
+        .environment = {{"OLD", password}, {"NEW", settings_[store + "password"]}},
+        .user = user};
     if (!password.empty()) run.words.insert(run.words.end(), {"-srcstorepass:env", "OLD"});
     const bool is_converted = write_owned(directory + "/old", bytes, user) &&
                               chown(directory.c_str(), user.user, user.group) == 0 &&

@@ -262,6 +262,12 @@ class Preparer {
         ports.erase(address.election_port);
       }
     }
+    if (settings.metrics_port >= 0) {
+      note(
+          fmt::format("the Prometheus port {} stays, without the metrics of the JVM and of "
+                      "ZooKeeper's request pipeline",
+                      settings.metrics_port));
+    }
     if (ports.empty()) return;
     note(fmt::format("the JVM's other ports, such as those of JMX and its exporters, close: {}",
                      fmt::join(ports, ", ")));

@@ -51,32 +51,33 @@ Words words_in(const std::string& proc_file) {
   return split<std::string>(read_file(proc_file).value_or(""), '\0');
 }
 
-void take_properties(const Words& words, ZookeeperProcess& process) {
-  for (const std::string& word : words) {
-    if (!word.starts_with("-D")) continue;
-    const size_t equals = std::min(word.find('='), word.size());
-    process.properties[word.substr(2, equals - 2)] = word.substr(std::min(equals + 1, word.size()));
-  }
+void take_property(const std::string& word, Settings& properties) {
+  if (!word.starts_with("-D")) return;
+  const size_t equals = std::min(word.find('='), word.size());
+  properties[word.substr(2, equals - 2)] = word.substr(std::min(equals + 1, word.size()));
 }
 
 // Later sources override earlier ones, as in the JVM.
 void read_properties(const Words& options, ZookeeperProcess& process) {
   const Words environment = words_in(process.proc("environ"));
+  const auto take_text = [&](std::string_view text) {
+    for (const auto& [name, value] : jvm_properties(text)) process.properties[name] = value;
+  };
   const auto take_variable = [&](std::string_view name) {
     for (const std::string& one : environment) {
-      if (one.starts_with(name)) take_properties(jvm_words(one.substr(name.size())), process);
+      if (one.starts_with(name)) take_text(one.substr(name.size()));
     }
   };
   take_variable("JAVA_TOOL_OPTIONS=");
   take_variable("JDK_JAVA_OPTIONS=");
   for (const std::string& option : options) {
     if (!option.starts_with('@')) {
-      take_properties({option}, process);
+      take_property(option, process.properties);
       continue;
     }
     const auto text = config::read_small_file(path_from(process.directory, option.substr(1)));
     for (const std::string& line : split<std::string>(text.value_or(""), '\n')) {
-      if (!trimmed(line).starts_with('#')) take_properties(jvm_words(line), process);
+      if (!trimmed(line).starts_with('#')) take_text(line);
     }
   }
   take_variable("_JAVA_OPTIONS=");
@@ -99,6 +100,12 @@ std::optional<ZookeeperProcess> zookeeper_with(pid_t pid) {
 }
 
 }  // namespace
+
+Settings jvm_properties(std::string_view options) {
+  Settings properties;
+  for (const std::string& word : jvm_words(options)) take_property(word, properties);
+  return properties;
+}
 
 std::string path_from(const std::string& directory, const std::string& path) {
   return without_slash((fs::path(directory) / path).lexically_normal());

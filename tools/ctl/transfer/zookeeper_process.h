@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "server/state/server_lines.h"
@@ -18,6 +19,8 @@ using Settings = std::map<std::string, std::string, std::less<>>;
 
 // Reads a file in Java's properties format. The last line with a key counts.
 [[nodiscard]] Result<Settings> read_settings(const std::string& file);
+// Returns the -D options in a text such as that of JAVA_TOOL_OPTIONS.
+[[nodiscard]] Settings jvm_properties(std::string_view options);
 
 struct ZookeeperConfig {
   Settings settings;     // These include the lines of the dynamic configuration.
