@@ -1,4 +1,4 @@
-"""Writes to the servers in its argument. It answers each input line with "ok", or with what is lost."""
+"""Writes to the servers in its argument, and answers each input line with "ok" or the losses."""
 
 import pathlib
 import sys

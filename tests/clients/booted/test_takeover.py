@@ -21,13 +21,15 @@ systemctl stop zookeeper
 cd /etc/zookeeper/conf
 hostname | tr -d zk > myid
 printf '%s\n' tickTime=2000 initLimit=30 syncLimit=10 maxSessionTimeout=600000 clientPort=2181 \
-  dataDir=/var/lib/zookeeper server.1=zk1:2888:3888 server.2=zk2:2888:3888 server.3=zk3:2888:3888 > zoo.cfg
+  dataDir=/var/lib/zookeeper server.1=zk1:2888:3888 server.2=zk2:2888:3888 \
+  server.3=zk3:2888:3888 > zoo.cfg
 echo 'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_app="x"; };' |
   install -m 600 -o zookeeper /dev/stdin jaas.conf
-echo 'JAVA_OPTS="-Xmx256m -XX:TieredStopAtLevel=1 -Djava.security.auth.login.config=/etc/zookeeper/conf/jaas.conf"' \
-  >> /etc/default/zookeeper
+login=-Djava.security.auth.login.config=/etc/zookeeper/conf/jaas.conf
+echo "JAVA_OPTS='-Xmx256m -XX:TieredStopAtLevel=1 $login'" >> /etc/default/zookeeper
 printf '%s\n' '[Unit]' Requires=zookeeper.service After=zookeeper.service '[Service]' \
-  'ExecStart=tail -f /dev/null' '[Install]' WantedBy=multi-user.target > /etc/systemd/system/broker.service
+  'ExecStart=tail -f /dev/null' '[Install]' WantedBy=multi-user.target \
+  > /etc/systemd/system/broker.service
 systemctl enable --now broker
 """
 # topoctl is killed at its first use of each of these paths, and the power is cut.
@@ -44,7 +46,8 @@ BACK_STEPS = ('/var/lib/zookeeper/version-2/from-topod.new/acceptedEpoch.new',
 class TakeoverCase(unittest.TestCase):
 
     def setUp(self):
-        self.site = BootedSite(dict.fromkeys(HOSTS, CONFIGURE), programs=f'{PROGRAMS} zookeeperd strace')
+        self.site = BootedSite(dict.fromkeys(HOSTS, CONFIGURE),
+                               programs=f'{PROGRAMS} zookeeperd strace')
         self.addCleanup(self.site.close)
         self.site.install(*HOSTS)
         self.await_products('zookeeper')
@@ -60,7 +63,8 @@ class TakeoverCase(unittest.TestCase):
         return ''.join(self.site.run(f'exec 2>&1\n{block}').out for block in manual(heading, PAGE))
 
     def products(self):
-        answers = [self.site.run('topoctl --servers $1 four srvr', host, code=None).out for host in HOSTS]
+        answers = [self.site.run('topoctl --servers $1 four srvr', host, code=None).out
+                   for host in HOSTS]
         return [None if 'Mode: ' not in one else 'topod' if 'topod' in one else 'zookeeper'
                 for one in answers]
 
@@ -69,8 +73,8 @@ class TakeoverCase(unittest.TestCase):
                    lambda: f'{product} serves, not {self.products()}: {self.logs()}', poll_s=POLL_S)
 
     def logs(self):
-        return ''.join(self.site.on(host, 'hostname; tail /var/log/topod/takeover.log', code=None).out
-                       for host in HOSTS)
+        script = 'hostname; tail /var/log/topod/takeover.log'
+        return ''.join(self.site.on(host, script, code=None).out for host in HOSTS)
 
     def assert_nothing_lost(self):
         """The writer has its first session and every acknowledged write, and has written again."""
@@ -87,8 +91,8 @@ class TakeoverCase(unittest.TestCase):
 class Manual(TakeoverCase):
 
     def brokers(self):
-        return [self.site.on(host, 'systemctl is-active broker; systemctl show -p MainPID broker').out
-                for host in HOSTS]
+        script = 'systemctl is-active broker; systemctl show -p MainPID broker'
+        return [self.site.on(host, script).out for host in HOSTS]
 
     def test_every_command_of_the_page(self):
         self.assertIn('systemctl stop zookeeper.service', self.prepared)
@@ -98,7 +102,8 @@ class Manual(TakeoverCase):
         self.assertEqual(self.brokers(), brokers)
         self.assert_nothing_lost()
         self.assertIn('znode_count', self.follow('4. Dashboards and alerts').split())
-        self.site.on('zk1', 'systemctl is-enabled topod-backup@topod.timer; systemctl start topod-backup@topod')
+        self.site.on('zk1', 'systemctl is-enabled topod-backup@topod.timer')
+        self.site.on('zk1', 'systemctl start topod-backup@topod')
         self.assertEqual(self.site.on('zk2', 'topoctl get /protected').out.strip(), 'secret')
 
         self.reboot(*HOSTS)
@@ -118,7 +123,8 @@ class Manual(TakeoverCase):
         self.assert_nothing_lost()
         self.follow('6. Turn on TLS')
         self.assertEqual(self.products(), [None] * 3)
-        self.site.run('scp -r zk1:app .; topoctl --servers zk2 --tls-ca app/ca.pem --tls-cert app/app.pem ls /load')
+        self.site.run('scp -r zk1:app .')
+        self.site.run('topoctl --servers zk2 --tls-ca app/ca.pem --tls-cert app/app.pem ls /load')
         found = json.loads(self.site.on('zk3', 'topoctl doctor -q -o json', code=None).out)
         self.assertEqual([one for one in found if one['id'] not in OF_THE_MACHINE], [])
 
@@ -126,8 +132,9 @@ class Manual(TakeoverCase):
 class PowerFailures(TakeoverCase):
 
     def begin(self, host, verb, within=''):
-        return self.site.start('ssh', host, f'{within} topoctl takeover {verb}', stdin=subprocess.DEVNULL,
-                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        return self.site.start('ssh', host, f'{within} topoctl takeover {verb}',
+                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                               stderr=subprocess.STDOUT)
 
     def cut_power_at(self, verb, path, hosts):
         """The command runs on all machines, and `hosts` lose power when it reaches the path."""

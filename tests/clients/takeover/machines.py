@@ -105,7 +105,8 @@ class Machine:
 
     def await_product(self, product):
         await_that(lambda: self.product(UNANSWERED_S) == product,
-                   lambda: f'{product} serves on machine {self.number}: {self.logs()}', poll_s=POLL_S)
+                   lambda: f'{product} serves on machine {self.number}: {self.logs()}',
+                   poll_s=POLL_S)
 
     def logs(self):
         paths = self.topod / 'takeover.log', self.topod / 'topod.log', self.home / 'log'
@@ -120,7 +121,8 @@ class Machine:
                              '--start-command', f'sh {self.home}/start', *words, **named)
 
     def begin(self, verb, *words, within=()):
-        command = [*within, topoctl_binary(), *PATIENT, 'takeover', verb, '--dir', self.topod, *words]
+        command = [*within, topoctl_binary(), *PATIENT, 'takeover', verb, '--dir', self.topod,
+                   *words]
         self._processes.append(subprocess.Popen(
             list(map(str, command)), env=os.environ | {'HOME': '/nonexistent'}, text=True,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))

@@ -42,7 +42,7 @@ class Standalone(TakeoverCase):
         self.assert_nothing_lost(writer)
 
     def test_a_takeover_by_the_first_version_is_handed_back(self):
-        """The sample has a machine after `start`, with placeholders in its settings and its plan."""
+        """The sample has a machine after `start`, with placeholders in its text files."""
         server = self.machine()
         server.configure({})
         with tarfile.open(pathlib.Path(__file__).with_name('sample.tar.xz')) as archive:
@@ -92,7 +92,8 @@ class Standalone(TakeoverCase):
         server.jvm += [f'-Dcom.sun.management.jmxremote.{option}' for option in (
             f'port={jmx}', f'host={LOOPBACK}', 'authenticate=false', 'ssl=false')]
         server.configure({
-            'admin.enableServer': None, 'admin.serverPort': admin, 'metricsProvider.httpPort': metrics,
+            'admin.enableServer': None, 'admin.serverPort': admin,
+            'metricsProvider.httpPort': metrics,
             'metricsProvider.className':
                 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider'})
         self.boot([server])
@@ -104,8 +105,8 @@ class Standalone(TakeoverCase):
                 self.assertIn(b'\nznode_count ', answer.read())
         await_that(lambda: 'Started AdminServer' in (server.home / 'log').read_text(), server.logs)
         check_ports()
-        self.assertRegex(server.prepare().out,
-                         f'(?s)AdminServer stays on port {admin}.*port {metrics} stays.*close: .*{jmx}')
+        self.assertRegex(server.prepare().out, f'(?s)AdminServer stays on port {admin}.*'
+                                               f'port {metrics} stays.*close: .*{jmx}')
         self.switch([server])
         check_ports()
 
@@ -149,8 +150,8 @@ class Secured(TakeoverCase):
     def make_stores(self):
         """Returns the settings of Java's own key stores, for clients and for the quorum."""
         def keytool(*words):
-            subprocess.run(['keytool', '-J-XX:TieredStopAtLevel=1', '-noprompt', '-storetype', 'JKS',
-                            '-storepass', 'secret1', '-alias', 'zk', *words],
+            subprocess.run(['keytool', '-J-XX:TieredStopAtLevel=1', '-noprompt',
+                            '-storetype', 'JKS', '-storepass', 'secret1', '-alias', 'zk', *words],
                            cwd=self.folder, check=True, capture_output=True)
         keytool('-genkeypair', '-keystore', 'keys.jks', '-keyalg', 'EC', '-keypass', 'secret1',
                 '-dname', 'CN=zk', '-ext', f'san=ip:{LOOPBACK},dns:localhost')
@@ -197,7 +198,8 @@ class Secured(TakeoverCase):
         self.assertIn('topod', as_app(machines[1], 'four', 'srvr').out)
         self.assertEqual(as_app(machines[1], 'get', '/private').out.strip(), 'one')
         as_app(machines[1], 'put', '/private', 'two')
-        run_tool('--servers', machines[1].address, '--tls-ca', self.folder / 'ca.pem', 'ls', '/', code=5)
+        run_tool('--servers', machines[1].address, '--tls-ca', self.folder / 'ca.pem', 'ls', '/',
+                 code=5)
         rows = machines[2].tool('status', '-o', 'json').json
         self.assertCountEqual([row['role'] for row in rows], ['leader', 'follower', 'follower'])
 

@@ -53,7 +53,8 @@ class UnderKafka(TakeoverCase):
         def registrations():
             await_that(lambda: kazoo.connected, 'kazoo has reconnected')
             return [kazoo.get(f'/kafka/{path}')
-                    for path in ('controller', 'controller_epoch', 'brokers/ids/0', 'brokers/ids/1')]
+                    for path in ('controller', 'controller_epoch',
+                                 'brokers/ids/0', 'brokers/ids/1')]
         before = registrations()
         self.prepare(machines)
 

@@ -10,7 +10,8 @@ from topoctl.tool import run_tool
 
 from .machines import SETTINGS, SUPER_DIGEST, TakeoverCase, all_znodes
 
-(CHECK, FROM), (TO,) = (block.splitlines() for block in manual('ZooKeeper, offline', 'migration.md'))
+(CHECK, FROM), (TO,) = (block.splitlines()
+                        for block in manual('ZooKeeper, offline', 'migration.md'))
 TOPOD_SETTINGS = {'DigestAuthenticationProvider.superDigest': SUPER_DIGEST,
                   'maxSessionTimeout': SETTINGS['maxSessionTimeout']}
 
@@ -27,7 +28,8 @@ class Offline(TakeoverCase):
         client = self.kazoo(machines)
         client.create('/app/held', ephemeral=True, makepath=True)
         session = client.client_id
-        self.assertIn('ZooKeeper is running', follow(FROM, machines[0].data_dir, self.folder / 'new', code=6).err)
+        self.assertIn('ZooKeeper is running',
+                      follow(FROM, machines[0].data_dir, self.folder / 'new', code=6).err)
         self.assertFalse((self.folder / 'new').exists())
         for machine in machines:
             machine.kill('java')
@@ -67,7 +69,8 @@ class Offline(TakeoverCase):
         self.kazoo([server]).create('/app')
         server.kill('java')
         (server.data_dir / 'myid').write_text('2\n')
-        done = run_tool('restore', '--from-zookeeper', server.data_dir, '--data-dir', self.folder / 'new')
+        done = run_tool('restore', '--from-zookeeper', server.data_dir,
+                        '--data-dir', self.folder / 'new')
         self.assertIn('belongs to server 2', done.err)
         with Topod(self.folder / 'new', TOPOD_SETTINGS) as topod:
             self.assertIn('/app', all_znodes(topod))
@@ -80,7 +83,8 @@ class Offline(TakeoverCase):
             last = client.stat('/held').czxid
             topod.stop()
             run_tool('backup', '--data-dir', topod.data_dir, self.folder / 'one.topod')
-            self.assertIn('holds data of topod', follow(TO, topod.data_dir, self.folder / 'one.topod', code=6).err)
+            self.assertIn('holds data of topod',
+                          follow(TO, topod.data_dir, self.folder / 'one.topod', code=6).err)
         follow(TO, server.data_dir, self.folder / 'one.topod')
         server.configure({})
         self.boot([server])

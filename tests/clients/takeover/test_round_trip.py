@@ -95,7 +95,8 @@ class RoundTrip(TakeoverCase):
         for files in old_files:
             for path, content in files.items():
                 if path.name != 'log.7fffffffffffffff':
-                    self.assertEqual((path.parent / 'before-topod-1' / path.name).read_bytes(), content)
+                    kept = path.parent / 'before-topod-1' / path.name
+                    self.assertEqual(kept.read_bytes(), content)
 
         before = all_znodes(machines[0], BUSY)
         self.switch(machines)
