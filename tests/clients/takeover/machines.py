@@ -72,12 +72,17 @@ class Machine:
         found = []
         for process in pathlib.Path('/proc').glob('[0-9]*'):
             with contextlib.suppress(OSError):
-                words = (process / 'cmdline').read_text(errors='replace').split('\0')
-                if os.path.basename(words[0]) == program and (
-                        f'{self.topod}/topod.cfg' in words
-                        or MAIN in words and (process / 'cwd').samefile(self.home)):
+                if self._runs(process, program):
                     found.append(int(process.name))
         return found
+
+    def _runs(self, process, program):
+        words = (process / 'cmdline').read_text(errors='replace').split('\0')
+        if program != 'java':
+            return os.path.basename(words[0]) == program and f'{self.topod}/topod.cfg' in words
+        # The start script may return before its child has replaced the shell with java.
+        return (process / 'cwd').samefile(self.home) and (
+            MAIN in words or process.name == (self.home / 'pid').read_text().strip())
 
     def kill(self, program):
         for pid in self.pids(program):
@@ -176,9 +181,9 @@ class Writer:
         except Exception as error:
             self.error = error
 
-    def await_more(self):
+    def await_more(self, what='writes are acknowledged'):
         count = len(self.acknowledged) + 5
-        await_that(lambda: self.error or len(self.acknowledged) >= count, 'writes are acknowledged')
+        await_that(lambda: self.error or len(self.acknowledged) >= count, what)
         assert self.error is None, repr(self.error)
 
     def stop(self):

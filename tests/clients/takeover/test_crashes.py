@@ -36,7 +36,7 @@ class KilledAtEachStep(TakeoverCase):
         if server.pids('java'):
             self.assertFalse((server.topod / 'topod.cfg').exists())
             self.assertFalse((server.topod / 'data/identity').exists())
-            self.load.await_more()
+            self.load.await_more(lambda: f'ZooKeeper acknowledges writes: {server.logs()}')
 
     def run_steps(self, verb, inverse):
         for step in itertools.count(1):
