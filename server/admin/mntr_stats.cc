@@ -256,6 +256,7 @@ std::vector<MntrMetric> server_stats(const Stats& stats, const MachineStats* mac
                "Client connections closed for not opening a session in time.",
                stats.port.sessionless_closed);
   list.ours("slow_readers_closed", stats.port.slow_readers_closed);
+  list.ours("etcd_connections", stats.port.etcd.connections);
   list.ours("soft_quota_exceeded", stats.soft_quota_excesses);
   list.ours("watches_refused", stats.watches_refused);
   list.ours("watch_events_sent", stats.clients.notifications + stats.etcd_watch_events);

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "proto/base/address.h"
 #include "proto/base/mutants.h"
 #include "proto/jute.h"
 #include "proto/records.h"
@@ -32,6 +33,13 @@ namespace {
 bool names(const state::Configuration& configuration, ServerId server) {
   return std::any_of(configuration.members.begin(), configuration.members.end(),
                      [&](const state::ConfiguredMember& member) { return member.id == server; });
+}
+
+// A server's own line may have a wildcard as its host. Two such lines would name the same address.
+std::string told_lines(const zab::Reconfiguration& rules, const zab::PeerConfig& member) {
+  std::string_view listed = std::string_view(member.lines).substr(member.lines.find('=') + 1);
+  const auto host = take_host(listed);
+  return host ? state::with_peer_host(rules.lines_of(member), *host) : rules.lines_of(member);
 }
 }  // namespace
 
@@ -91,7 +99,7 @@ std::optional<entry::Entry> MemberChanges::first() const {
       std::ranges::any_of(listed, [](const zab::PeerConfig& member) { return member.group != 0; });
   // All at once: an observer's line alone would be an ensemble without voters.
   std::string lines;
-  for (const zab::PeerConfig& member : listed) lines += rules.lines_of(member);
+  for (const zab::PeerConfig& member : listed) lines += told_lines(rules, member);
   auto told = state::parse_configuration(lines);
   if (!told || told->members.size() != listed.size()) return std::nullopt;
   std::vector<state::ConfiguredMember>& members = told->members;
@@ -123,7 +131,7 @@ std::optional<entry::Entry> MemberChanges::joining() const {
   for (const zab::PeerConfig& member : config_.members) {
     if (!newly_listed_.contains(member.id)) continue;
     if (!rules.is_in_sync(member.id)) return std::nullopt;
-    lines += rules.lines_of(member);
+    lines += told_lines(rules, member);
     if (member.observer) observers.insert(member.id);
   }
   ReconfigRequest request;

@@ -85,6 +85,16 @@ std::optional<HostPort> parse_client_part(std::string_view text) {
   return HostPort{*host, *port};
 }
 
+std::string with_peer_host(std::string lines, const std::string& host) {
+  const size_t begin = lines.find('=') + 1;
+  std::string_view rest = std::string_view(lines).substr(begin);
+  if (!lines.starts_with("server.") || !is_any_address(take_host(rest).value_or(""))) return lines;
+  const bool needs_brackets = host.find(':') != std::string::npos;
+  lines.replace(begin, lines.size() - rest.size() - begin,
+                needs_brackets ? "[" + host + "]" : host);
+  return lines;
+}
+
 ConfiguredMember with_client_hosts(ConfiguredMember member) {
   for (std::optional<HostPort>* address : {&member.client, &member.secure_client}) {
     if (*address && is_any_address((*address)->host)) {

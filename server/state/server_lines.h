@@ -54,6 +54,9 @@ inline constexpr uint32_t kServerIdMax = std::numeric_limits<uint32_t>::max();
 // clients do. An address is removed if the peer host is such a wildcard too.
 [[nodiscard]] ConfiguredMember with_client_hosts(ConfiguredMember member);
 
+// If the text of a member's lines has a wildcard as its first peer host, this puts `host` there.
+[[nodiscard]] std::string with_peer_host(std::string lines, const std::string& host);
+
 // All lines of these members, each with its end; the servers are sorted by their ids as text, as
 // ZooKeeper does.
 [[nodiscard]] std::string lines_of(const std::vector<ConfiguredMember>& members);

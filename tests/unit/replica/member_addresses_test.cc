@@ -87,6 +87,20 @@ TEST_F(MemberAddressesTest, AWildcardInAMembersOwnLineIsReplacedByTheHostInThisS
   EXPECT_EQ(urls_at(1).at(0), "http://own:1");
 }
 
+TEST_F(MemberAddressesTest, TheMembersAreStoredAlthoughEachHasAWildcardInItsOwnLine) {
+  for (int member = 1; member <= 3; ++member) {
+    ensemble_.config(member).members.at(static_cast<size_t>(member - 1)).lines =
+        "server." + std::to_string(member) + "=0.0.0.0:2888:3888\n";
+  }
+  start_all();
+  const auto stored = state::configuration_of(ensemble_.replica(1).state()).members;
+  ASSERT_EQ(stored.size(), 3U);
+  // Only the leader knows no other host for itself.
+  EXPECT_EQ(std::ranges::count_if(
+                stored, [](const auto& one) { return is_any_address(one.addresses.front().host); }),
+            1);
+}
+
 TEST_F(MemberAddressesTest, NoAddressIsInventedForAnOlderMember) {
   ensemble_.set_filter([](int from, int /*to*/, peer::Message& message) {
     if (from == 3 && message.has_founded()) message.mutable_founded()->clear_client_addresses();
