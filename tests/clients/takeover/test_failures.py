@@ -3,9 +3,12 @@
 import os
 import pty
 import signal
+import socket
 import subprocess
 
 from harness.awaiting import await_that
+from harness.proxy import Proxy
+from harness.server import LOOPBACK, free_ports
 from harness.wire import WireClient
 from topoctl.tool import DEADLINE, topoctl_binary
 
@@ -61,6 +64,54 @@ class BeforeTheSwitch(TakeoverCase):
         first.config.write_text(text + 'dataLogDir=elsewhere\n')
         self.assertIn('Undo that edit', first.prepare(code=6).err)
         self.assertEqual(first.product(), 'zookeeper')
+
+    def test_a_stopped_voter_and_the_plan_of_another_server_are_noticed(self):
+        first, second, third = self.ensemble()
+        third.kill('java')
+        for machine in first, second:
+            machine.await_product('zookeeper')
+        self.assertIn('cannot be reached on server 3', first.prepare().err)
+        self.assertIn(f'is running with {third.config}. Start it', third.prepare(code=4).err)
+        self.assertIn('has not taken over', first.takeover('finish', code=4).err)
+        second.topod = first.topod
+        self.assertIn(f'plan for the server of {first.config}', second.prepare(code=6).err)
+
+    def test_commands_and_ports_that_cannot_work_are_refused_in_time(self):
+        server = self.standalone()
+        self.assertIn('No such file', server.takeover('prepare', server.home / 'no.cfg',
+                                                      code=None).err)
+        script = server.home / 'zkServer.sh'
+        stop, start = f'sh {server.home}/stop', f'{script} start'
+
+        def prepare(stop, start, code=2):
+            return server.takeover('prepare', server.config, '--stop-command', stop,
+                                   '--start-command', start, code=code).err
+        self.assertRegex(prepare(f'{stop}; fi', 'true'), 'syntax is wrong.*--stop-command')
+        self.assertRegex(prepare('no-such-program stop', 'true'), 'is missing.*--stop-command')
+        self.assertRegex(prepare(stop, start), 'zkServer.sh is missing.*--start-command')
+        self.assertRegex(prepare(stop, f"sh -c '{start}'"), 'zkServer.sh is missing')
+        with socket.create_server((LOOPBACK, 0)) as other:
+            overrides = self.folder / 'overrides'
+            overrides.write_text(f'metricsProvider.httpPort={other.getsockname()[1]}\n')
+            self.assertIn('another program', server.prepare('--settings', overrides, code=6).err)
+        overrides.write_text('dataDir=/elsewhere\n')
+        self.assertIn('cannot change dataDir', server.prepare('--settings', overrides, code=2).err)
+        self.assertEqual(server.product(), 'zookeeper')
+
+        script.write_text('#!/bin/sh\nexit 3\n')
+        script.chmod(0o755)
+        prepare(f'cd / && UNUSED=1 {stop}', start, code=0)
+        self.switch([server])
+        script.rename(server.home / 'removed')
+        self.assertIn('Correct startCommand', server.takeover('back', code=2).err)
+        self.assertEqual(server.product(), 'topod')
+        (server.home / 'removed').rename(script)
+        plan = server.topod / 'takeover.plan'
+        plan.write_text(plan.read_text().replace('.jar\n', '-removed.jar\n'))
+        self.assertIn('-removed.jar, which is gone', server.takeover('back', code=2).err)
+        self.assertIn('start` did not start it (exit status 3)',
+                      server.takeover('back', '--yes', code=1).err)
+        self.boot([server])
 
 
 class DuringTheSwitch(TakeoverCase):
@@ -170,6 +221,32 @@ class AfterTheSwitch(TakeoverCase):
         first.tool('member', 'remove', 3, '--yes')
         self.assertRegex(first.takeover('back', code=6).err, 'voters 1, 2, but .* names 1, 2, 3')
         self.assertEqual(first.pids('topod'), server)
+
+    def test_a_proxy_and_a_moved_member_need_consent(self):
+        first, _, third = self.machines
+        with Proxy(first.address) as proxy:
+            WireClient(proxy).close()
+            self.assertRegex(first.takeover('back', code=2).err, 'topoctl proxy.*--yes')
+        third.quorum_port, third.election_port = free_ports(2)
+        first.tool('member', 'move', f'server.3={third.line()}', '--yes')
+        self.assertIn('server 3 must be reachable at the earlier address',
+                      first.takeover('back', code=2).err)
+        self.assertEqual(first.product(), 'topod')
+
+    def test_a_member_that_missed_the_return_is_sent_back_and_edits_are_listed(self):
+        first, *others = self.machines
+        with (first.topod / 'topod.cfg').open('a') as config:
+            config.write('maxClientCnxns=77\n')
+        first.kill('topod')
+        self.go_back(others)
+        refused = first.takeover('start', code=6)
+        self.assertIn('The other voters run ZooKeeper', refused.out)
+        self.assertIn('takeover back', refused.err)
+        self.go_back([first])
+        outputs = self.on_all(self.machines, 'start')
+        self.assertIn('settings of its last run: maxClientCnxns.', outputs[0])
+        self.assertNotIn('last run', outputs[1])
+        self.assert_nothing_lost(self.load)
 
     def test_after_finish_only_younger_sessions_expire(self):
         first = self.machines[0]

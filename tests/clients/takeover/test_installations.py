@@ -111,7 +111,23 @@ class Standalone(TakeoverCase):
         check_ports()
 
 
-class LargeEnsemble(TakeoverCase):
+class Ensemble(TakeoverCase):
+
+    def test_a_server_that_calls_itself_a_wildcard_gets_the_host_that_the_others_know(self):
+        machines = [self.machine(number) for number in (1, 2, 3)]
+        for machine in machines:
+            (machine.data_dir / 'myid').write_text(str(machine.number))
+            machine.configure({f'server.{one.number}': one.line().replace(
+                LOOPBACK, '0.0.0.0' if one is machine else LOOPBACK) for one in machines})
+        self.boot(machines)
+        writer = self.writer(machines)
+        self.prepare(machines)
+        self.switch(machines)
+        members = machines[0].tool('member', 'list', '--lines').out
+        for machine in machines:
+            self.assertIn(f'server.{machine.number}={machine.line()}', members)
+        self.go_back(machines)
+        self.assert_nothing_lost(writer)
 
     def test_five_voters_and_an_observer_with_a_dynamic_configuration(self):
         # The sessions of server 100 have ids like those of topod's local sessions.

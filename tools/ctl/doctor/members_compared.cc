@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/base/address.h"
 #include "tools/ctl/base/text.h"
 #include "tools/ctl/doctor/causes.h"
 
@@ -30,12 +31,22 @@ constexpr int64_t kHistoryBeginsWithinMs = 60'000;
 // The largest integer up to which a double holds every value.
 constexpr int64_t kExactDoubleMax = int64_t{1} << 53;
 
+// A member's own entry may have a wildcard in place of the host that the others know.
+bool is_same_peer(const std::string& one, const std::string& other) {
+  const auto is_wildcard = [](std::string_view text) {
+    return is_any_address(take_host(text).value_or(""));
+  };
+  const auto port_of = [](const std::string& text) { return text.substr(text.rfind(':') + 1); };
+  return one == other ||
+         ((is_wildcard(one) || is_wildcard(other)) && port_of(one) == port_of(other));
+}
+
 // Client addresses are each member's own business.
 bool has_same_members(const std::vector<ConfiguredMember>& a,
                       const std::vector<ConfiguredMember>& b) {
   return std::equal(a.begin(), a.end(), b.begin(), b.end(),
                     [](const ConfiguredMember& x, const ConfiguredMember& y) {
-                      return x.id == y.id && x.peer_address == y.peer_address &&
+                      return x.id == y.id && is_same_peer(x.peer_address, y.peer_address) &&
                              x.is_observer == y.is_observer && x.weight == y.weight &&
                              x.group == y.group && x.cell == y.cell;
                     });

@@ -50,6 +50,25 @@ void log_in_as_required(const config::Config& settings, client::Options& options
   }
 }
 
+// Returns a line such as "hosts 2=zk2 3=zk3".
+std::string hosts_line(const Members& members) {
+  std::string line = "hosts";
+  for (const state::ConfiguredMember& member : members) {
+    const std::string& host = member.addresses.front().host;
+    if (!is_any_address(host)) line += fmt::format(" {}={}", member.id.value(), host);
+  }
+  return line;
+}
+
+std::string host_in(const std::string& line, ServerId server) {
+  const std::string start = fmt::format("{}=", server.value());
+  for (const std::string& word : split<std::string>(line, ' ')) {
+    if (word.starts_with(start) && is_host(word.substr(start.size())))
+      return word.substr(start.size());
+  }
+  return "";
+}
+
 }  // namespace
 
 Result<client::Options> zookeeper_login(const Machine& machine, const config::Config& settings) {
@@ -79,7 +98,8 @@ Result<client::Options> zookeeper_login(const Machine& machine, const config::Co
 Barrier::Barrier(std::unique_ptr<client::Client> client, const config::Config& settings)
     : client_(std::move(client)),
       settings_(&settings),
-      voters_(voters_text(settings.members, settings.server_id)) {}
+      voters_(voters_text(settings.members, settings.server_id)),
+      hosts_(hosts_line(settings.members)) {}
 
 Result<Barrier> Barrier::connect(const client::Options& login, const config::Config& settings) {
   Barrier barrier(TRY(client::Client::connect(login)), settings);
@@ -122,8 +142,9 @@ Result<void> Barrier::choose_parent() {
                  "none below /zookeeper or /. Give a login with --auth-file");
 }
 
-std::string Barrier::text_of(ServerId voter, int64_t session, uint64_t attempt) const {
-  const std::string text = fmt::format("voters {}\nattempt {:x}\n", voters_, attempt);
+std::string Barrier::text_of(ServerId voter, int64_t session, uint64_t attempt,
+                             const std::string& hosts) const {
+  const std::string text = fmt::format("voters {}\nattempt {:x}\n{}\n", voters_, attempt, hosts);
   const std::string proved = fmt::format("takeover {} {} {}", voter.value(), session, text);
   return text + "proof " + to_hex(tls::hmac_sha256(settings_->peer_secret.reveal(), proved)) + "\n";
 }
@@ -141,7 +162,8 @@ Result<void> Barrier::enter() const {
   const ServerId self = settings_->server_id;
   for (const char* parent : kParents)
     static_cast<void>(client_->remove(barrier_path(parent, self)));
-  TRY(client_->create(barrier_path(parent_, self), text_of(self, client_->session().value(), 0),
+  TRY(client_->create(barrier_path(parent_, self),
+                      text_of(self, client_->session().value(), 0, hosts_),
                       {.mode = CreateMode::kEphemeral}));
   return {};
 }
@@ -170,10 +192,11 @@ Result<Barrier::State> Barrier::poll() {
   attempt |= 1;
 
   std::vector<ServerId> unconfirmed;
+  std::string own_host;
   for (const auto& [voter, node] : nodes) {
     const std::vector<std::string> lines = split<std::string>(node.bytes(), '\n');
     uint64_t told = 0;
-    if (lines.size() < 2 || lines[0] != "voters " + voters_ ||
+    if (lines.size() < 3 || lines[0] != "voters " + voters_ ||
         !parse_integer(std::string_view(lines[1]).substr(lines[1].find(' ') + 1), told, 16)) {
       return failure(
           ExitCode::kConflict,
@@ -181,18 +204,19 @@ Result<Barrier::State> Barrier::poll() {
                       "{}. Make the configuration files agree, and prepare again",
                       voter.value(), voters_));
     }
-    if (!tls::are_equal(node.bytes(), text_of(voter, node.stat.ephemeral_owner, told))) {
+    if (!tls::are_equal(node.bytes(), text_of(voter, node.stat.ephemeral_owner, told, lines[2]))) {
       return State{0, fmt::format("Server {} has another peer secret. Give all machines the secret "
                                   "of one, with `takeover prepare --secret-file`, and start again.",
                                   voter.value())};
     }
     if (told != attempt) unconfirmed.push_back(voter);
+    if (own_host.empty()) own_host = host_in(lines[2], self);
   }
   if (!absent.empty())
     return State{0, "Waiting for `takeover start` on " + servers_text(absent) + "."};
-  if (unconfirmed.empty()) return State{attempt, ""};
+  if (unconfirmed.empty()) return State{attempt, "", own_host};
   if (std::ranges::count(unconfirmed, self) > 0) {
-    TRY(client_->set(barrier_path(parent_, self), text_of(self, session, attempt)));
+    TRY(client_->set(barrier_path(parent_, self), text_of(self, session, attempt, hosts_)));
   }
   return State{0, "Waiting for " + servers_text(unconfirmed) + " to confirm."};
 }

@@ -4,6 +4,7 @@
 // voters and the same peer secret as the others. The znodes together give the id of the attempt. A
 // voter that sees all of them writes that id into its own, and the barrier is passed once all have
 // done so. The znode of a command that has died therefore passes nobody. Observers only watch.
+// A znode also lists the members' hosts, for a server that knows itself only as 0.0.0.0.
 #pragma once
 
 #include <cstdint>
@@ -29,8 +30,9 @@ class Barrier {
                                                const config::Config& settings);
 
   struct State {
-    uint64_t attempt = 0;  // This is 0 until the barrier is passed.
-    std::string awaited;   // This sentence says what is still missing.
+    uint64_t attempt = 0;       // This is 0 until the barrier is passed.
+    std::string awaited;        // This sentence says what is still missing.
+    std::string own_host = {};  // Another voter knows this server by this host, unless it is empty.
   };
   // Takes the next step. Call it repeatedly, also after it has lost the connection.
   [[nodiscard]] Result<State> poll();
@@ -42,11 +44,13 @@ class Barrier {
   [[nodiscard]] Result<void> choose_parent();
   [[nodiscard]] Result<std::optional<client::Node>> read(ServerId voter) const;
   [[nodiscard]] Result<void> enter() const;
-  [[nodiscard]] std::string text_of(ServerId voter, int64_t session, uint64_t attempt) const;
+  [[nodiscard]] std::string text_of(ServerId voter, int64_t session, uint64_t attempt,
+                                    const std::string& hosts) const;
 
   std::unique_ptr<client::Client> client_;
   const config::Config* settings_;
   std::string voters_;
+  std::string hosts_;
   std::string parent_;
 };
 

@@ -180,6 +180,10 @@ Result<int> run_takeover_back(Context& context, const TakeoverOptions& options) 
 
 Result<int> run_takeover_finish(Context& context, const TakeoverOptions& options) {
   const Installation place = TRY(installation_meant(context, options.server.where));
+  if (Machine machine(context, place); !place.has_server() && machine.load_plan()) {
+    return failure(ExitCode::kNotFound, "topod has not taken over on this machine. Run " +
+                                            machine.command("start") + " first");
+  }
   const auto server = TRY(RunningServer::open(context, place));
   const auto removed = server.znodes().remove(std::string(state::kTakeoverPath), kAnyVersion);
   if (!removed && removed.error().code != ExitCode::kNotFound)

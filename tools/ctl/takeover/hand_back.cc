@@ -41,7 +41,7 @@ bool is_server_data(const fs::directory_entry& entry) {
   std::error_code ignored;
   const std::string name = entry.path().filename();
   return !entry.is_directory(ignored) || name == "wal" || name == storage::kHistoryName ||
-         name == storage::kRestoredDraftName || name.starts_with("tree.") ||
+         name.starts_with(storage::kRestoredDraftName) || name.starts_with("tree.") ||
          name.starts_with(storage::kDamagedPrefix);
 }
 
@@ -109,8 +109,6 @@ class HandBack {
   }
 
  private:
-  [[nodiscard]] std::string returned_config() const { return place_.config_file + ".returned"; }
-
   // The way back must also work if topod cannot start because of an error in this file.
   static Result<config::Config> lenient_settings(const std::string& file) {
     const auto local = TRY(find_local_server(file));
@@ -125,7 +123,10 @@ class HandBack {
     const bool was_running = topod_.is_running();
     const bool is_serving = was_running && serves({socket_of(settings_)});
     if (is_serving && !options_.may_export) return tl::unexpected(needs_back());
-    if (options_.may_export) TRY(read_zookeeper_settings());
+    if (options_.may_export) {
+      TRY(read_zookeeper_settings());
+      TRY(zookeeper_.check_commands(false));
+    }
     if (was_running && options_.may_export) TRY(check_running());
     ignore_interrupts();
     if (was_running) machine_.tell("Stopping topod.");
@@ -137,7 +138,7 @@ class HandBack {
     }
     TRY(machine_.set_phase(*phase));
     storage::FileSystem& files = storage::posix_file_system();
-    TRY(files.rename(place_.config_file, returned_config()));
+    TRY(files.rename(place_.config_file, machine_.returned_config()));
     TRY(files.sync_dir(storage::parent_of(place_.config_file)));
     return {};
   }
@@ -171,8 +172,13 @@ class HandBack {
   // copy from being made is found after the stop.
   Result<void> check_running() {
     if (is_observer(prepared_)) return {};
-    const std::string status =
-        client::four_letter_word({socket_of(settings_)}, "srvr", seconds(2)).value_or("");
+    const auto ask = [&](std::string_view word) {
+      return client::four_letter_word({socket_of(settings_)}, word, seconds(2)).value_or("");
+    };
+    const std::string counts = ask("mntr");
+    has_etcd_clients_ = counts.find("\nzk_etcd_connections\t") != std::string::npos &&
+                        counts.find("\nzk_etcd_connections\t0\n") == std::string::npos;
+    const std::string status = ask("srvr");
     const std::string_view line = std::string_view(status).substr(status.find("\nZxid: ") + 1);
     const Zxid current(
         parse_number(trimmed(line.substr(0, line.find('\n')).substr(line.find(' ') + 1)))
@@ -217,6 +223,19 @@ class HandBack {
     TRY(must_have_space(plan_.data_dir, summary.bytes));
     if (!settings_.client_tls.authority_file.empty()) {
       summary.losses.emplace_back("clients that use TLS with topod's CA cannot connect");
+    }
+    if (std::error_code ignored; !plan_.jar.empty() && !fs::exists(plan_.jar, ignored)) {
+      summary.losses.push_back("nothing will serve unless another version has replaced " +
+                               plan_.jar + ", which is gone");
+    }
+    if (has_etcd_clients_) {
+      summary.losses.emplace_back(
+          "the programs that are connected by the etcd API or through topoctl proxy get no "
+          "service");
+    }
+    if (const auto moved = moved_servers(members, zookeeper_config_.members); !moved.empty()) {
+      summary.losses.push_back(fmt::format("{} must be reachable at the earlier address in {}",
+                                           servers_text(moved), plan_.config_file));
     }
     const std::string losses = fmt::to_string(fmt::join(summary.losses, "; "));
     // What changes between the check and the stop must not leave the machine without a server.
@@ -295,9 +314,10 @@ class HandBack {
   Result<void> release_zookeeper() {
     const Phase phase = TRY(machine_.phase());
     const bool keeps = phase == Phase::kReturning;
-    const config::Config last = phase == Phase::kSwitching
-                                    ? prepared_
-                                    : lenient_settings(returned_config()).value_or(prepared_);
+    const config::Config last =
+        phase == Phase::kSwitching
+            ? prepared_
+            : lenient_settings(machine_.returned_config()).value_or(prepared_);
     const std::string kept_log = TRY(clear_directory(last.log_dir, keeps));
     returned_.kept = TRY(clear_directory(last.data_dir, keeps));
     if (!kept_log.empty() && !returned_.kept.empty()) {
@@ -354,6 +374,7 @@ class HandBack {
   config::Config settings_;
   ZookeeperConfig zookeeper_config_;
   std::optional<storage::DataDir> directory_;  // Its lock keeps topod from starting.
+  bool has_etcd_clients_ = false;              // Every proxy is such a client of every member.
   bool has_consent_ = false;
   std::string accepted_losses_;
   Returned returned_;

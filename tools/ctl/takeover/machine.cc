@@ -21,7 +21,6 @@ namespace topod::ctl::takeover {
 
 namespace {
 
-constexpr const char* kPlanName = "takeover.plan";
 constexpr const char* kPlanFormat = "1";
 // The order is that of the enumeration.
 constexpr std::array<std::string_view, 5> kPhaseNames = {"", "switching", "topod", "aborting",
@@ -37,6 +36,7 @@ auto texts_of(AnyPlan& plan) {
       {"dataDir", &plan.data_dir},
       {"dataLogDir", &plan.log_dir},
       {"fingerprint", &plan.fingerprint},
+      {"jar", &plan.jar},
       {"unit", &plan.unit},
       {"stopCommand", &plan.stop_command},
       {"startCommand", &plan.start_command},
@@ -90,7 +90,7 @@ Result<void> Machine::lock(bool interrupts) {
 }
 
 Result<void> Machine::load_plan() {
-  const std::string path = place_.prefix + kPlanName;
+  const std::string path = plan_file();
   if (access(path.c_str(), F_OK) != 0) {
     return failure(ExitCode::kNotFound, "no takeover is prepared on this machine: there is no " +
                                             path + ". Run " + command("prepare") + " first");
@@ -113,10 +113,10 @@ Result<void> Machine::save_plan() const {
   for (const auto& [key, field] : texts_of(plan_)) text += setting(key, *field);
   text += fmt::format("extendedTypesOption={}\nmaxBuffer={}\nconversionMs={}\n",
                       plan_.has_ttl_option, plan_.max_buffer, plan_.conversion_ms);
-  return write_owned(place_.prefix + kPlanName, text, {});
+  return write_owned(plan_file(), text, {});
 }
 
-Result<void> Machine::remove_plan() const { return remove_durably(place_.prefix + kPlanName); }
+Result<void> Machine::remove_plan() const { return remove_durably(plan_file()); }
 
 Result<Phase> Machine::phase() const {
   if (!TRY(storage::posix_file_system().exists(phase_file()))) return Phase::kZookeeper;

@@ -34,6 +34,7 @@ struct Plan {
   std::string data_dir;
   std::string log_dir;
   std::string fingerprint;  // It changes with ZooKeeper's settings and JVM options.
+  std::string jar;          // ZooKeeper runs from this file, unless it is empty.
   std::string unit;         // This is empty if systemd does not run ZooKeeper.
   std::string stop_command;
   std::string start_command;
@@ -62,6 +63,8 @@ class Machine {
   [[nodiscard]] const Plan& plan() const { return plan_; }
   // The installation with the configuration that `prepare` has written.
   [[nodiscard]] Installation prepared_place() const;
+  // topod's configuration gets this name when the machine returns to ZooKeeper.
+  [[nodiscard]] std::string returned_config() const { return place_.config_file + ".returned"; }
   [[nodiscard]] zookeeper::Directories directories() const;
   // A rehearsal or a check may write here. Its content is deleted by `lock`.
   [[nodiscard]] std::string scratch_dir() const { return place_.data_dir + "/takeover.scratch"; }
@@ -70,6 +73,7 @@ class Machine {
   // Waits for any other takeover command on this machine. With `interrupts`, that command is first
   // asked to abort.
   [[nodiscard]] Result<void> lock(bool interrupts = false);
+  [[nodiscard]] std::string plan_file() const { return place_.prefix + "takeover.plan"; }
   [[nodiscard]] Result<void> load_plan();
   void set_plan(Plan plan) { plan_ = std::move(plan); }
   [[nodiscard]] Result<void> save_plan() const;

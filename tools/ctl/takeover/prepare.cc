@@ -45,6 +45,7 @@ std::string whole_path(const std::string& path) {
 }
 
 Result<ZookeeperProcess> find_zookeeper(const std::string& config_file) {
+  if (!config_file.empty()) TRY(read_file(config_file));
   std::vector<ZookeeperProcess> found = running_zookeepers();
   std::vector<std::string> files;
   files.reserve(found.size());
@@ -57,10 +58,12 @@ Result<ZookeeperProcess> find_zookeeper(const std::string& config_file) {
     if (!found.front().directory.empty()) return std::move(found.front());
     return failure(ExitCode::kForbidden, "run this as root, or as ZooKeeper's user");
   }
-  if (files.empty()) {
+  if (found.empty()) {
     return failure(ExitCode::kNotFound,
-                   "no ZooKeeper server is running on this machine. Start it, or convert its files "
-                   "with topoctl restore --from-zookeeper");
+                   fmt::format("no ZooKeeper server is running {}. Start it, or convert its files "
+                               "with topoctl restore --from-zookeeper{}{}",
+                               config_file.empty() ? "on this machine" : "with " + config_file,
+                               files.empty() ? "" : ". Others run with ", fmt::join(files, ", ")));
   }
   return failure(ExitCode::kUsage,
                  fmt::format("name the configuration file of one running ZooKeeper server: {}",
@@ -79,12 +82,14 @@ class Preparer {
     TRY(read_zookeeper_settings());
     TRY(plan_service());
     machine_.set_plan(plan_);
+    TRY(ZookeeperService(machine_).check_commands(true));
     TRY(machine_.remove_plan());
     TRY(write_settings());
     TRY(check_session());
     TRY(rehearse());
     machine_.set_plan(plan_);
     TRY(machine_.save_plan());
+    warn_of_absent_voters();
     return std::move(found_);
   }
 
@@ -100,6 +105,7 @@ class Preparer {
     if (!process_.shares(process_.config_file)) return in_container();
     config_ = TRY(read_zookeeper_config(process_.config_file, process_.directory));
     for (const std::string& file : process_.open_files()) {
+      if (name_in(file).starts_with("zookeeper") && file.ends_with(".jar")) plan_.jar = file;
       const std::string directory = storage::parent_of(file);
       if (name_in(directory) != zookeeper::kVersionFolder || !name_in(file).starts_with("log."))
         continue;
@@ -219,6 +225,13 @@ class Preparer {
   Result<void> write_settings() {
     const Settings overrides =
         options_.settings_file.empty() ? Settings() : TRY(read_settings(options_.settings_file));
+    for (const char* key : {"dataDir", "serverId", "beginsEmpty"}) {
+      if (!overrides.contains(key)) continue;
+      return failure(ExitCode::kUsage,
+                     fmt::format("--settings cannot change {}, so remove that line. For another "
+                                 "data disk, mount it at {}",
+                                 key, place_.data_dir));
+    }
     const std::set<uint16_t> ports = process_.listening_ports();
     Settings settings = TRY(translate(in_force_, overrides, ports, found_.notes));
     TRY(adopt_key_files(place_, process_, settings, found_.notes));
@@ -243,18 +256,27 @@ class Preparer {
       note(remark.key.empty() ? remark.text : remark.key + ": " + remark.text);
     }
     found_.settings = std::move(loaded->config);
-    note_closed_ports(ports);
+    TRY(compare_ports(ports));
     if (found_.settings.local_sessions)
       note("local sessions expire at the switch, as in any restart");
     return {};
   }
 
-  void note_closed_ports(std::set<uint16_t> ports) {
+  Result<void> compare_ports(const std::set<uint16_t>& open) {
     const config::Config& settings = found_.settings;
+    std::set<uint16_t> ports = open;
     for (const int32_t port :
          {settings.client_port, settings.secure_client_port, settings.status_port,
           settings.metrics_port, settings.metrics_https_port}) {
+      if (port <= 0) continue;
       ports.erase(static_cast<uint16_t>(port));
+      if (open.contains(static_cast<uint16_t>(port)) ||
+          !accepts_connections({"127.0.0.1", std::to_string(port)}))
+        continue;
+      return failure(ExitCode::kConflict,
+                     fmt::format("topod would listen on port {}, which another program uses. "
+                                 "Choose another one with --settings",
+                                 port));
     }
     if (const state::ConfiguredMember* self = config::find_self(settings)) {
       for (const state::PeerAddress& address : self->addresses) {
@@ -268,9 +290,10 @@ class Preparer {
                       "ZooKeeper's request pipeline",
                       settings.metrics_port));
     }
-    if (ports.empty()) return;
+    if (ports.empty()) return {};
     note(fmt::format("the JVM's other ports, such as those of JMX and its exporters, close: {}",
                      fmt::join(ports, ", ")));
+    return {};
   }
 
   Result<void> check_session() {
@@ -286,6 +309,13 @@ class Preparer {
           login.servers, why.what);
     }
     return tl::unexpected(std::move(why));
+  }
+
+  void warn_of_absent_voters() const {
+    const OtherVoters others(found_.settings);
+    if (others.without_zookeeper().empty() || others.run_topod()) return;
+    machine_.context().warn("the switch needs all voters, but ZooKeeper cannot be reached on " +
+                            servers_text(others.without_zookeeper()));
   }
 
   Result<void> must_have_memory(const zookeeper::Source& source) const {
@@ -352,7 +382,15 @@ Result<Preparation> prepare(Machine& machine, const PrepareOptions& options) {
                                machine.command("start"), machine.command("back")));
   }
   TRY(machine.place().must_be_free());
-  return Preparer(machine, options, TRY(find_zookeeper(options.config_file))).run();
+  ZookeeperProcess process = TRY(find_zookeeper(options.config_file));
+  const auto earlier = machine.load_plan() ? ZookeeperService(machine).process() : std::nullopt;
+  if (earlier && earlier->pid != process.pid) {
+    return failure(ExitCode::kConflict,
+                   fmt::format("{} is the plan for the server of {}. Give each server its own "
+                               "--instance or --dir, or delete that plan",
+                               machine.plan_file(), earlier->config_file));
+  }
+  return Preparer(machine, options, std::move(process)).run();
 }
 
 Result<void> must_be_unchanged(const Machine& machine, const ZookeeperProcess& process) {

@@ -12,9 +12,11 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
+#include <utility>
 
 #include "tools/ctl/base/files.h"
 #include "tools/ctl/base/listeners.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl::takeover {
 
@@ -83,6 +85,31 @@ std::optional<std::string> output_of(Invocation invocation) {
   const auto text = read_file("/proc/self/fd/" + std::to_string(invocation.output));
   close(invocation.output);
   return has_succeeded && text ? std::optional(*text) : std::nullopt;
+}
+
+std::optional<std::string> find_command_fault(const std::string& command,
+                                              const std::string& directory) {
+  const auto holds = [&](const char* script, const std::string& word) {
+    return Program({{"/bin/sh", "-c", script, word}, -1, directory}).succeeds();
+  };
+  // Older versions of dash execute a command that is given with -n -c.
+  if (!holds(R"(printf '%s\n' "$0" | /bin/sh -n)", command)) return "its syntax is wrong";
+  bool is_program = true;
+  for (const std::string& word : split<std::string>(command, ' ')) {
+    if (word.empty()) continue;
+    // Only the shell knows what a word with quotes, variables or operators stands for.
+    const std::string path = word.substr(word.starts_with('\'') || word.starts_with('"') ? 1 : 0);
+    const bool is_plain = path.find_first_of("'\"\\$`=;&|<>(){}*?[~!#\t\n") == std::string::npos;
+    if (std::exchange(is_program, false) && is_plain && path == word) {
+      const bool has_directory = word.find('/') != std::string::npos;
+      if (!holds(has_directory ? R"(test -f "$0" && test -x "$0")" : R"(command -v "$0")", word))
+        return word + " is missing or not executable";
+    } else if (is_plain && path.starts_with('/') && path.ends_with(".sh") &&
+               access(path.c_str(), F_OK) != 0 && errno == ENOENT) {
+      return path + " is missing";
+    }
+  }
+  return std::nullopt;
 }
 
 void signal_lock_holder(const std::string& lock_file, const std::string& name, int signal) {

@@ -40,6 +40,11 @@ class Program {
 // Returns what the program has printed, or nothing if it has failed.
 [[nodiscard]] std::optional<std::string> output_of(Invocation invocation);
 
+// Returns why a shell command would fail in this directory, as far as that shows without running
+// it: its syntax is wrong, or its program or a script that it names is missing.
+[[nodiscard]] std::optional<std::string> find_command_fault(const std::string& command,
+                                                            const std::string& directory);
+
 // Sends a signal to the processes with this name that have the lock file open.
 void signal_lock_holder(const std::string& lock_file, const std::string& name, int signal);
 

@@ -1,6 +1,7 @@
 #include "tools/ctl/takeover/switch.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <thread>
@@ -48,6 +49,8 @@ class Switch {
                                            machine_.command("prepare") + " again");
     }
     TRY(must_have_space(place_.data_dir, 0));
+    TRY(zookeeper_.check_commands(true));
+    warn_of_dropped_settings();
     TRY(zookeeper_.add_condition());
     const auto attempt = await_voters(Clock::now() + patience);
     if (!attempt) {
@@ -66,7 +69,9 @@ class Switch {
   Result<bool> resume() {
     if (place_.has_server()) {
       settings_ = TRY(settings_of(place_));
-      const auto started = start_topod();
+      const auto started = OtherVoters(settings_).have_zookeeper_leader()
+                               ? failure(ExitCode::kConflict, "The other voters run ZooKeeper")
+                               : start_topod();
       if (started) return true;
       machine_.tell(started.error().what + ".");
     }
@@ -74,6 +79,20 @@ class Switch {
     TRY(hand_back(machine_, zookeeper_, {.may_export = false, .awaits_quorum = false}));
     if (is_abort_requested()) return failure(ExitCode::kFailed, "the takeover was aborted");
     return false;
+  }
+
+  // An edit of topod's configuration may have been the reason for the return, so it is not reused.
+  void warn_of_dropped_settings() const {
+    const auto now = read_settings(machine_.prepared_place().config_file).value_or(Settings());
+    std::vector<std::string> keys;
+    for (const auto& [key, value] : read_settings(machine_.returned_config()).value_or(now)) {
+      if (!now.contains(key) || now.at(key) != value) keys.push_back(key);
+    }
+    if (keys.empty()) return;
+    machine_.context().warn(
+        fmt::format("topod starts without these settings of its last run: {}. To keep them, copy "
+                    "them from {} into its new configuration, and run topoctl member restart",
+                    fmt::join(keys, ", "), machine_.returned_config()));
   }
 
   // Returns the id of the attempt, or kJoins.
@@ -87,6 +106,7 @@ class Switch {
       if (state && state->attempt != 0) {
         ignore_interrupts();
         machine_.tell("All voters are ready.");
+        own_host_ = state->own_host;
         std::this_thread::sleep_for(kBarrierGrace);
         return is_observer(settings_) ? kJoins : state->attempt;
       }
@@ -123,6 +143,7 @@ class Switch {
   Result<void> replace_zookeeper(uint64_t attempt) {
     const zookeeper::Directories directories = machine_.directories();
     TRY(directories.discard_staged());
+    TRY(adopt_own_host());
     TRY(machine_.set_phase(Phase::kSwitching));
     TRY(directories.set_fence(fmt::format(
         "This file keeps ZooKeeper from starting, because topod has taken over from it.\n"
@@ -150,6 +171,20 @@ class Switch {
     TRY(place_.write(place_.config_file, text));
     machine_.tell("Starting topod.");
     return start_topod();
+  }
+
+  // topod stores each member's own line as the membership, in which a wildcard would reach nobody.
+  Result<void> adopt_own_host() const {
+    const std::string file = machine_.prepared_place().config_file;
+    std::string text = TRY(read_file(file));
+    const size_t newline = text.find(fmt::format("\nserver.{}=", settings_.server_id.value()));
+    if (own_host_.empty() || newline == std::string::npos) return {};
+    const std::string rest = text.substr(newline + 1);
+    const std::string changed = state::with_peer_host(rest, own_host_);
+    if (changed == rest) return {};
+    text.resize(newline + 1);
+    // The host may be a translated address, which this machine cannot bind.
+    return place_.write(file, text + changed + "\nquorumListenOnAllIPs=true\n");
   }
 
   Result<void> convert(uint64_t attempt) {
@@ -215,6 +250,7 @@ class Switch {
   config::Config settings_;
   // The session moves to topod with all others, and its znode is deleted when it closes.
   std::optional<Barrier> barrier_;
+  std::string own_host_;
   bool is_joining_ = false;
 };
 

@@ -35,9 +35,13 @@ bool is_built_in_provider(std::string_view key, std::string_view value) {
           value == "org.apache.zookeeper.server.auth.X509AuthenticationProvider");
 }
 
+bool is_applied(const std::string& key) {
+  return state::MembershipReader::owns(key) || config::find_applied_key(key) != nullptr;
+}
+
 // Returns false if the setting is to be left out.
 Result<bool> carries_over(const std::string& key, const std::string& value, Notes& notes) {
-  if (state::MembershipReader::owns(key) || config::find_applied_key(key) != nullptr) return true;
+  if (is_applied(key)) return true;
   const config::IgnoredKey* ignored = config::find_ignored_key(key);
   if (ignored == nullptr) {
     notes.push_back(key + " is left out: topod does not know this setting");
@@ -123,7 +127,15 @@ Result<Settings> translate(Settings settings, const Settings& overrides,
   if (const auto buffer = settings.find("jute.maxbuffer"); buffer != settings.end()) {
     if (const auto bytes = parse_number(buffer->second)) buffer->second = std::to_string(*bytes);
   }
-  for (const auto& [key, value] : overrides) settings[std::string(without_prefix(key))] = value;
+  for (const auto& [name, value] : overrides) {
+    const std::string key(without_prefix(name));
+    if (!value.empty() && !is_applied(key) && config::find_ignored_key(key) == nullptr) {
+      return failure(
+          ExitCode::kUsage,
+          "--settings names " + key + ", which topod does not know. Correct or remove that line");
+    }
+    settings[key] = value;
+  }
   Settings kept;
   for (const auto& [key, value] : settings) {
     if (!value.empty() && TRY(carries_over(key, value, notes))) kept[key] = value;

@@ -13,6 +13,7 @@
 #include "server/config/machine.h"
 #include "server/zab/quorum.h"
 #include "tools/client/four_letter.h"
+#include "tools/ctl/base/text.h"
 
 namespace topod::ctl::takeover {
 
@@ -57,6 +58,20 @@ std::vector<ServerId> voter_ids(const Members& members, ServerId self) {
 bool is_observer(const config::Config& settings) {
   return std::ranges::count(voter_ids(settings.members, settings.server_id), settings.server_id) ==
          0;
+}
+
+std::vector<ServerId> moved_servers(const Members& now, const Members& before) {
+  std::vector<ServerId> ids;
+  for (const state::ConfiguredMember& member : now) {
+    const auto earlier = std::ranges::find(before, member.id, &state::ConfiguredMember::id);
+    if (earlier == before.end()) continue;
+    const state::PeerAddress& one = member.addresses.front();
+    const state::PeerAddress& other = earlier->addresses.front();
+    const bool has_same_host = equal_ignoring_case(one.host, other.host) ||
+                               is_any_address(one.host) || is_any_address(other.host);
+    if (!has_same_host || one.quorum_port != other.quorum_port) ids.push_back(member.id);
+  }
+  return ids;
 }
 
 std::string servers_text(const std::vector<ServerId>& ids) {

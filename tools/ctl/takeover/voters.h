@@ -22,6 +22,8 @@ using Members = std::vector<state::ConfiguredMember>;
 [[nodiscard]] std::string voters_text(const Members& members, ServerId self);
 [[nodiscard]] std::vector<ServerId> voter_ids(const Members& members, ServerId self);
 [[nodiscard]] bool is_observer(const config::Config& settings);
+// Returns the servers whose peer address differs between the lists. A wildcard matches every host.
+[[nodiscard]] std::vector<ServerId> moved_servers(const Members& now, const Members& before);
 // Returns "server 2" or "servers 2, 3".
 [[nodiscard]] std::string servers_text(const std::vector<ServerId>& ids);
 

@@ -57,6 +57,24 @@ std::optional<ZookeeperProcess> ZookeeperService::process() const {
   return std::nullopt;
 }
 
+Result<void> ZookeeperService::check_commands(bool stops) const {
+  if (plan_.start_command.empty()) {
+    if (unit_property(plan_.unit, "LoadState") == "loaded") return {};
+    return failure(ExitCode::kConflict, "nothing was changed: systemd cannot start " + plan_.unit +
+                                            ". Install or unmask that unit first");
+  }
+  const auto check = [&](const std::string& command, const std::string& remedy) -> Result<void> {
+    const auto fault = find_command_fault(command, plan_.command_directory);
+    if (!fault) return {};
+    return failure(ExitCode::kUsage,
+                   fmt::format("nothing was changed: the command `{}` cannot run, because {}. {}",
+                               command, *fault, remedy));
+  };
+  if (!stops) return check(plan_.start_command, "Correct startCommand in " + machine_.plan_file());
+  TRY(check(plan_.stop_command, "Prepare with another --stop-command"));
+  return check(plan_.start_command, "Prepare with another --start-command");
+}
+
 std::string ZookeeperService::drop_in() const {
   return "/etc/systemd/system/" + plan_.unit + ".d/topod-takeover.conf";
 }
@@ -136,10 +154,13 @@ Result<void> ZookeeperService::start() {
   while (!process()) {
     const int status = starting.status().value_or(0);
     if (status != 0 || Clock::now() > deadline) {
-      return failure(ExitCode::kFailed,
-                     fmt::format("ZooKeeper's files are in place, but it did not start{}: {}",
-                                 status == 0 ? "" : fmt::format(" (exit status {})", status),
-                                 where_to_look()));
+      return failure(
+          ExitCode::kFailed,
+          fmt::format(
+              "ZooKeeper's files are in place, but `{}` did not start it{}: {}. You may "
+              "now start it in any other way",
+              plan_.start_command.empty() ? "systemctl restart " + plan_.unit : plan_.start_command,
+              status == 0 ? "" : fmt::format(" (exit status {})", status), where_to_look()));
     }
     std::this_thread::sleep_for(kPollInterval);
   }

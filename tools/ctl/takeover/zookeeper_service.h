@@ -21,6 +21,9 @@ class ZookeeperService {
 
   [[nodiscard]] std::optional<ZookeeperProcess> process() const;
 
+  // Fails if the start of ZooKeeper, or with `stops` also its stop, would evidently not work.
+  [[nodiscard]] Result<void> check_commands(bool stops) const;
+
   // Adds a drop-in with which systemd skips the unit while the phase file exists. Units that
   // require ZooKeeper's, such as Kafka's, still start.
   [[nodiscard]] Result<void> add_condition() const;

@@ -65,6 +65,16 @@ std::vector<MemberReport> agreed_ensemble(const std::string& more) {
   return reports;
 }
 
+TEST(Diagnosis, AWildcardInAMembersOwnEntryIsNoDifference) {
+  std::vector<MemberReport> reports = healthy();
+  set_conf(reports, "cell.1=a\ncell.2=b\ncell.3=c\n");
+  reports[0].configured[0].peer_address = "0.0.0.0:2888";
+  reports[1].configured[1].peer_address = "[::]:2888";
+  EXPECT_THAT(troubles(reports), IsEmpty());
+  reports[2].configured[2].peer_address = "0.0.0.0:2889";
+  EXPECT_THAT(troubles(reports), Contains(HasSubstr("configured members, addresses")));
+}
+
 TEST(Diagnosis, GuestsAndChangesUnderWayAreTold) {
   EXPECT_THAT(troubles(agreed_ensemble("")), IsEmpty());
   EXPECT_THAT(troubles(agreed_ensemble("guest.4=h4:2888:3888:observer;h4:2181\n")),

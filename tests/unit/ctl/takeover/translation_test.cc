@@ -42,6 +42,14 @@ TEST(Translation, AnUnknownSettingIsListedWithoutItsValue) {
   EXPECT_THAT(notes, Not(Contains(HasSubstr("hunter2"))));
 }
 
+TEST(Translation, AnUnknownOverrideIsRefused) {
+  Notes notes;
+  const auto refused = translate({}, {{"tikTime", "3"}}, {}, notes);
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().what, HasSubstr("--settings names tikTime"));
+  EXPECT_TRUE(translate({{"colour", "red"}}, {{"colour", ""}}, {}, notes));
+}
+
 TEST(Translation, AProtectionIsDroppedOnlyByTheOperator) {
   const Settings theirs = {{"ssl.authProvider", "custom"}};
   Notes notes;
