@@ -31,7 +31,7 @@ constexpr uint64_t kSpaceReserveBytes = uint64_t{256} * 1024 * 1024;
 // The pause is the stop of the JVM and the reconnection of the clients, and for each second of the
 // conversion also the start of topod and a snapshot transfer.
 constexpr int64_t kFixedPauseMs = 1'500;
-constexpr double kPausePerConversion = 2.5;
+constexpr double kPausePerConversion = 1.5;
 
 dev_t device_of(std::string path) {
   struct stat found {};
