@@ -51,7 +51,7 @@ class Machine:
         self.port, self.quorum_port, self.election_port = free_ports(3)
         self.address = f'{LOOPBACK}:{self.port}'
         self.data_dir.mkdir(parents=True)
-        self._processes = []
+        self._processes, self._mark = [], f'-Dmachine={self.home}'
 
     def line(self, role='participant'):
         return f'{LOOPBACK}:{self.quorum_port}:{self.election_port}:{role}'
@@ -63,7 +63,8 @@ class Machine:
                                        (SETTINGS | own | settings).items() if value is not None))
         if 'dataLogDir' in settings:
             self.log_dir = self.home / settings['dataLogDir']
-        java = shlex.join(['java', *self.jvm, '-cp', self.class_path, MAIN, self.config.name])
+        java = shlex.join(['java', self._mark, *self.jvm, '-cp', self.class_path, MAIN,
+                           self.config.name])
         (self.home / 'start').write_text(f'cd {self.home}\n{java} >> log 2>&1 &\necho $! > pid\n')
         (self.home / 'stop').write_text(f'kill $(cat {self.home}/pid)\n')
 
@@ -80,9 +81,10 @@ class Machine:
         words = (process / 'cmdline').read_text(errors='replace').split('\0')
         if program != 'java':
             return os.path.basename(words[0]) == program and f'{self.topod}/topod.cfg' in words
-        # The start script may return before its child has replaced the shell with java.
-        return (process / 'cwd').samefile(self.home) and (
-            MAIN in words or process.name == (self.home / 'pid').read_text().strip())
+        # A starting JVM leaves its directory for a moment. The start script may return before its
+        # child has replaced the shell with java.
+        return self._mark in words or (process / 'cwd').samefile(self.home) and (
+            process.name == (self.home / 'pid').read_text().strip())
 
     def kill(self, program):
         for pid in self.pids(program):

@@ -341,7 +341,7 @@ class HandBack {
     for (; Clock::now() < deadline; std::this_thread::sleep_for(kQuorumInterval)) {
       returned_.serves = serves(address, login.tls.get());
       if (returned_.serves) return {};
-      if (!zookeeper_.process()) {
+      if (zookeeper_.has_exited() && !zookeeper_.process()) {
         // A server exits if its leader tells it to truncate a snapshot. It then gets a new one.
         if (std::exchange(has_restarted, true)) {
           return failure(ExitCode::kFailed, "ZooKeeper has exited: " + zookeeper_.where_to_look());

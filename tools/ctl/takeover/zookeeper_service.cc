@@ -143,15 +143,18 @@ Result<void> ZookeeperService::stop() {
   return {};
 }
 
+bool ZookeeperService::has_exited() const { return !started_ || has_ended(*started_); }
+
 Result<void> ZookeeperService::start() {
   auto deadline = Clock::now() + kStartPatience;
   while (!stopping_.status() && Clock::now() < deadline) std::this_thread::sleep_for(kPollInterval);
-  if (process()) return {};
+  started_ = process();
+  if (started_) return {};
   // The unit of an init script stays active after its process has ended, so `start` would do
   // nothing.
   Program starting = run(plan_.start_command, "restart");
   deadline = Clock::now() + kStartPatience;
-  while (!process()) {
+  for (started_ = process(); !started_; started_ = process()) {
     const int status = starting.status().value_or(0);
     if (status != 0 || Clock::now() > deadline) {
       return failure(

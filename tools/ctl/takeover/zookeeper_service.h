@@ -33,6 +33,8 @@ class ZookeeperService {
   [[nodiscard]] Result<void> stop();
   // Returns when the process runs, which it may already do.
   [[nodiscard]] Result<void> start();
+  // Returns true if the process that `start` has found has ended since.
+  [[nodiscard]] bool has_exited() const;
   // Says where ZooKeeper's errors are found.
   [[nodiscard]] std::string where_to_look() const;
 
@@ -43,6 +45,8 @@ class ZookeeperService {
   const Machine& machine_;
   const Plan& plan_;
   Program stopping_;
+  // A starting JVM leaves its directory for a moment, in which `process` may not recognize it.
+  std::optional<ZookeeperProcess> started_;
 };
 
 }  // namespace topod::ctl::takeover
