@@ -539,8 +539,11 @@ void Replica::tick(Moment now) {
   clients_.tick_locally(now);
   if (zab_.membership().is_alone()) return;
   const int64_t leaderless_for_ms = serving() ? 0 : now.monotonic_ms() - leaderless_ms_;
+  // Until an entry follows it, a state from ZooKeeper's files may hold uncommitted writes.
+  const bool is_unconfirmed =
+      config_.takeover.is_unconfirmed(epoch_of(state_.applied)) && !MUTANT(TakeoverTailIsRead);
   clients_.set_read_only(
-      config_.read_only_enabled && !serving() && !zab_.diverged() &&
+      config_.read_only_enabled && !serving() && !zab_.diverged() && !is_unconfirmed &&
           !comparison_.awaits_verdict() && !zab_.membership().is_guest(config_.self) &&
           !zab_.bootstrap().is_given_up() &&
           leaderless_for_ms > std::max<int64_t>(kReadOnlyAfterMs, config_.tick_ms),

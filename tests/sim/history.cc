@@ -19,6 +19,7 @@ std::string text_of(Zxid zxid) {
 History::History(World& world, Configurations& configurations)
     : world_(world), configurations_(configurations) {
   begin_with(state::State::initial());
+  empty_.start(reference_);
 }
 
 void History::begin_with(state::State state) {
@@ -153,6 +154,9 @@ void History::has_state(ServerId member, size_t count, const state::State& state
 
 void History::replayed(Zxid zxid, const state::Digest& digest) {
   ++replays_checked_;
+  // A founder's history begins with its own conversion, which the leader's state may replace.
+  const auto beginning = beginnings_.find(zxid);
+  if (beginning != beginnings_.end() && std::ranges::count(beginning->second, digest) > 0) return;
   const Committed* committed = find(zxid);
   if (committed == nullptr) {
     world_.violated("replay", "a replay has shown the uncommitted entry " + text_of(zxid));
@@ -304,7 +308,7 @@ void History::answered(SessionId session, size_t number, Zxid zxid, ErrorCode er
 void History::read(SessionId session, OpCode op, const std::string& path, Zxid zxid,
                    ErrorCode error, std::string_view body) {
   ++reads_checked_;
-  const Witness::Answer right = witness_.expected(op, path, zxid);
+  const Witness::Answer right = (zxid == Zxid() ? empty_ : witness_).expected(op, path, zxid);
   if (zxid <= last_zxid() && right.error == error && right.body == body) return;
   world_.violated("linearizability", std::string(name_of(op)) + " of " + path + " by session " +
                                          text_of(Zxid(session.value())) +

@@ -36,7 +36,7 @@ class History {
 
   // ---- members -------------------------------------------------------------------------------
   // A founder starts at this zxid, with a state that was converted from ZooKeeper's files.
-  void converted(Zxid zxid) { beginnings_.insert(zxid); }
+  void converted(const state::State& state) { beginnings_[state.applied].push_back(state.digest); }
   // Replaces the empty state to which the first entry is applied.
   void begin_with(state::State state);
   // A member applies this entry after `count` others. `count` goes up.
@@ -136,8 +136,10 @@ class History {
   Configurations& configurations_;
   state::State reference_;
   Witness witness_;
+  Witness empty_;  // A server without data has this state, also after a takeover.
   EtcdOracle etcd_{world_, witness_};
-  std::set<Zxid> beginnings_ = {Zxid()};  // A state at one of these has applied no entry.
+  // A state at one of these zxids has applied no entry. The digests are those of the conversions.
+  std::map<Zxid, std::vector<state::Digest>> beginnings_ = {{Zxid(), {}}};
   std::vector<Committed> committed_;
   std::map<SessionId, SessionPast> sessions_;
   std::map<state::Secret, SessionId> local_ids_;

@@ -271,6 +271,7 @@ void Member::wipe() {
 
 void Member::data_are_lost() {
   is_rotten_ = stays_voter_ = knows_founders_ = knows_members_ = is_foreign_ = false;
+  is_converted_ = false;
 }
 
 // ---- the network ---------------------------------------------------------------------------

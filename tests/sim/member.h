@@ -255,6 +255,7 @@ class Member final : public StreamHandler, private system::Clock, private system
   bool is_there_ = false;
   std::optional<Lines> dictated_;
   bool knows_founders_ = false;  // its data do, so that its file may say what it likes
+  bool is_converted_ = false;    // The data directory was made from ZooKeeper's files.
   bool knows_members_ = false;   // they have a configuration
   bool is_foreign_ = false;      // they are those of another ensemble
   bool is_full_ = false;

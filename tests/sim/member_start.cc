@@ -149,7 +149,9 @@ Lines Member::draw_lines() {
   const Configuration& today = configurations_.last();
   Lines lines = founders();
   if (!today.members.empty()) {
-    if (!config_.begins_empty && !knows_founders_ && random.chance(kFileOfItsOwnPerMille)) {
+    // Converted or restored data with such a file are how an operator asks for a single server.
+    if (!config_.begins_empty && !knows_founders_ && !is_converted_ &&
+        random.chance(kFileOfItsOwnPerMille)) {
       return {line_of(id_)};
     }
     const bool may_found = config_.begins_empty && !knows_founders_ &&
@@ -216,6 +218,7 @@ void Member::install_with_promise(Epoch epoch) {
 
 void Member::convert(const state::State& state, uint64_t attempt) {
   recovery::OpenedData data = open_data().value();
+  is_converted_ = true;
   const Epoch current = epoch_of(state.applied);
   const auto skipped = limits::kRestoredEpochs + static_cast<uint32_t>(world_.random().index(2));
   const zab::Promises promises{Epoch(current.value() + skipped), current, {}};

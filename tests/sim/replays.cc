@@ -37,6 +37,7 @@ std::string Replays::step(const Server& server, int64_t now_ms) {
   const Zxid logged = log.contents().last_zxid();
   if (now_ms >= archive_due_ms_) {
     archive_due_ms_ = now_ms + kArchiveStepMs;
+    archived_tree_ = server.store.dir();
     const auto done = archive_->step(server.store, {log.end(), logged}, false, now_ms);
     if (!done && history_.is_calm()) return "archiving fails: " + done.error().what;
   }
@@ -64,7 +65,9 @@ std::string Replays::replay(const Server& server, Zxid target) {
   const auto past = ctl::replay_to(source, {target});
   if (!past) {
     const std::string& why = past.error().what;
+    // After a snapshot transfer, the history has a gap until the archive's next step.
     const bool is_at_hand = history_.is_calm() && source.is_current && target <= server.applied &&
+                            archived_tree_ == server.store.dir() &&
                             server.applied <= server.log.contents().last_zxid();
     const bool is_wrong = why.find("digest") != std::string::npos;
     return is_at_hand || is_wrong ? "a replay to " + text_of(target) + " fails: " + why : "";

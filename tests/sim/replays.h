@@ -44,6 +44,7 @@ class Replays {
   storage::SimulatedFileSystem disk_;
   std::optional<storage::Archive> archive_;
   uint64_t life_ = 0;
+  std::string archived_tree_;
   int64_t archive_due_ms_ = 0;
   int64_t replay_due_ms_ = 0;
   // An entry can be committed before any member has applied it.

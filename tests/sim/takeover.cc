@@ -104,8 +104,9 @@ void Takeover::convert(const Servers& servers,
     const auto server = servers.find(member->id());
     if (server == servers.end()) continue;
     world_.note("is converted", member->id(), server->second.zxid());
-    history_.converted(server->second.zxid());
-    member->convert(state_of(server->second), server->second.attempt);
+    const state::State state = state_of(server->second);
+    history_.converted(state);
+    member->convert(state, server->second.attempt);
   }
 }
 

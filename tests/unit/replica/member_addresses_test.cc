@@ -81,20 +81,22 @@ TEST_F(MemberAddressesTest, AMemberThatIsMovedWhileItIsDownHasTheAddressOfItsNew
 }
 
 TEST_F(MemberAddressesTest, AWildcardInAMembersOwnLineIsReplacedByTheHostInThisServersFile) {
-  ensemble_.config(1).members.at(0).lines = "server.1=0.0.0.0:2888:3888\n";
-  start_all();
-  EXPECT_EQ(urls_at(2).at(0), "http://10.0.0.1:1001");
-  EXPECT_EQ(urls_at(1).at(0), "http://own:1");
-}
-
-TEST_F(MemberAddressesTest, TheMembersAreStoredAlthoughEachHasAWildcardInItsOwnLine) {
   for (int member = 1; member <= 3; ++member) {
+    serve_at(member, "0.0.0.0:100" + std::to_string(member));
     ensemble_.config(member).members.at(static_cast<size_t>(member - 1)).lines =
         "server." + std::to_string(member) + "=0.0.0.0:2888:3888\n";
   }
   start_all();
   const auto stored = state::configuration_of(ensemble_.replica(1).state()).members;
   ASSERT_EQ(stored.size(), 3U);
+  for (int member = 1; member <= 3; ++member) {
+    const auto index = static_cast<size_t>(member - 1);
+    const std::string url =
+        "http://10.0.0." + std::to_string(member) + ":100" + std::to_string(member);
+    EXPECT_EQ(urls_at(member % 3 + 1).at(index), url);
+    EXPECT_EQ(urls_at(member).at(index),
+              is_any_address(stored[index].addresses.front().host) ? "http://own:1" : url);
+  }
   // Only the leader knows no other host for itself.
   EXPECT_EQ(std::ranges::count_if(
                 stored, [](const auto& one) { return is_any_address(one.addresses.front().host); }),
