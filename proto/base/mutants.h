@@ -145,7 +145,7 @@ namespace topod {
   X(TakeoverEpochIgnored, "a conversion ranks ZooKeeper's servers by their last zxids alone")   \
   X(TakeoverAttemptIgnored, "a founder from an earlier attempt of a takeover is accepted")      \
   X(TakeoverRivalsFound, "two founders with different states at one zxid are accepted")         \
-  X(TakeoverTailIsRead, "a converted state is served read-only before it has had a leader")     \
+  X(TakeoverTailIsRead, "a converted state is served read-only before an entry follows it")     \
   X(TakeoverTailIsLoss, "the uncommitted tail of a converted state is reported as a loss")      \
   X(EtcdKeyLostBetweenBlocks, "a range skips the first name of a block of the index")           \
   X(EtcdKeysStay, "keys outlive their lease")                                                   \

@@ -18,7 +18,7 @@ from kazoo.exceptions import ConnectionLoss
 from kazoo.retry import KazooRetry
 
 from harness.awaiting import await_that
-from harness.server import LOOPBACK, Apache, CurrentApache, free_ports
+from harness.server import LOOPBACK, Apache, CurrentApache, free_ports, topod_binary
 from harness.wire import WireClient, four_letter
 from topoctl.test_from_zookeeper import SUPER, SUPER_DIGEST
 from topoctl.tool import DEADLINE, PATIENT, run_tool, topoctl_binary
@@ -102,12 +102,23 @@ class Machine:
     def start_zookeeper(self):
         subprocess.run(['sh', self.home / 'start'], check=True, stdin=subprocess.DEVNULL)
 
+    def start_topod(self):
+        with (self.topod / 'topod.log').open('a') as log:
+            self._processes.append(subprocess.Popen(
+                [topod_binary(), '--config', self.topod / 'topod.cfg'],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log))
+        return self._processes[-1]
+
+    def status(self, deadline_s=DEADLINE):
+        """The answer to srvr, which is empty if nothing listens."""
+        try:
+            return four_letter(self, 'srvr', deadline_s=deadline_s)
+        except OSError:
+            return ''
+
     def product(self, deadline_s=DEADLINE):
         """The product that serves on the client port, or None."""
-        try:
-            answer = four_letter(self, 'srvr', deadline_s=deadline_s)
-        except OSError:
-            return None
+        answer = self.status(deadline_s)
         return None if 'Mode: ' not in answer else 'topod' if 'topod' in answer else 'zookeeper'
 
     def await_product(self, product):

@@ -210,6 +210,15 @@ class AfterTheSwitch(TakeoverCase):
         subprocess.run(['rm', '-r', first.topod / 'data'], check=True)
         self.assertIn('Return on the other voters first', first.takeover('back', code=6).err)
         self.assertEqual(first.pids('java'), [])
+
+        # Without a leader, the restarted member stays empty.
+        for machine in others:
+            machine.kill('topod')
+        server = first.start_topod()
+        await_that(first.status, first.logs, poll_s=POLL_S)
+        self.assertIn('it has none yet', first.takeover('back', code=6).err)
+        self.assertIsNone(server.poll())
+
         self.go_back(others)
         self.go_back([first])
         self.assert_nothing_lost(self.load)

@@ -133,6 +133,7 @@ class HandBack {
     const auto phase = stop_and_stage();
     if (!phase) {
       directory_.reset();
+      if (was_running) machine_.tell("Starting topod again.");
       if (was_running && !topod_.launch()) machine_.context().warn("topod could not be restarted");
       return tl::unexpected(phase.error());
     }
@@ -193,8 +194,11 @@ class HandBack {
               .and_then([&] { return recovery::load_stored_tree(machine_.scratch_dir()); });
       machine_.remove_scratch();
       if (!tree) return {};
-      if (tree->state.applied >= current || Clock::now() > deadline)
+      if (tree->state.applied >= current || Clock::now() > deadline) {
+        if (tree->state.applied == Zxid() && current == Zxid())
+          return check_without_export("it has none yet");
         return check_export(tree->state);
+      }
       std::this_thread::sleep_for(2 * kQuorumInterval);
     }
   }
@@ -276,8 +280,13 @@ class HandBack {
       if (data && has_nothing_new(*data)) return stage_nothing(*data);
       if (data && why.empty()) return stage_export(*data);
     }
-    if (is_observer(prepared_) || OtherVoters(prepared_).have_zookeeper_leader())
-      return Phase::kReturning;
+    TRY(check_without_export(why));
+    return Phase::kReturning;
+  }
+
+  // ZooKeeper's old files are safe only on a server that cannot win an election with them.
+  [[nodiscard]] Result<void> check_without_export(const std::string& why) const {
+    if (is_observer(prepared_) || OtherVoters(prepared_).have_zookeeper_leader()) return {};
     return failure(ExitCode::kConflict,
                    "this member cannot give ZooKeeper its data: " + why +
                        ". Return on the other voters first, and repeat this once they serve");

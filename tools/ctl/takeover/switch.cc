@@ -126,8 +126,10 @@ class Switch {
       // A state that lasts for only one poll is not worth a line.
       if (std::exchange(awaited, now) == now && std::exchange(told, now) != now) machine_.tell(now);
       if (Clock::now() > deadline) {
+        // The last poll may miss a voter whose own --wait has just ended.
+        const std::string& cause = told.empty() ? now : told;
         return failure(ExitCode::kFindings, "nothing was stopped, because --wait is over. " +
-                                                now.substr(0, now.size() - 1));
+                                                cause.substr(0, cause.size() - 1));
       }
     }
     return failure(ExitCode::kFailed, "the takeover was aborted, and nothing was stopped");
