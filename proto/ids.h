@@ -66,11 +66,6 @@ struct TakeoverOrigin {
   uint64_t attempt = 0;  // All voters of one takeover share this id. Other directories have 0.
   Epoch epoch;           // The converted state has this epoch, and every leader has a later one.
   bool operator==(const TakeoverOrigin&) const = default;
-
-  // Returns true if a server with this current epoch has never been synchronized with a leader.
-  [[nodiscard]] constexpr bool is_unconfirmed(Epoch current) const {
-    return attempt != 0 && current <= epoch;
-  }
 };
 
 }  // namespace topod

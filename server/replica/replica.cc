@@ -5,6 +5,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/mutants.h"
+#include "server/state/takeover.h"
 
 namespace topod::replica {
 
@@ -71,7 +72,8 @@ zab::AppliedMembership Replica::applied_membership() {
                                             .feature_level = state_.feature_level,
                                             .admitted = {},
                                             .members = peers_of(configuration),
-                                            .version = configuration.version};
+                                            .version = configuration.version,
+                                            .conversion = state::conversion_zxid(state_)};
   for (const auto& [server, member] : state_.members) {
     if (member.instance != InstanceId{})
       applied_membership.admitted.emplace(server, member.instance);
@@ -539,9 +541,8 @@ void Replica::tick(Moment now) {
   clients_.tick_locally(now);
   if (zab_.membership().is_alone()) return;
   const int64_t leaderless_for_ms = serving() ? 0 : now.monotonic_ms() - leaderless_ms_;
-  // Until an entry follows it, a state from ZooKeeper's files may hold uncommitted writes.
   const bool is_unconfirmed =
-      config_.takeover.is_unconfirmed(epoch_of(state_.applied)) && !MUTANT(TakeoverTailIsRead);
+      zab_.membership().applied().is_unconfirmed() && !MUTANT(TakeoverTailIsRead);
   clients_.set_read_only(
       config_.read_only_enabled && !serving() && !zab_.diverged() && !is_unconfirmed &&
           !comparison_.awaits_verdict() && !zab_.membership().is_guest(config_.self) &&

@@ -6,6 +6,11 @@ bool issues_zookeeper_passwords(const State& state) {
   return state.feature_level >= kTakeoverLevel && state.tree.find(kTakeoverPath) != kNoNode;
 }
 
+Zxid conversion_zxid(const State& state) {
+  const NodeSlot marker = state.tree.find(kTakeoverPath);
+  return marker == kNoNode ? Zxid() : state.tree.fields(marker).czxid;
+}
+
 // ZooKeeper takes the bytes from java.util.Random, which it seeds with the session's id.
 Secret zookeeper_password(SessionId session) {
   constexpr uint64_t kSeed = 0xB341'5C00;

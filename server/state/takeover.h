@@ -19,6 +19,9 @@ inline constexpr uint32_t kTakeoverLevel = 7;
 
 [[nodiscard]] bool issues_zookeeper_passwords(const State& state);
 
+// Returns the zxid of the conversion from which this state descends, or 0 without that znode.
+[[nodiscard]] Zxid conversion_zxid(const State& state);
+
 // Returns the password that ZooKeeper gives to the session with this id.
 [[nodiscard]] Secret zookeeper_password(SessionId session);
 

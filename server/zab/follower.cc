@@ -246,7 +246,7 @@ void Follower::acknowledge(bool holds_back) {
     ack.set_current_epoch(journal.promises().current_epoch.value());
     ack.set_last_zxid(parts_.history.last_zxid().value());
     ack.set_applied_zxid(parts_.history.applied_zxid().value());
-    ack.set_is_unconfirmed(parts_.config.takeover.is_unconfirmed(journal.promises().current_epoch));
+    ack.set_is_unconfirmed(parts_.membership.applied().is_unconfirmed());
     for (const EpochEnd& end : parts_.history.ends()) {
       peer::EpochEnd& row = *ack.add_ends();
       row.set_epoch(end.epoch.value());

@@ -53,6 +53,12 @@ struct AppliedMembership {
   // Of the replicated configuration, in ascending order; empty: there is none.
   std::vector<PeerConfig> members;
   Zxid version;  // the entry that made it
+  // The state descends from one that a takeover converted at this zxid. Other states have 0.
+  Zxid conversion;
+
+  // Until an entry follows it, a converted state may hold writes that ZooKeeper never committed.
+  // A leader's epoch does not confirm it, because that leader may fail before it is established.
+  [[nodiscard]] bool is_unconfirmed() const { return conversion != Zxid() && conversion == zxid; }
 };
 
 // Bootstrap suspends this server's vote while its ensemble is uncertain, and revokes the vote when

@@ -1,5 +1,7 @@
 #include "tests/sim/replays.h"
 
+#include <utility>
+
 #include "proto/base/check.h"
 #include "tools/ctl/archive/replay.h"
 
@@ -37,7 +39,8 @@ std::string Replays::step(const Server& server, int64_t now_ms) {
   const Zxid logged = log.contents().last_zxid();
   if (now_ms >= archive_due_ms_) {
     archive_due_ms_ = now_ms + kArchiveStepMs;
-    archived_tree_ = server.store.dir();
+    const std::string earlier = std::exchange(archived_tree_, server.store.dir());
+    if (!earlier.empty() && earlier != archived_tree_) gap_end_ = server.applied;
     const auto done = archive_->step(server.store, {log.end(), logged}, false, now_ms);
     if (!done && history_.is_calm()) return "archiving fails: " + done.error().what;
   }
@@ -67,7 +70,7 @@ std::string Replays::replay(const Server& server, Zxid target) {
     const std::string& why = past.error().what;
     // After a snapshot transfer, the history has a gap until the archive's next step.
     const bool is_at_hand = history_.is_calm() && source.is_current && target <= server.applied &&
-                            archived_tree_ == server.store.dir() &&
+                            archived_tree_ == server.store.dir() && target >= gap_end_ &&
                             server.applied <= server.log.contents().last_zxid();
     const bool is_wrong = why.find("digest") != std::string::npos;
     return is_at_hand || is_wrong ? "a replay to " + text_of(target) + " fails: " + why : "";

@@ -45,6 +45,7 @@ class Replays {
   std::optional<storage::Archive> archive_;
   uint64_t life_ = 0;
   std::string archived_tree_;
+  Zxid gap_end_;  // The first base after the last snapshot transfer is not above this zxid.
   int64_t archive_due_ms_ = 0;
   int64_t replay_due_ms_ = 0;
   // An entry can be committed before any member has applied it.

@@ -70,11 +70,6 @@ Result<std::string> clear_directory(const std::string& directory, bool keeps) {
   return kept;
 }
 
-bool has_entries(const state::State& state) {
-  const state::NodeSlot marker = state.tree.find(state::kTakeoverPath);
-  return marker == state::kNoNode || state.applied > state.tree.fields(marker).czxid;
-}
-
 class HandBack {
  public:
   HandBack(const Machine& machine, ZookeeperService& zookeeper, const ReturnOptions& options)
@@ -295,14 +290,15 @@ class HandBack {
   [[nodiscard]] bool has_nothing_new(const recovery::StoppedData& data) const {
     const TakeoverOrigin& origin = directory_->identity().takeover;
     if (options_.has_just_joined) return data.tree.state.applied == Zxid();
-    return origin.attempt != 0 && !has_entries(data.tree.state);
+    return origin.attempt != 0 &&
+           data.tree.state.applied == state::conversion_zxid(data.tree.state);
   }
 
   // Another member may have logged an entry of the same leader. If that one returns late, its
   // export must not outrank what ZooKeeper has committed meanwhile.
   Result<Phase> stage_nothing(const recovery::StoppedData& data) {
     const TakeoverOrigin& origin = directory_->identity().takeover;
-    if (origin.attempt != 0 && !origin.is_unconfirmed(data.promises.current_epoch)) {
+    if (origin.attempt != 0 && data.promises.current_epoch > origin.epoch) {
       TRY(directories_.raise_accepted_epoch(data.promises));
     }
     return Phase::kAborting;
