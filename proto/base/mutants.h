@@ -141,6 +141,7 @@ namespace topod {
   X(StalledMemberVotes, "a member votes though its stalled disk keeps it from following")       \
   X(BacklogHidesStall, "a prospective leader stays while its epoch waits behind many fsyncs")   \
   X(EvictionOutlivesWin, "an evicted leader is passed over after its successor has failed")     \
+  X(SlowVoteDecides, "a slow disk's vote elects a server just before a better one may stand")   \
   X(LateSessionServed, "a lagging member serves a new session that has expired on the way")     \
   X(TakeoverEpochIgnored, "a conversion ranks ZooKeeper's servers by their last zxids alone")   \
   X(TakeoverAttemptIgnored, "a founder from an earlier attempt of a takeover is accepted")      \

@@ -63,6 +63,7 @@ void Election::on_notification(ServerId id, const InstanceId& instance,
   peer.credentials = {Epoch(notification.current_epoch()), Zxid(notification.last_zxid()),
                       !notification.no_space(), notification.distance(), id};
   peer.states_distance = notification.heartbeat_ms() != 0;
+  peer.has_slow_disk = notification.has_slow_disk();
   peer.eligible = notification.eligible();
   peer.instance = instance;
   if (!looking_) return;
@@ -162,9 +163,28 @@ bool Election::supports_me(const Voter& voter) const {
          peer->second.round == round_ && peer->second.vote == self_;
 }
 
+// A voter with a better history cannot follow this server, and needs a round trip to become a
+// candidate. A quorum that depends on a slow disk would meanwhile begin an epoch that stalls.
+bool Election::awaits_better_candidate(int64_t now_ms) const {
+  if (now_ms - began_ms_ >= limits::kElectionPatienceMs / 2 || MUTANT(SlowVoteDecides)) {
+    return false;
+  }
+  const auto is_fast_supporter = [&](const Voter& voter) {
+    return supports_me(voter) && (voter.id == self_ || !peers_.at(voter.id).has_slow_disk);
+  };
+  const auto is_better = [&](const auto& one) {
+    const auto& [id, peer] = one;
+    return peer.round != 0 && !peer.has_slow_disk && quorums_.names(id, peer.instance) &&
+           std::pair(peer.credentials.current_epoch, peer.credentials.last_zxid) >
+               std::pair(mine_.current_epoch, mine_.last_zxid);
+  };
+  return !quorums_.reached(is_fast_supporter) && std::ranges::any_of(peers_, is_better);
+}
+
 bool Election::won(int64_t now_ms) const {
   if (!looking_ || !is_eligible()) return false;
   if (!quorums_.reached([&](const Voter& voter) { return supports_me(voter); })) return false;
+  if (awaits_better_candidate(now_ms)) return false;
   // Linked peers that have not voted in this round may have a better history: wait a moment.
   const bool all_spoke = std::all_of(peers_.begin(), peers_.end(), [&](const auto& one) {
     const auto& [id, peer] = one;

@@ -77,6 +77,7 @@ class Election {
     bool eligible = false;
     bool leads = false;
     bool states_distance = false;
+    bool has_slow_disk = false;
   };
 
   // A candidate that this server voted for and that did not become leader is passed over for a
@@ -93,6 +94,7 @@ class Election {
   [[nodiscard]] bool is_passed_over(ServerId server, int64_t now_ms) const;
   [[nodiscard]] bool is_behind(const Credentials& other) const;
   [[nodiscard]] bool supports_me(const Voter& voter) const;
+  [[nodiscard]] bool awaits_better_candidate(int64_t now_ms) const;
 
   ServerId self_;
   InstanceId instance_;

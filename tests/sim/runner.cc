@@ -293,6 +293,7 @@ const std::vector<Aim> kAims = {
     {Mutant::kStalledMemberVotes, {"failovers"}, 3, "", "stalled-voter"},
     {Mutant::kBacklogHidesStall, {"failovers"}, 3, "", "unflushed-winner"},
     {Mutant::kEvictionOutlivesWin, {"failovers", "distances"}, 3, "", "lag-stuck"},
+    {Mutant::kSlowVoteDecides, {"failovers", "distances"}, 3, "", "lag-stuck"},
     {Mutant::kLateSessionServed, {"failovers"}, 3, "", "lag-session"},
     {Mutant::kEtcdExpiringRenewed, {"disk-stalls", "slow-disks", "client-cuts"}, 3},
     {Mutant::kCopyKeepsVote, {"copies"}, 3},

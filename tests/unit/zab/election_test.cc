@@ -69,6 +69,26 @@ TEST(Election, VotesFromOtherDirectoriesThanTheAdmittedAreNotCounted) {
   EXPECT_TRUE(election.won(later_ms));
 }
 
+TEST(Election, ASlowDiskDecidesOnlyAfterABetterVoterHasHadTimeToStand) {
+  const Quorums quorums = voters({1, 2, 3});
+  Election election(ServerId(2), kDirectory, quorums);
+  election.look({Epoch(0), Zxid(5), true, 0, ServerId(2)}, Election::Part::kCandidate, 0);
+  peer::Notification supporter = looking(election.round(), Zxid(1), 2);
+  supporter.set_has_slow_disk(true);
+  election.on_notification(ServerId(1), kDirectory, supporter, 0);
+  EXPECT_TRUE(election.won(0));
+
+  peer::Notification better = looking(election.round(), Zxid(6), std::nullopt);
+  better.set_eligible(false);
+  election.on_notification(ServerId(3), kDirectory, better, 0);
+  EXPECT_FALSE(election.won(limits::kElectionSettleMs));
+  EXPECT_TRUE(election.won(limits::kElectionPatienceMs / 2));
+
+  supporter.set_has_slow_disk(false);
+  election.on_notification(ServerId(1), kDirectory, supporter, 0);
+  EXPECT_TRUE(election.won(0));
+}
+
 // It would promise one epoch after another to a server that can never lead.
 TEST(Election, WhoHasLeftHelpsOnlyThoseWhoHaveHeardOfIt) {
   const Quorums quorums = voters({1, 2, 3});
