@@ -1,6 +1,7 @@
 #include "storage/wal/log_thread.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "proto/base/check.h"
@@ -96,7 +97,7 @@ LogThread::Clock::time_point LogThread::next_deadline() const {
   // Other programs may fill the disk or free it while the log is idle.
   Clock::time_point deadline = Clock::now() + options_.retry_space_after;
   if (unsealed_) deadline = std::min(deadline, seal_at_);
-  if (!spare_ready_) deadline = std::min(deadline, prepare_at_);
+  if (!spare_ready_ && !missing_file_) deadline = std::min(deadline, prepare_at_);
   return deadline;
 }
 
@@ -193,6 +194,10 @@ bool LogThread::write_pieces(uint64_t records, size_t bytes) {
 // True when the batch fits; false when the thread must end without it.
 bool LogThread::wait_for_room(size_t bytes) {
   while (!log_->has_room(bytes)) {
+    if (missing_file_) {
+      fail(*missing_file_);
+      return false;
+    }
     if (!trim_log()) return false;
     if (const auto enlarged = log_->enlarge_segments_for(bytes); !enlarged) {
       fail(enlarged.error());
@@ -229,13 +234,10 @@ bool LogThread::wait_for_retry(Clock::time_point retry_at) {
 // Carries out what `trim` asked for; false after a fatal error.
 bool LogThread::trim_log() {
   const auto trim = std::exchange(taken_trim_, std::nullopt);
-  if (!trim) return true;
+  if (!trim || missing_file_) return true;
   auto trimmed = log_->trim(trim->keep);
   if (trimmed && trim->releases) trimmed = log_->release();
-  if (!trimmed) {
-    fail(trimmed.error());
-    return false;
-  }
+  if (!trimmed) return postpone_or_fail(trimmed.error());
   // The space that was freed may be what the next segment waits for.
   if (spare_lacks_space_) prepare_at_ = Clock::now();
   return true;
@@ -246,11 +248,10 @@ bool LogThread::shrink_log(Clock::time_point now) {
   if (std::exchange(segment_, log_->end().segment) != log_->end().segment) {
     shrink_at_ = now + options_.shrink_after;
   }
-  if (now < shrink_at_) return true;
+  if (now < shrink_at_ || missing_file_) return true;
   shrink_at_ = now + std::chrono::seconds(1);
   const auto shrunk = log_->shrink();
-  if (!shrunk) fail(shrunk.error());
-  return shrunk.has_value();
+  return shrunk || postpone_or_fail(shrunk.error());
 }
 
 bool LogThread::housekeep() {
@@ -272,12 +273,10 @@ bool LogThread::housekeep() {
 
 // False after a fatal error.
 bool LogThread::prepare(size_t budget_bytes) {
+  if (missing_file_) return true;
   const auto ready = log_->prepare_spare(budget_bytes);
   if (!ready) {
-    if (ready.error().kind != Error::kNoSpace) {
-      fail(ready.error());
-      return false;
-    }
+    if (ready.error().kind != Error::kNoSpace) return postpone_or_fail(ready.error());
     prepare_at_ = Clock::now() + options_.retry_space_after;
     spare_lacks_space_ = true;
     note_space();
@@ -296,6 +295,17 @@ void LogThread::note_space() {
   if (no_space_ == no_space) return;
   no_space_ = no_space;
   callbacks_.on_no_space(no_space);
+}
+
+// If the directory has been deleted, the server's memory may hold the last copy of its data. The
+// step is never repeated, because another server may use the same path by then.
+bool LogThread::postpone_or_fail(const Error& error) {
+  if (error.code == ENOENT) {
+    missing_file_ = error;
+  } else {
+    fail(error);
+  }
+  return error.code == ENOENT;
 }
 
 void LogThread::fail(const Error& error) { callbacks_.on_fatal(error); }

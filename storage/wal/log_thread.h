@@ -10,7 +10,8 @@
 // reported once by `on_fatal`; nothing is written after it, and the process must end. A full disk
 // while preparing is a state, not an error: it is tried again every second, and what does not fit
 // into prepared space waits, unacknowledged. Copy-on-write segments count as prepared only as far
-// as the disk has free space.
+// as the disk has free space. If preparing or trimming misses a file, both end, and that error is
+// reported only when a record does not fit.
 #pragma once
 
 #include <atomic>
@@ -101,6 +102,8 @@ class LogThread {
   bool wait_until_writable(size_t bytes);
   bool wait_for_retry(Clock::time_point retry_at);
   void note_space();
+  // Returns true if the thread may go on.
+  bool postpone_or_fail(const Error& error);
   void fail(const Error& error);
 
   const LogThreadOptions options_;
@@ -125,6 +128,7 @@ class LogThread {
   std::vector<RecordBatchPtr> taken_;
   std::vector<std::string_view> pieces_;
   std::optional<Trim> taken_trim_;
+  std::optional<Error> missing_file_;
   uint64_t durable_ = 0;
   bool spare_ready_ = false;
   bool spare_lacks_space_ = false;

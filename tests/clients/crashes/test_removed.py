@@ -20,12 +20,8 @@ class RemovedTest(unittest.TestCase):
     def test_a_server_whose_data_are_removed_takes_no_more_and_gives_what_it_has(self):
         with Topod() as server, WireClient(server) as client:
             client.create('/kept', b'value')
-            # A server that prepares a file of its log at this very moment ends.
-            log = server.data_dir / 'wal'
-            Ensemble.await_that(lambda: len(list(log.glob('*.seg'))) > 1 and not list(
-                log.glob('*.new')), 'the log has prepared its next file')
-            client.set_data('/kept', b'value')
-            shutil.rmtree(server.data_dir)
+            # A young server still adds files, which could make rmtree fail in their directory.
+            shutil.rmtree(server.data_dir.rename(server.folder / 'removed'))
             write = records.set_data('/kept', b'value')
             Ensemble.await_that(lambda: client.exchange(write).err == Err.SYSTEM_ERROR,
                                 'writes are refused')

@@ -240,6 +240,17 @@ TEST_F(LogThreadTest, AFailedFlushIsReportedOnceAndNothingIsWrittenAfterIt) {
   EXPECT_TRUE(reports.durable().empty());
 }
 
+TEST_F(LogThreadTest, ADeletedSpareIsFatalOnlyWhenItsSpaceIsNeeded) {
+  std::unique_ptr<Log> log = open_log(64 << 10);
+  ASSERT_FALSE(log->prepare_spare(4 << 10).value());
+  ASSERT_TRUE(disk_.remove(std::string(kTestDir) + "/" + std::string(kSpareName)).has_value());
+  thread_ = std::make_unique<LogThread>(std::move(log), LogThreadOptions{.max_batch_bytes = 8'000},
+                                        reports_.callbacks());
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(reports_.wait_durable(submit(1, 3'000)));
+  submit(30, 3'000);
+  EXPECT_TRUE(reports_.wait_fatal());
+}
+
 TEST_F(LogThreadTest, AFullDiskMakesWritesWaitAndFreeSpaceLetsThemGoOn) {
   disk_.set_capacity(64 << 10);
   start({.retry_space_after = 1ms, .max_batch_bytes = 8'000}, 64 << 10);
