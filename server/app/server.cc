@@ -424,7 +424,7 @@ void Server::schedule_tick() {
     }
     housekeeper_->set_tree_dir(tree_->path());
     const system::FileSample files = housekeeper_->sample();
-    disk_monitor_->set_missing_file(files.missing_file);
+    disk_monitor_->set_missing_file(files.missing_file, files.is_remounted);
     set_restart_error(files.error.empty() ? config_error_ : files.error);
     archiver_->tick();
     schedule_tick();

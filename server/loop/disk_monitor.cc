@@ -67,7 +67,7 @@ void DiskMonitor::free_log(bool is_tree_full, int64_t now_ms) {
   }
 }
 
-void DiskMonitor::set_missing_file(const std::string& path) {
+void DiskMonitor::set_missing_file(const std::string& path, bool is_remounted) {
   if (are_data_gone_ || path.empty()) return;
   are_data_gone_ = true;
   system::log(system::Event::kDamage, system::LogLevel::kError, "disk",
@@ -76,7 +76,7 @@ void DiskMonitor::set_missing_file(const std::string& path) {
               "copies the data from the leader. A single server has its data only in memory and "
               "refuses all writes except deletes: save the data with topoctl export before the "
               "server stops",
-              {{"missing", path}});
+              {{"missing", path}, {"remounted", is_remounted ? 1 : 0}});
 }
 
 zab::DiskSpace DiskMonitor::found(const SpaceBudget& tree, int64_t now_ms) const {

@@ -30,7 +30,7 @@ class DiskMonitor {
   // To be called in every turn.
   [[nodiscard]] zab::DiskSpace look(int64_t now_ms);
   // This file of the data directory has been deleted; empty: none has.
-  void set_missing_file(const std::string& path);
+  void set_missing_file(const std::string& path, bool is_remounted);
 
  private:
   void free_log(bool is_tree_full, int64_t now_ms);

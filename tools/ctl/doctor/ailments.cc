@@ -135,7 +135,9 @@ class Ailments : RecordedFindings {
     } else if (name == "diverged") {
       add_until(Cause::kDiverged, event, is("start"), Json::object());
     } else if (name == "damage" && !event->word("missing").empty()) {
-      add_until(Cause::kDataRemovedRecorded, event, is("start"), Json::object());
+      const bool is_remounted = event->number("remounted") > 0;
+      add_until(is_remounted ? Cause::kDataRemovedMount : Cause::kDataRemovedRecorded, event,
+                is("start"), Json::object());
     } else if (name == "damage") {
       add_at(Cause::kDataDamaged, *event, {{"text", event->text}});
     } else if (name == "clock.jumped") {
