@@ -29,7 +29,8 @@ class DiskMonitor {
 
   // To be called in every turn.
   [[nodiscard]] zab::DiskSpace look(int64_t now_ms);
-  // This file of the data directory has been deleted; empty: none has.
+  // `path` names a file that has vanished from the data directory, and is empty if none has.
+  // `is_remounted` is true if a mount or an unmount is the cause.
   void set_missing_file(const std::string& path, bool is_remounted);
 
  private:

@@ -10,8 +10,8 @@
 // reported once by `on_fatal`; nothing is written after it, and the process must end. A full disk
 // while preparing is a state, not an error: it is tried again every second, and what does not fit
 // into prepared space waits, unacknowledged. Copy-on-write segments count as prepared only as far
-// as the disk has free space. If preparing or trimming misses a file, both end, and that error is
-// reported only when a record does not fit.
+// as the disk has free space. If a file of the log has been deleted, the thread stops preparing and
+// trimming segments, and reports that error only when a record does not fit.
 #pragma once
 
 #include <atomic>
