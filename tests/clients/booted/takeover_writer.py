@@ -25,3 +25,5 @@ for _ in sys.stdin:
     if len(set(written)) < len(written) or not client.retry(client.exists, '/held'):
         lost.add('a sequence number or the session')
     print(f'lost: {sorted(lost)[:10]}' if lost else 'ok', flush=True)
+writer.stop()
+client.stop()

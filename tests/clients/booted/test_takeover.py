@@ -8,7 +8,7 @@ import unittest
 
 from deployment.machines import manual
 from harness.awaiting import await_that
-from topoctl.tool import OF_THE_MACHINE
+from topoctl.tool import DEADLINE, OF_THE_MACHINE
 
 from .site import POLL_S, PROGRAMS, BootedSite
 
@@ -123,13 +123,18 @@ class Manual(TakeoverCase):
 
         self.follow('3. Switch')
         self.assertIn('is finished', self.follow('5. Finish'))
+        accept_tls, close_plain_ports = manual('6. Turn on TLS', PAGE)
+        self.site.run(accept_tls)
         self.assert_nothing_lost()
-        self.follow('6. Turn on TLS')
-        self.assertEqual(self.products(), [None] * 3)
+        # Doctor reports plain text on a TLS port, so the writer ends first and the probe is last.
+        self.writer.communicate(timeout=DEADLINE)
+        self.assertEqual(self.writer.returncode, 0)
+        self.site.run(close_plain_ports)
         self.site.run('scp -r zk1:app .')
         self.site.run('topoctl --servers zk2 --tls-ca app/ca.pem --tls-cert app/app.pem ls /load')
         found = json.loads(self.site.on('zk3', 'topoctl doctor -q -o json', code=None).out)
         self.assertEqual([one for one in found if one['id'] not in OF_THE_MACHINE], [])
+        self.assertEqual(self.products(), [None] * 3)
 
 
 class PowerFailures(TakeoverCase):
