@@ -20,7 +20,7 @@ class RemovedTest(unittest.TestCase):
     def test_a_server_whose_data_are_removed_takes_no_more_and_gives_what_it_has(self):
         with Topod() as server, WireClient(server) as client:
             client.create('/kept', b'value')
-            # A young server still adds files, which could make rmtree fail in their directory.
+            # The rename comes first, because rmtree fails if the server adds a file meanwhile.
             shutil.rmtree(server.data_dir.rename(server.folder / 'removed'))
             write = records.set_data('/kept', b'value')
             Ensemble.await_that(lambda: client.exchange(write).err == Err.SYSTEM_ERROR,

@@ -318,6 +318,24 @@ TEST(Causes, AFailedStartLastsUntilTheServerRunsAgain) {
   EXPECT_THAT(troubles(now(failed + R"({"t":975000,"event":"start","text":"c"})")), IsEmpty());
 }
 
+// Doctor has only the record if the server noticed the mount after it had reported its status.
+TEST(Causes, TheRecordAloneDistinguishesAMountFromDeletedData) {
+  const auto causes_with = [](const Json& fields) {
+    Json event = {{"t", kJudgedMs - 1'000}, {"event", "damage"}, {"missing", "wal"}, {"text", "a"}};
+    event.update(fields);
+    std::vector<Cause> causes;
+    for (const Finding& finding : judged(
+             3, [](int64_t) { return Json::object(); }, event.dump())) {
+      if (finding.severity < Finding::Severity::kNote) causes.push_back(finding.cause);
+    }
+    return causes;
+  };
+  EXPECT_THAT(causes_with({{"remounted", 1}}), ElementsAre(Cause::kDataRemovedMount));
+  EXPECT_THAT(causes_with({{"remounted", 0}}), ElementsAre(Cause::kDataRemovedRecorded));
+  // The records of earlier releases lack the field.
+  EXPECT_THAT(causes_with(Json::object()), ElementsAre(Cause::kDataRemovedRecorded));
+}
+
 TEST(Causes, ALinkIsUnstableIfItFallsSilentAgainSoonAfterItsHandshake) {
   const auto with = [](int losses, const Json& reason) {
     std::string events;
