@@ -65,6 +65,8 @@ namespace topod {
   X(NewLeaderExpiresAtOnce, "a new leader does not give sessions their full time")              \
   X(TouchesLost, "a leader does not hear which sessions its followers' clients keep alive")     \
   X(EphemeralsStay, "closing a session leaves its last ephemeral")                              \
+  X(CounterFalls, "a request lowers a sequence counter")                                        \
+  X(CounterIgnoresLevel, "a sequence counter is raised although an older member would refuse")  \
   X(CopyKeepsVote, "a copy of a member is refused, and goes on asking")                         \
   X(CopyForgotten, "a restart forgets that the data directory is a copy")                       \
   X(LinkedIsOriginal, "of two processes, the one that was linked first is the original")        \

@@ -3,6 +3,8 @@
 
 #include <utility>
 #include "proto/base/mutants.h"
+#include "proto/base/text.h"
+#include "server/state/counter_path.h"
 #include "server/state/etcd/keys.h"
 #include "server/state/evaluation.h"
 #include "server/state/path.h"
@@ -125,11 +127,40 @@ void Evaluation::remove_key(NodeSlot slot) {
 }
 
 ErrorCode Evaluation::set_data(const SetDataRequest& request, std::string& out) {
-  if (!is_valid(request.path)) return ErrorCode::kBadArguments;
+  if (!is_valid(request.path)) return raise_counter(request, out);
   const NodeSlot slot = state_.tree.find(*request.path);
   if (slot == kNoNode) return ErrorCode::kNoNode;
   const ErrorCode error = change_data(slot, *request.path, request.data, request.version);
   if (error != ErrorCode::kOk) return error;
+  JuteWriter writer(out);
+  state_.tree.stat(slot).write(writer);
+  return ErrorCode::kOk;
+}
+
+ErrorCode Evaluation::raise_counter(const SetDataRequest& request, std::string& out) {
+  const NullableBytes path = counter_owner(request.path.value_or(""));
+  const bool is_enabled = state_.feature_level >= kCounterLevel || MUTANT(CounterIgnoresLevel);
+  int64_t wanted = 0;
+  if (!is_enabled || in_multi_ || !is_valid(path) || request.version != kAnyVersion ||
+      !parse_integer(request.data.value_or(""), wanted) || wanted < 0 || wanted > kCounterMax) {
+    return ErrorCode::kBadArguments;
+  }
+  if (wanted > kLockCounterMax && is_lock_path(std::string(*path) + "/0000000000")) {
+    return ErrorCode::kBadArguments;
+  }
+  // The servers find some of their own znodes by these counters.
+  if (request.path->starts_with("/zookeeper/")) return ErrorCode::kNoAuth;
+  const NodeSlot slot = state_.tree.find(*path);
+  if (slot == kNoNode) return ErrorCode::kNoNode;
+  if (!allowed(slot, kPermCreate) || !allowed(slot, kPermDelete)) return ErrorCode::kNoAuth;
+  NodeFields fields = state_.tree.fields(slot);
+  if (fields.kind == NodeKind::kEphemeral) return ErrorCode::kNoChildrenForEphemerals;
+  if (wanted > fields.children_created || MUTANT(CounterFalls)) {
+    fields.children_created = wanted;
+    // The cversion has only 32 bits, so it does not show every change of the counter.
+    fields.pzxid = state_.changed = zxid_;
+    writer_.set_fields(slot, fields);
+  }
   JuteWriter writer(out);
   state_.tree.stat(slot).write(writer);
   return ErrorCode::kOk;

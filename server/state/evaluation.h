@@ -94,6 +94,8 @@ class Evaluation {
   // Its path is in `Effects::event_paths` already.
   void remove_at(NodeSlot slot, size_t path_offset, size_t path_size);
   ErrorCode set_data(const SetDataRequest& request, std::string& out);
+  // Evaluates a setData whose path names no znode. Only a counter path is accepted.
+  ErrorCode raise_counter(const SetDataRequest& request, std::string& out);
   void store_data(NodeSlot slot, std::string_view path, NullableBytes data);
   ErrorCode set_acl(const SetAclRequest& request, std::string& out);
   ErrorCode check(const PathVersionRequest& request);

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "proto/frame.h"
+#include "server/state/counter_path.h"
 #include "tests/sim/client.h"
 
 namespace topod::sim {
@@ -77,6 +78,10 @@ void Client::ask_write() {
     multi();
   } else if (random.chance(200)) {
     close_session();
+  } else {
+    const std::string path = state::counter_path(some_register());
+    const std::string value = std::to_string(random.below(uint64_t{1} << 40));
+    send(OpCode::kSetData, path, jute(SetDataRequest{path, value, kAnyVersion}), Purpose::kNone);
   }
 }
 

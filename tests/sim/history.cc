@@ -4,8 +4,34 @@
 #include <utility>
 
 #include "server/replica/zk/local_writes.h"
+#include "server/state/counter_path.h"
 
 namespace topod::sim {
+
+namespace {
+
+struct ExpectedCounter {
+  state::NodeSlot slot;
+  int64_t value;
+};
+
+// Returns what a sequence counter must be after a successful write to its counter path.
+std::optional<ExpectedCounter> expected_counter(const state::State& state,
+                                                const entry::ClientWrite& write) {
+  if (static_cast<OpCode>(write.op()) != OpCode::kSetData) return std::nullopt;
+  JuteReader in(write.body());
+  SetDataRequest request;
+  request.read(in);
+  const auto owner = state::counter_owner(request.path.value_or(""));
+  const state::NodeSlot slot = owner ? state.tree.find(*owner) : state::kNoNode;
+  if (slot == state::kNoNode) return std::nullopt;
+  const int64_t before = state.tree.fields(slot).children_created;
+  if (state.feature_level < state::kCounterLevel) return ExpectedCounter{slot, before};
+  const int64_t wanted = std::stoll(std::string(request.data.value_or("")));
+  return ExpectedCounter{slot, std::max(before, wanted)};
+}
+
+}  // namespace
 
 namespace {
 // Clocks may run 5 % fast: so much of a time may have passed when they say that all has.
@@ -73,7 +99,12 @@ void History::append(Zxid zxid, std::string_view bytes) {
   const bool is_right = !parsed_.has_expire_session() || judges_rightly();
   const bool has_moved_on = parsed_.has_write() && comes_from_where_it_was();
   const int64_t left_ms = parsed_.has_reap() ? ttl_left_ms() : 0;
+  const auto counter = expected_counter(reference_, parsed_.write());
   state::evaluate(reference_, zxid, parsed_, effects_);
+  if (counter && !effects_.ignored && effects_.error == ErrorCode::kOk &&
+      reference_.tree.fields(counter->slot).children_created != counter->value) {
+    world_.violated("sequence numbers", "a counter gets a wrong value at " + text_of(zxid));
+  }
   Committed& committed = committed_.emplace_back();
   committed.zxid = zxid;
   committed.at_us = world_.now_us();

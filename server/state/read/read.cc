@@ -3,6 +3,7 @@
 #include "proto/frame.h"
 #include "proto/limits.h"
 #include "server/state/child_index.h"
+#include "server/state/counter_path.h"
 #include "server/state/path.h"
 #include "server/state/published_members.h"
 #include "server/state/read/read_operations.h"
@@ -95,6 +96,15 @@ ErrorCode get_member_lines(const ReadContext& context, std::string_view lines, s
   return ErrorCode::kOk;
 }
 
+ErrorCode get_counter(const ReadContext& context, std::string_view path, std::string& out) {
+  const NodeSlot slot = context.state.tree.find(path);
+  if (const ErrorCode error = check_readable(context, slot); error != ErrorCode::kOk) return error;
+  JuteWriter writer(out);
+  writer.write_buffer(std::to_string(context.state.tree.fields(slot).children_created));
+  stat_of(context, path, slot).write(writer);
+  return ErrorCode::kOk;
+}
+
 ErrorCode get_data(const ReadContext& context, JuteReader& in, std::string& out) {
   PathWatchRequest request;
   if (const ErrorCode error = read_request(in, request); error != ErrorCode::kOk) return error;
@@ -104,6 +114,9 @@ ErrorCode get_data(const ReadContext& context, JuteReader& in, std::string& out)
   }
   if (slot == kNoNode && *request.path == kStoredMembersPath) {
     return get_member_lines(context, context.reader.stored_members, out);
+  }
+  if (slot == kNoNode) {
+    if (const auto owner = counter_owner(*request.path)) return get_counter(context, *owner, out);
   }
   if (const ErrorCode error = check_readable(context, slot); error != ErrorCode::kOk) return error;
   if (!leave_watch(context, request, Watches::kData)) return ErrorCode::kThrottledOp;
