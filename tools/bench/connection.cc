@@ -77,7 +77,9 @@ void Connection::queue_connect_request() {
   JuteWriter out(unsent_);
   ConnectRequest request;
   request.timeout_ms = settings_.session_timeout_ms;
-  request.password = std::string_view();
+  // ClickHouse Keeper insists on the length of the password.
+  const std::string no_password(kPasswordBytes, '\0');
+  request.password = no_password;
   request.has_read_only = true;
   request.write(out);
   end_frame(unsent_, place);

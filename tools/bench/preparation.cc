@@ -31,12 +31,13 @@ class Preparation {
   }
 
   Outcome create_root(const std::string& root) {
-    return call_each(1, [&](size_t) { return client::create_request(root, kMark, {}); });
+    return call_each(
+        1, [&](size_t) { return client::without_stat(client::create_request(root, kMark, {})); });
   }
 
   Outcome create_numbered(std::string_view prefix, size_t count, std::string_view data) {
     return call_each(count, [&](size_t i) {
-      return client::create_request(numbered_path(prefix, i), data, {});
+      return client::without_stat(client::create_request(numbered_path(prefix, i), data, {}));
     });
   }
 

@@ -1,6 +1,7 @@
 #include "tools/client/client.h"
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <csignal>
 #include <deque>
@@ -35,6 +36,31 @@ Error bad_argument(std::string detail) {
   return error;
 }
 
+// The calls of one `call_all`. Each reply starts the next call on the client's thread, so the
+// caller is woken only once.
+struct Pipeline {
+  std::span<const Request> requests;
+  int64_t timeout_ms = 0;
+  std::vector<Result<Reply>> replies;
+  size_t started = 0;
+  size_t answered = 0;
+  std::promise<std::vector<Result<Reply>>> result;
+};
+
+void fill_pipeline(const std::shared_ptr<Pipeline>& pipeline, Connection& connection) {
+  const size_t count = pipeline->requests.size();
+  if (pipeline->answered == count) return pipeline->result.set_value(std::move(pipeline->replies));
+  while (pipeline->started < std::min(count, pipeline->answered + Client::kPipelined)) {
+    const size_t index = pipeline->started++;
+    connection.call(pipeline->requests[index], monotonic_ms() + pipeline->timeout_ms,
+                    [pipeline, index, &connection](Result<Reply> reply) {
+                      pipeline->replies[index] = std::move(reply);
+                      ++pipeline->answered;
+                      fill_pipeline(pipeline, connection);
+                    });
+  }
+}
+
 }  // namespace
 
 uint64_t random_seed() {
@@ -52,6 +78,7 @@ struct Client::Shared {
   asio::executor_work_guard<asio::io_context::executor_type> work;
   Connection connection;  // only on the thread
   Options options;
+  std::atomic<bool> is_keeper = false;
 
   mutable std::mutex mutex;
   std::condition_variable changed;
@@ -65,6 +92,7 @@ struct Client::Shared {
 };
 
 void Client::Shared::on_state(SessionState now) {
+  is_keeper = connection.session().is_keeper();
   {
     const std::scoped_lock lock(mutex);
     state = now;
@@ -163,23 +191,32 @@ std::future<Result<Reply>> Client::begin_call(Request request, int64_t deadline_
 }
 
 Result<Reply> Client::call(Request request, int64_t deadline_ms) {
-  return begin_call(std::move(request), deadline_ms).get();
+  if (request.op != OpCode::kCreate2 || !is_keeper()) {
+    return begin_call(std::move(request), deadline_ms).get();
+  }
+  auto reply = begin_call(without_stat(std::move(request)), deadline_ms).get();
+  if (!reply) return reply;
+  // The Stat is zero if the new znode is already gone, or cannot be read.
+  Request read = exists_request(JuteReader(reply->body).read_string().value_or(""));
+  const auto stat = begin_call(std::move(read), deadline_ms).get().and_then(stat_of);
+  JuteWriter out(reply->body);
+  stat.value_or(Stat()).write(out);
+  return reply;
+}
+
+std::future<std::vector<Result<Reply>>> Client::begin_all(std::span<const Request> requests) {
+  const auto pipeline = std::make_shared<Pipeline>();
+  pipeline->requests = requests;
+  pipeline->timeout_ms = shared_->options.call_timeout_ms;
+  pipeline->replies.resize(requests.size());
+  auto result = pipeline->result.get_future();
+  post([pipeline](Connection& connection) { fill_pipeline(pipeline, connection); });
+  return result;
 }
 
 std::vector<Result<Reply>> Client::call_all(std::span<const Request> requests) {
-  std::vector<Result<Reply>> replies;
-  replies.reserve(requests.size());
-  std::deque<std::future<Result<Reply>>> under_way;
-  const auto take = [&] {
-    replies.push_back(under_way.front().get());
-    under_way.pop_front();
-  };
-  for (const Request& request : requests) {
-    if (under_way.size() == kPipelined) take();
-    under_way.push_back(begin_call(request, deadline_ms()));
-  }
-  while (!under_way.empty()) take();
-  return replies;
+  if (requests.empty()) return {};
+  return begin_all(requests).get();
 }
 
 Result<Created> Client::create(std::string_view path, NullableBytes data,
@@ -250,6 +287,9 @@ Result<std::vector<std::string>> Client::ephemerals(std::string_view prefix) {
 }
 
 Result<std::vector<Identity>> Client::who_am_i() {
+  if (is_keeper()) {
+    return tl::unexpected(Error{.code = ErrorCode::kUnimplemented, .op = OpCode::kWhoAmI});
+  }
   return call(who_am_i_request()).and_then(client::who_am_i);
 }
 
@@ -331,6 +371,8 @@ Address Client::server() const {
 bool Client::is_read_only() const {
   return ask([](const Connection& connection) { return connection.session().is_read_only(); });
 }
+
+bool Client::is_keeper() const { return shared_->is_keeper; }
 
 bool Client::take_queue(const std::string& queue) {
   const std::scoped_lock lock(shared_->mutex);

@@ -82,6 +82,9 @@ class Client {
   Result<void> make_path(std::string_view path, const Acls& acls = open_acls());
   // Pipelined, up to `kPipelined` at a time; results stand in the order of the requests.
   std::vector<Result<Reply>> call_all(std::span<const Request> requests);
+  // Starts `call_all` without waiting. The requests must stay valid until the result is ready.
+  [[nodiscard]] std::future<std::vector<Result<Reply>>> begin_all(
+      std::span<const Request> requests);
   static constexpr size_t kPipelined = 256;
 
   // ---- the rest ------------------------------------------------------------------------------
@@ -115,6 +118,9 @@ class Client {
   [[nodiscard]] Address server() const;  // to which the session is connected, or was last
   // That server has no quorum: what it shows may be old. Only with `allows_read_only`.
   [[nodiscard]] bool is_read_only() const;
+  // Whether the server is a ClickHouse Keeper, which closes the connection on a request that it
+  // does not know. `create` and `call` replace create2 there.
+  [[nodiscard]] bool is_keeper() const;
   // Ends the session politely, waiting at most so long; every later call fails.
   void close(std::chrono::milliseconds wait = std::chrono::seconds(1));
 

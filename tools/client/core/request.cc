@@ -34,6 +34,13 @@ std::vector<std::string> read_names(JuteReader& in) {
   return {names.begin(), names.end()};
 }
 
+Node read_node(JuteReader& in) {
+  Node node;
+  if (const NullableBytes data = in.read_buffer()) node.data = std::string(*data);
+  node.stat.read(in);
+  return node;
+}
+
 bool has_ttl(CreateMode mode) {
   return mode == CreateMode::kPersistentTtl || mode == CreateMode::kPersistentSequentialTtl;
 }
@@ -65,6 +72,11 @@ Request create_request(std::string_view path, NullableBytes data, const CreateOp
   JuteWriter out(request.body);
   record.write(out, ttl);
   return request;
+}
+
+Request without_stat(Request create) {
+  if (create.op == OpCode::kCreate2) create.op = OpCode::kCreate;
+  return create;
 }
 
 Request remove_request(std::string_view path, int32_t version) {
@@ -139,6 +151,14 @@ Request multi_request(const std::vector<Request>& operations) {
   return request;
 }
 
+Request multi_get_request(const std::vector<Request>& operations) {
+  Request request = multi_request(operations);
+  request.op = OpCode::kMultiRead;
+  // The server may have closed the connection because the request was too long.
+  request.is_asked_once = true;
+  return request;
+}
+
 Result<Created> created(const Reply& reply) {
   JuteReader in(reply.body);
   Created created;
@@ -156,10 +176,26 @@ Result<Stat> stat_of(const Reply& reply) {
 
 Result<Node> node(const Reply& reply) {
   JuteReader in(reply.body);
-  Node node;
-  if (const NullableBytes data = in.read_buffer()) node.data = std::string(*data);
-  node.stat.read(in);
-  return checked(in, std::move(node));
+  return checked(in, read_node(in));
+}
+
+Result<std::vector<Result<Node>>> multi_get_results(const Reply& reply, size_t count) {
+  JuteReader in(reply.body);
+  std::vector<Result<Node>> results;
+  while (results.size() < count && in.ok()) {
+    MultiHeader header;
+    header.read(in);
+    if (header.done) in.fail();
+    // Keeper puts an error into the header, and sends no record.
+    const bool has_error_record = static_cast<OpCode>(header.type) == OpCode::kError;
+    const auto error = static_cast<ErrorCode>(has_error_record ? in.read_int() : header.error);
+    if (has_error_record || error != ErrorCode::kOk) {
+      results.emplace_back(tl::unexpected(Error{.code = error, .op = OpCode::kGetData}));
+    } else {
+      results.emplace_back(read_node(in));
+    }
+  }
+  return checked(in, std::move(results));
 }
 
 Result<Children> children(const Reply& reply) {
@@ -178,6 +214,8 @@ Result<AclsOf> acls(const Reply& reply) {
   for (const AclEntry& entry : list) {
     result.acls.push_back({entry.perms, owned(entry.scheme), owned(entry.id)});
   }
+  // ClickHouse Keeper shows the open ACL as an empty list.
+  if (result.acls.empty()) result.acls = open_acls();
   result.stat.read(in);
   return checked(in, std::move(result));
 }

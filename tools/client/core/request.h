@@ -84,6 +84,8 @@ struct CreateOptions {
 
 [[nodiscard]] Request create_request(std::string_view path, NullableBytes data,
                                      const CreateOptions& options);
+// Turns a create2 into a create, which every server accepts. Its reply has only the path.
+[[nodiscard]] Request without_stat(Request create);
 [[nodiscard]] Request remove_request(std::string_view path, int32_t version);
 [[nodiscard]] Request set_request(std::string_view path, NullableBytes data, int32_t version);
 [[nodiscard]] Request check_request(std::string_view path, int32_t version);  // in a multi only
@@ -100,6 +102,8 @@ struct CreateOptions {
 [[nodiscard]] Request authenticate_request(std::string_view scheme, std::string_view auth);
 // Of create, remove, set and check requests: all or nothing.
 [[nodiscard]] Request multi_request(const std::vector<Request>& operations);
+// Of get requests, which are answered at one zxid. ZooKeeper has it from version 3.6 on.
+[[nodiscard]] Request multi_get_request(const std::vector<Request>& operations);
 
 [[nodiscard]] Result<Created> created(const Reply& reply);
 [[nodiscard]] Result<Stat> stat_of(const Reply& reply);  // set, exists, set_acls
@@ -111,5 +115,7 @@ struct CreateOptions {
 // One per operation. If one of them was refused, all say why none took place: kOk before it,
 // kRuntimeInconsistency behind it.
 [[nodiscard]] Result<std::vector<MultiResult>> multi_results(const Reply& reply);
+// Returns the outcome of each of the `count` operations of a `multi_get_request`.
+[[nodiscard]] Result<std::vector<Result<Node>>> multi_get_results(const Reply& reply, size_t count);
 
 }  // namespace topod::client

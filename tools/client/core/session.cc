@@ -168,6 +168,8 @@ void Session::take_connect_response(std::string_view frame) {
   password_ = response.password;
   timeout_ms_ = response.timeout_ms;
   is_read_only_ = response.read_only;
+  // Keeper issues no passwords, and omits the flag that ZooKeeper has sent since version 3.4.
+  is_keeper_ = !response.has_read_only && password_ == std::string(kPasswordBytes, '\0');
   proven_ms_ = handshake_ms_;
   phase_ = Phase::kLive;
   failures_ = 0;

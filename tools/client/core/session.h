@@ -136,6 +136,8 @@ class Session {
   // Until then the servers cannot have let it expire.
   [[nodiscard]] int64_t proven_until_ms() const { return proven_ms_ + timeout_ms_; }
   [[nodiscard]] bool is_read_only() const { return is_read_only_; }
+  // Whether the server is a ClickHouse Keeper.
+  [[nodiscard]] bool is_keeper() const { return is_keeper_; }
   // Why the last connection or attempt ended; empty: none has. A refused certificate is not
   // forgotten for another server that is down.
   [[nodiscard]] const std::string& why_lost() const {
@@ -247,6 +249,7 @@ class Session {
   std::string password_ = std::string(kPasswordBytes, '\0');
   int32_t timeout_ms_;
   bool is_read_only_ = false;
+  bool is_keeper_ = false;
   Zxid last_zxid_;
   int64_t proven_ms_ = 0;  // it lived at this moment or later
   int64_t proof_asked_ms_ = 0;
